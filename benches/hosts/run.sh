@@ -31,7 +31,7 @@ done
 # Runs the search in one namespace, and writes its output and resource use to numbered files.
 search() {
     ip netns exec "$name-$1" /usr/bin/time -q -f '%U %S %M' -o "cost$1" \
-        "$program" check "${question[@]}" --threads 1 --budget 1h "${@:2}" >"out$1" 2>&1 || true
+        "$program" check "${question[@]}" --threads 1 --budget 1h -v "${@:2}" >"out$1" 2>&1 || true
 }
 start() { for k in 1 2 3 4; do search "$k" --hosts hosts "$@" & done; }
 answer() { grep -E '^(proved|violated|inconclusive|searched)' "out$1" | sed 's/, [0-9.]* s$//'; }

@@ -1,14 +1,10 @@
-//! Embeds the project's scenarios, exercises and chapters in the program.
+//! Embeds the files of the folder `scenarios`.
 
 use std::fmt::Write;
 use std::path::Path;
 
-/// The folders whose TOML files are embedded in the program. They are symbolic links to the
-/// project's, so that the packaged crate has them too.
-const FOLDERS: [&str; 3] = ["scenarios", "exercises", "course"];
-
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    FOLDERS.into_iter().try_for_each(include)
+    include("scenarios")
 }
 
 /// Generates a Rust slice with the name and text of each TOML file in a folder.

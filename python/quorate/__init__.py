@@ -18,7 +18,7 @@ True
 
 from ._api import Inbox, Protocol, Rounds, durable
 from ._counts import Count, Votes
-from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError
+from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError, UnfinishedError
 from ._grading import Grade, TestResult, grade, homework_tests
 from ._questions import check, judge, replay, run, sweep
 from ._threshold import ThresholdRounds
@@ -45,6 +45,7 @@ __all__ = [
     "Signed",
     "TestResult",
     "ThresholdRounds",
+    "UnfinishedError",
     "Value",
     "Verdict",
     "Votes",

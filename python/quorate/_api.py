@@ -369,7 +369,8 @@ class Protocol(Base):
 
     #: The weakest timing that suffices: "asynchronous", "partial" or "synchronous".
     timing: ClassVar[str] = "asynchronous"
-    #: The weakest links that suffice: "reliable", "strong" or "lossy".
+    #: The weakest links that suffice: "reliable", "strong", "lossy", or "tcp". Those keep the
+    #: order and may lose messages, but repeat none.
     links: ClassVar[str] = "reliable"
     #: Whether each link must deliver in order.
     fifo: ClassVar[bool] = False

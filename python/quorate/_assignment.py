@@ -80,7 +80,7 @@ class Assignment:
         failing run from being shrunk to a group in which no solution works.
         """
         keys = ("faults",) if self.in_rounds else ("faults", "timing", "links", "fifo")
-        model = {key: self.overrides[key] for key in keys}
+        model = {key: self.overrides[key] for key in keys if self.overrides[key]}
         options = {**model, "require": self.overrides["promises"], **options}
         times = min(max((options["n"] - 1) // max(options["f"], 1), 1), 99)
         return {**self.overrides, "promises": options["require"], "bound": f"n > {times}f"}, options
@@ -136,7 +136,7 @@ def read_assignment(path: str | os.PathLike[str]) -> Assignment:
         "problem": list(_BASICS),
         "faults": ["none", "crash", "omission", "general-omission", "byzantine"],
         "timing": ["asynchronous", "partial", "synchronous"],
-        "links": ["reliable", "strong", "lossy"],
+        "links": ["reliable", "strong", "lossy", "tcp"],
     }
     for key, words in choices.items():
         if table[key] not in words:

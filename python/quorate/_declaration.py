@@ -55,8 +55,8 @@ class Declaration:
         self.has_own_lies = callable(getattr(cls, "lies", None))
         self.sends_to_each = self.in_rounds and _takes(cls.send, 3)
         self._read_durable()
-        #: Whether links are FIFO, and whether this is a search. The question's options set them.
-        self.is_fifo, self.must_be_finite = self.fifo, False
+        #: Whether links are FIFO, by the class or by the question.
+        self.is_fifo = self.fifo
         self.has_lied = False
         #: The traceback of each exception of a handler, by its text in a verdict.
         self.tracebacks: dict[str, str] = {}
@@ -81,8 +81,8 @@ class Declaration:
         self.timing, self.links, self.fifo = "synchronous", "reliable", False
         if not self.in_rounds:
             self.timing = self._declared("timing", ("asynchronous", "partial", "synchronous"))
-            self.links = self._declared("links", ("reliable", "strong", "lossy"))
-            self.fifo = bool(self._declared("fifo", (False, True)))
+            self.links = self._declared("links", ("reliable", "strong", "lossy", "tcp"))
+            self.fifo = bool(self._declared("fifo", (False, True))) or self.links == "tcp"
         self.recovery_ms = getattr(Protocol if self.is_graded else self.cls, "recovery_ms", 1000)
         if type(self.recovery_ms) is not int or not 0 < self.recovery_ms <= 86_400_000:
             raise ProtocolError(f"{self.cls.__name__}.recovery_ms must be an int, at most a day.")

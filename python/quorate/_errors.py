@@ -79,9 +79,15 @@ class ProtocolError(Error):
         return f"{text}\n    {source}" if source else text
 
 
+class UnfinishedError(ProtocolError):
+    """A handler does not return, or the budget was spent before there was any verdict."""
+
+    exit_code = 20
+
+
 def from_core(code: int, text: str) -> Error:
     """Returns the exception for a failure of the engines."""
-    kinds: dict[int, type[Error]] = {2: QuestionError, 3: FileError, 20: FileError}
+    kinds: dict[int, type[Error]] = {2: QuestionError, 3: FileError, 20: UnfinishedError}
     return kinds.get(code, InternalError)(text)
 
 

@@ -21,8 +21,7 @@ from typing import Any
 from ._api import Protocol, Rounds
 from ._assignment import Assignment, read_assignment
 from ._engine import ask
-from ._errors import FileError, QuestionError
-from ._questions import options_as_arguments
+from ._errors import FileError, QuestionError, UnfinishedError
 from ._subject import Subject
 
 StrPath = str | os.PathLike[str]
@@ -166,10 +165,10 @@ def _read_and_try(path: StrPath) -> Assignment:
         overrides, options = assignment.question({**test.options, "budget": "1ms"})
         try:
             subject = Subject(_IdleInRounds if assignment.in_rounds else _Idle, "it", overrides)
-            ask(subject, [test.command, "it", *options_as_arguments(options)])
+            with contextlib.suppress(UnfinishedError):
+                ask(test.command, subject, options)
         except QuestionError as error:
-            reason = str(error).partition("\n")[0].removeprefix("error: ")
-            raise FileError(f"{path}: test {test.name!r}: {reason}") from None
+            raise FileError(f"{path}: test {test.name!r}: {error}") from None
     return assignment
 
 

@@ -14,7 +14,6 @@ from . import _engine
 from ._assignment import Assignment, Test, read_assignment
 from ._errors import Error, ProtocolError
 from ._loading import load
-from ._questions import options_as_arguments
 from ._subject import Subject
 
 _PASSING = {"check": "proved", "sweep": "no-violation", "run": "holds"}
@@ -53,14 +52,14 @@ class Grader:
     def ask(self, command: str, options: dict[str, Any], passing: list[str]) -> tuple[Subject, Any]:
         overrides, options = self.assignment.question(options)
         subject = Subject(self.cls, self.file, overrides)
-        answer, _ = _engine.ask(subject, [command, self.file, *options_as_arguments(options)])
-        report = json.loads(answer.json())
+        verdict = _engine.ask(command, subject, options, as_commands=True)
+        report = verdict.json
         if report["verdict"] not in passing:
             wanted = "A violation was expected here.\n" if passing == ["violated"] else ""
-            raise Failed(wanted + answer.text(), answer.svg())
+            raise Failed(f"{wanted}{verdict}\n", verdict.svg)
         cut_off = report.get("sweep", {}).get("unsettled") if command == "sweep" else 0
         if cut_off and passing != ["violated"]:
-            raise Failed(f"inconclusive: some runs did not end\n\n{answer.text()}", None)
+            raise Failed(f"inconclusive: some runs did not end\n\n{verdict}\n", None)
         return subject, report
 
     def run_without_faults(self, test: Test, inputs: Any) -> tuple[Subject, Any]:
@@ -69,7 +68,8 @@ class Grader:
             key: it for key, it in test.options.items() if key in ("n", "f", "values", "set")
         }
         inputs = inputs[:1] if is_commanded and isinstance(inputs, list) else inputs
-        options |= {"inputs": inputs, "faults": "none"}
+        # With a budget, an endless handler is named before the process is out of time.
+        options |= {"inputs": inputs, "faults": "none", "budget": self.assignment.seconds / 2}
         return self.ask("run", {**options, "require": self.assignment.basics}, ["holds"])
 
     def check_basics(self) -> None:
@@ -105,7 +105,6 @@ class Grader:
 def main() -> None:
     assignment_file, solution, results = sys.argv[1:]
     assignment = read_assignment(assignment_file)
-    _engine.HANDLER_SECONDS = 2
     _limit_resources(assignment)
     with open(results, "w", encoding="utf-8") as out:
 

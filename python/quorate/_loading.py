@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import re
 import sys
 import traceback
 import types
@@ -12,9 +11,6 @@ from pathlib import Path
 
 from ._api import Protocol, Rounds
 from ._errors import Error, FileError, ProtocolError, QuestionError
-
-#: An argument that names a protocol in Python: the file, and the class.
-REFERENCE = re.compile(r"([^-].*?\.py)(?::(\w+))?")
 
 
 def _execute(path: Path) -> types.ModuleType:

@@ -12,68 +12,19 @@ from typing import Any
 
 from . import _core
 from ._api import Protocol, Rounds
-from ._engine import ask, supervise
-from ._errors import FileError, QuestionError, from_core
+from ._engine import Output, ask, supervise, verdict_of
+from ._errors import FileError, QuestionError
 from ._subject import Subject
-from ._verdict import Verdict, as_python
+from ._verdict import Verdict
 
 #: A class, or the name of a protocol or scenario of the catalogue.
 Examined = type[Rounds] | type[Protocol] | str
 
-_COMMA_LISTS = ("inputs", "values", "require", "operations")
 
-
-def options_as_arguments(options: Mapping[str, Any]) -> list[str]:
-    """Turns keyword arguments into the options of a command line."""
-    arguments = []
-    for key, value in options.items():
-        flag = f"-{key}" if len(key) == 1 else f"--{key.replace('_', '-')}"
-        if isinstance(value, Mapping):
-            value = [f"{name}={setting}" for name, setting in value.items()]
-        if key == "budget" and isinstance(value, int | float):
-            value = f"{value}s"
-        is_list = isinstance(value, list | tuple)
-        if is_list and key in _COMMA_LISTS:
-            value, is_list = ",".join("-" if it is None else _word(it) for it in value), False
-        if value is True:
-            arguments.append(flag)
-        elif value is not None and value is not False:
-            arguments += [f"{flag}={_word(it)}" for it in (value if is_list else [value])]
-    return arguments
-
-
-def _word(value: Any) -> str:
-    return str(int(value)) if isinstance(value, bool) else str(value)
-
-
-def _reworded(error: QuestionError) -> QuestionError:
-    """Rewrites an error of the command line for the user of keyword arguments."""
-    text = re.sub(r"\n+(Usage:|For more information|  tip: to pass).*", "", str(error), flags=re.S)
-    text = re.sub(r"--([a-z][a-z-]*)", lambda it: it[1].replace("-", "_"), text)
-    return QuestionError(" ".join(text.removeprefix("error: ").split()))
-
-
-def answer(
-    subject: Subject | None, arguments: list[str], shown: str, scenario: str = ""
-) -> Verdict:
-    """Executes a command, writes the files that it names, and returns its verdict."""
-    try:
-        result, traceback = ask(subject, arguments, scenario)
-        result.write_files()
-    except QuestionError as error:
-        raise _reworded(error) from None
-    except _core.Failure as failure:
-        raise from_core(*failure.args) from None
-    text, data = as_python(result.text(), shown), json.loads(result.json())
-    return Verdict(text, data, result.svg(), result.html(), result.trace(), traceback)
-
-
-def _ask(verb: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict:
-    arguments = options_as_arguments(options)
+def _ask(method: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict:
     if isinstance(protocol, str):
-        return answer(None, [verb, protocol, *arguments], repr(protocol))
-    subject = Subject(protocol, getattr(protocol, "__name__", ""))
-    return answer(subject, [verb, subject.name, *arguments], subject.name)
+        return ask(method, protocol, options)
+    return ask(method, Subject(protocol, getattr(protocol, "__name__", "")), options)
 
 
 def check(
@@ -112,12 +63,11 @@ def run(protocol: Examined, n: int | None = None, f: int | None = None, **option
     return _ask("run", protocol, {"n": n, "f": f, **options})
 
 
-def read_header(path: str | os.PathLike[str]) -> tuple[str, str]:
-    """Returns the protocol that a trace names, and its first line."""
+def _protocol_of(path: str | os.PathLike[str]) -> str:
+    """Returns the protocol that a trace names."""
     try:
         with open(path, encoding="utf-8") as file:
-            line = file.readline()
-        return str(json.loads(line)["protocol"]), line
+            return str(json.loads(file.readline())["protocol"])
     except OSError as error:
         raise FileError(f"{path} cannot be read: {error.strerror}") from None
     except (ValueError, LookupError, TypeError):
@@ -135,11 +85,11 @@ def replay(protocol: Examined, run: Verdict | str | os.PathLike[str], **options:
         with tempfile.TemporaryDirectory() as folder:
             (path := Path(folder, "run.jsonl")).write_text(run.trace, encoding="utf-8")
             return replay(protocol, path, **options)
-    name, header = read_header(run)
-    arguments = ["replay", os.fspath(run), *options_as_arguments(options)]
-    if isinstance(protocol, str):
-        return answer(None, arguments, repr(protocol))
-    return answer(Subject(protocol, name), arguments, protocol.__name__, header)
+    output, file = Output(as_commands=True), os.fspath(run)
+    if others := output.take(options):
+        raise QuestionError(f"a run is repeated as it was: leave out {', '.join(others)}")
+    subject = None if isinstance(protocol, str) else Subject(protocol, _protocol_of(run))
+    return verdict_of(subject, lambda engine: engine.replay(file, output))
 
 
 def judge(history: Iterable[Mapping[str, Any] | Sequence[Any]], **options: Any) -> Verdict:
@@ -171,14 +121,24 @@ def judge(history: Iterable[Mapping[str, Any] | Sequence[Any]], **options: Any) 
         options["initial"] = json.dumps(options["initial"]).replace("null", "nil")
     with tempfile.TemporaryDirectory() as folder:
         (path := Path(folder, "history")).write_text("".join(lines), encoding="utf-8")
-        arguments = ["quorate", "judge", str(path), *options_as_arguments(options)]
+        arguments = ["quorate", "judge", str(path), *_judge_options(options)]
         prefix = os.path.join(folder, "")
         try:
-            text, data, svg = supervise(lambda: _core.judge(arguments), _core.Question(), None)
+            text, data, svg = supervise(lambda: _core.judge(arguments), _core.Engine(None))
         except (QuestionError, FileError) as error:
-            raise _reworded(QuestionError(str(error).replace(prefix, ""))) from None
+            raise QuestionError(str(error).replace(prefix, "")) from None
     text = re.sub(r"^reproduce: .*\n", "", text.replace(prefix, ""), flags=re.M)
-    return Verdict(text, json.loads(data.replace(json.dumps(prefix)[1:-1], "")), svg)
+    return Verdict(text, data.replace(json.dumps(prefix)[1:-1], ""), svg)
+
+
+def _judge_options(keywords: Mapping[str, Any]) -> Iterable[str]:
+    """Histories are judged by the program `quorate-test`, which takes only options."""
+    for key, value in keywords.items():
+        option = f"--{key.replace('_', '-')}"
+        unit = "s" if key == "budget" and isinstance(value, int | float) else ""
+        for one in value if isinstance(value, list | tuple) else [value]:
+            if one is not None and one is not False:
+                yield option if one is True else f"{option}={one}{unit}"
 
 
 def _set_as_list(value: Any) -> list[Any]:

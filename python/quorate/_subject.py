@@ -13,10 +13,13 @@ from . import _core
 from ._api import Step
 from ._automaton import automaton
 from ._declaration import Declaration, listed_names, refuse_coroutine
-from ._driver import Driver
+from ._driver import Driver, growth_error
 from ._errors import ProtocolError
 from ._inspection import returns_value
 from ._objects import other_orders
+
+#: If a search is inconclusive and an attribute has had this many counts, that is the reason.
+SUSPICIOUS_COUNTS = 100
 
 
 class Subject(Declaration):
@@ -29,10 +32,35 @@ class Subject(Declaration):
         names = [name for name in dir(cls) if re.fullmatch(r"invariants?(_\w+)?", name)]
         self.invariants = [] if overrides else [Invariant(self, name) for name in names]
         self.drivers: list[Driver] = []
+        #: The traceback of the exception that the verdict shows.
+        self.traceback: str | None = None
 
     def driver(self, n: int, f: int, values: int, rounds: int | None) -> Driver:
         self.drivers.append(Driver(self, n, f, values, rounds))
         return self.drivers[-1]
+
+    def conclude(
+        self, outcome: str, counter: tuple[str, int] | None, raised: str | None
+    ) -> list[str]:
+        """Checks what a verdict rests on, and returns further notes. `class.rs` calls it.
+
+        `counter` is the attribute with the most values. `raised` is the witness of an exception.
+        """
+        for driver in self.drivers:
+            driver.audit(outcome == "violated")
+        notes = []
+        if outcome == "inconclusive" and counter and counter[1] >= SUSPICIOUS_COUNTS:
+            notes.append(growth_error(self, counter[0], "values", counter[1]).message)
+        if self.has_lied and outcome != "violated":
+            if self.only_counts:
+                notes.append("Traitors sent only what messages() returns.")
+            elif self.has_own_lies:
+                notes.append("Traitors sent only what lies() returns.")
+            elif self.is_signed:
+                notes.append("Traitors made chains of up to f + 1 signatures.")
+        shown = (it for text, it in self.tracebacks.items() if raised and text in raised)
+        self.traceback = next(shown, None)
+        return [*notes, self.traceback] if self.traceback else notes
 
 
 class Invariant:

@@ -5,32 +5,7 @@ from __future__ import annotations
 import base64
 import html
 import json
-import re
-import shlex
 from typing import Any, NoReturn
-
-
-def _as_call(line: re.Match[str], protocol: str) -> str:
-    """Rewrites a command line in a report as a call of this package."""
-    _, verb, first, *words = shlex.split(line[2])
-    options: dict[str, list[Any]] = {}
-    values: list[Any] = []
-    for word in words:
-        if re.fullmatch(r"--[a-z-]+|-[nf]", word):
-            values = options.setdefault(word.lstrip("-").replace("-", "_"), [])
-        else:
-            values.append(int(word) if word.isdigit() else word)
-    shown = {key: it[0] if len(it) == 1 else it or True for key, it in options.items()}
-    arguments = [protocol, *([repr(first)] if verb == "replay" else [])]
-    arguments += [f"{key}={value!r}" for key, value in shown.items()]
-    return f"{line[1]}q.{verb}({', '.join(arguments)})"
-
-
-def as_python(report: str, protocol: str) -> str:
-    """Rewrites the last lines of a report for the user of the functions."""
-    report = re.sub(r"^change it: .*\n", "", report, flags=re.M)
-    pattern = r"^((?:reproduce|this run): +)(quorate .*)$"
-    return re.sub(pattern, lambda line: _as_call(line, protocol), report, flags=re.M)
 
 
 class Page:
@@ -59,7 +34,7 @@ class Verdict:
     def __init__(
         self,
         text: str,
-        data: dict[str, Any],
+        data: str,
         svg: str | None,
         page: str | None = None,
         trace: str | None = None,
@@ -67,7 +42,7 @@ class Verdict:
     ) -> None:
         self._text, self._page = text, page
         #: The report, as the object that `--format json` prints.
-        self.json = data
+        self.json: dict[str, Any] = json.loads(data)
         #: The space-time diagram of the run that is shown, if there is one.
         self.svg = svg
         #: That run in JSON Lines, as `--trace` writes it.
@@ -120,12 +95,11 @@ class Verdict:
 
     def _repr_html_(self) -> str:
         headline, _, rest = self._text.partition("\n\n")
-        word, separator, details = re.split(r"([: ])", headline, maxsplit=1)
+        word = self.outcome if headline.startswith(self.outcome) else ""
+        details = headline.removeprefix(word)
         colour = {"violated": "#d1242f", "inconclusive": "#9a6700"}.get(self.outcome, "#1a7f37")
         pre = '<pre style="white-space: pre-wrap">'
-        parts = [
-            f'{pre}<b style="color: {colour}">{word}</b>{separator}{html.escape(details)}</pre>'
-        ]
+        parts = [f'{pre}<b style="color: {colour}">{word}</b>{html.escape(details)}</pre>']
         if self.traceback:
             parts.append(f"{pre}{html.escape(self.traceback)}</pre>")
         if self.svg and not self.proved:

@@ -8,7 +8,7 @@ use quorate::threshold::automaton::{Automaton, Body};
 use quorate::threshold::{Extraction, SymbolicCode};
 
 use crate::codec::Frozen;
-use crate::session::Session;
+use crate::session::{Session, announced};
 
 /// The automaton as JSON with the messages of each step, or else why there is none.
 type Extracted = (String, Option<Vec<Vec<Py<Frozen>>>>);
@@ -20,7 +20,9 @@ pub(crate) fn symbolic_code(session: Arc<Session>, extract: Py<PyAny>) -> Symbol
             extraction.values.get(usize::from(value.0)).cloned().unwrap_or(value.to_string())
         };
         let names: Vec<String> = extraction.setup.domain.values().map(name).collect();
-        let extracted = session.call(|py| extract.bind(py).call1((names,))?.extract::<Extracted>());
+        let extracted = announced("a handler", || {
+            session.call(|py| extract.bind(py).call1((names,))?.extract::<Extracted>())
+        });
         let (text, messages) = extracted.ok_or("the question was stopped")?;
         let Some(messages) = messages else { return Err(text) };
         let mut automaton: Automaton = serde_json::from_str(&text).map_err(|it| it.to_string())?;

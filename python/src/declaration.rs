@@ -5,6 +5,7 @@ use quorate::kernel::{
     Bound as Resilience, Claim, Description, Faults, Links, Parameter, Problem, Timing,
 };
 use quorate::problems::{AtomicCommitment, Generals};
+use quorate::question::Keyword;
 
 use crate::codec::Frozen;
 use crate::state::leak;
@@ -32,8 +33,6 @@ pub(crate) struct Declaration {
     pub(crate) in_rounds: bool,
     pub(crate) is_signed: bool,
     pub(crate) has_own_lies: bool,
-    /// Whether a state that grows for ever is an error, as in a search.
-    pub(crate) must_be_finite: bool,
     /// The durable attributes with their first values.
     pub(crate) durable: Py<Frozen>,
     /// Maps n, f, the number of values and the user's number of rounds to a `Driver`.
@@ -70,15 +69,10 @@ impl Declaration {
         Description {
             claims: promises.iter().filter(|_| self.is_graded).map(in_every_model).collect(),
             title: leak(&self.title),
-            faults: Faults::ALL
-                .into_iter()
-                .find(|it| it.name() == self.faults)
-                .unwrap_or(usual.faults),
-            timing: Timing::ALL
-                .into_iter()
-                .find(|it| it.name() == self.timing)
-                .unwrap_or(usual.timing),
-            links: Links::ALL.into_iter().find(|it| it.name() == self.links).unwrap_or(usual.links),
+            faults: Faults::from_word(&self.faults).unwrap_or(usual.faults),
+            timing: Timing::from_word(&self.timing).unwrap_or(usual.timing),
+            links: Links::from_word(&self.links).unwrap_or(usual.links),
+            duplicates: self.links != "tcp",
             fifo: self.fifo,
             ranges: if self.has_many_inputs { &[("each", &["2", "3"])] } else { &[] },
             restarts: !self.durable.get().0.children().is_empty(),

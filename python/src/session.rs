@@ -1,10 +1,12 @@
 //! The state of one question: the Python side of the protocol, and the first error that it raised.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use pyo3::prelude::*;
+use quorate::kernel::any::Call;
+use quorate_simulator::watchdog::announce;
 use rustc_hash::FxHashSet;
 
 use crate::tree::Tree;
@@ -20,16 +22,23 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Does work that calls Python outside the steps of an engine, in sight of the watchdog.
+pub(crate) fn announced<T>(what: &'static str, work: impl FnOnce() -> Option<T>) -> Option<T> {
+    let (mut work, mut done) = (Some(work), None);
+    announce(Call::Function(what), &mut || done = work.take().and_then(|work| work()));
+    done
+}
+
 /// One question about one Python class. No lock of it is held while Python runs.
 #[derive(Default)]
 pub(crate) struct Session {
     /// Whether the question was interrupted or has failed. Its verdict is then discarded.
     is_stopped: AtomicBool,
+    /// Whether a state that grows for ever is an error, as in a search.
+    pub(crate) must_be_finite: AtomicBool,
     error: Mutex<Option<PyErr>>,
     /// The latest line of progress.
     pub(crate) progress: Mutex<String>,
-    /// The number of calls of Python that have begun, and that have ended.
-    pub(crate) calls: [AtomicU64; 2],
     /// For each attribute, the different values of its greatest number.
     counts: Mutex<BTreeMap<Arc<str>, FxHashSet<u64>>>,
 }
@@ -52,20 +61,17 @@ impl Session {
         if self.is_stopped() {
             return None;
         }
-        self.calls[0].fetch_add(1, Ordering::Relaxed);
-        let result = Python::attach(work);
-        self.calls[1].fetch_add(1, Ordering::Relaxed);
         let failed = |error| {
             lock(&self.error).get_or_insert(error);
             self.stop();
         };
-        result.map_err(failed).ok()
+        Python::attach(work).map_err(failed).ok()
     }
 
     /// Records the attributes of a new state. Returns one that seems to grow for ever, with what
     /// it has too many of, and how many.
     pub(crate) fn note_growth(&self, state: &Tree) -> Option<(Arc<str>, &'static str, u64)> {
-        let mut counts = lock(&self.counts);
+        let mut counts = self.must_be_finite.load(Ordering::Relaxed).then(|| lock(&self.counts))?;
         state.entries().iter().find_map(|[name, value]| {
             let (Tree::Text(name), summary) = (name, value.summary()) else { return None };
             if summary.size >= SIZE_MAX {

@@ -225,8 +225,7 @@ impl StepTable {
         let (state, effects, draws, exception, reads): (Py<Frozen>, Py<Frozen>, _, _, _) =
             driver.call_method1(intern!(py, "step"), call_arguments)?.extract()?;
         let (state, effects) = (&state.get().0, effects.get().0.clone());
-        let growth = self.declaration.must_be_finite.then(|| self.session.note_growth(state));
-        if let Some((name, what, count)) = growth.flatten() {
+        if let Some((name, what, count)) = self.session.note_growth(state) {
             driver.call_method1("refuse_growth", (&*name, what, count))?;
         }
         let part = |is_durable: bool| {

@@ -16,7 +16,7 @@ WRONG = ASSIGNMENTS / "phase-king" / "wrong" / "one-king.py"
 
 
 def test_the_last_lines_of_a_report_repeat_it():
-    result = quorate("check", WRONG, "-n", "5", "-f", "1", "--require", "agreement")
+    result = quorate("check", WRONG, "-n", "5", "-f", "1", "--require", "agreement", "-v")
     assert result.returncode == 10
     for line in result.stdout.splitlines()[-2:]:
         assert quorate(*shlex.split(line.partition(": ")[2])[1:]).returncode == 10, line

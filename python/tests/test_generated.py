@@ -258,11 +258,10 @@ def test_generated_protocols_get_the_verdicts_that_they_get_in_rust():
         if case["verdict"] is None:
             continue
         table = parse(case["table"])
-        restarts = re.search("--max-restarts [1-9]", case["options"])
+        options = {key: it for key, it in case["question"].items() if key != "method"}
+        restarts = options.get("max-restarts", 0) > 0
         is_in_rounds = type(table).__name__ == "RoundRuleTable"
         cls = in_rounds(table) if is_in_rounds else on_a_network(table, restarts)
-        words = (option.split() for option in re.split(r"(?:^| )--?(?=[a-z])", case["options"])[1:])
-        options = {key: value[0].strip("'") if value else True for key, *value in words}
         try:
             ours = q.check(cls, **options).requirements
         except q.ProtocolError as error:
@@ -273,7 +272,7 @@ def test_generated_protocols_get_the_verdicts_that_they_get_in_rust():
             if line["name"] == "deadline":
                 continue
             pair = {line["verdict"], ours[line["name"]]}
-            assert pair != {"holds", "violated"}, (line["name"], case["seed"], case["options"])
+            assert pair != {"holds", "violated"}, (line["name"], case["seed"], options)
             compared[pair.pop() if len(pair) == 1 else "undecided"] += 1
     assert min(compared["holds"], compared["violated"]) > count / 2 > compared["undecided"], (
         compared

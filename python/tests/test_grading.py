@@ -32,7 +32,7 @@ def test_a_right_solution_gets_all_points(file):
 def test_a_wrong_solution_fails_as_its_first_line_says(file):
     grade = q.grade(file.parents[1] / "assignment.toml", file)
     named = re.match(r'"""Violates ([\w-]+)', file.read_text())
-    expected = rf"^  {named[1]} +violated" if named else "too costly"
+    expected = rf"^(  also )?violated: ([\w-]+, )*{named[1]}\b" if named else "too costly"
     assert any(re.search(expected, test.report, re.M) for test in grade.tests), grade
 
 
@@ -48,7 +48,7 @@ def receiving(statement):
 
 MISBEHAVING = {
     "zero": (RIGHT.read_text().replace("min(self.seen)", "0"), "violated: validity-all"),
-    "loop": (receiving("while True: pass"), "has not returned"),
+    "loop": (receiving("while True: pass"), "does not return"),
     "loop-at-import": ("while True: pass", "out of time"),
     "exit": (receiving("raise SystemExit(0)"), "violated: no-exception"),
     "exit-at-import": ("import os; os._exit(0)", "has ended the process"),

@@ -8,7 +8,6 @@ import textwrap
 import pytest
 
 import quorate as q
-from quorate import _engine
 from quorate._loading import load
 
 ROUNDS = """
@@ -222,17 +221,20 @@ CASES = {
         ping_pong("self.log += [0] * 20  # here", "self.log = []"),
         "self.log has 5,0",
     ),
-    "endless loop": (in_rounds(receive="while True: pass  # here"), "has not returned"),
+    "endless loop": (
+        in_rounds(receive="while True: pass  # here"),
+        "receive of p0 does not return in round 1",
+    ),
 }
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_a_mistake_is_refused_at_its_line(name, write, monkeypatch):
-    monkeypatch.setattr(_engine, "HANDLER_SECONDS", 0.5 if name == "endless loop" else 60)
+def test_a_mistake_is_refused_at_its_line(name, write):
+    budget = 0.5 if name == "endless loop" else None
     source, expected = CASES[name]
     path = write(source)
     with pytest.raises(q.ProtocolError) as raised:
-        q.check(load(str(path), "P"), n=2 if "q.Protocol" in source else 3, f=1)
+        q.check(load(str(path), "P"), n=2 if "q.Protocol" in source else 3, f=1, budget=budget)
     assert expected in raised.value.message
     assert path.read_text().splitlines()[raised.value.lineno - 1].endswith("# here")
 

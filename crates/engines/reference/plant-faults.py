@@ -4,10 +4,12 @@
 Run it from the repository root. All faults go into one build, each behind a switch that the
 environment variable FAULT enables (mutant schemata: Untch, Offutt, Harrold 1993). A fault is found
 if the engines disagree on one of the cases that `cargo test` compares. Arguments select faults by
-number. With `histories` as the first argument, the faults go into the history checker.
+number. With `histories` as the first argument, the faults go into the history checker. With
+`verdicts` they go into `plan` and `judge`, and a fast test of the crate `quorate` must fail.
 """
 
 import collections
+import itertools
 import json
 import re
 import shutil
@@ -136,12 +138,52 @@ HISTORY_FAULTS = [
      "let count = if ON { 1 } else { permits(&operation.call.input) };"),
 ]
 
+PLAN = "crates/quorate/src/plan.rs"
+JUDGE = "crates/quorate/src/judge/"
+VERDICT_FAULTS = [
+    ("the plan drops --no-duplicates", PLAN,
+     "let engine = search.undecided.map_or(",
+     "let mut question = question; question.model.no_duplicates &= !ON; let engine = search.undecided.map_or("),
+    ("the plan takes the usual bounds for the given ones", PLAN,
+     "_ if has_counts ||",
+     "_ if has_counts && !ON ||"),
+    ("the plan drops a named traitor", PLAN,
+     "None => in_rounds(asked)?,",
+     "None if ON => in_rounds(&asked.with(asked.question.clone().script(Default::default()))?)?, None => in_rounds(asked)?,"),
+    ("the plan searches other groups than the given one", PLAN,
+     "if !asked.is_open() {",
+     "if !asked.is_open() && !ON {"),
+    ("the judge forgets a cut-off", JUDGE + "coverage.rs",
+     "Finding::CutOff(limits) => limits,",
+     "Finding::CutOff(limits) => if ON { &[][..] } else { limits },"),
+    ("a proof for another size counts", JUDGE + "coverage.rs",
+     "given.group == asked.group,",
+     "(ON || given.group == asked.group),"),
+    ("a proof for FIFO links counts for all links", JUDGE + "coverage.rs",
+     "fifo >= scope.fifo",
+     "(ON || fifo >= scope.fifo)"),
+    ("a proof with fewer timeouts counts", JUDGE + "coverage.rs",
+     "reaches(scope.timeouts_max, max_timeouts)",
+     "(ON || reaches(scope.timeouts_max, max_timeouts))"),
+    ("a run of another size counts", JUDGE + "admission.rs",
+     "given.group.n == asked.group.n",
+     "ON || given.group.n == asked.group.n"),
+    ("a run with duplicates counts where there are none", JUDGE + "admission.rs",
+     "made.duplicates <= duplicates",
+     "ON || made.duplicates <= duplicates"),
+    ("the judge forgets that the plan was cut short", JUDGE + "mod.rs",
+     "cut_short(evidence).filter(",
+     "cut_short(evidence).filter(|_| !ON).filter("),
+]
+
 # The faults, the crates that get them, cargo's target that compares, and the arguments of its runs.
 Suite = collections.namedtuple("Suite", "faults crates target runs")
 ENGINES = Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], "-p quorate-reference",
                 [[str(cases), "--first", str(first)] for first, cases in SEEDS])
 HISTORIES = Suite(HISTORY_FAULTS, ["judge/history"], "-p quorate-history --test reference",
                   [["--exact", "the_checker_agrees_with_the_reference"]])
+VERDICTS = Suite(VERDICT_FAULTS, ["quorate"], "-p quorate --tests",
+                 [["judge::"], ["a_plan_"], ["generated_protocols"]])
 
 SWITCH = """
 fn is_planted(number: usize) -> bool {
@@ -152,11 +194,8 @@ fn is_planted(number: usize) -> bool {
 """
 
 
-def build(suite, copy):
-    """Copies the sources, plants all faults, and returns the path of the program."""
-    for name in subprocess.check_output(["git", "ls-files"], text=True).splitlines():
-        (copy / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy2(name, copy / name, follow_symlinks=False)
+def plant(suite, copy):
+    """Plants all faults in a copy of the sources."""
     for number, (what, name, right, wrong) in enumerate(suite.faults, 1):
         text = (copy / name).read_text()
         if text.count(right) != 1:
@@ -165,19 +204,28 @@ def build(suite, copy):
     for crate in suite.crates:
         with open(copy / f"crates/{crate}/src/lib.rs", "a") as lib:
             lib.write(SWITCH)
+
+
+def build(suite, copy):
+    """Copies the sources, plants all faults, and returns the paths of the programs."""
+    for name in subprocess.check_output(["git", "ls-files"], text=True).splitlines():
+        (copy / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(name, copy / name, follow_symlinks=False)
+    plant(suite, copy)
     command = ["cargo", "build", "--quiet", "--profile", "test", *suite.target.split(),
                "--message-format", "json-render-diagnostics"]
     built = map(json.loads, subprocess.check_output(command, cwd=copy, text=True).splitlines())
-    return [one["executable"] for one in built if one.get("executable")][-1]
+    return [one["executable"] for one in built if one.get("executable")]
 
 
-def first_disagreement(suite, program, number):
+def first_disagreement(suite, programs, number):
     """Returns the first disagreement reported with fault `number` on (0 for no fault), or None."""
-    for arguments in suite.runs:
+    for arguments, program in itertools.product(suite.runs, programs):
         command = [program, *arguments]
         environment = {"FAULT": str(number)}
         ran = subprocess.run(command, env=environment, capture_output=True, text=True)
         lines = [line for line in ran.stdout.splitlines() if line.startswith("seed ")]
+        lines += re.findall(r"^test (?:\w+::)*(\w+) \.\.\. FAILED", ran.stdout, re.M)
         if lines:
             return lines[0]
         ran.check_returncode()
@@ -185,16 +233,16 @@ def first_disagreement(suite, program, number):
 
 
 def main():
-    suite = HISTORIES if sys.argv[1:2] == ["histories"] else ENGINES
-    words = sys.argv[2 if suite is HISTORIES else 1:]
+    suite = {"histories": HISTORIES, "verdicts": VERDICTS}.get("".join(sys.argv[1:2]), ENGINES)
+    words = sys.argv[1 if suite is ENGINES else 2:]
     numbers = [int(word) for word in words] or range(1, len(suite.faults) + 1)
     missed = 0
     with tempfile.TemporaryDirectory() as copy:
-        program = build(suite, Path(copy))
-        if line := first_disagreement(suite, program, 0):
+        programs = build(suite, Path(copy))
+        if line := first_disagreement(suite, programs, 0):
             sys.exit(f"there is a disagreement without any fault: {line}")
         for number in numbers:
-            line = first_disagreement(suite, program, number)
+            line = first_disagreement(suite, programs, number)
             missed += line is None
             print(f"{number:2} {suite.faults[number - 1][0]}: {(line or 'MISSED').split(':')[0]}", flush=True)
     print(f"{len(numbers) - missed} of {len(numbers)} faults were found")

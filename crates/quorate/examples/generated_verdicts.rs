@@ -6,7 +6,8 @@
 
 use quorate::kernel::{Description, Faults, Group, Links, Timing, Value};
 use quorate::problems::Consensus;
-use quorate::{CatalogueEntry, Program, Question};
+use quorate::question::Values;
+use quorate::{Catalogue, CatalogueEntry, Question};
 use quorate_reference::generator::{
     GeneratedCase, MessagePassingTestCase, ProblemKind, RoundRuleInterpreter, RuleInterpreter,
     SynchronousTestCase,
@@ -17,8 +18,7 @@ use serde_json::json;
 const PROMISES: &[&str] = &["agreement", "irrevocability", "integrity", "termination"];
 
 fn question(group: Group, faults: Faults) -> Question {
-    let budget = Some("2s".into());
-    Question { budget, ..Question::new(group.n, group.f).faults(faults) }
+    Question::new(group.n, group.f).faults(faults)
 }
 
 fn in_rounds(case: SynchronousTestCase, description: Description) -> (CatalogueEntry, Question) {
@@ -45,10 +45,10 @@ fn on_a_network(
         }
     };
     let input = |lists: &Vec<Vec<Value>>| lists[0].first().map_or("-".into(), Value::to_string);
-    question.inputs = Some(parameters.requests.iter().map(input).collect());
-    question.timing = parameters.partial_synchrony.then_some(Timing::Partial);
-    question.search.no_duplicates = parameters.links == Links::Lossy;
-    (question.fifo, question.links) = (parameters.fifo, Some(parameters.links));
+    question.subject.inputs = parameters.requests.iter().map(input).collect();
+    question.model.timing = parameters.partial_synchrony.then_some(Timing::Partial);
+    question.model.no_duplicates = parameters.links == Links::Lossy;
+    (question.model.fifo, question.model.links) = (parameters.fifo, Some(parameters.links));
     let configure = move |_: &_| Ok(table.clone());
     (CatalogueEntry::of::<RuleInterpreter<Consensus>>(description, configure), question)
 }
@@ -67,15 +67,16 @@ fn main() {
             _ => None,
         }
     });
-    for (seed, table, (entry, question)) in cases.take(number(2).unwrap_or(10) as usize) {
+    for (seed, table, (entry, mut question)) in cases.take(number(2).unwrap_or(10) as usize) {
         let values = if table.contains("values: 3") { 3 } else { 2 };
-        let options = format!("{question} --values {values}");
+        question.subject.values = Some(Values::Count(values));
+        question.budget.budget = Some(std::time::Duration::from_secs(2));
+        let (keys, mut catalogue) = (json!(question), Catalogue::known().clone());
+        catalogue.add(entry);
         // Without symmetry the verdict does not rest on what the table declares.
-        let line = format!("quorate check generated {options} --no-symmetry --threads 1");
-        let verdict = Program::new().with_entry(entry).answer(&line).map(|it| it.json()).ok();
-        println!(
-            "{}",
-            json!({"seed": seed, "table": table, "options": options, "verdict": verdict})
-        );
+        (question.search.no_symmetry, question.budget.threads) = (true, Some(1));
+        let verdict =
+            quorate::ask(&catalogue, &question.protocol("generated")).map(|it| it.json()).ok();
+        println!("{}", json!({"seed": seed, "table": table, "question": keys, "verdict": verdict}));
     }
 }

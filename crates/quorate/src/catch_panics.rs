@@ -46,7 +46,7 @@ pub(crate) fn call<T>(name: &'static str, work: impl FnOnce() -> T) -> Result<T,
 ///
 /// # Errors
 /// The panic, as "panics at FILE:LINE:COLUMN: MESSAGE".
-pub(crate) fn contain<T>(work: impl FnOnce() -> T) -> Result<T, String> {
+pub fn contain<T>(work: impl FnOnce() -> T) -> Result<T, String> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let hook = std::panic::take_hook();

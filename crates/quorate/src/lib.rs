@@ -37,47 +37,32 @@
 //! # Ok::<(), quorate::Error>(())
 //! ```
 //!
-//! [`check`], [`run`] and [`sweep`] examine the protocols of the catalogue. [`Program`] is the
-//! whole `quorate` program, to which you can add protocols of your own.
+//! [`check`], [`run()`] and [`sweep`] ask about the protocols of the catalogue. The crate
+//! `quorate-cli`
+//! has the program `quorate`, to which you can add protocols of your own.
 //!
-//! # Features
+//! [`ask()`] has three steps. [`plan()`] lists the [`Job`]s of a question, each job gives
+//! [`Evidence`], and [`judge()`] compares that with what was asked.
 //!
-//! - `lab` (default): the command `lab`, with its page.
-//! - `sockets`: `up` runs any protocol, also your own, as real processes. Unix only.
-//! - `hosts`: `check --hosts` shares a search among machines.
+//! With the feature `hosts`, a search can be shared among machines.
 
-// Some engine code is used only by the commands behind these features.
-#![cfg_attr(not(all(feature = "lab", feature = "sockets")), allow(dead_code))]
-
-mod all_sizes;
+pub mod all_sizes;
+mod ask;
 mod catch_panics;
-mod check;
-mod command_line;
-mod commands;
-mod course;
 #[cfg(feature = "hosts")]
 mod distributed_search;
-mod engine;
-mod errata;
-mod exercise;
-mod explain;
-mod harden;
-mod help;
-mod input;
-mod introductory_tour;
-#[cfg(feature = "lab")]
-mod lab;
-mod program;
-mod prove;
-mod report;
+pub mod engine;
+mod error;
+mod evidence;
+pub mod experiment;
+mod judge;
+mod plan;
+mod progress;
+pub mod question;
 mod run;
-mod sockets;
-mod stored_command;
-mod subcommand_dispatch;
+pub mod script;
 mod subject;
-mod sweep;
-mod verdict;
-mod vocabulary;
+pub mod verdict;
 
 /// The types, traits and macros needed to write and check a protocol of your own.
 pub mod prelude {
@@ -101,21 +86,25 @@ pub mod prelude {
         Scope, Synchronous, ThresholdHandlers, ThresholdRounds,
     };
 
-    pub use crate::{Outcome, Program, Question, Verdict, protocol, rounds};
+    pub use crate::{Outcome, Question, Script, Verdict, protocol, rounds};
 }
 
-pub use catch_panics::Exception;
-pub use engine::progress_display::{ProgressHandler, set_progress_handler};
-pub use input::question::{
-    ByzantineAdversary, CommaSeparatedList, ExpectedVerdict, Fairness, Question, SearchBounds,
-    ValueDomainSpec,
-};
-pub use program::{PendingOutput, Program};
+pub use ask::{ask, ask_unwatched, check, gather, replay, run, sweep};
+pub use catch_panics::{Exception, contain};
+pub use error::{Error, Result};
+pub use evidence::{Evidence, Stop};
+pub use experiment::Experiment;
+pub use judge::{Verdict, judge};
+pub use plan::{Effort, Engine, Job, When, plan};
+pub use progress::{Progress, ProgressHandler, set_progress_handler};
+pub use question::{Method, Question};
 pub use quorate_catalogue::{Catalogue, CatalogueEntry};
 pub use quorate_kernel as kernel;
 pub use quorate_problems as problems;
 pub use quorate_protocols as protocols;
 pub use quorate_threshold as threshold;
 pub use quorate_trace as trace;
-pub use subject::{Subject, check, protocol, protocol_as, rounds, rounds_as, run, sweep};
-pub use verdict::{Error, Outcome, Result, Verdict};
+pub use quorate_trace::Outcome;
+pub use run::{Fault, PointOfNoReturn, ProcessSummary, Run, Witness};
+pub use script::Script;
+pub use subject::{Subject, protocol, protocol_as, rounds, rounds_as};

@@ -1,8 +1,6 @@
-//! The library's entry points: check, run or sweep a protocol, given by its type or by its
-//! catalogue name.
+//! A protocol of your own, with its invariants.
 
 use std::marker::PhantomData;
-use std::str::FromStr;
 
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::any::{State, StateProperty};
@@ -10,45 +8,14 @@ use quorate_kernel::{Description, Monitor, Problem, Protocol, Requirement};
 use quorate_protocols::CataloguedRoundProtocol;
 use quorate_threshold::{Extract, SymbolicCode};
 
-use crate::input::question::Question;
-use crate::input::scenario_file::ScenarioFile;
-use crate::stored_command::VerificationMethod;
-use crate::verdict::{Error, Result, Verdict};
-
-/// Model-checks a protocol or scenario of the catalogue, as `quorate check` does.
-///
-/// # Errors
-/// If the question is invalid. A violation is not an error: see [`Verdict`].
-pub fn check(question: &Question) -> Result<Verdict> {
-    answer(VerificationMethod::Check, Catalogue::known(), question.clone())
-}
-
-/// Simulates one run of a protocol or scenario of the catalogue, as `quorate run` does.
-///
-/// # Errors
-/// If the question is invalid.
-pub fn run(question: &Question) -> Result<Verdict> {
-    answer(VerificationMethod::Run, Catalogue::known(), question.clone())
-}
-
-/// Simulates `runs` random runs of a protocol of the catalogue, as `quorate sweep` does.
-///
-/// # Errors
-/// If the question is invalid.
-pub fn sweep(question: &Question, runs: u64) -> Result<Verdict> {
-    answer(VerificationMethod::Sweep(runs), Catalogue::known(), question.clone())
-}
-
-fn answer(
-    engine: VerificationMethod,
-    catalogue: &Catalogue,
-    question: Question,
-) -> Result<Verdict> {
-    Ok(Verdict(engine.answer(catalogue, question)?))
-}
+use crate::ask::ask;
+use crate::error::{Error, Result};
+use crate::judge::Verdict;
+use crate::question::{Method, Question};
 
 /// A protocol under test: protocol `P` for problem `Q`, with any additional invariants and
-/// properties. Check it against a [`Question`], or add it to a [`Program`](crate::Program).
+/// properties. Check it against a [`Question`], or add it to a `Program` of the crate
+/// `quorate-cli`.
 #[derive(Clone, Debug)]
 pub struct Subject<P, Q> {
     pub(crate) entry: CatalogueEntry,
@@ -140,7 +107,7 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     /// # Errors
     /// If the question is invalid. A violation is not an error: see [`Verdict`].
     pub fn check(&self, question: &Question) -> Result<Verdict> {
-        self.answer_with(VerificationMethod::Check, question)
+        self.answer_with(Method::Check, question)
     }
 
     /// Simulates one run of this protocol, with the group size, inputs and faults that `question`
@@ -149,7 +116,7 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     /// # Errors
     /// If the question is invalid.
     pub fn run(&self, question: &Question) -> Result<Verdict> {
-        self.answer_with(VerificationMethod::Run, question)
+        self.answer_with(Method::Run, question)
     }
 
     /// Simulates `runs` random runs of this protocol in virtual time.
@@ -157,28 +124,26 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     /// # Errors
     /// If the question is invalid.
     pub fn sweep(&self, question: &Question, runs: u64) -> Result<Verdict> {
-        self.answer_with(VerificationMethod::Sweep(runs), question)
+        self.answer_with(Method::Sweep, &question.clone().runs(runs))
     }
 
-    fn answer_with(&self, engine: VerificationMethod, question: &Question) -> Result<Verdict> {
-        if let Some(other) = question.protocol.as_ref().filter(|name| *name != self.name()) {
+    fn answer_with(&self, method: Method, question: &Question) -> Result<Verdict> {
+        if let Some(other) = question.subject.protocol.as_ref().filter(|name| *name != self.name())
+        {
             let name = self.name();
-            return Err(Error::Question(format!(
+            return Err(Error::question(format!(
                 "the question names the protocol {other}, but is asked of {name}: leave its field \
                  `protocol` empty"
             )));
         }
         let mut catalogue = Catalogue::known().clone();
         catalogue.add(self.entry.clone());
-        answer(engine, &catalogue, question.clone().protocol(self.name()))
+        ask(&catalogue, &Question { method, ..question.clone().protocol(self.name()) })
     }
 }
 
-/// Parses the TOML text of a scenario file, whose keys are the command-line options.
-impl FromStr for Question {
-    type Err = Error;
-
-    fn from_str(text: &str) -> Result<Self> {
-        Ok(ScenarioFile::of("the scenario", text).parse()?)
+impl<P, Q> From<Subject<P, Q>> for CatalogueEntry {
+    fn from(subject: Subject<P, Q>) -> Self {
+        subject.entry
     }
 }

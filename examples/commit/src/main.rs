@@ -5,22 +5,24 @@
 
 use quorate::Result;
 use quorate::prelude::*;
+use quorate::script::Event;
 
 /// Three processes vote yes, and each message takes 10 ms.
-fn voting(protocol: &str) -> Question {
-    let (choices, delay) = (vec!["first".into()], Some("10ms".into()));
-    Question { choices, delay, ..Question::new(3, 1).protocol(protocol) }
+fn voting(protocol: &str, fault: Script) -> Question {
+    let mut question = Question::new(3, 1).protocol(protocol).script(fault);
+    question.script.extend([Event::FirstChoices(true), Event::Delay { min: 10_000, max: 10_000 }]);
+    question
 }
 
 /// The coordinator crashes before it has announced its decision.
 fn blocked() -> Result<Verdict> {
-    quorate::run(&Question { crash: vec!["p0@15ms".into()], ..voting("two-phase-commit") })
+    quorate::run(&voting("two-phase-commit", "crash p0@15ms".parse()?))
 }
 
 /// The coordinator is partitioned away before the others learn that all voted yes.
 fn partitioned() -> Result<Verdict> {
-    let partition = vec!["p0|p1,p2@25ms..500ms".into()];
-    quorate::run(&Question { partition, ..voting("three-phase-commit").timing(Timing::Partial) })
+    let partition = "partition p0|p1,p2@25ms..500ms".parse()?;
+    quorate::run(&voting("three-phase-commit", partition).timing(Timing::Partial))
 }
 
 fn main() -> Result<()> {
@@ -42,7 +44,7 @@ mod tests {
     #[ignore = "slow: a check without bounds"]
     fn two_phase_commit_never_disagrees() -> Result<()> {
         let question = Question::new(3, 1).protocol("two-phase-commit");
-        let question = question.inputs("commit,commit,abort").require("uniform-agreement");
+        let question = question.inputs(["commit", "commit", "abort"]).require("uniform-agreement");
         quorate::check(&question)?.assert_no_violation();
         Ok(())
     }

@@ -37,7 +37,7 @@ fn shop<const CHECKED: bool>() -> quorate::Subject<Raft, ReplicatedLog> {
 }
 
 fn main() -> ExitCode {
-    Program::new().with(shop::<true>()).run()
+    quorate_cli::Program::new().with(shop::<true>()).run()
 }
 
 #[cfg(test)]

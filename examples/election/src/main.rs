@@ -102,7 +102,7 @@ fn election() -> quorate::Subject<Election, Unspecified> {
 }
 
 fn main() -> std::process::ExitCode {
-    Program::new().with(election()).run()
+    quorate_cli::Program::new().with(election()).run()
 }
 
 #[cfg(test)]

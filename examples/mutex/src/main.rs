@@ -135,7 +135,7 @@ fn served(
 }
 
 fn main() -> std::process::ExitCode {
-    Program::new().with(served(protocol())).run()
+    quorate_cli::Program::new().with(served(protocol())).run()
 }
 
 #[cfg(test)]

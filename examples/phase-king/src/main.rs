@@ -60,7 +60,7 @@ impl ThresholdRounds for MyKing {
 }
 
 fn main() -> ExitCode {
-    Program::new().with(rounds::<Synchronous<MyKing>>().with_automaton()).run()
+    quorate_cli::Program::new().with(rounds::<Synchronous<MyKing>>().with_automaton()).run()
 }
 
 #[cfg(test)]

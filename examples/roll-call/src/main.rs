@@ -30,5 +30,5 @@ impl Protocol for RollCall {
 }
 
 fn main() -> std::process::ExitCode {
-    Program::new().protocol::<RollCall>().run()
+    quorate_cli::Program::new().protocol::<RollCall>().run()
 }

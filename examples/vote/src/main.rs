@@ -120,7 +120,7 @@ impl Protocol for Votes {
 }
 
 fn main() -> ExitCode {
-    Program::new().protocol::<Votes>().run()
+    quorate_cli::Program::new().protocol::<Votes>().run()
 }
 
 #[cfg(test)]
@@ -138,7 +138,7 @@ mod tests {
     #[ignore = "slow: a check without bounds"]
     fn it_is_sampled_and_never_proved() -> quorate::Result<()> {
         let verdict = protocol::<Votes>().check(&Question::new(3, 1))?;
-        assert_eq!(verdict.outcome(), Outcome::NoViolation, "{verdict}");
+        assert_eq!(verdict.outcome, Outcome::NoViolation, "{verdict}");
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-//! Builds `quorate` as compressed WebAssembly for the browser lab.
+//! Builds the course as compressed WebAssembly for the browser lab.
 
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::{env, fs};
 use zopfli::{Format, Options};
 
 /// The path of the compressed WebAssembly file, relative to the project root.
-const OUTPUT_PATH: &str = "crates/quorate/src/lab/quorate.wasm.gz";
+const OUTPUT_PATH: &str = "crates/front/course/src/lab/quorate.wasm.gz";
 
 /// The target triple for compiling `quorate` to WebAssembly.
 const TARGET: &str = "wasm32-wasip1";
@@ -26,7 +26,7 @@ const SIZE_MAX: usize = 5_000_000;
 /// The number of Zopfli iterations.
 const PASSES: NonZeroU64 = NonZeroU64::new(5).unwrap();
 
-/// Builds `quorate` as WebAssembly for the browser lab, compresses it, and writes it to
+/// Builds the course as WebAssembly for the browser lab, compresses it, and writes it to
 /// `OUTPUT_PATH`. The lab's test `answers.js` detects when a rebuild is needed.
 ///
 /// # Errors
@@ -55,7 +55,7 @@ fn compile(root: &Path) -> Result<PathBuf, String> {
     let start = Path::new(LIBC).join("crt1-command.o");
     let mut flags = vec![STACK.to_owned()];
     let mut cargo = super::cargo();
-    cargo.args(["build", "--package", "quorate", "--bin", "quorate", "--no-default-features"]);
+    cargo.args(["build", "--package", "quorate-course", "--bins", "--features", "worker"]);
     cargo.args(["--profile", "web", "--locked", "--target", TARGET]);
     if library.is_dir() && start.is_file() {
         // Build the standard library too. That is unstable, but needs no additional toolchain.
@@ -74,7 +74,7 @@ fn compile(root: &Path) -> Result<PathBuf, String> {
     if !super::succeeds(&mut cargo) {
         return Err("the program cannot be built for WebAssembly".into());
     }
-    Ok(target.join(TARGET).join("web/quorate.wasm"))
+    Ok(target.join(TARGET).join("web/quorate-lab.wasm"))
 }
 
 /// Returns flags that replace machine-specific directories with fixed names, for a reproducible

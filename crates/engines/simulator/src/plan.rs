@@ -197,7 +197,7 @@ impl RunPlan {
 
     /// Returns the permanently faulty processes: omitting, Byzantine, declared faulty, or crashed
     /// without a restart.
-    pub(crate) fn failing(&self) -> ProcessSet {
+    pub fn failing(&self) -> ProcessSet {
         let identity =
             self.faulty.iter().copied().chain(self.omitting.iter().map(|one| one.process));
         let mut failing: ProcessSet = identity.chain(self.byzantine().iter()).collect();

@@ -1,132 +1,187 @@
-//! Help, completions and manual pages.
+//! The help of each command: examples, exit codes, and the options that `-h` shows.
 
-use std::path::PathBuf;
+use clap::{Arg, Command, CommandFactory};
+use quorate::Method;
+use quorate::question::{Key, Keyword as _, Section};
+use quorate_terminal::executables::{PYTHON, STORE, TEST};
+use quorate_terminal::help::{CommandExamples, with_examples};
 
-use clap::{Command, Subcommand};
+use crate::command_line::Cli;
 
-use crate::command_error::{CommandError, exit};
-use crate::executables::name;
-use crate::output::print;
+/// The options that `-h` shows for commands with too many to list.
+const SHORT_HELP_OPTIONS: &[&str] = &[
+    "protocol",
+    "n",
+    "f",
+    "values",
+    "set",
+    "mutant",
+    "signed",
+    "rounds",
+    "inputs",
+    "require",
+    "faults",
+    "timing",
+    "links",
+    "traitor",
+    "crash",
+    "lie",
+    "max-timeouts",
+    "all-sizes",
+    "runs",
+    "budget",
+    "svg",
+    "trace",
+    "verbose",
+];
+/// The additional options that `harden -h` shows.
+const HARDEN_SHORT_HELP_OPTIONS: &[&str] = &["protocol", "upsets", "mission", "every", "target"];
 
-/// A command with at most this many options shows all of them under `-h`.
-const SHORT_HELP_OPTIONS_MAX: usize = 16;
-/// An option with at most this many possible values lists them under `-h`.
-const SHORT_HELP_VALUES_MAX: usize = 12;
-
-/// The help text on the exit codes that all commands share.
-const EXIT_CODES_HELP: &str = "Exit codes:
-   0  as expected
-   2  the command line is wrong
-   3  a file is unreadable, malformed or incompatible
-  10  agreement or another safety requirement is violated
-  11  validity is violated
-  12  termination is violated
-  20  no verdict: the time or the memory was used up
-  70  an error in quorate
-With --expect: 0 if the verdict is as expected, else 1.";
-
-/// A command's name and two examples, each a description and a command line. `$0` stands for the
-/// program's name.
-pub type CommandExamples = (&'static str, [(&'static str, &'static str); 2]);
-
-const DOCS_EXAMPLES: &[CommandExamples] = &[
+/// Two examples per command, each a description and a command line.
+const EXAMPLES: &[CommandExamples] = &[
     (
-        "completions",
+        "list",
         [
-            ("For bash", "$0 completions bash >> ~/.bash_completion"),
-            ("For fish", "$0 completions fish > ~/.config/fish/completions/$0.fish"),
+            ("All protocols", "quorate list"),
+            ("Known bugs, each with the command that exposes it", "quorate list --museum"),
         ],
     ),
-    ("man", [("Write the pages", "$0 man pages"), ("Read the first", "man pages/$0.1")]),
+    (
+        "advise",
+        [
+            ("Four processes, one of them may lie", "quorate advise -n 4 -f 1 --faults byzantine"),
+            ("No bound on delays", "quorate advise -n 3 -f 1 --timing asynchronous"),
+        ],
+    ),
+    (
+        "explain",
+        [("The rules of a protocol", "quorate explain raft"), ("A term", "quorate explain quorum")],
+    ),
+    (
+        "run",
+        [
+            ("Four generals, of whom one lies", "quorate run om -n 4 --traitor p3"),
+            (
+                "Paxos with a crash, as a picture",
+                "quorate run paxos --crash p0@3ms --svg paxos.svg",
+            ),
+        ],
+    ),
+    (
+        "check",
+        [
+            ("Three generals are too few", "quorate check om -n 3 -f 1"),
+            ("Raft with a known bug", "quorate check raft --mutant votes-twice"),
+        ],
+    ),
+    (
+        "sweep",
+        [
+            ("How long Paxos takes to decide", "quorate sweep paxos --runs 1000"),
+            ("One Byzantine process among five", "quorate sweep phase-king -n 5 -f 1 --runs 1000"),
+        ],
+    ),
+    (
+        "errata",
+        [
+            ("All errors", "quorate errata"),
+            ("One of them: its story and its shortest run", "quorate errata raft-one-server"),
+        ],
+    ),
+    (
+        "prove",
+        [
+            ("One round is not enough if a process may crash", "quorate prove rounds -n 3 -f 1"),
+            ("Three processes cannot tolerate a traitor", "quorate prove traitors -n 3 -f 1"),
+        ],
+    ),
+    (
+        "replay",
+        [
+            ("Save a run", "quorate run om --traitor p3 --trace om.json"),
+            ("Make the same run again, with all states", "quorate replay om.json -v"),
+        ],
+    ),
+    (
+        "harden",
+        [
+            (
+                "Three generals in low orbit for ten years",
+                "quorate harden om -n 3 --upsets 4e-7/bit/day --for 10y --target 1e-9",
+            ),
+            ("As a picture", "quorate harden phase-king -n 5 --svg harden.svg"),
+        ],
+    ),
+    (
+        "exercise",
+        [
+            ("The exercises of a first course", "quorate exercise"),
+            ("Check an answer", "quorate exercise four-generals-who-lies --answer p3"),
+        ],
+    ),
+    (
+        "course",
+        [("The chapters", "quorate course"), ("One of them", "quorate course dead-or-slow")],
+    ),
+    (
+        "grade",
+        [
+            ("Links that students handed in", "quorate grade three-generals links.txt"),
+            ("Protocols in Python", "quorate grade assignment.toml alice.py bob.py"),
+        ],
+    ),
+    (
+        "up",
+        [
+            ("A key-value store on three processes", "quorate up raft"),
+            ("One decision with a traitor", "quorate up phase-king -n 5 --traitor p4"),
+        ],
+    ),
+    (
+        "lab",
+        [
+            ("Serve the page on this machine", "quorate lab"),
+            ("Export it as a static site", "quorate lab --out site"),
+        ],
+    ),
 ];
 
-/// The subcommands that generate shell completions and manual pages.
-#[derive(Subcommand, Debug)]
-pub enum DocsCommand {
-    /// Print the completions for a shell
-    Completions {
-        /// The shell to generate completions for
-        shell: clap_complete::Shell,
-    },
-    /// Write the manual pages
-    Man {
-        /// An existing folder for the pages
-        folder: PathBuf,
-    },
-}
-
-impl DocsCommand {
-    /// Generates the completions or manual pages of `program`, and returns the exit code.
-    ///
-    /// # Errors
-    /// If the result cannot be written.
-    pub fn run(&self, mut program: Command) -> Result<u8, CommandError> {
-        match self {
-            Self::Completions { shell } => {
-                let mut out = Vec::new();
-                clap_complete::generate(*shell, &mut program, name(), &mut out);
-                print(&String::from_utf8_lossy(&out))?;
+/// Builds the clap command with the help of every subcommand. The subcommands of the sibling
+/// programs and of the Python package are only listed.
+pub(crate) fn command() -> Command {
+    let is_common = |command: &str, option: &str| {
+        SHORT_HELP_OPTIONS.contains(&option)
+            || command == "harden" && HARDEN_SHORT_HELP_OPTIONS.contains(&option)
+    };
+    let mut all = with_examples(Cli::command(), EXAMPLES, is_common);
+    // Hide options that a command rejects. They are still parsed, so that the error can be
+    // specific.
+    for method in [Method::Run, Method::Check, Method::Sweep] {
+        let is_refused = |key: &Key| {
+            let is_event =
+                key.section == Section::Script && !matches!(key.name, "traitor" | "request");
+            let is_of_one_run =
+                matches!(key.name, "lie" | "twin" | "coin" | "cycle" | "crash-loss");
+            !key.applies_to(method)
+                || is_event && method == Method::Check
+                || is_of_one_run && method == Method::Sweep
+        };
+        let hide = |arg: Arg| {
+            if Key::find(arg.get_id().as_str()).is_ok_and(is_refused) {
+                arg.hide(true)
+            } else {
+                arg
             }
-            Self::Man { folder } => clap_mangen::generate_to(program, folder).map_err(|error| {
-                CommandError::file(format!("{} cannot be written: {error}", folder.display()))
-            })?,
+        };
+        all = all.mut_subcommand(method.word(), |command| command.mut_args(hide));
+    }
+    let own = all.get_subcommands().count();
+    let siblings = TEST.commands.iter().chain(STORE.commands).chain(PYTHON.commands);
+    for (index, (name, about)) in siblings.enumerate() {
+        if all.find_subcommand(name).is_none() {
+            all = all.subcommand(Command::new(name).about(about));
         }
-        Ok(exit::AS_EXPECTED)
+        all = all.mut_subcommand(name, |command| command.display_order(own + index));
     }
-}
-
-/// Adds examples and exit codes to a program's help. For a command with many options, `-h` shows
-/// only those for which `is_common(command name, option id)` is true.
-pub fn with_examples(
-    program: Command,
-    examples: &[CommandExamples],
-    is_common: fn(&str, &str) -> bool,
-) -> Command {
-    let mut program = program.bin_name(name()).after_long_help(EXIT_CODES_HELP);
-    for (command, examples) in examples.iter().chain(DOCS_EXAMPLES) {
-        // A program may lack a command, with a feature or on a system.
-        if program.find_subcommand(command).is_some() {
-            program = program.mut_subcommand(command, |it| with_help(it, examples, is_common));
-        }
-    }
-    program
-}
-
-fn with_help(
-    command: Command,
-    examples: &[(&str, &str)],
-    is_common: fn(&str, &str) -> bool,
-) -> Command {
-    let lines: Vec<String> =
-        examples.iter().map(|(what, line)| format!("  # {what}\n  {line}")).collect();
-    let examples = format!("Examples:\n{}", lines.join("\n").replace("$0", name()));
-    let long = format!("{examples}\n\n{EXIT_CODES_HELP}");
-    let (many, own) =
-        (command.get_arguments().count() > SHORT_HELP_OPTIONS_MAX, command.get_name().to_owned());
-    let shown = command.mut_args(|arg| {
-        let hidden = many && !is_common(&own, arg.get_id().as_str());
-        shorten_possible_values(arg.hide_short_help(hidden))
-    });
-    shown.after_help(examples).after_long_help(long)
-}
-
-/// Hides a long list of possible values from `-h`. `--help` lists those that have a description.
-fn shorten_possible_values(arg: clap::Arg) -> clap::Arg {
-    // Some lists are parsed from a file, which must not happen at every start.
-    if arg.is_hide_possible_values_set() {
-        return arg;
-    }
-    let values = arg.get_possible_values();
-    if values.len() <= SHORT_HELP_VALUES_MAX {
-        return arg;
-    }
-    let lines: String = values
-        .iter()
-        .filter_map(|value| Some(format!("\n- {}: {}", value.get_name(), value.get_help()?)))
-        .collect();
-    let help = arg.get_long_help().or(arg.get_help()).filter(|_| !lines.is_empty());
-    match help.map(|help| format!("{help}\n\nPossible values:{lines}")) {
-        Some(long) => arg.hide_possible_values(true).long_help(long),
-        None => arg.hide_possible_values(true),
-    }
+    all
 }

@@ -1,17 +1,37 @@
-//! Command-line support shared by `quorate`, `quorate-test` and `quorate-store`: exit codes,
-//! errors, help, units, output, and forwarding of commands between the programs.
+//! The program `quorate`, to which you can add protocols of your own.
 //!
+//! ```no_run
+//! use quorate::protocols::consensus::paxos::Paxos;
+//!
+//! fn main() -> std::process::ExitCode {
+//!     quorate_cli::Program::new().protocol::<Paxos>().run()
+//! }
 //! ```
-//! assert_eq!(quorate_cli::units::read_bytes("2K"), Ok(2048));
-//! assert_eq!(quorate_cli::text::plural(1500, "run"), "1,500 runs");
-//! ```
+//!
+//! # Features
+//!
+//! - `lab` (default): the command `lab`, with its page.
+//! - `sockets`: `up` runs any protocol, also your own, as real processes. Unix only.
+//! - `hosts`: `check --hosts` shares a search among machines.
 
-pub mod command_error;
-pub mod executables;
-pub mod file_io;
-pub mod help;
-#[cfg(feature = "processes")]
-pub mod local_cluster_processes;
-pub mod output;
-pub mod text;
-pub mod units;
+mod command_line;
+mod commands;
+mod completion;
+mod course;
+mod failure;
+mod harden;
+mod help;
+mod interpreter;
+mod program;
+mod progress;
+mod prove;
+mod question_args;
+pub mod report;
+mod siblings;
+mod sockets;
+mod tour;
+pub mod trace_files;
+
+pub use failure::Failure;
+pub use interpreter::{Interpreter, Noted};
+pub use program::Program;

@@ -28,23 +28,43 @@ const TIMED_STYLE: &str = include_str!("page/timed-page.css");
 /// step, the verdict with its witnesses, and all events. The trace is embedded, and the page loads
 /// nothing.
 pub fn html(trace: &Trace) -> String {
-    let scene = TraceIndex::new(trace);
+    let PageParts { picture, style, sentences } = page_parts(trace);
     let title = escape(&describe::heading(&trace.header));
-    let (timed_picture, timed_page, unit) = match scene.time {
-        Some(_) => (svg::TIMED_STYLE, TIMED_STYLE, "moment"),
-        None => ("", "", "round"),
-    };
+    let unit = if trace.header.time.is_some() { "moment" } else { "round" };
     let parts = [
         ("TITLE", title),
-        ("STYLE", format!("{}{timed_picture}\n{COLOURS_CSS}{STYLE}{timed_page}", svg::STYLE)),
+        ("STYLE", style),
         ("COST", escape(&describe::cost(trace))),
         ("REPRODUCE", escape(&trace.header.reproduce)),
-        ("PICTURE", svg::inline(&scene)),
-        ("DATA", data(&scene)),
+        ("PICTURE", picture),
+        ("DATA", data(trace, &sentences)),
         ("SCRIPT", format!("{CAUSES_JS}\n{MARKS_JS}\n{SCRIPT}")),
         ("UNIT", String::from(unit)),
     ];
     fill_template(PAGE, &parts)
+}
+
+/// What a page needs to show a run.
+#[derive(Clone, Debug)]
+pub struct PageParts {
+    /// The diagram, as an `svg` element.
+    pub picture: String,
+    /// The style sheet.
+    pub style: String,
+    /// A sentence for each event.
+    pub sentences: Vec<String>,
+}
+
+/// Draws and describes a run for a page.
+pub fn page_parts(trace: &Trace) -> PageParts {
+    let (scene, events) = (TraceIndex::new(trace), trace.events.iter().enumerate());
+    let (timed_picture, timed_page) =
+        if scene.time.is_some() { (svg::TIMED_STYLE, TIMED_STYLE) } else { ("", "") };
+    PageParts {
+        picture: svg::inline(&scene),
+        style: format!("{}{timed_picture}\n{COLOURS_CSS}{STYLE}{timed_page}", svg::STYLE),
+        sentences: events.map(|(at, event)| describe::event(&scene, at, event)).collect(),
+    }
 }
 
 /// Replaces each `{{NAME}}` in `page` with the part of that name. Substituted text is not expanded
@@ -69,10 +89,8 @@ pub fn fill_template(page: &str, parts: &[(&str, String)]) -> String {
 
 /// Returns the trace and the descriptions of its events as JSON, escaped for embedding in a
 /// `script` element.
-fn data(scene: &TraceIndex<'_>) -> String {
-    let events = scene.trace.events.iter().enumerate();
-    let words: Vec<String> = events.map(|(at, event)| describe::event(scene, at, event)).collect();
-    let trace = serde_json::to_string(scene.trace).unwrap_or_else(|_| String::from("null"));
+fn data(trace: &Trace, words: &[String]) -> String {
+    let trace = serde_json::to_string(trace).unwrap_or_else(|_| String::from("null"));
     let words = serde_json::to_string(&words).unwrap_or_else(|_| String::from("[]"));
     let json = format!("{{\"trace\":{trace},\"words\":{words}}}");
     let mut out = String::with_capacity(json.len());

@@ -8,9 +8,9 @@ mod judge;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_cli::command_error::CommandError;
-use quorate_cli::executables::{TEST, arguments};
-use quorate_cli::help::{CommandExamples, DocsCommand, with_examples};
+use quorate_terminal::command_error::CommandError;
+use quorate_terminal::executables::{TEST, arguments};
+use quorate_terminal::help::{CommandExamples, DocsCommand, with_examples};
 
 /// Test your own distributed system: its histories or its Maelstrom nodes
 #[derive(Parser, Debug)]

@@ -7,12 +7,15 @@
 
 extern crate alloc;
 
+mod outcome;
+pub mod text;
 pub mod validator;
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+pub use outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
 mod plan;

@@ -1,22 +1,36 @@
-//! Turns the options of `check --all-sizes` into an automaton and a theorem about it.
+//! Turns a question about all sizes into an automaton and a theorem about it.
+
+use std::collections::BTreeMap;
 
 use quorate_all_sizes::{FaultKind, Resilience, Sizes, Theorem, is_covered};
-use quorate_cli::command_error::CommandError;
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Bound, Faults, Group, Links, RequirementClass};
 use quorate_threshold::Extraction;
 use quorate_threshold::automaton::{Automaton, Body};
 
+use crate::all_sizes::AllSizes;
 use crate::catch_panics;
-use crate::engine::network_runner::NetworkRunner;
-use crate::engine::rounds_runner::RoundsRunner;
-use crate::input::experiment::ExperimentConfig;
-use crate::input::question::{Question, SearchBounds};
-use crate::report::{RequirementResult, Verdict, VerificationReport};
+use crate::engine::requirements;
+use crate::error::{Error, Result, refuse};
+use crate::evidence::{Evidence, Finding, Gap, Scope};
+use crate::experiment::{Experiment, Required};
+use crate::question::Size;
+use crate::verdict::Statistics;
 
-/// The options that a proof for all sizes honours, besides its own.
-const OPTIONS: &[&str] =
-    &["title", "n", "f", "values", "set", "mutant", "faults", "links", "require", "seed", "search"];
+/// The keys that a proof for all sizes honours.
+const HONOURED: &[&str] = &[
+    "n",
+    "f",
+    "values",
+    "set",
+    "mutant",
+    "faults",
+    "links",
+    "require",
+    "seed",
+    "all-sizes",
+    "weakest-bound",
+];
 
 /// The requirements on quorums, with their texts.
 const QUORUM_REQUIREMENTS: [(&str, &str); 2] = [
@@ -25,32 +39,20 @@ const QUORUM_REQUIREMENTS: [(&str, &str); 2] = [
 ];
 
 /// A question about all sizes.
-pub(crate) struct AllSizesQuestion {
-    pub(crate) experiment: ExperimentConfig,
-    pub(crate) automaton: Automaton,
+pub(super) struct AllSizesQuestion {
+    pub(super) experiment: Experiment,
+    pub(super) automaton: Automaton,
     /// It has those of the requirements that the method covers.
-    pub(crate) theorem: Theorem,
-    /// A report with a line for each requirement that is asked about, all inconclusive.
-    pub(crate) report: VerificationReport,
-}
-
-/// Returns the first option of a question that a proof for all sizes cannot honour.
-pub(crate) fn foreign_option(question: &Question) -> Option<String> {
-    let search = SearchBounds { all_sizes: false, weakest_bound: false, ..question.search.clone() };
-    let bounds = Question { search, ..Question::default() }.table();
-    let bounds = bounds.values().filter_map(|it| it.as_table()).flat_map(|it| it.keys());
-    let is_foreign = |key: &&String| {
-        !OPTIONS.iter().chain(&["protocol", "expect", "budget"]).any(|it| it == key)
-    };
-    question.table().keys().filter(is_foreign).chain(bounds).next().cloned()
+    pub(super) theorem: Theorem,
+    pub(super) required: Vec<Required>,
 }
 
 /// Reads the automaton of a protocol off its handlers.
 pub(crate) fn extract(
-    experiment: &ExperimentConfig,
+    experiment: &Experiment,
     faults: FaultKind,
     has_restarts: bool,
-) -> Result<Automaton, CommandError> {
+) -> Result<Automaton> {
     let name = experiment.descriptor.name;
     let Some(code) = &experiment.code.symbolic else {
         let remedy = match experiment.is_user_defined {
@@ -60,7 +62,7 @@ pub(crate) fn extract(
             }
             false => "check one size with -n and -f",
         };
-        return Err(CommandError::usage(format!(
+        return Err(Error::question(format!(
             "{name} cannot be proved for all sizes: its handlers see the names of processes or \
              keep numbers in their state, and do not only count messages; {remedy}"
         )));
@@ -79,47 +81,56 @@ pub(crate) fn extract(
     let automaton = catch_panics::contain(read).map_err(|panic| format!("on some path it {panic}"));
     automaton
         .and_then(|it| it)
-        .map_err(|why| CommandError::usage(format!("{name} cannot be proved for all sizes: {why}")))
+        .map_err(|why| Error::question(format!("{name} cannot be proved for all sizes: {why}")))
 }
 
 impl AllSizesQuestion {
-    pub(crate) fn new(experiment: &ExperimentConfig) -> Result<Self, CommandError> {
-        if let Some(option) = foreign_option(&experiment.question) {
-            return Err(CommandError::usage(format!(
-                "a proof for all sizes covers every input and every fault of the protocol's model: leave out --{option}"
-            )));
+    pub(super) fn new(experiment: &Experiment) -> Result<Self> {
+        if let Some(key) = experiment.question.key_other_than(HONOURED) {
+            refuse!(key => "a proof for all sizes covers every input and every fault of the \
+                protocol's model: leave out --{key}");
         }
         let faults = match experiment.faults {
             Faults::None => FaultKind::None,
             Faults::Crash => FaultKind::Crash,
             Faults::Byzantine => FaultKind::Byzantine,
             _ => {
-                return Err(CommandError::usage(
-                    "a proof for all sizes knows crashes and traitors, and no omissions: check one size with -n and -f",
-                ));
+                refuse!("faults" => "a proof for all sizes knows crashes and traitors, and no \
+                    omissions: check one size with -n and -f")
             }
         };
-        let conditions = experiment.timed.as_ref().map(|timed| &timed.conditions);
-        if experiment.descriptor.in_rounds && (conditions.is_some() || experiment.losses > 0) {
-            return Err(CommandError::usage(
-                "a proof for all sizes knows synchronous rounds only without losses: leave out --links",
-            ));
+        if experiment.descriptor.in_rounds && experiment.given_links().is_some() {
+            refuse!("links" => "a proof for all sizes knows synchronous rounds only without \
+                losses: leave out --links");
         }
-        let has_restarts = conditions.is_some_and(|it| it.restarts);
-        let has_losses = conditions.is_some_and(|it| it.links == Links::Lossy);
-        let is_quorum = |name: &String| QUORUM_REQUIREMENTS.iter().any(|(it, _)| it == name);
-        let mut plain = experiment.clone();
-        plain.require.retain(|name| !is_quorum(name));
-        let mut report = empty_report(&plain)?;
+        let has_restarts = experiment.model().is_some_and(|it| it.restarts);
+        let has_losses = experiment.model().is_some_and(|it| it.links == Links::Lossy);
+        let (mut plain, named) = (experiment.clone(), &experiment.question.subject.require);
+        plain
+            .question
+            .subject
+            .require
+            .retain(|name| QUORUM_REQUIREMENTS.iter().all(|(it, _)| it != name));
+        let is_only_quorums = plain.question.subject.require.is_empty() && !named.is_empty();
+        let own = requirements(&plain)?
+            .0
+            .into_iter()
+            .filter(|it| !is_no_panic(it.name) && !is_only_quorums);
         let automaton = extract(experiment, faults, has_restarts)?;
-        let is_only_quorums = plain.require.is_empty() && !experiment.require.is_empty();
-        report.requirements.retain(|line| !is_no_panic(line.name) && !is_only_quorums);
-        let is_asked = |name: &str| match experiment.require.is_empty() {
+        let is_asked = |name: &str| match named.is_empty() {
             true => matches!(automaton.body, Body::Quorums(_)),
-            false => experiment.require.iter().any(|it| it == name),
+            false => named.iter().any(|it| it == name),
         };
         let quorums = QUORUM_REQUIREMENTS.into_iter().filter(|(name, _)| is_asked(name));
-        report.requirements.splice(..0, quorums.map(|(name, text)| quorum_line(name, text)));
+        let class = RequirementClass::Safety;
+        let quorums = quorums.map(|(name, text)| Required {
+            name,
+            text,
+            class,
+            promised: true,
+            is_claimed: true,
+        });
+        let required: Vec<Required> = quorums.chain(own).collect();
         let mut theorem = Theorem {
             requirements: Vec::new(),
             sizes: sizes(experiment)?,
@@ -127,70 +138,65 @@ impl AllSizesQuestion {
             has_restarts,
             has_losses,
         };
-        for line in &mut report.requirements {
-            (line.verdict, line.remark) = (Verdict::Inconclusive, "beyond this method".into());
-            if is_covered(&automaton, &theorem, line.name)
-                && !theorem.requirements.iter().any(|it| it == line.name)
-            {
-                theorem.requirements.push(line.name.into());
-            }
-        }
-        Ok(Self { experiment: experiment.clone(), automaton, theorem, report })
+        let covered = required.iter().filter(|it| is_covered(&automaton, &theorem, it.name));
+        theorem.requirements = covered.map(|it| it.name.into()).collect();
+        Ok(Self { experiment: experiment.clone(), automaton, theorem, required })
+    }
+
+    pub(super) fn is_of_quorums(&self) -> bool {
+        matches!(self.automaton.body, Body::Quorums(_))
     }
 
     /// Returns the names of the requirements that the method does not cover.
-    pub(crate) fn uncovered(&self) -> Vec<&'static str> {
-        let names = self.report.requirements.iter().map(|line| line.name);
+    pub(super) fn uncovered(&self) -> Vec<&'static str> {
+        let names = self.required.iter().map(|it| it.name);
         names.filter(|name| !self.theorem.requirements.iter().any(|it| it == name)).collect()
     }
 
-    /// Describes the model, as in `(bracha, byzantine faults, asynchronous; 2 values, ...)`.
-    pub(crate) fn model(&self) -> String {
-        let ExperimentConfig { descriptor, faults, timed, mutant, .. } = &self.experiment;
-        let faults = if *faults == Faults::None { "no" } else { faults.name() };
-        let restarts = if self.theorem.has_restarts { " and restarts" } else { "" };
-        let timing = if timed.is_some() { "asynchronous" } else { "synchronous rounds" };
-        let mutant = mutant.iter().map(|it| format!("mutant {}", it.id));
-        let premises: Vec<String> = match self.automaton.body {
-            Body::Quorums(_) => return format!("({}, {faults} faults)", descriptor.name),
-            _ => self.experiment.premises().into_iter().chain(mutant).collect(),
+    /// Returns the summary of an attempt at these sizes that has proved nothing.
+    pub(super) fn summary(&self, sizes: Sizes) -> AllSizes {
+        AllSizes {
+            sizes,
+            proved: None,
+            uncovered: self.uncovered(),
+            is_of_quorums: self.is_of_quorums(),
+            threshold: None,
+            lemmas: Vec::new(),
+            queries: 0,
+            grid: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the evidence that these requirements are `proved`. One that the method does not
+    /// cover
+    /// is left out, unless it is named, or only the quorums of the protocol are known.
+    pub(super) fn evidence(&self, proved: &[String], summary: AllSizes) -> Evidence {
+        let needs_all =
+            !self.experiment.question.subject.require.is_empty() || self.is_of_quorums();
+        let finding = |required: &Required| match summary.uncovered.contains(&required.name) {
+            true => needs_all.then_some(Finding::Open(Gap::BeyondMethod)),
+            false if proved.iter().any(|name| name == required.name) => Some(Finding::Exhausted),
+            false => Some(Finding::Open(Gap::Unproved)),
         };
-        format!(
-            "({}, {faults} faults{restarts}, {timing}; {})",
-            descriptor.name,
-            premises.join(", ")
-        )
+        Evidence {
+            scope: Scope::Sizes(summary.sizes),
+            findings: self.required.iter().filter_map(|it| Some((*it, finding(it)?))).collect(),
+            statistics: Statistics { all_sizes: Some(summary), ..Statistics::default() },
+            ..Evidence::new(&self.experiment)
+        }
     }
 }
 
-fn empty_report(experiment: &ExperimentConfig) -> Result<VerificationReport, CommandError> {
-    let (report, requirements) = if experiment.timed.is_some() {
-        let runner = NetworkRunner::new(experiment)?;
-        (runner.empty_report("check", Verdict::Inconclusive), runner.requirement_lines(&[], &[]))
-    } else {
-        let runner = RoundsRunner::new(experiment)?;
-        let lines = runner.requirements.iter().map(|it| runner.judgment(it)).collect();
-        (runner.report("check", Verdict::Inconclusive), lines)
-    };
-    Ok(VerificationReport { requirements, ..report })
-}
-
-fn quorum_line(name: &'static str, text: &'static str) -> RequirementResult {
-    let (witnesses, because, remark) = Default::default();
-    let (class, verdict) = (RequirementClass::Safety, Verdict::Inconclusive);
-    RequirementResult { name, text, class, promised: true, verdict, witnesses, because, remark }
-}
-
 /// Returns the sizes within the protocol's bound, with n or f fixed if the question gives it.
-fn sizes(experiment: &ExperimentConfig) -> Result<Sizes, CommandError> {
-    let (Question { n, f, .. }, Group { n: given_n, f: given_f }) =
-        (&experiment.question, experiment.group);
+fn sizes(experiment: &Experiment) -> Result<Sizes> {
+    let (Size { n, f }, Group { n: given_n, f: given_f }) =
+        (&experiment.question.group, experiment.group);
     if n.is_some() && f.is_some() {
         return Ok(Sizes::exactly(given_n, given_f));
     }
     let bound = experiment.descriptor.bound;
     let mut sizes = linear_sizes(bound).ok_or_else(|| {
-        CommandError::usage(format!(
+        Error::question(format!(
             "the bound {bound:?} is not of the form an >= bf + c: give both -n and -f"
         ))
     })?;
@@ -199,7 +205,7 @@ fn sizes(experiment: &ExperimentConfig) -> Result<Sizes, CommandError> {
     match sizes.n.is_none() || sizes.contains(given_n, 0) {
         true => Ok(sizes),
         false => {
-            Err(CommandError::usage(format!("no f fits n = {given_n} and {bound:?}: give -f too")))
+            Err(Error::question(format!("no f fits n = {given_n} and {bound:?}: give -f too")))
         }
     }
 }

@@ -1,93 +1,109 @@
-//! The adversary of a single round-based run: it injects the scripted faults and applies the
-//! traitors' strategies.
+//! The adversary that follows a script in synchronous rounds.
 
-use std::time::Instant;
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 
 use quorate_kernel::any::{AnyMessage, AnyRounds};
-use quorate_kernel::{Bits, Message, Outgoing, Process, ProcessSet, Rounds};
-use quorate_simulator::semantics::{
-    FaultScript, RoundAdversary, RoundEngine, RoundFault, StrategyAdversary, ValueNames,
-};
+use quorate_kernel::{Bits as _, Domain, Message as _, Outgoing, Process, Rounds as _};
+use quorate_simulator::semantics::{RoundAdversary, RoundEngine, RoundFault, StrategyAdversary};
 
-use crate::input::experiment::ExperimentConfig;
-use crate::input::scripted_fault::{ScriptedFault, TraitorBehaviour};
+use crate::experiment::Experiment;
+use crate::question::Method;
+use crate::script::{Event, Lie, Message, Moment, Strategy, Target, set_of};
 
-/// The maximum number of possible Byzantine messages that are scanned to find the one whose text
-/// the user scripted.
+/// The most lies among which a label is looked for.
 const LIES_MAX: usize = 1 << 20;
 
-/// A Byzantine message recorded in a trace: its round, sender, receiver, and index among the
-/// messages that the sender may send.
-pub(crate) type RecordedLie = (u16, Process, Process, Vec<u32>);
-
-/// An adversary for synchronous rounds that injects the user's scripted faults. The text of a
-/// Byzantine message is resolved in its round.
-pub(crate) struct ScriptedAdversary {
-    /// The faults to inject that are already resolved into concrete messages, by round.
-    pub(crate) script: FaultScript<AnyMessage>,
-    /// The processes that the user declares faulty, or to which a scripted fault is attributed.
-    pub(crate) traitors: ProcessSet,
-    /// When a trace is replayed, the recorded index of each Byzantine message among those that its
-    /// sender may send. Messages that are not listed have no index.
-    pub(crate) recorded_lies: Option<Vec<RecordedLie>>,
-    written: Vec<(u16, ScriptedFault)>,
-    names: ValueNames,
-    /// The wall-clock time after which no further round is executed.
-    deadline: Option<Instant>,
-    timed_out: bool,
+/// Injects the faults of a script, and lets traitors follow their strategies where it has none.
+pub(super) struct ScriptedAdversary<'e> {
+    experiment: &'e Experiment,
     strategist: StrategyAdversary<AnyMessage>,
+    /// The labels that there are, once a lie has had none of them.
+    pub(super) offered: OnceCell<Vec<String>>,
 }
 
-impl ScriptedAdversary {
-    pub(crate) fn new(experiment: &ExperimentConfig) -> Self {
-        let mut strategist = StrategyAdversary::new(experiment.seed);
-        for (process, behaviour) in &experiment.traitors {
-            if let TraitorBehaviour::Strategy(strategy) = behaviour {
-                strategist.strategies.push((*process, *strategy));
+impl<'e> ScriptedAdversary<'e> {
+    pub(super) fn new(experiment: &'e Experiment) -> Self {
+        let mut strategist = StrategyAdversary::new(experiment.seed());
+        strategist
+            .strategies
+            .extend(experiment.traitors.iter().map(|&(who, how)| (who, how.into())));
+        for event in experiment.question.script.iter() {
+            if let Event::Flip {
+                process,
+                at: Moment::Round(round),
+                target: Target::State,
+                bit: None,
+            } = *event
+            {
+                strategist.flips.push((Process(process), round));
             }
         }
-        for (round, written) in &experiment.scripted_faults {
-            if let ScriptedFault::Flip { process, to: None, bit: None } = written {
-                strategist.flips.push((*process, *round));
-            }
-        }
-        let written = experiment.scripted_faults.clone();
-        let culprits =
-            written.iter().filter_map(|(_, one)| one.faulty_process(experiment.losses > 0));
-        let traitors = experiment.designated_faulty.iter().copied().chain(culprits).collect();
-        let names = experiment.names.clone();
-        let (script, recorded_lies) = (FaultScript::default(), None);
-        let (deadline, timed_out) = (None, false);
-        Self { script, traitors, recorded_lies, written, names, deadline, timed_out, strategist }
+        Self { experiment, strategist, offered: OnceCell::new() }
     }
 
-    /// Sets the wall-clock deadline after which no further round is executed.
-    pub(crate) fn until(&mut self, deadline: Instant) {
-        self.deadline = Some(deadline);
+    fn events(&self, round: u16) -> impl Iterator<Item = &'e Event> {
+        self.experiment
+            .question
+            .script
+            .iter()
+            .filter(move |it| it.moment() == Some(Moment::Round(round)))
     }
 
-    /// Returns true if the run was abandoned at its deadline.
-    pub(crate) fn has_timed_out(&self) -> bool {
-        self.timed_out
-    }
-
-    /// Returns the processes that are faulty from the start.
-    pub(crate) fn faulty(&self) -> ProcessSet {
-        self.strategist.traitors().iter().chain(self.traitors.iter()).collect()
-    }
-}
-
-impl RoundAdversary<AnyRounds> for ScriptedAdversary {
-    fn state_flips(&mut self, world: &RoundEngine<'_, AnyRounds>) -> Vec<(Process, u32)> {
-        let next = world.round() + 1;
-        let mut flips = RoundAdversary::<AnyRounds>::state_flips(&mut self.strategist, world);
-        flips.extend(RoundAdversary::<AnyRounds>::state_flips(&mut self.script, world));
-        flips.extend(self.written.iter().filter(|(round, _)| *round == next).filter_map(
-            |(_, written)| match written {
-                ScriptedFault::Flip { process, to: None, bit: Some(bit) } => Some((*process, *bit)),
-                _ => None,
+    /// Finds a lie among the protocol's, or else as the honest message with at most one bit
+    /// flipped.
+    fn lie(
+        &self,
+        world: &RoundEngine<'_, AnyRounds>,
+        message: Message,
+        content: &Lie,
+        outgoing: &[Outgoing<AnyMessage>],
+    ) -> Result<RoundFault<AnyMessage>, String> {
+        let (from, to, round) = (Process(message.from), Process(message.to), world.round());
+        let (honest, domain) =
+            (outgoing[from.index()].to(to), AnyRounds::domain(world.setup().config));
+        let (lie_index, message) = world.with_lie_space(from, to, |space| match content {
+            Lie::Index(index) => match space.lie(index) {
+                None => Err(format!("{from} has no lie {content} for {to} in round {round}")),
+                lie => Ok((Some(index.clone()), lie)),
             },
-        ));
+            Lie::Label(label) => {
+                let candidates = || {
+                    let declared = space
+                        .indices()
+                        .take(LIES_MAX)
+                        .filter_map(|it| space.lie(&it).map(|lie| (Some(it), lie)));
+                    let flipped = honest
+                        .into_iter()
+                        .flat_map(|it| with_flipped_bit(it, domain).map(|(_, lie)| lie));
+                    declared
+                        .chain(honest.cloned().into_iter().chain(flipped).map(|lie| (None, lie)))
+                };
+                find_label(self.experiment, label, candidates)
+                    .map(|(index, lie)| (index, Some(lie)))
+                    .map_err(|others| {
+                        let others = listed(self.offered.get_or_init(|| others));
+                        format!(
+                            "{from} cannot say {label:?} to {to} in round {round}; it can say \
+                        {others}"
+                        )
+                    })
+            }
+            _ => Ok((None, None)),
+        })?;
+        Ok(RoundFault::Lie { from, to, message, lie_index })
+    }
+}
+
+impl RoundAdversary<AnyRounds> for ScriptedAdversary<'_> {
+    fn state_flips(&mut self, world: &RoundEngine<'_, AnyRounds>) -> Vec<(Process, u32)> {
+        let mut flips = self.strategist.state_flips(world);
+        flips.extend(self.events(world.round() + 1).filter_map(|event| match *event {
+            Event::Flip { process, target: Target::State, bit, .. } => {
+                Some((Process(process), bit?))
+            }
+            _ => None,
+        }));
         flips
     }
 
@@ -96,131 +112,78 @@ impl RoundAdversary<AnyRounds> for ScriptedAdversary {
         world: &RoundEngine<'_, AnyRounds>,
         outgoing: &[Outgoing<AnyMessage>],
     ) -> Result<Vec<RoundFault<AnyMessage>>, String> {
-        self.timed_out = self.deadline.is_some_and(|deadline| Instant::now() > deadline);
-        if self.timed_out {
-            let (round, last) = (world.round(), world.setup().last);
+        let (round, last) = (world.round(), world.setup().last);
+        // The search for the worst lie may spend the whole budget, and its example is still made.
+        let is_searched =
+            |it: &Event| matches!(it, Event::Traitor { strategy: Strategy::Worst, .. });
+        let question = &self.experiment.question;
+        if question.method == Method::Run
+            && self.experiment.is_time_up()
+            && !question.script.iter().any(is_searched)
+        {
             return Err(format!(
                 "the time was up in round {round} of {last} (raise it with --budget)"
             ));
         }
-        let mut faults = RoundAdversary::<AnyRounds>::faults(&mut self.script, world, outgoing)?;
-        for (_, written) in self.written.iter().filter(|(round, _)| *round == world.round()) {
-            faults.extend(self.resolve_fault(world, written, outgoing)?);
+        let (mut faults, mut lied) = (Vec::new(), BTreeSet::new());
+        for event in self.events(round) {
+            let named = event.processes();
+            let (from, to) = (Process(named[0]), Process(named[named.len() - 1]));
+            faults.push(match event {
+                // A trace also has a crash for a process that has stopped at a flipped bit.
+                Event::Crash { .. } if !world.stopped().contains(from) => {
+                    RoundFault::Crash { process: from, reached: set_of(&named[1..]) }
+                }
+                Event::Omit { .. } => RoundFault::SendOmission { from, to },
+                Event::OmitReceive { .. } => RoundFault::ReceiveOmission { from, to },
+                Event::Flip { target: Target::Message { .. }, bit, .. } => {
+                    RoundFault::FlipMessage { from, to, bit: bit.unwrap_or(0) }
+                }
+                Event::Lie { message, content } => {
+                    lied.insert((from, to));
+                    self.lie(world, *message, content, outgoing)?
+                }
+                _ => continue,
+            });
         }
-        let scripted_lies: Vec<(Process, Process)> = faults
-            .iter()
-            .filter_map(|fault| match fault {
-                RoundFault::Lie { from, to, .. } => Some((*from, *to)),
-                _ => None,
-            })
-            .collect();
-        let strategic = RoundAdversary::<AnyRounds>::faults(&mut self.strategist, world, outgoing)?;
-        faults.extend(strategic.into_iter().filter(|fault| match fault {
-            RoundFault::Lie { from, to, .. } => !scripted_lies.contains(&(*from, *to)),
-            _ => true,
-        }));
+        let is_free = |it: &RoundFault<_>| {
+            !matches!(*it, RoundFault::Lie { from, to,
+            .. } if lied.contains(&(from, to)))
+        };
+        faults.extend(self.strategist.faults(world, outgoing)?.into_iter().filter(is_free));
         Ok(faults)
     }
 }
 
-impl ScriptedAdversary {
-    fn resolve_fault(
-        &self,
-        world: &RoundEngine<'_, AnyRounds>,
-        written: &ScriptedFault,
-        outgoing: &[Outgoing<AnyMessage>],
-    ) -> Result<Option<RoundFault<AnyMessage>>, String> {
-        Ok(Some(match written {
-            // A trace also records a crash for a process that stopped itself on detecting a bit
-            // flip.
-            ScriptedFault::Crash { process, .. } if world.stopped().contains(*process) => {
-                return Ok(None);
-            }
-            ScriptedFault::Crash { process, reached } => {
-                RoundFault::Crash { process: *process, reached: reached.iter().copied().collect() }
-            }
-            ScriptedFault::OmitSend { from, to } => {
-                RoundFault::SendOmission { from: *from, to: *to }
-            }
-            ScriptedFault::OmitReceive { to, from } => {
-                RoundFault::ReceiveOmission { from: *from, to: *to }
-            }
-            ScriptedFault::Flip { process, to: Some(to), bit } => {
-                RoundFault::FlipMessage { from: *process, to: *to, bit: bit.unwrap_or(0) }
-            }
-            ScriptedFault::Flip { .. } => return Ok(None),
-            ScriptedFault::Lie { from, to, message: lie } => {
-                let honest = outgoing[from.index()].to(*to);
-                let (message, lie) = self.resolve_lie(world, (*from, *to), lie, honest)?;
-                RoundFault::Lie { from: *from, to: *to, message, lie_index: lie }
-            }
-        }))
-    }
+/// Returns a message with each of its bits flipped in turn.
+pub(super) fn with_flipped_bit(
+    message: &AnyMessage,
+    domain: Domain,
+) -> impl Iterator<Item = (u32, AnyMessage)> {
+    (0..message.bits(domain)).map(move |bit| {
+        let mut flipped = message.clone();
+        flipped.flip(bit, domain);
+        (bit, flipped)
+    })
+}
 
-    /// Resolves the text of a scripted Byzantine message into silence, one of the messages that the
-    /// protocol declares for a Byzantine sender (with its index), or the honest message with at
-    /// most one bit flipped.
-    #[allow(clippy::type_complexity)]
-    fn resolve_lie(
-        &self,
-        world: &RoundEngine<'_, AnyRounds>,
-        (from, to): (Process, Process),
-        lie: &str,
-        honest: Option<&AnyMessage>,
-    ) -> Result<(Option<AnyMessage>, Option<Vec<u32>>), String> {
-        let round = world.round();
-        if let Some((_, _, _, lie_index)) = self
-            .recorded_lies
-            .iter()
-            .flatten()
-            .find(|(at, f, t, _)| (*at, *f, *t) == (round, from, to))
-        {
-            let message = world.with_lie_space(from, to, |lie_space| lie_space.lie(lie_index));
-            return match message {
-                Some(message) => Ok((Some(message), Some(lie_index.clone()))),
-                None => Err(format!("{from} has no lie {lie_index:?} for {to} in round {round}")),
-            };
-        }
-        if lie.is_empty() {
-            return Ok((None, None));
-        }
-        let name = |value| self.names.of(value);
-        let named = |message: &AnyMessage| message.label(&name) == lie;
-        // If no lie matches by value names, match by value numbers.
-        let is = |message: &AnyMessage| {
-            named(message) || message.label(&|value| value.to_string()) == lie
-        };
-        let find = |is: &dyn Fn(&AnyMessage) -> bool| {
-            world.with_lie_space(from, to, |lie_space| {
-                let indices = lie_space.indices().take(LIES_MAX);
-                let mut lies =
-                    indices.filter_map(|r| lie_space.lie(&r).map(|message| (message, r)));
-                lies.find(|(message, _)| is(message))
-            })
-        };
-        if let Some((message, lie_index)) = find(&named).or_else(|| find(&is)) {
-            return Ok((Some(message), self.recorded_lies.is_none().then_some(lie_index)));
-        }
-        let domain = AnyRounds::domain(world.setup().config);
-        let truth = honest.into_iter().flat_map(|candidate| {
-            let flipped = (0..candidate.bits(domain)).map(move |bit| {
-                let mut corrupted = candidate.clone();
-                corrupted.flip(bit, domain);
-                corrupted
-            });
-            std::iter::once(candidate.clone()).chain(flipped)
-        });
-        if let Some(message) = truth.into_iter().find(|candidate| is(candidate)) {
-            return Ok((Some(message), None));
-        }
-        let some: Vec<String> = world.with_lie_space(from, to, |lie_space| {
-            lie_space.lies().take(8).map(|message| message.label(&name)).collect()
-        });
-        Err(if some.is_empty() {
-            format!("{from} has no message for {to} in round {round}")
-        } else {
-            let list = some.join("; ");
-            format!("{from} cannot say {lie:?} to {to} in round {round}; it can say {list}")
-        })
-    }
+/// Returns the first candidate that has a label, with its values as names or else as numbers. The
+/// error lists some labels that there are.
+pub(super) fn find_label<K, I: Iterator<Item = (K, AnyMessage)>>(
+    experiment: &Experiment,
+    label: &str,
+    candidates: impl Fn() -> I,
+) -> Result<(K, AnyMessage), Vec<String>> {
+    let by_name = |message: &AnyMessage| message.label(&|value| experiment.names.of(value));
+    let by_number = || candidates().find(|(_, it)| it.label(&|value| value.to_string()) == label);
+    candidates().find(|(_, it)| by_name(it) == label).or_else(by_number).ok_or_else(|| {
+        let mut seen = BTreeSet::new();
+        let labels = candidates().take(8).map(|(_, it)| by_name(&it));
+        labels.filter(|it| seen.insert(it.clone())).collect()
+    })
+}
+
+/// Returns labels as an error lists them.
+pub(super) fn listed(labels: &[String]) -> String {
+    if labels.is_empty() { "nothing".into() } else { labels.join("; ") }
 }

@@ -7,10 +7,9 @@ use quorate::prelude::*;
 use quorate::threshold::Extraction;
 use quorate::{Catalogue, CatalogueEntry};
 use quorate_all_sizes::{FaultKind, Prover, Sizes, Theorem, WitnessSearch, find_run, is_covered};
-use rand_core::{Rng, SeedableRng};
-use rand_pcg::Pcg64;
+use quorate_reference::generator::Random;
 
-use crate::program::by_tier;
+use crate::by_tier;
 
 fn entry(name: &str) -> &'static CatalogueEntry {
     Catalogue::known().find(name).expect("it is built in")
@@ -23,7 +22,8 @@ fn variants(name: &str) -> Vec<Question> {
     let mutants =
         entry(name).descriptor.mutant_variants.iter().map(|it| plain.clone().mutant(&it.id));
     let few = ["at-least", "keep-at-one-less", "tosses-anyway", "f-acks", "yes-not-stored"];
-    let is_chosen = |it: &Question| it.mutant.as_deref().is_some_and(|id| few.contains(&id));
+    let is_chosen =
+        |it: &Question| it.subject.mutant.as_deref().is_some_and(|id| few.contains(&id));
     let takes_all = by_tier(!mutants.clone().any(|it| is_chosen(&it)), true);
     mutants.filter(|it| takes_all || is_chosen(it)).chain([plain.clone()]).collect()
 }
@@ -32,15 +32,17 @@ fn variants(name: &str) -> Vec<Question> {
 /// that every other is violated, and that counting finds a run. Returns true if one is violated.
 fn compare(question: &Question, n: u16, f: u16) -> bool {
     let CatalogueEntry { descriptor, code, .. } =
-        entry(question.protocol.as_deref().unwrap_or_default());
-    let mutant =
-        descriptor.mutant_variants.iter().find(|it| Some(&it.id) == question.mutant.as_ref());
-    let model = question.faults.unwrap_or(descriptor.faults.max(Faults::Crash));
+        entry(question.subject.protocol.as_deref().unwrap_or_default());
+    let mutant = descriptor
+        .mutant_variants
+        .iter()
+        .find(|it| Some(&it.id) == question.subject.mutant.as_ref());
+    let model = question.model.faults.unwrap_or(descriptor.faults.max(Faults::Crash));
     let faults = if model == Faults::Byzantine { FaultKind::Byzantine } else { FaultKind::Crash };
     let (has_restarts, has_losses) = (descriptor.restarts, descriptor.links == Links::Lossy);
     let extraction = Extraction {
         setup: &Setup {
-            settings: question.set.clone(),
+            settings: question.subject.set.clone().into_iter().collect(),
             ..Setup::of(Group { n, f }, Domain::BINARY)
         },
         mutation: mutant.map_or(Mutation::None, |it| it.mutation),
@@ -66,10 +68,8 @@ fn compare(question: &Question, n: u16, f: u16) -> bool {
         .unproved;
 
     // An option that a proof for all sizes refuses keeps the check from adding one.
-    let sized = Question { n: Some(n.into()), f: Some(f.into()), ..question.clone() }
-        .faults(model)
-        .max_flips(0);
-    let searched = quorate::check(&names.iter().fold(sized, |it, name| it.require(*name)))
+    let sized = question.clone().group(Group { n, f }).faults(model).max_flips(0);
+    let searched = quorate::check(&names.iter().fold(sized, |it, name| it.require(name)))
         .expect("the question is valid");
     let (violated, context) =
         (searched.violated(), format!("{question} -n {n} -f {f}: {unproved:?}\n{searched}"));
@@ -129,8 +129,8 @@ fn no_king_that_crashes_is_both_proved_and_violated() {
 
 #[test]
 fn random_thresholds_are_proved_exactly_where_the_search_finds_nothing() {
-    let (mut random, groups) = (Pcg64::seed_from_u64(1), groups(true));
-    let mut below = |limit: usize| random.next_u32() as usize % limit;
+    let (mut random, groups) = (Random::new(1), groups(true));
+    let mut below = |limit: usize| random.below(limit);
     let (protocols, mut violated) = (by_tier(12, 10_000), 0);
     for _ in 0..protocols {
         let name = ["phase-king", "phase-king", "phase-king-3f"][below(3)];
@@ -170,12 +170,13 @@ tests! {
     phase_king_3f: compare_in_rounds("phase-king-3f");
     #[ignore = "slow: the longest proof in rounds, for each mutant"]
     turpin_coan: compare_in_rounds("turpin-coan");
-    reliable: compare_on_a_network("reliable", 3, |it| it.inputs("1,-,-").max_timeouts(0));
-    uniform: compare_on_a_network("uniform", 3, |it| it.inputs("1,-,-").max_timeouts(0));
+    reliable: compare_on_a_network("reliable", 3, |it| it.inputs(["1", "-", "-"]).max_timeouts(0));
+    uniform: compare_on_a_network("uniform", 3, |it| it.inputs(["1", "-", "-"]).max_timeouts(0));
     #[ignore = "slow: the longest proof on a network, for each mutant"]
-    bracha: compare_on_a_network("bracha", 4, |it| it.inputs("1,-,-,-").max_timeouts(0));
+    bracha: compare_on_a_network("bracha", 4, |it| it.inputs(["1", "-", "-", "-"]).max_timeouts(0));
     two_phase_commit: compare_on_a_network("two-phase-commit", 2, |it| {
         it.max_timeouts(1).max_crashes(1).max_restarts(1)
     });
-    ben_or: compare_on_a_network("ben-or", 3, |it| it.rounds(2).inputs("0,1,1").max_crashes(0));
+    ben_or: compare_on_a_network("ben-or", 3, |it| it.rounds(2).inputs(["0", "1",
+        "1"]).max_crashes(0));
 }

@@ -6,9 +6,9 @@
 //! p2 receive messages: first those for the value opposite to the coin, and the rest once it has
 //! accepted only that value. The next round is therefore split in the same way. No message is lost.
 
-use std::path::Path;
+use quorate::trace::EventKind;
 
-use crate::program::{by_tier, quorate, temp_folder};
+use crate::by_tier;
 
 /// Returns the number of rounds, of 30 ms each, in which the adversary prevents a decision.
 fn rounds() -> usize {
@@ -93,26 +93,29 @@ fn scenario(seed: u64, coins: &[u8]) -> String {
 
 /// Runs the liveness attack built for `coins`. Returns the values of the common coin that p0 sees
 /// and the number of decisions.
-fn observed_coins(at: &Path, seed: u64, coins: &[u8]) -> (Vec<u8>, usize) {
-    let (file, trace) = (at.join("coins.toml"), at.join("coins.jsonl"));
-    std::fs::write(&file, scenario(seed, coins)).expect("it can be written");
-    let result = quorate(&format!("run {} --trace {}", file.display(), trace.display()));
-    assert!([0, 20].contains(&result.code), "{result:#?}");
-    let trace = std::fs::read_to_string(trace).expect("the trace is there");
-    let toss = |line: &&str| line.contains("\"process\":0,\"event\":\"toss\"");
-    let tosses = trace.lines().filter(toss).map(|line| u8::from(line.contains("\"coin\":true")));
-    (tosses.collect(), trace.lines().filter(|line| line.contains("\"event\":\"decide\"")).count())
+fn observed_coins(seed: u64, coins: &[u8]) -> (Vec<u8>, usize) {
+    let verdict =
+        scenario(seed, coins).parse().and_then(|it| quorate::run(&it)).expect("it is valid");
+    assert!(verdict.violated().is_empty(), "{verdict}");
+    let events = &verdict.trace().expect("the run is recorded").events;
+    let tosses = events.iter().filter_map(|event| match event.kind {
+        EventKind::Toss { coin, .. } if event.process == 0 => Some(u8::from(coin)),
+        _ => None,
+    });
+    (
+        tosses.collect(),
+        events.iter().filter(|it| matches!(it.kind, EventKind::Decide { .. })).count(),
+    )
 }
 
 #[test]
 fn adversary_that_learns_coins_early_prevents_termination() {
-    let at = temp_folder("coins");
     let mut seeds = 0;
     for seed in 2..=by_tier(2, 5) {
         let mut coins = vec![1];
         // The adversary needs each coin only after it is tossed, so learn them run by run.
         loop {
-            let (tosses, decided) = observed_coins(&at, seed, &coins);
+            let (tosses, decided) = observed_coins(seed, &coins);
             if tosses.first() != Some(&1) {
                 break;
             }

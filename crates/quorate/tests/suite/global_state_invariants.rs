@@ -7,9 +7,10 @@ use std::collections::{BTreeSet, VecDeque};
 
 use quorate::prelude::*;
 
-use crate::program::by_tier;
+use crate::by_tier;
 
 const N: u16 = 3;
+const INPUTS: [&str; 3] = ["0", "0", "-"];
 /// The maximum number of steps in which one process of the test protocol sends messages.
 const SENDS_MAX: u8 = 2;
 
@@ -152,8 +153,9 @@ fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
         let all: Vec<&GlobalState> = everywhere.iter().flat_map(|(_, states)| states).collect();
         for (model, states) in &everywhere {
             let links = if *model == LinkKind::Lossy { Links::Lossy } else { Links::Reliable };
-            let question = Question::new(N, 0).inputs("0,0,-").links(links).set("table", seed);
-            let question = Question { fifo: *model == LinkKind::Fifo, ..question.max_timeouts(0) };
+            let question = Question::new(N, 0).inputs(INPUTS).links(links).set("table", seed);
+            let mut question = question.max_timeouts(0);
+            question.model.fifo = *model == LinkKind::Fifo;
             // The checker reaches no state that the reference lacks.
             let known = states.clone();
             let within = protocol::<RandomTableProtocol>()
@@ -170,7 +172,7 @@ fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
                     .invariant("absent", move |s| snapshot(s) != target);
                 let verdict = absent.check(&question)?;
                 let expected = if is_reachable { Outcome::Violated } else { Outcome::Proved };
-                assert_eq!(verdict.outcome(), expected, "{question}, draw {draw}\n{verdict}");
+                assert_eq!(verdict.outcome, expected, "{question}, draw {draw}\n{verdict}");
                 counts[usize::from(is_reachable)] += 1;
             }
         }
@@ -184,8 +186,8 @@ fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
 #[test]
 fn no_reachable_state_is_skipped() -> quorate::Result<()> {
     for (seed, model) in [(1, LinkKind::Reliable), (2, LinkKind::Reliable), (4, LinkKind::Fifo)] {
-        let question = Question::new(N, 0).inputs("0,0,-").set("table", seed).max_timeouts(0);
-        let question = Question { fifo: model == LinkKind::Fifo, ..question };
+        let mut question = Question::new(N, 0).inputs(INPUTS).set("table", seed).max_timeouts(0);
+        question.model.fifo = model == LinkKind::Fifo;
         let states = reachable(seed, model);
         let stride = states.len().div_ceil(by_tier(60, 5_000));
         for target in states.into_iter().step_by(stride) {
@@ -199,7 +201,8 @@ fn no_reachable_state_is_skipped() -> quorate::Result<()> {
 
 #[test]
 fn leads_to_is_violated_only_if_the_response_may_never_occur() -> quorate::Result<()> {
-    let question = Question::new(N, 0).inputs("0,0,-").set("table", 1).max_timeouts(0);
+    let unbounded = Question::new(N, 0).inputs(INPUTS).set("table", 1);
+    let question = unbounded.clone().max_timeouts(0);
     let is_quiet = |state: &State<'_, RandomTableProtocol>| state.in_flight().next().is_none();
     let drains = protocol::<RandomTableProtocol>().leads_to(
         "drains",
@@ -207,11 +210,11 @@ fn leads_to_is_violated_only_if_the_response_may_never_occur() -> quorate::Resul
         is_quiet,
     );
     drains.check(&question)?.assert_proved();
-    drains.sweep(&question, 200)?.assert_no_violation();
+    drains.sweep(&unbounded, 200)?.assert_no_violation();
     drains.check(&question.clone().max_losses(1))?.assert_violated("drains");
     let goes_on = protocol::<RandomTableProtocol>()
         .leads_to("goes-on", is_quiet, move |state| !is_quiet(state));
     goes_on.check(&question)?.assert_violated("goes-on");
-    goes_on.sweep(&question, 200)?.assert_violated("goes-on");
+    goes_on.sweep(&unbounded, 200)?.assert_violated("goes-on");
     Ok(())
 }

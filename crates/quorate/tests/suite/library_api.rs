@@ -5,27 +5,6 @@ use quorate::Error;
 use quorate::prelude::*;
 
 #[test]
-fn question_round_trips_through_its_command_line() -> quorate::Result<()> {
-    let paxos = Question::new(3, 1).protocol("paxos").inputs("0,1,-").set("start", "all");
-    for question in [
-        Question::new(3, 1).protocol("flood-set").rounds(1).require(["agreement", "termination"]),
-        paxos.timing(Timing::Asynchronous).max_timeouts(0).max_crashes(0).seed(u64::MAX),
-    ] {
-        let typed = quorate::check(&question)?;
-        let reproduce = typed.json()["reproduce"].as_str().map(String::from).unwrap_or_default();
-        for line in [format!("quorate check {question}"), reproduce] {
-            let again = Program::new().answer(&line)?;
-            assert_eq!(
-                (again.outcome(), again.states()),
-                (typed.outcome(), typed.states()),
-                "{line}"
-            );
-        }
-    }
-    Ok(())
-}
-
-#[test]
 fn a_scenario_is_read_as_a_question() -> quorate::Result<()> {
     let text = "protocol = \"raft\"\nn = 3\nf = 1\n[search]\nmax-crashes = 2\n";
     assert_eq!(text.parse::<Question>()?, Question::new(3, 1).protocol("raft").max_crashes(2));
@@ -35,12 +14,12 @@ fn a_scenario_is_read_as_a_question() -> quorate::Result<()> {
 #[test]
 fn errors_have_kinds() {
     let unknown = quorate::check(&Question::default().protocol("paxoss"));
-    assert!(matches!(unknown, Err(Error::Question(text)) if text.contains("paxos")));
-    let option = Program::new().answer("quorate check om --valeus 3");
-    assert!(matches!(option, Err(Error::Question(_))), "{option:?}");
+    assert!(matches!(unknown, Err(Error::Question { text, .. }) if text.contains("paxos")));
+    let option = Question::default().read([("valeus".into(), 3.into())]);
+    assert!(matches!(option, Err(Error::Question { .. })), "{option:?}");
     let requirement = protocol::<TimeoutCounter>().check(&Question::default().require("agrement"));
-    assert!(matches!(requirement, Err(Error::Question(_))), "{requirement:?}");
-    let missing = quorate::run(&Question::default().protocol("nowhere/run.toml"));
+    assert!(matches!(requirement, Err(Error::Question { .. })), "{requirement:?}");
+    let missing = Question::open(quorate::Catalogue::known(), "nowhere/run.toml");
     assert!(matches!(missing, Err(Error::File(_))), "{missing:?}");
 }
 
@@ -94,7 +73,7 @@ fn ordinary_field_types_and_runtime_descriptions_work() -> quorate::Result<()> {
     above(2).check(&Question::new(2, 0))?.assert_proved();
     let verdict = above(1).check(&Question::new(2, 0))?;
     verdict.assert_violated("floor");
-    let text = verdict.to_string();
+    let text = format!("{verdict}{:?}", verdict.trace());
     assert!(text.contains("above-minus-1") && text.contains("-2"), "{text}");
     Ok(())
 }
@@ -208,7 +187,7 @@ fn a_received_message_stays_in_flight_only_if_it_can_be_repeated() -> quorate::R
 #[test]
 fn nothing_is_proved_of_the_states_after_the_last_violation() -> quorate::Result<()> {
     let verdict = one_token().check(&Question::new(2, 1).require("one-token"))?;
-    assert!(verdict.requirements().all(|(_, outcome)| outcome != Outcome::Proved), "{verdict}");
+    assert!(verdict.names(Outcome::Proved).is_empty(), "{verdict}");
     Ok(())
 }
 
@@ -218,7 +197,7 @@ fn requirement_names_must_be_valid_and_unique() {
         let verdict = protocol::<TokenPassingProtocol>()
             .invariant(name, |_| true)
             .check(&Question::new(2, 0));
-        assert!(matches!(verdict, Err(Error::Question(_))), "{name:?}");
+        assert!(matches!(verdict, Err(Error::Question { .. })), "{name:?}");
     }
 }
 
@@ -279,15 +258,20 @@ fn an_invariant_that_panics_is_not_proved() -> quorate::Result<()> {
     let divides = |state: &State<'_, TimeoutCounter>| state.processes().all(|p| 6 / (2 - p.0) > 0);
     let ticker = protocol::<TimeoutCounter>().invariant("divides", divides);
     let verdict = ticker.check(&Question::new(1, 0).max_timeouts(3))?;
-    let expected = [("divides", Outcome::Inconclusive), ("no-panic", Outcome::Violated)];
-    assert_eq!(verdict.requirements().collect::<Vec<_>>(), expected);
+    assert_eq!(verdict.names(Outcome::Inconclusive), ["divides"]);
+    assert_eq!(verdict.violated(), ["no-panic"]);
+    // A failed assertion can show such a verdict, and does not abort.
+    assert!(quorate::contain(|| assert!(verdict.is_clean(), "{verdict}")).is_err());
+    assert!(
+        quorate::contain(|| verdict.assert_proved()).is_err_and(|it| it.contains("as a scenario"))
+    );
     Ok(())
 }
 
 #[test]
 fn a_question_about_another_protocol_is_refused() {
     let result = protocol::<TimeoutCounter>().check(&Question::new(3, 1).protocol("paxos"));
-    assert!(matches!(result, Err(Error::Question(text)) if text.contains("paxos")));
+    assert!(matches!(result, Err(Error::Question { text, .. }) if text.contains("paxos")));
 }
 
 #[test]
@@ -310,7 +294,7 @@ fn requiring_liveness_too_hides_no_violation_of_safety() -> quorate::Result<()> 
     let ticker = protocol::<TimeoutCounter>()
         .invariant("never-fires", |state| state.processes().all(|p| p.0 == 0))
         .leads_to("fires", |_| true, |state| state.processes().all(|p| p.0 > 0));
-    let both = Question::new(1, 0).require("never-fires,fires");
+    let both = Question::new(1, 0).require("never-fires").require("fires");
     ticker.check(&both)?.assert_violated("never-fires");
     Ok(())
 }
@@ -322,6 +306,6 @@ fn a_panic_beyond_the_bounds_proves_no_leads_to() -> quorate::Result<()> {
     let trigger = |state: &State<'_, TimeoutCounter>| state.processes().all(|p| 4 / (4 - p.0) > 0);
     let ticker = protocol::<TimeoutCounter>().leads_to("follows", trigger, |_| false);
     let verdict = ticker.check(&Question::new(1, 0).max_timeouts(1))?;
-    assert_ne!(verdict.outcome(), Outcome::Proved, "{verdict}");
+    assert_ne!(verdict.outcome, Outcome::Proved, "{verdict}");
     Ok(())
 }

@@ -1,18 +1,13 @@
-//! Tests of the library, and those of the program that no transcript can express.
+//! Tests of the library, through its public interface.
 
 mod all_sizes;
 mod all_sizes_beside_search;
-mod all_sizes_certificates;
 mod common_coin_liveness_attack;
-mod distributed_search;
-mod fuzz;
 mod global_state_invariants;
-mod impossibility_proofs;
 mod library_api;
-mod lists;
-mod output;
-#[expect(dead_code, reason = "several suites share these helpers")]
-mod program;
-mod search_checkpoints;
+mod unfinished;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
+/// Returns `long` if `QUORATE_LONG` is set, and otherwise `fast`.
+fn by_tier<T>(fast: T, long: T) -> T {
+    if std::env::var_os("QUORATE_LONG").is_some() { long } else { fast }
+}

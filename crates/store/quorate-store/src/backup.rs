@@ -19,10 +19,10 @@ use tempfile::NamedTempFile;
 use crate::endpoint::{LoginArgs, TlsArgs};
 use crate::network_runtime;
 use crate::new_group::{NewClusterSettings, group_size};
-use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::executables::name;
-use quorate_cli::local_cluster_processes::system_error;
-use quorate_cli::output::print;
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::executables::name;
+use quorate_terminal::local_cluster_processes::system_error;
+use quorate_terminal::output::print;
 
 /// The command-line options of `backup`, which saves a running store to a file.
 #[derive(Args, Debug)]

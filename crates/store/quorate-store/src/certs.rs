@@ -6,9 +6,9 @@ use clap::Args;
 use quorate_server::{make_certificates, make_client_certificates, make_keys};
 
 use crate::to_failure;
-use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::executables::name;
-use quorate_cli::local_cluster_processes::random_id;
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::executables::name;
+use quorate_terminal::local_cluster_processes::random_id;
 
 /// The command-line options of `certs`, which generates TLS certificates for members or clients.
 #[derive(Args, Debug)]
@@ -51,7 +51,7 @@ pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
     }
     make_certificates(&args.folder, cluster, all).map_err(|error| to_failure(&error))?;
     let (folder, last) = (args.folder.display(), all - 1);
-    quorate_cli::output::print(&format!(
+    quorate_terminal::output::print(&format!(
         "Certificates of p0 to p{last} in group {cluster:x} are in {folder}, good for ten \
          years.\n\nEach process needs ca.pem and its own two files, p0.pem and p0.key for p0, and \
          in its file:\n\n  cluster = \"{cluster:x}\"\n  certificates = \"{folder}\"\n\nKeep \
@@ -60,7 +60,7 @@ pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
     if let Some(gateways) = args.gateways {
         make_keys(&args.folder, cluster, args.nodes, gateways)
             .map_err(|error| to_failure(&error))?;
-        quorate_cli::output::print(&format!(
+        quorate_terminal::output::print(&format!(
             "\nThe gateways begin with p{}. Each process also needs public.toml and its own secret \
              key, p0.secret for p0:\n\n  keys = \"{folder}\"\n",
             args.nodes
@@ -88,6 +88,6 @@ fn for_clients(args: &CertsArgs) -> Result<u8, CommandError> {
              {shown}/clients.pem --cert {shown}/{user}.pem --key {shown}/{user}.key get greeting\n"
         );
     }
-    quorate_cli::output::print(&text)?;
+    quorate_terminal::output::print(&text)?;
     Ok(exit::AS_EXPECTED)
 }

@@ -4,10 +4,10 @@ use std::io::Read;
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::output::print;
 use quorate_server::read_public_keys;
 use quorate_server::replication::Evidence;
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::output::print;
 
 /// No file of evidence has this many bytes.
 const FILE_BYTES_MAX: u64 = 1 << 16;

@@ -15,10 +15,10 @@ mod up_args;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_cli::executables::STORE;
-use quorate_cli::help::{CommandExamples, DocsCommand, with_examples};
-use quorate_cli::local_cluster_processes::network_runtime;
 use quorate_server::ServerError;
+use quorate_terminal::executables::STORE;
+use quorate_terminal::help::{CommandExamples, DocsCommand, with_examples};
+use quorate_terminal::local_cluster_processes::network_runtime;
 
 use self::backup::{BackupArgs, RestoreArgs};
 use self::byzantine_group::Role;
@@ -28,7 +28,7 @@ use self::join::JoinArgs;
 use self::serve::ServeArgs;
 use self::status::StatusArgs;
 use self::up_args::UpArgs;
-use quorate_cli::command_error::CommandError;
+use quorate_terminal::command_error::CommandError;
 
 /// A replicated key-value store for etcd's clients, on the code that Quorate checks
 #[derive(Parser, Debug)]

@@ -12,8 +12,8 @@ use quorate_server::{
 
 use crate::byzantine_group::{NamedTraitor, SIMPLEX, add_traitors};
 use crate::to_failure;
-use quorate_cli::command_error::CommandError;
-use quorate_cli::local_cluster_processes::{addresses, parse_settings, random_id};
+use quorate_terminal::command_error::CommandError;
+use quorate_terminal::local_cluster_processes::{addresses, parse_settings, random_id};
 
 /// The total number of members that a new cluster can ever have, since member numbers are never
 /// reused. A cluster of three can replace 29.

@@ -4,14 +4,14 @@ use std::backtrace::Backtrace;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use quorate_cli::local_cluster_processes::init_logging;
 use quorate_server::{Config, STATE_THREADS, create_log, listen, start_member};
+use quorate_terminal::local_cluster_processes::init_logging;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::byzantine_group::Role;
 use crate::{network_runtime, to_failure};
-use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::executables::name;
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::executables::name;
 
 /// The command-line options of `serve`, which runs one member of the store's cluster.
 #[derive(Args, Debug)]

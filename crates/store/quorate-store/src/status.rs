@@ -17,9 +17,9 @@ use crate::byzantine_group::{evidence, public_keys};
 use crate::endpoint::{LoginArgs, MemberEndpoint, TlsArgs};
 use crate::new_group::config_path;
 use crate::{network_runtime, to_failure};
-use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::executables::name;
-use quorate_cli::output::OutputFormat;
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::executables::name;
+use quorate_terminal::output::OutputFormat;
 
 const CONVICTED: &str = "convicted";
 const MEMBER: &str = "member";
@@ -112,7 +112,7 @@ pub(crate) fn status(args: &StatusArgs) -> Result<u8, CommandError> {
         OutputFormat::Text => table(&lines) + &alarms.concat() + &warnings(&lines),
         OutputFormat::Json => format!("{:#}\n", json(&lines, &alarms)),
     };
-    quorate_cli::output::print(&text)?;
+    quorate_terminal::output::print(&text)?;
     Ok(if all && alarms.is_empty() { exit::AS_EXPECTED } else { exit::NOT_AS_EXPECTED })
 }
 

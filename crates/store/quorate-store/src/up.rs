@@ -14,9 +14,9 @@ use crate::new_group::{self, client_address, config_path, group_size};
 use crate::status::{EndpointStatus, query_all};
 use crate::up_args::UpArgs;
 use crate::{network_runtime, to_failure};
-use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::executables::name;
-use quorate_cli::local_cluster_processes::{LocalNodeProcess, system_error};
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::executables::name;
+use quorate_terminal::local_cluster_processes::{LocalNodeProcess, system_error};
 
 /// The time within which a group without data must elect a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -215,7 +215,12 @@ impl SupervisedCluster {
             _ = int.recv() => return Ok(exit::AS_EXPECTED),
             _ = term.recv() => return Ok(exit::AS_EXPECTED),
         };
-        quorate_cli::output::print(&self.usage_message(args, &lines, folder, began.elapsed()))?;
+        quorate_terminal::output::print(&self.usage_message(
+            args,
+            &lines,
+            folder,
+            began.elapsed(),
+        ))?;
         if args.once {
             return Ok(exit::AS_EXPECTED);
         }
@@ -229,7 +234,7 @@ impl SupervisedCluster {
                 let pid = running.pid();
                 if let Some(status) = running.poll_exit() {
                     let again = running.config.display();
-                    quorate_cli::output::print(&format!(
+                    quorate_terminal::output::print(&format!(
                         "{} (process {pid}) has ended: {status}. To start it again:\n  {} {} \
                          --config {again}\n",
                         running.name,
@@ -239,7 +244,7 @@ impl SupervisedCluster {
                 }
             }
         }
-        quorate_cli::output::print("ending\n")?;
+        quorate_terminal::output::print("ending\n")?;
         Ok(exit::AS_EXPECTED)
     }
 

@@ -9,8 +9,8 @@ use quorate_server::replication::STORE_PROTOCOLS;
 use quorate_server::{ClientTls, ServiceConfig};
 
 use crate::byzantine_group::{NamedTraitor, parse_traitor};
-use quorate_cli::command_error::CommandError;
-use quorate_cli::local_cluster_processes::system_error;
+use quorate_terminal::command_error::CommandError;
+use quorate_terminal::local_cluster_processes::system_error;
 
 /// The command-line options of `up`, which starts a local cluster of the replicated store.
 #[derive(Args, Debug)]

@@ -5,14 +5,8 @@ use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 /// The folders of `crates`. A crate may use its own folder and those before it.
 const LAYERS: [&str; 6] = ["model", "engines", "quorate", "front", "judge", "store"];
 
-/// The dependencies that point the wrong way. The crate `quorate` still contains its program.
-const EXCEPTIONS: [(&str, &str); 5] = [
-    ("quorate", "cli"),
-    ("quorate", "diagram"),
-    ("quorate", "runtime"),
-    ("quorate", "transport"),
-    ("quorate", "wal"),
-];
+/// The dependencies that point the wrong way. With the feature `sockets`, `up` runs real processes.
+const EXCEPTIONS: [(&str, &str); 3] = [("cli", "runtime"), ("cli", "transport"), ("cli", "wal")];
 
 /// The crates that must know less than their layer allows, each with all of ours that it may use.
 const RESTRICTED: &[(&str, &[&str])] = &[
@@ -25,6 +19,7 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("prover", &[]),
     ("all-sizes", &["threshold"]),
     ("diagram", &["trace"]),
+    ("terminal", &["trace"]),
     ("history", &[]),
     ("wal", &[]),
     ("transport", &[]),
@@ -77,12 +72,13 @@ fn built_with(program: &str) -> Vec<String> {
 #[test]
 fn no_program_compiles_what_only_another_needs() {
     for (program, others) in [
-        ("quorate", &["cc", "rustls", "tokio", "tonic", "quorate-history", "quorate-mvcc"][..]),
+        ("quorate", &["clap", "indicatif", "quorate-diagram", "shlex"][..]),
+        ("quorate-cli", &["cc", "rustls", "tokio", "tonic", "quorate-history", "quorate-mvcc"]),
         ("quorate-test", &["rustls", "tokio", "quorate-catalogue", "quorate-checker"]),
         ("quorate-store", &["quorate-catalogue", "quorate-checker", "quorate-history"]),
     ] {
         let built = built_with(program);
-        assert!(built.iter().any(|name| name == "quorate-cli"), "{program}: {built:?}");
+        assert!(built.iter().any(|name| name == "quorate-trace"), "{program}: {built:?}");
         for other in others {
             assert!(built.iter().all(|name| name != other), "{program} needs {other}");
         }

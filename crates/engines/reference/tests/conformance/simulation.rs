@@ -281,7 +281,7 @@ fn crashes(group: Group, at: u64) -> Vec<Vec<(u64, FaultEvent)>> {
 /// Returns the ids of a protocol's mutants (deliberately broken variants) that violate a
 /// requirement, according to the recorded results in `museum.toml`.
 fn violating_mutants(protocol: &str) -> Vec<String> {
-    let text = include_str!("../../../../quorate/src/explain/museum.toml");
+    let text = include_str!("../../../../front/course/src/explain/museum.toml");
     let museum: toml::Table = text.parse().expect("it is TOML");
     let all = museum["experiments"].as_array().into_iter().flatten();
     let own = all.filter(|one| one["question"]["protocol"].as_str() == Some(protocol));

@@ -9,7 +9,7 @@ use quorate_history::ConsistencyModel;
 use quorate_maelstrom::Workload;
 
 use crate::judge::args::one_of;
-use quorate_cli::output::{OutputArgs, OutputFormat};
+use quorate_terminal::output::{OutputArgs, OutputFormat};
 
 fn workloads() -> impl TypedValueParser<Value = Workload> {
     PossibleValuesParser::new(Workload::ALL.map(|(name, _)| name)).try_map(|given| {

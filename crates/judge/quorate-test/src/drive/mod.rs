@@ -7,19 +7,19 @@ mod to_trace;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_cli::executables;
 use quorate_maelstrom::{
     NodeLaunchCommand, PlanGenerationOptions, RequestAndFaultPlan, RunOutcome, Verdict, run, shrink,
 };
+use quorate_terminal::executables;
 use serde::{Deserialize, Serialize};
 
 use self::args::{DriveArgs, ReplayArgs};
 use self::report::{MaelstromRunReport, Reproducibility, RunSizeBeforeShrinking};
-use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::file_io;
-use quorate_cli::output::{OutputArgs, OutputFormat};
-use quorate_cli::output::{colour, print};
-use quorate_cli::units::read_time;
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::file_io;
+use quorate_terminal::output::{OutputArgs, OutputFormat};
+use quorate_terminal::output::{colour, print};
+use quorate_terminal::units::read_time;
 
 /// A simulated run of Maelstrom nodes, as saved by `drive --trace`, which `replay` can repeat.
 #[derive(Serialize, Deserialize)]

@@ -2,16 +2,16 @@
 
 use std::fmt::Write;
 
-use quorate_cli::executables;
 use quorate_history::abbreviate;
 use quorate_maelstrom::{
     MessageFault, MessageFaults, OutageKind, RequestAndFaultPlan, RunOutcome, Workload,
 };
+use quorate_terminal::executables;
 use serde_json::{Value as Json, json};
 
 use super::args::DriveArgs;
-use quorate_cli::output::{Verdict, coloured};
-use quorate_cli::text::{hanging, plural, quoted};
+use quorate_terminal::output::{Verdict, coloured};
+use quorate_terminal::text::{hanging, plural, quoted};
 
 /// The maximum number of faults listed in the text report.
 const MAX_LISTED_FAULTS: usize = 12;

@@ -9,7 +9,7 @@ use quorate_trace::{
 };
 
 use super::report::{MaelstromRunReport, workload_name};
-use quorate_cli::text::TICKS_PER_MS;
+use quorate_terminal::text::TICKS_PER_MS;
 
 /// Converts a run of Maelstrom nodes to a Quorate trace, from which space-time diagrams are drawn.
 pub(super) fn trace(report: &MaelstromRunReport<'_>) -> Trace {

@@ -7,7 +7,7 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use quorate_history::{ConsistencyModel, HistoryFormat, ObjectType};
 
-use quorate_cli::output::OutputFormat;
+use quorate_terminal::output::OutputFormat;
 
 /// Returns a command-line parser that accepts the name of any element of `all`.
 pub(crate) fn one_of<T: Copy + Send + Sync + 'static>(

@@ -10,7 +10,7 @@ use quorate_history::transactions::{IsolationCertificate, Transactions, VisibleC
 use serde_json::{Value as Json, json};
 
 use super::{CheckedHistory, OperationsOrTransactions};
-use quorate_cli::output::Verdict;
+use quorate_terminal::output::Verdict;
 
 /// Writes the evidence for each history's verdict, a legal order or a counterexample, to `path` as
 /// JSON. A commit order may have millions of entries, so it is streamed instead of built as a JSON

@@ -5,7 +5,7 @@ use quorate_history::{Operation, WitnessMinimality, WitnessOrder};
 use serde_json::{Value as Json, json};
 
 use super::{CheckedHistory, OperationsOrTransactions};
-use quorate_cli::output::Verdict;
+use quorate_terminal::output::Verdict;
 
 impl CheckedHistory {
     pub(super) fn json(&self) -> Json {

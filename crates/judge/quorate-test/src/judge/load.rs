@@ -10,10 +10,10 @@ use quorate_history::{
 };
 
 use super::args::JudgeArgs;
-use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::file_io::read_text;
-use quorate_cli::text::grouped;
-use quorate_cli::units::read_bytes;
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::file_io::read_text;
+use quorate_terminal::text::grouped;
+use quorate_terminal::units::read_bytes;
 
 /// The content of a history: single operations or transactions.
 pub(crate) enum OperationsOrTransactions {

@@ -24,14 +24,14 @@ use serde_json::{Value as Json, json};
 use self::args::JudgeArgs;
 use self::load::{LoadedHistory, OperationsOrTransactions, load_histories};
 use self::witness_svg::witness_svg;
-use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::executables::name;
-use quorate_cli::file_io::{InputFileFormat, check_output, write};
-use quorate_cli::output::OutputFormat as Output;
-use quorate_cli::output::{Verdict, coloured};
-use quorate_cli::output::{colour, print};
-use quorate_cli::text::{grouped, plural, quoted};
-use quorate_cli::units::{read_bytes, read_time};
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::executables::name;
+use quorate_terminal::file_io::{InputFileFormat, check_output, write};
+use quorate_terminal::output::OutputFormat as Output;
+use quorate_terminal::output::{Verdict, coloured};
+use quorate_terminal::output::{colour, print};
+use quorate_terminal::text::{grouped, plural, quoted};
+use quorate_terminal::units::{read_bytes, read_time};
 
 /// One history with the result of checking it.
 struct CheckedHistory {

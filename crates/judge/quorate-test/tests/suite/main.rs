@@ -3,7 +3,7 @@
 mod drive_command;
 mod judge_command;
 #[allow(dead_code)]
-#[path = "../../../../quorate/tests/suite/program.rs"]
+#[path = "../../../../front/cli/tests/suite/program.rs"]
 mod program;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-test");

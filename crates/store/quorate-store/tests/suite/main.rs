@@ -12,7 +12,7 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-store");
 
 #[test]
 fn the_short_help_of_every_command_fits_one_screen() {
-    let names = quorate_cli::executables::STORE.commands.iter().map(|(name, _)| *name);
+    let names = quorate_terminal::executables::STORE.commands.iter().map(|(name, _)| *name);
     for command in names.chain(["completions", "man"]) {
         let short = program::run_args(&[command, "-h"]).out;
         assert!(short.lines().count() <= 45 && short.contains("Examples:"), "{short}");

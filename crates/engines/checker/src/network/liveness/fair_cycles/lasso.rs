@@ -43,7 +43,10 @@ impl FairCycleFinder<'_, '_> {
                 self.add_step(&mut summary, *edge);
             }
             let Some(token) = summary.starved_tokens(self.fairness).first().copied() else { break };
-            let always_pending = summary.always_pending.iter().flatten().any(|one| *one == token);
+            // A token that is already renewed starves only under strong fairness, and must be
+            // taken.
+            let always_pending = !summary.renewed.contains(&token)
+                && summary.always_pending.iter().flatten().any(|one| *one == token);
             let mut free = BTreeSet::new();
             for at in states.iter().filter(|_| always_pending) {
                 if !self.tokens(*at).contains(&token) {

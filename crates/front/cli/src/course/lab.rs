@@ -1,0 +1,118 @@
+//! `quorate lab`: serves the lab's page on this machine, or writes it to a file.
+
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use quorate::Catalogue;
+use quorate_course::exercise::Exercise;
+use quorate_course::lab::page::{Audience, Page};
+use quorate_terminal::command_error::exit;
+use quorate_terminal::file_io;
+use quorate_terminal::output::print;
+
+use super::http_server;
+use crate::failure::Failure;
+
+/// The options of the `lab` command, which serves or exports a web page for exploring runs.
+#[derive(Args, Debug)]
+pub(crate) struct LabArgs {
+    /// What to open: a chapter, an exercise, or an exercise file [default: the course]
+    #[arg(value_name = "NAME|FILE")]
+    subject: Vec<String>,
+    /// The port on this machine [default: any free one]
+    #[arg(long, value_name = "PORT", conflicts_with_all = ["out", "exercise", "solution"])]
+    port: Option<u16>,
+    /// Show the chapters as slides: large type, no tools, and the arrow keys to go on
+    #[arg(long, conflicts_with_all = ["exercise", "solution"])]
+    slides: bool,
+    /// Write the variant of the exercise that this student gets
+    #[arg(long, value_name = "NAME", requires = "subject")]
+    student: Option<String>,
+    /// Write the page to this file, or to index.html in this folder, instead of serving it
+    ///
+    /// The page opens from disk and needs no network.
+    #[arg(long, value_name = "FILE|FOLDER")]
+    out: Option<PathBuf>,
+    /// Write the exercise for students: lab.html is a page, sheet.md is text to print
+    #[arg(long, value_name = "FILE", requires = "subject")]
+    exercise: Option<PathBuf>,
+    /// Write the exercise with its solution, as a page or as text
+    #[arg(long, value_name = "FILE", requires = "subject")]
+    solution: Option<PathBuf>,
+    /// Answer the calls on standard input, one on each line, as the program in the page does
+    #[arg(long, hide = true, exclusive = true)]
+    calls: bool,
+}
+
+/// Serves the page until Ctrl-C, or writes it to files.
+pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, Failure> {
+    if args.calls {
+        for line in std::io::stdin().lines().map_while(Result::ok) {
+            print(&format!("{}\n", quorate_course::lab::call(catalogue, &line)))?;
+        }
+        return Ok(exit::AS_EXPECTED);
+    }
+    let (name, student) = (super::name(catalogue, &args.subject), args.student.as_deref());
+    // A sheet is made of an exercise, which may have the name of its chapter.
+    let is_sheet = args.exercise.is_some() || args.solution.is_some();
+    let chapter = name.as_ref().filter(|_| !is_sheet).and_then(|it| Some(it.for_lab()?.name));
+    let exercise = name.as_ref().filter(|_| chapter.is_none()).map(|it| it.for_exercise());
+    let page = Page { chapter, exercise: exercise.transpose()?, student, slides: args.slides };
+    let mut wrote = Vec::new();
+    for (file, audience) in
+        [(&args.exercise, Audience::Student), (&args.solution, Audience::Teacher)]
+    {
+        let (Some(file), Some(name)) = (file, page.exercise) else { continue };
+        let shown = file.display().to_string();
+        let text = match file.extension().and_then(|end| end.to_str()) {
+            Some("html") => page.html(catalogue, audience)?,
+            Some("md") => Exercise::open(name, student)?.sheet(
+                catalogue,
+                name,
+                audience == Audience::Teacher,
+            )?,
+            _ => {
+                return Err(Failure::usage(format!(
+                    "{shown} is neither a page nor text: end its name in .html or .md"
+                )));
+            }
+        };
+        file_io::write(file, text.as_bytes())?;
+        wrote.push(shown);
+    }
+    if let Some(out) = &args.out {
+        wrote.push(write(out, &page.html(catalogue, Audience::Anybody)?)?);
+    }
+    match wrote.is_empty() {
+        true => serve(page.html(catalogue, Audience::Anybody)?, args.port)?,
+        false => print(&format!("wrote {}\n", wrote.join(", ")))?,
+    }
+    Ok(exit::AS_EXPECTED)
+}
+
+/// Writes the interactive web page to the file `out`, or to `index.html` in that folder, and
+/// returns its path.
+fn write(out: &Path, page: &str) -> Result<String, Failure> {
+    let is_file = out.extension().is_some_and(|end| end == "html");
+    let file = if is_file { out.to_owned() } else { out.join("index.html") };
+    if !is_file {
+        std::fs::create_dir_all(out).map_err(|error| {
+            Failure::file(format!("{} cannot be created: {error}", out.display()))
+        })?;
+    }
+    file_io::write(&file, page.as_bytes())?;
+    Ok(file.display().to_string())
+}
+
+fn serve(page: String, port: Option<u16>) -> Result<(), Failure> {
+    let failed = |error| match port {
+        Some(port) => Failure::file(format!("port {port} cannot be used: {error}; take another")),
+        None => Failure::file(format!("no port on this machine can be used: {error}")),
+    };
+    let listener = TcpListener::bind(("127.0.0.1", port.unwrap_or(0))).map_err(failed)?;
+    let address = listener.local_addr().map_err(failed)?.to_string();
+    print(&format!("the lab is at http://{address}/ until Ctrl-C\n"))?;
+    http_server::LabHttpServer { address, page }.serve(&listener);
+    Ok(())
+}

@@ -1,0 +1,67 @@
+//! How a program that runs inside Python answers for the protocols in Python files.
+
+use quorate::trace::Trace;
+use quorate::{Catalogue, CatalogueEntry, Question, Verdict};
+use quorate_terminal::executables::PYTHON;
+
+use crate::failure::Failure;
+use crate::siblings::is_python;
+
+/// A verdict, with further paragraphs for its answer.
+pub type Noted = Result<(Verdict, Vec<String>), Failure>;
+
+/// Loads the protocol that a command names, and then asks the library about it.
+pub trait Interpreter {
+    /// Returns the protocol of `FILE.py` or `FILE.py:CLASS`, under the given name.
+    ///
+    /// # Errors
+    /// If the file has no such protocol.
+    fn load(&self, file: &str, name: &str) -> Result<CatalogueEntry, Failure>;
+
+    /// Does what [`quorate::ask()`] does.
+    ///
+    /// # Errors
+    /// Also if the protocol cannot be checked as it is written.
+    fn ask(&self, catalogue: &Catalogue, question: &Question) -> Noted;
+
+    /// Does what [`quorate::replay`] does.
+    ///
+    /// # Errors
+    /// Also if the protocol cannot be checked as it is written.
+    fn replay(&self, catalogue: &Catalogue, trace: &Trace) -> Noted;
+}
+
+pub(crate) fn without_notes(verdict: quorate::Result<Verdict>) -> Noted {
+    Ok((verdict?, Vec::new()))
+}
+
+/// The protocols that a command can name: those of the catalogue, and those in Python files.
+pub(crate) struct Protocols<'p> {
+    pub(crate) catalogue: Catalogue,
+    pub(crate) python: Option<&'p dyn Interpreter>,
+}
+
+impl<'p> Protocols<'p> {
+    /// If `file` is in Python, adds its protocol and returns the interpreter. A program that has
+    /// none passes its whole command on to the Python package, and ends.
+    pub(crate) fn load(
+        &mut self,
+        file: &str,
+        name: &str,
+    ) -> Result<Option<&'p dyn Interpreter>, Failure> {
+        if !is_python(file) {
+            return Ok(None);
+        }
+        let Some(python) = self.python else { std::process::exit(PYTHON.forward()?.into()) };
+        self.catalogue.add(python.load(file, name)?);
+        Ok(Some(python))
+    }
+
+    pub(crate) fn ask(&mut self, question: &Question) -> Noted {
+        let name = question.subject.protocol.as_deref().unwrap_or_default();
+        match self.load(name, name)? {
+            Some(python) => python.ask(&self.catalogue, question),
+            None => without_notes(quorate::ask(&self.catalogue, question)),
+        }
+    }
+}

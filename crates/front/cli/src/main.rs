@@ -1,0 +1,7 @@
+//! The program `quorate`.
+
+use std::process::ExitCode;
+
+fn main() -> ExitCode {
+    quorate_cli::Program::new().run()
+}

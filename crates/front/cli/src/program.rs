@@ -1,0 +1,122 @@
+//! `Program`: the command-line entry point, which dispatches commands over the catalogue and any
+//! added protocols.
+
+use std::process::ExitCode;
+
+use clap::FromArgMatches;
+use quorate::{Method, Subject, protocol, rounds};
+use quorate_catalogue::{Catalogue, CatalogueEntry};
+use quorate_terminal::executables::{QUORATE, arguments};
+
+use crate::command_line::{Cli, Command};
+use crate::course;
+use crate::failure::Failure;
+use crate::interpreter::{Interpreter, Protocols};
+use crate::tour::tour;
+use crate::{commands, harden, help, prove, siblings, sockets};
+
+/// The `quorate` command-line program, extensible with protocols of your own.
+#[derive(Clone, Debug)]
+pub struct Program {
+    /// The user's protocols that the program offers in addition to the built-in ones.
+    added: Vec<CatalogueEntry>,
+}
+
+impl Default for Program {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl Program {
+    /// Creates the command-line program with only the built-in protocols.
+    pub fn new() -> Self {
+        Self { added: Vec::new() }
+    }
+
+    /// Adds a protocol with its invariants and properties, replacing any protocol of the same name.
+    #[must_use]
+    pub fn with<P, Q>(self, subject: Subject<P, Q>) -> Self {
+        self.with_entry(subject.into())
+    }
+
+    /// Adds a protocol whose type is already erased, replacing any protocol of the same name.
+    #[must_use]
+    pub fn with_entry(mut self, entry: CatalogueEntry) -> Self {
+        self.added.push(entry);
+        self
+    }
+
+    /// Adds the message-passing protocol `P` to those that the command-line program offers.
+    #[must_use]
+    pub fn protocol<P: quorate_kernel::Protocol>(self) -> Self {
+        self.with(protocol::<P>())
+    }
+
+    /// Adds the protocol `R`, which runs in synchronous rounds, to those that the command-line
+    /// program offers.
+    #[must_use]
+    pub fn rounds<R: quorate_protocols::CataloguedRoundProtocol>(self) -> Self {
+        self.with(rounds::<R>())
+    }
+
+    /// Runs the command line of this process, and returns its exit code.
+    pub fn run(self) -> ExitCode {
+        self.run_with(None)
+    }
+
+    /// Runs the command line inside Python, if there is an interpreter.
+    pub fn run_with(self, python: Option<&dyn Interpreter>) -> ExitCode {
+        QUORATE.main(|| {
+            let args = arguments().get(1..).unwrap_or_default();
+            let sibling = siblings::sibling_for(
+                args,
+                || self.catalogue(),
+                quorate_course::exercise::is_exercise,
+            );
+            if let Some(sibling) = sibling {
+                return sibling.forward();
+            }
+            let read = Cli::from_arg_matches(&help::command().get_matches_from(arguments()));
+            let protocols = Protocols { catalogue: self.catalogue(), python };
+            dispatch(protocols, read.unwrap_or_else(|error| error.exit()))
+                .map_err(|failure| failure.0)
+        })
+    }
+
+    fn catalogue(&self) -> Catalogue {
+        let mut catalogue = Catalogue::known().clone();
+        self.added.iter().for_each(|entry| catalogue.add(entry.clone()));
+        catalogue
+    }
+}
+
+fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
+    let catalogue = &protocols.catalogue;
+    match cli.command {
+        None => tour(),
+        Some(Command::Course(args)) => course::chapters::course(catalogue, &args),
+        Some(Command::List(args)) => course::list(catalogue, &args),
+        Some(Command::Advise(args)) => course::advise(catalogue, &args),
+        Some(Command::Explain(args)) => {
+            let name = args.word.join(" ");
+            protocols.load(&name, &name)?;
+            course::explain(&protocols.catalogue, &args)
+        }
+        Some(Command::Errata(args)) => course::errata::command(catalogue, &args),
+        Some(Command::Exercise(args)) => course::exercises::exercise(catalogue, &args),
+        Some(Command::Grade(args)) => course::exercises::grade(catalogue, &args),
+        #[cfg(feature = "lab")]
+        Some(Command::Lab(args)) => course::lab::lab(catalogue, &args),
+        Some(Command::Run(args)) => commands::run(protocols, &args),
+        Some(Command::Check(args)) => commands::ask(protocols, Method::Check, &args),
+        Some(Command::Sweep(args)) => commands::ask(protocols, Method::Sweep, &args),
+        Some(Command::Replay(args)) => commands::replay(protocols, &args),
+        Some(Command::Prove(args)) => prove::prove(catalogue, &args),
+        Some(Command::Harden(args)) => harden::harden(catalogue, &args),
+        Some(Command::Up(args)) => sockets::up(catalogue, &args),
+        #[cfg(feature = "sockets")]
+        Some(Command::Node { config }) => sockets::node::serve(catalogue, &config),
+        Some(Command::Docs(docs)) => Ok(docs.run(help::command())?),
+    }
+}

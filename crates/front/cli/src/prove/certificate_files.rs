@@ -1,0 +1,106 @@
+//! Writes certificates of solvability or impossibility to files, and implements `prove verify`,
+//! which checks them.
+
+use std::io::{BufReader, BufWriter, Write};
+use std::path::Path;
+
+use quorate::all_sizes;
+use quorate::all_sizes::Verified;
+use quorate_catalogue::Catalogue;
+use quorate_prover::{Answer, Certificate, Question};
+use quorate_terminal::command_error::exit;
+use quorate_terminal::output::{OutputFormat, print};
+use quorate_terminal::text::plural;
+use serde_json::{Value as Json, json};
+
+use super::args::VerifyArgs;
+use crate::failure::Failure;
+
+/// The maximum size of a proof certificate file that is read, in bytes.
+const BYTES_MAX: u64 = 4 << 30;
+
+fn read(path: &Path) -> Result<Certificate, Failure> {
+    let name = path.display();
+    let file = std::fs::File::open(path)
+        .map_err(|error| Failure::file(format!("{name} cannot be read: {error}")))?;
+    if file.metadata().is_ok_and(|data| data.len() > BYTES_MAX) {
+        return Err(Failure::file(format!("{name} is too large to be a certificate")));
+    }
+    serde_json::from_reader(BufReader::new(file)).map_err(|error| {
+        Failure::file(format!(
+            "{name}: this is not a certificate: {error}. If an older version wrote it, run \
+             `quorate prove` with --certificate again"
+        ))
+    })
+}
+
+pub(super) fn write(path: &Path, certificate: &Certificate) -> Result<(), Failure> {
+    let failed = |error: &dyn std::fmt::Display| {
+        Failure::file(format!("{} cannot be written: {error}", path.display()))
+    };
+    let file = std::fs::File::create(path).map_err(|error| failed(&error))?;
+    let mut file = BufWriter::new(file);
+    match &certificate.answer {
+        // Pretty-print impossibility certificates, which people also read.
+        Answer::Impossible { .. } => serde_json::to_writer_pretty(&mut file, certificate),
+        Answer::Solvable { .. } => serde_json::to_writer(&mut file, certificate),
+    }
+    .map_err(|error| failed(&error))?;
+    file.flush().map_err(|error| failed(&error))
+}
+
+pub(super) fn verify(catalogue: &Catalogue, args: &VerifyArgs) -> Result<u8, Failure> {
+    let (text, mut json) = match all_sizes::verify(catalogue, &args.file) {
+        Some(verified) => of_all_sizes(verified?),
+        None => of_one_size(&args.file)?,
+    };
+    json["schema"] = "quorate/verdict".into();
+    json["version"] = 1.into();
+    json["command"] = "prove verify".into();
+    print(&match args.format {
+        OutputFormat::Json => format!("{json}\n"),
+        OutputFormat::Text => format!("verified: {text}\n"),
+    })?;
+    Ok(exit::AS_EXPECTED)
+}
+
+/// Checks a certificate of `prove`, and says what it shows.
+fn of_one_size(path: &Path) -> Result<(String, Json), Failure> {
+    let certificate = read(path)?;
+    let refused = |why| Failure::file(format!("{}: refused: {why}", path.display()));
+    let checked = quorate_prover::verify(&certificate).map_err(refused)?.checked;
+    let (verdict, what) = match certificate.answer {
+        Answer::Impossible { .. } => ("impossible", "execution"),
+        Answer::Solvable { .. } => ("solvable", "state"),
+    };
+    let Question { n, f, rounds, .. } = certificate.question;
+    let question = super::report::question_text(&certificate.question);
+    Ok((
+        format!("{verdict} ({question}); checked {}", plural(checked.into(), what)),
+        json!({"verdict": verdict, "n": n, "f": f, "rounds": rounds, "work": {"states": checked}}),
+    ))
+}
+
+/// Says what a certificate of `check --all-sizes` shows.
+fn of_all_sizes(Verified { theorem, code, refutations }: Verified) -> (String, Json) {
+    let json = json!({
+        "verdict": "proved", "protocol": code.as_ref().map(|code| &code.subject.protocol),
+        "theorem": theorem, "compared_with_code": code.is_some(),
+        "work": {"refutations": refutations},
+    });
+    let extras = [(theorem.has_restarts, ", restarts"), (theorem.has_losses, ", lossy links")];
+    let extras: String = extras.into_iter().filter_map(|(has, text)| has.then_some(text)).collect();
+    let faults = format!("{:?}", theorem.faults).to_lowercase().replace("none", "no");
+    let (code, caveat) = match code {
+        Some(code) => (code.to_string(), "The automaton is that of the code."),
+        // Anybody can write any name into a certificate, so an unknown one is not repeated.
+        None => (
+            "an automaton of unknown origin".into(),
+            "The protocol is not in this program's catalogue, so the automaton in the certificate \
+             was not compared with any code.",
+        ),
+    };
+    let claim = format!("{} for {}", theorem.requirements.join(", "), theorem.sizes);
+    let checked = plural(refutations as u128, "refutation");
+    (format!("{claim} ({code}; {faults} faults{extras}); checked {checked}\n{caveat}"), json)
+}

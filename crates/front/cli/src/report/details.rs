@@ -1,0 +1,239 @@
+//! The tables of an answer. Most are printed only with `-v`.
+
+use std::fmt::Write as _;
+
+use quorate::verdict::{FaultsByRule, Judgment, SearchStatistics, Statistics};
+use quorate::{Method, Verdict};
+use quorate_all_sizes::Lemma;
+use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability, SearchFindings};
+use quorate_kernel::Cost;
+use quorate_simulator::semantics::SynchronousRunCost;
+use quorate_terminal::output::coloured;
+use quorate_terminal::text::{grouped, hanging, plural, wrapped};
+
+/// The most rules that are listed for one kind of fault.
+const RULES_MAX: usize = 8;
+/// The maximum length, in characters, of a probability printed as an exact fraction. Longer ones
+/// are shown as decimal approximations.
+const DIGITS_MAX: usize = 24;
+
+/// The number of lemmas that are shown without `--verbose`.
+const LEMMAS_SHOWN: usize = 12;
+
+const LEGEND: &str = "\"All\" are the processes that follow the protocol, and t is the number of \
+    faulty ones. p[m] is the number of copies of m that p has counted, and sent[m] the number of \
+    processes that send m and do not lie. A lemma also holds with the values exchanged, where the \
+    protocol treats them alike.";
+
+pub(super) fn requirements(verdict: &Verdict, colour: bool) -> String {
+    let width = verdict.requirements.iter().map(|it| it.required.name.len()).max().unwrap_or(0);
+    let line = |Judgment { required, outcome, witness, remark, .. }: &Judgment| {
+        let word = coloured(&format!("{:<12}", outcome.word()), *outcome, colour);
+        let is_single = verdict.asked.question.method == Method::Run;
+        let why = witness.as_ref().filter(|_| is_single).map_or(remark, |it| &it.because);
+        let here = if required.promised { "" } else { "(not promised here) " };
+        format!("  {:<width$}  {word}  {here}{why}", required.name).trim_end().to_owned() + "\n"
+    };
+    verdict.requirements.iter().map(line).collect()
+}
+
+pub(super) fn cost(cost: SynchronousRunCost, formula: Option<Cost>) -> String {
+    let formula = match formula {
+        Some(it) if it.messages == cost.messages => " (as the formula says)".into(),
+        Some(it) => format!(" (the formula says {})", grouped(it.messages.into())),
+        None => String::new(),
+    };
+    // A run on a network has no count of rounds if its protocol has none, or if it decides nothing.
+    let rounds =
+        if cost.rounds == 0 { String::new() } else { plural(cost.rounds.into(), "round") + ", " };
+    format!(
+        "{rounds}{}{formula}, {}",
+        plural(cost.messages.into(), "message"),
+        plural(cost.bits.into(), "bit")
+    )
+}
+
+/// Says what the engines did for a check or a sweep.
+pub(super) fn work(verdict: &Verdict) -> String {
+    let Statistics { runs, views, fired_rules, usual_cost, search, sweep, all_sizes, .. } =
+        &verdict.statistics;
+    let mut out = String::new();
+    if verdict.asked.question.method == Method::Run || all_sizes.is_some() {
+        return out;
+    }
+    if let Some(SearchStatistics {
+        runs,
+        states,
+        transitions,
+        seconds,
+        is_complete,
+        bounds,
+        premises,
+        ..
+    }) = search
+    {
+        let all = if *is_complete { " all" } else { "" };
+        let runs = runs.map(|runs| plural(runs, "run") + " in ").unwrap_or_default();
+        let [states, transitions] = [*states, *transitions].map(|it| grouped(it.into()));
+        let _ = writeln!(
+            out,
+            "searched{all} {runs}{states} distinct states, {transitions} transitions, \
+                {seconds:.2} s"
+        );
+        out.extend(
+            (!bounds.is_empty())
+                .then(|| format!("within: {}\n", [&bounds[..], premises].concat().join("; "))),
+        );
+    }
+    if *runs > 0 && sweep.is_none() {
+        let _ = writeln!(
+            out,
+            "sampled {}, and {} of a coverage-guided search",
+            plural((*runs).into(), "random run"),
+            plural((*views).into(), "view")
+        );
+    }
+    let rules = verdict.asked.descriptor.rules.iter().enumerate();
+    let idle: Vec<&str> =
+        rules.filter(|(at, _)| fired_rules >> at & 1 == 0).map(|(_, it)| it.id).collect();
+    if !idle.is_empty() && *fired_rules != 0 {
+        let _ = writeln!(
+            out,
+            "No run executed rule{} {}.",
+            if idle.len() == 1 { "" } else { "s" },
+            idle.join(", ")
+        );
+    }
+    let found = search.as_ref().and_then(|search| search.network.as_ref());
+    let faults = found.map(|it| &it.fault_coverage).or(sweep.as_ref().map(|it| &it.tally.met));
+    out.extend(faults.filter(|it| !it.is_empty()).map(|it| faults_by_rule(verdict, it)));
+    out.extend(match usual_cost {
+        Some(usual) => Some(format!("cost of a run without faults: {}\n", cost(*usual, None))),
+        None => verdict
+            .run
+            .as_ref()
+            .map(|run| format!("cost of the run shown: {}\n", cost(run.cost, None))),
+    });
+    out.extend(found.map(|found| states(verdict, found)));
+    out
+}
+
+/// Says how the states of a search on a network were stored.
+fn states(verdict: &Verdict, found: &SearchFindings) -> String {
+    let (mut out, explored) = (String::new(), found.explored);
+    if explored.spilled > 0 {
+        let _ = writeln!(
+            out,
+            "Memory was short: {} bytes of frontier states were spilled to disk.",
+            grouped(explored.spilled.into())
+        );
+    }
+    // With few states, a fixed overhead dominates.
+    if explored.states >= 10_000 {
+        let _ =
+            write!(out, "{:.1} bytes per state. ", explored.bytes as f64 / explored.states as f64);
+    }
+    let _ =
+        writeln!(out, "Probability that a state was missed: {:.0e}.", found.collision_probability);
+    let processes = found
+        .symmetry
+        .processes
+        .iter()
+        .map(|set| ("processes", Vec::from_iter(set.iter().map(ToString::to_string))));
+    let values = found
+        .symmetry
+        .values
+        .iter()
+        .map(|set| ("values", set.iter().map(|it| verdict.asked.names.of(*it)).collect()));
+    let sets: Vec<String> = processes
+        .chain(values)
+        .map(|(kind, names)| format!("{kind} {}", names.join(", ")))
+        .collect();
+    if !sets.is_empty() {
+        let _ = writeln!(
+            out,
+            "Interchangeable: {}. States that differ only in these names count as one.",
+            sets.join("; ")
+        );
+    }
+    out
+}
+
+fn faults_by_rule(verdict: &Verdict, faults: &FaultsByRule) -> String {
+    let mut out = String::from("Faults tried, by the last rule that the process had executed:\n");
+    for (fault, counts) in faults {
+        let mut counts = Vec::from_iter(counts.clone());
+        counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        let cell = |&(rule, count): &(u8, u64)| {
+            format!("{} {}", verdict.rule_id(rule), grouped(count.into()))
+        };
+        let mut cells: Vec<String> = counts.iter().take(RULES_MAX).map(cell).collect();
+        cells.extend(
+            (counts.len() > RULES_MAX).then(|| format!("{} more", counts.len() - RULES_MAX)),
+        );
+        cells.extend(counts.is_empty().then(|| "never occurred".into()));
+        let _ = writeln!(out, "  {fault:<18} {}", cells.join(", "));
+    }
+    out
+}
+
+/// Returns the lemmas of a proof for all sizes.
+pub(super) fn proof(lemmas: &[Lemma], is_verbose: bool) -> String {
+    let (mut out, count) = (String::new(), lemmas.len());
+    // The last lemma says how the others combine.
+    let omitted = if is_verbose { 0..0 } else { LEMMAS_SHOWN - 1..count.saturating_sub(1) };
+    for (at, lemma) in lemmas.iter().enumerate() {
+        out.push_str(if at == 0 { "\nProof.\n" } else { "" });
+        if omitted.contains(&at) {
+            let more = format!("      ({} more lemmas: -v shows them)\n", omitted.len());
+            out.push_str(if at == omitted.start { &more } else { "" });
+            continue;
+        }
+        let text = format!("{} {}", lemma.statement, lemma.supposition);
+        let _ = writeln!(out, "{}", hanging(&format!("  {:>2}. ", at + 1), &text).trim_end());
+        for (source, inequality) in &lemma.steps {
+            let _ = writeln!(out, "        {source:<9} {inequality}");
+        }
+    }
+    if lemmas.iter().flat_map(|it| &it.steps).any(|(_, it)| it.contains('[')) {
+        let _ = writeln!(out, "\n{}", wrapped(LEGEND, "").trim_end());
+    }
+    out
+}
+
+/// Renders the minimum and maximum decision probability of each round as a table.
+pub(super) fn probabilities(probabilities: &DecisionProbabilities) -> String {
+    let mut out = String::new();
+    let _ = writeln!(
+        out,
+        "\nProbability that all correct processes have decided by a round, for every schedule \
+         and all faults:\n  {:<8} {:>24}  {:>24}",
+        "round", "least", "greatest"
+    );
+    let (below, above) =
+        if probabilities.is_exact() { ("", "") } else { ("at least ", "at most ") };
+    for RoundDecisionProbability { round, min: least, max: most } in &probabilities.by_round {
+        let text = |bound: &str, exact: &quorate_checker::network::ExactProbability| {
+            let fraction = exact.to_string();
+            match fraction.len() > DIGITS_MAX - bound.len() {
+                true => format!("{bound}about {:.6}", exact.to_f64()),
+                false => format!("{bound}{fraction}"),
+            }
+        };
+        let _ = writeln!(out, "  {round:<8} {:>24}  {:>24}", text(below, least), text(above, most));
+    }
+    let (states, moves) =
+        (grouped(probabilities.states.into()), grouped(probabilities.transitions.into()));
+    let _ = writeln!(out, "Computed from {states} states and {moves} transitions.");
+    if let Some(stop) = probabilities.stopped {
+        let _ = writeln!(
+            out,
+            "Not all states were visited, so these are bounds: {}.",
+            quorate::Stop::Engine(stop)
+        );
+    } else if !probabilities.is_exact() {
+        let _ = writeln!(out, "Some runs go beyond the bounds of the search, so these are bounds.");
+    }
+    out.push('\n');
+    out
+}

@@ -1,0 +1,262 @@
+//! Shows a verdict: the answer, what it covers, one picture, and how to repeat it.
+
+mod details;
+mod names;
+mod sizes_plot;
+mod sweep;
+
+use std::collections::BTreeMap;
+
+use quorate::question::{Expect, Keyword as _, Labels};
+use quorate::verdict::Note;
+use quorate::{Fault, Method, Outcome, PointOfNoReturn, ProcessSummary, Question, Run, Verdict};
+use quorate_diagram::TextOptions;
+use quorate_kernel::RequirementClass;
+use quorate_terminal::command_error::exit;
+use quorate_terminal::output::{OutputArgs, OutputFormat, colour, coloured, print};
+use serde_json::{Value as Json, json};
+
+pub(crate) use self::names::ProcessNames;
+use crate::failure::Failure;
+use crate::trace_files::write_outputs;
+
+/// The longest command of a run that is printed without `-v`, in bytes.
+const COMMAND_MAX: usize = 160;
+/// The most processes that get a line of their own.
+const PROCESSES_MAX: usize = 24;
+
+/// A verdict, with what a front end adds to it.
+#[derive(Clone, Debug)]
+pub struct Answer<'v> {
+    verdict: &'v Verdict,
+    /// The name of the command that has asked.
+    pub command: &'static str,
+    /// The command that gives it again.
+    pub reproduce: String,
+    /// Further paragraphs, which are printed as they are.
+    pub notes: Vec<String>,
+    /// The fault after which its violation cannot be avoided.
+    pub point_of_no_return: Option<PointOfNoReturn>,
+    /// Writes a question, if that is not to be a command line.
+    spell: Option<fn(&Question) -> String>,
+}
+
+impl<'v> Answer<'v> {
+    /// Takes a verdict as it is.
+    pub fn new(verdict: &'v Verdict) -> Self {
+        Self {
+            verdict,
+            command: verdict.asked.question.method.word(),
+            reproduce: verdict.reproduce(),
+            notes: Vec::new(),
+            point_of_no_return: None,
+            spell: None,
+        }
+    }
+
+    /// Shows questions in another language than that of the shell.
+    pub fn spell_with(&mut self, spell: fn(&Question) -> String) {
+        self.reproduce = spell(&self.verdict.again());
+        self.spell = Some(spell);
+    }
+
+    /// Adds the point of no return, if there is a violation.
+    ///
+    /// # Errors
+    /// If the run cannot be scripted.
+    pub fn find_point_of_no_return(&mut self) -> Result<(), Failure> {
+        if let (Some(run), Some(violation)) = (&self.verdict.run, self.verdict.violation()) {
+            self.point_of_no_return = run.point_of_no_return(violation.required.name)?;
+        }
+        Ok(())
+    }
+
+    /// Writes the files that are asked for, prints the answer, and returns the exit code.
+    ///
+    /// # Errors
+    /// If a file or standard output cannot be written.
+    pub fn present(&self, output: &OutputArgs) -> Result<u8, Failure> {
+        let wrote = write_outputs(self.verdict, output)?;
+        if output.format == OutputFormat::Json {
+            let mut json = self.json();
+            if !wrote.is_empty() {
+                json["wrote"] = wrote.into();
+            }
+            print(&format!("{json}\n"))?;
+            return Ok(exit_code(self.verdict));
+        }
+        let mut text = self.text(output, colour());
+        let wants_run = output.svg.is_some() || output.html.is_some() || output.trace.is_some();
+        if !output.quiet && !wrote.is_empty() {
+            text += &format!("wrote {}\n", wrote.join(", "));
+        }
+        if !output.quiet && wants_run && self.verdict.run.is_none() {
+            text += "wrote no file of a run: no run that breaks a requirement was found\n";
+        }
+        print(&text)?;
+        Ok(exit_code(self.verdict))
+    }
+
+    /// Returns what `--format json` prints.
+    pub fn json(&self) -> Json {
+        let mut json = self.verdict.json();
+        json["command"] = json!(self.command);
+        json["reproduce"] = json!(self.reproduce);
+        json["notes"] =
+            self.verdict.notes.iter().map(Note::to_string).chain(self.notes.clone()).collect();
+        self.point_of_no_return.iter().for_each(|point| json["point_of_no_return"] = json!(point));
+        json
+    }
+
+    /// Returns the text that is printed.
+    pub fn text(&self, output: &OutputArgs, colour: bool) -> String {
+        let (verdict, statistics, is_verbose) =
+            (self.verdict, &self.verdict.statistics, output.verbose);
+        let Labels { title, names, .. } = &verdict.asked.question.labels;
+        let mut head =
+            vec![coloured(verdict.outcome.word(), verdict.outcome, colour) + &verdict.headline()];
+        head.extend(title.iter().chain(&verdict.explanation()).map(|line| format!("  {line}")));
+        let mut paragraphs = Vec::new();
+        if !output.quiet {
+            let notes = verdict.notes.iter().filter(|note| is_verbose || !note.is_detail());
+            let (causes, notes): (Vec<_>, Vec<_>) = notes.partition(|note| note.is_cause());
+            let mut lines = [causes.iter().map(ToString::to_string).collect(), verdict.outcomes()];
+            if verdict.is_clean() {
+                lines.reverse();
+            }
+            head.extend(lines.concat().iter().map(|line| format!("  {line}")));
+            let point = self.point_of_no_return.iter().map(|point| point.text.clone());
+            let notes: Vec<String> = notes
+                .iter()
+                .map(|it| it.to_string())
+                .chain(point)
+                .chain(self.notes.clone())
+                .collect();
+            let options = TextOptions { colour, framed: false, ..TextOptions::default() };
+            paragraphs.extend(picture(verdict, &options, is_verbose));
+            paragraphs.extend(
+                verdict
+                    .run
+                    .iter()
+                    .filter(|_| verdict.asked.question.method == Method::Run)
+                    .map(|run| processes(run)),
+            );
+            paragraphs.extend(is_verbose.then(|| details::requirements(verdict, colour)));
+            let sweep = statistics
+                .sweep
+                .iter()
+                .filter(|_| is_verbose || verdict.outcome != Outcome::Violated);
+            paragraphs.extend(sweep.flat_map(|it| sweep::paragraphs(it, &options, is_verbose)));
+            paragraphs.extend(
+                statistics.all_sizes.iter().map(|it| details::proof(&it.lemmas, is_verbose)),
+            );
+            paragraphs.extend(statistics.probabilities.iter().map(details::probabilities));
+            paragraphs.extend(is_verbose.then(|| details::work(verdict)));
+            paragraphs.push(notes.join("\n"));
+            paragraphs.extend((!verdict.is_clean()).then(|| self.commands(is_verbose)));
+        }
+        paragraphs.insert(0, head.join("\n"));
+        let paragraphs: Vec<&str> =
+            paragraphs.iter().map(|it| it.trim_matches('\n')).filter(|it| !it.is_empty()).collect();
+        ProcessNames(names.clone()).in_text(&(paragraphs.join("\n\n") + "\n"))
+    }
+
+    /// Says how to get at the run, and ends with the line that reproduces the verdict.
+    fn commands(&self, is_verbose: bool) -> String {
+        let run = self.verdict.violation().and_then(|_| self.verdict.found_run());
+        let first = match run.as_ref().map(self.spell.unwrap_or(Question::command)) {
+            Some(command) if is_verbose || command.len() <= COMMAND_MAX => {
+                format!("this run:  {command}\n")
+            }
+            Some(_) if self.spell.is_none() => {
+                "change it: add --trace run.toml, edit that file, then quorate run run.toml\n"
+                    .into()
+            }
+            _ => String::new(),
+        };
+        format!("{first}reproduce: {}", self.reproduce)
+    }
+}
+
+/// Returns the exit code of a verdict, given what its question expects.
+pub fn exit_code(verdict: &Verdict) -> u8 {
+    match (verdict.asked.question.labels.expect, verdict.violation().map(|it| it.required.class)) {
+        _ if verdict.outcome == Outcome::Inconclusive => exit::INCONCLUSIVE,
+        (None | Some(Expect::Holds), None) | (Some(Expect::Violated), Some(_)) => exit::AS_EXPECTED,
+        (Some(_), _) => exit::NOT_AS_EXPECTED,
+        (None, Some(RequirementClass::Safety)) => exit::SAFETY,
+        (None, Some(RequirementClass::Validity)) => exit::VALIDITY,
+        (None, Some(RequirementClass::Liveness | RequirementClass::Persistence)) => {
+            exit::TERMINATION
+        }
+    }
+}
+
+/// Draws the run of a verdict: all of it, or what leads to its violation. A mere example is drawn
+/// only with `is_whole`.
+pub(crate) fn picture(verdict: &Verdict, options: &TextOptions, is_whole: bool) -> Option<String> {
+    let (trace, Question { method, search, .. }) = (verdict.trace()?, &verdict.asked.question);
+    match verdict.violation() {
+        _ if is_whole => Some(
+            quorate_diagram::text(trace, options) + "\n" + &quorate_diagram::table(trace, options),
+        ),
+        Some(violation) => {
+            Some(quorate_diagram::counterexample(trace, violation.required.name, options))
+        }
+        // A run that stays undecided has no milestones.
+        None if search.undecided.is_some() => Some(quorate_diagram::text(trace, options)),
+        None if *method == Method::Run || search.weakest_bound => {
+            Some(quorate_diagram::overview(trace, options))
+        }
+        None => None,
+    }
+}
+
+/// Returns the plot that `--plot` asks for, as SVG.
+pub(crate) fn plot(verdict: &Verdict) -> Option<String> {
+    let sweep = verdict.statistics.sweep.as_ref().map(sweep::distributions);
+    sweep.map(|all| quorate_diagram::plot::histogram_svg(&all)).or_else(|| {
+        let all = verdict.statistics.all_sizes.as_ref().filter(|all| !all.grid.is_empty())?;
+        let code = Question { subject: verdict.asked.explicit().subject, ..Question::default() };
+        let of = if all.is_of_quorums { "The quorums of " } else { "" };
+        Some(sizes_plot::svg(&format!("{of}{code}"), &all.grid))
+    })
+}
+
+/// Says who proposed and decided what and when, and what that has cost.
+fn processes(run: &Run) -> String {
+    let (proposed, decided, silent) = match run.experiment.descriptor.problem {
+        "multicast" => ("multicast", "", "delivered nothing"),
+        "failure-detection" => ("was given", "", "suspected nobody"),
+        "leader-election" => ("was given", "", "follows nobody"),
+        "replicated-log" => ("requested", "", "learned nothing"),
+        _ => ("proposed", "decided ", "did not decide"),
+    };
+    let output = |one: &ProcessSummary| match (&one.output, one.further_outputs) {
+        (Some((value, at)), 0) => format!("{decided}{value} {}", at.phrase()),
+        (Some((value, at)), more) => format!("{decided}{value} {}, and {more} more", at.phrase()),
+        _ if one.fault == Some(Fault::Traitor) => "(a traitor)".into(),
+        _ => silent.into(),
+    };
+    let input = |one: &ProcessSummary| {
+        one.input.as_ref().map(|it| format!("{proposed} {it}")).unwrap_or_default()
+    };
+    let width = run.processes.iter().map(|one| input(one).len()).max().unwrap_or(0).clamp(14, 24);
+    let (mut out, mut rest) = (String::new(), BTreeMap::<String, usize>::new());
+    for (id, one) in run.processes.iter().enumerate().take(PROCESSES_MAX) {
+        let fault = match one.fault {
+            Some(Fault::Crash) => "  (crashed)",
+            Some(Fault::Omission) => "  (loses messages)",
+            Some(Fault::Flip) => "  (hit by a flipped bit)",
+            _ => "",
+        };
+        let leads = one.leads.as_ref().map(|text| format!("  ({text})")).unwrap_or_default();
+        out += &format!("  p{id:<4} {:<width$} {}{fault}{leads}\n", input(one), output(one));
+    }
+    run.processes
+        .iter()
+        .skip(PROCESSES_MAX)
+        .for_each(|one| *rest.entry(output(one)).or_default() += 1);
+    out.extend(rest.iter().take(8).map(|(what, count)| format!("  {count} more {what}\n")));
+    format!("{out}\ncost: {}", details::cost(run.cost, run.formula))
+}

@@ -1,0 +1,159 @@
+//! Launches the nodes of a local cluster, waits for them to finish, and judges their run.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use quorate::Experiment;
+use quorate::engine::NetworkRunner;
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::executables::arguments;
+use quorate_terminal::local_cluster_processes::{
+    LocalNodeProcess, addresses, random_id, system_error,
+};
+use quorate_terminal::text::{TICKS_PER_MS, quoted};
+use quorate_trace::{Event, EventKind};
+use quorate_wal::durable_files::{create_dir_all, write_file};
+use serde_json::json;
+
+use super::UpArgs;
+use super::node::Config;
+use crate::failure::Failure;
+use crate::report::Answer;
+
+/// The interval at which the launcher polls the exit status and traces of the local cluster's
+/// nodes.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The minimum time without activity after which an idle cluster is quiescent. Twice the delay
+/// bound is used if that is longer.
+const QUIET_MS: u64 = 200;
+
+/// Runs a cluster in the `--keep` folder, or in a temporary folder. That folder is kept if the
+/// verdict is a violation or is inconclusive.
+pub(super) fn run(experiment: &Experiment, args: &UpArgs) -> Result<u8, Failure> {
+    if let Some(folder) = &args.keep {
+        return run_cluster(experiment, args, folder);
+    }
+    let temporary = tempfile::Builder::new().prefix("quorate-").tempdir().map_err(system_error)?;
+    let code = run_cluster(experiment, args, temporary.path())?;
+    if code != exit::AS_EXPECTED {
+        let _ = temporary.keep();
+    }
+    Ok(code)
+}
+
+fn run_cluster(experiment: &Experiment, args: &UpArgs, folder: &Path) -> Result<u8, Failure> {
+    // The question is validated before any process starts.
+    let runner = NetworkRunner::new(experiment)?;
+    runner.plan()?;
+    let cluster = random_id()?;
+    let mut running = start(experiment, cluster, folder)?;
+    let ended = wait(&mut running, experiment, folder);
+    for one in &mut running {
+        one.kill();
+    }
+    ended?;
+    let files: Vec<PathBuf> = running.iter().map(|one| trace_of(one, folder)).collect();
+    let verdict = super::verdict::judge(&runner, cluster, &files)?;
+    let words = arguments().iter().skip(1).map(|word| quoted(&word.to_string_lossy()));
+    let mut answer = Answer::new(&verdict);
+    answer.command = "up";
+    answer.reproduce = format!("quorate {}", Vec::from_iter(words).join(" "));
+    answer.present(&args.output)
+}
+
+fn trace_of(one: &LocalNodeProcess, folder: &Path) -> PathBuf {
+    folder.join(format!("{}.jsonl", one.name))
+}
+
+fn start(
+    experiment: &Experiment,
+    cluster: u64,
+    folder: &Path,
+) -> Result<Vec<LocalNodeProcess>, Failure> {
+    create_dir_all(folder).map_err(system_error)?;
+    let peers: Vec<String> =
+        addresses(experiment.group.n, None)?.into_iter().map(|one| one.peers).collect();
+    let mut all = Vec::new();
+    for number in 0..experiment.group.n {
+        let name = format!("p{number}");
+        let config = folder.join(format!("{name}.json"));
+        if config.exists() {
+            return Err(Failure::usage(format!(
+                "{} has a run already: take another folder for --keep",
+                folder.display()
+            )));
+        }
+        let question = experiment.question.clone();
+        let text = json!(Config { process: number, cluster, peers: peers.clone(), question });
+        write_file(&config, text.to_string().as_bytes()).map_err(system_error)?;
+        all.push(LocalNodeProcess::new(name, config));
+    }
+    for one in &mut all {
+        one.start("node", folder)?;
+    }
+    Ok(all)
+}
+
+/// Waits until all nodes have exited successfully: at their own deadline, or on SIGTERM, which is
+/// sent once all have decided or the cluster is quiescent.
+fn wait(
+    running: &mut [LocalNodeProcess],
+    experiment: &Experiment,
+    folder: &Path,
+) -> Result<(), Failure> {
+    let bound = experiment.setup().delay_ticks / TICKS_PER_MS;
+    let quiet = Duration::from_millis(QUIET_MS.max(2 * bound));
+    let mut last_change = (Vec::new(), Instant::now());
+    let mut is_stopping = false;
+    loop {
+        let mut left = 0;
+        for one in &mut *running {
+            let Some(status) = one.poll_exit() else {
+                left += usize::from(one.is_running());
+                continue;
+            };
+            if !status.success() {
+                let text =
+                    format!("{} has not run to its end: {}", one.name, one.last_log_line(folder));
+                return Err(CommandError { code: exit::NOT_AS_EXPECTED, text }.into());
+            }
+        }
+        if left == 0 {
+            return Ok(());
+        }
+        let trace_sizes = trace_sizes(running, folder);
+        if trace_sizes != last_change.0 {
+            last_change = (trace_sizes, Instant::now());
+        }
+        let is_quiescent =
+            last_change.1.elapsed() > quiet && running.iter().all(|one| is_idle(one, folder));
+        if !is_stopping && (is_quiescent || have_decided(running, experiment, folder)) {
+            is_stopping = true;
+            running.iter().for_each(LocalNodeProcess::terminate);
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+}
+
+fn trace_sizes(running: &[LocalNodeProcess], folder: &Path) -> Vec<u64> {
+    let size =
+        |one: &LocalNodeProcess| fs::metadata(trace_of(one, folder)).map_or(0, |data| data.len());
+    running.iter().map(size).collect()
+}
+
+/// Returns true if a node reports that it has no pending timer.
+fn is_idle(one: &LocalNodeProcess, folder: &Path) -> bool {
+    fs::read(folder.join(format!("{}.idle", one.name))).is_ok_and(|content| content == b"yes")
+}
+
+/// Returns true if the trace of every non-Byzantine node contains a decision.
+fn have_decided(running: &[LocalNodeProcess], experiment: &Experiment, folder: &Path) -> bool {
+    let is_traitor = |at: usize| experiment.traitors.iter().any(|(who, _)| who.index() == at);
+    let decided = |one: &LocalNodeProcess| {
+        let text = fs::read_to_string(trace_of(one, folder)).unwrap_or_default();
+        let mut events = text.lines().flat_map(serde_json::from_str::<Event>);
+        events.any(|event| matches!(event.kind, EventKind::Decide { .. }))
+    };
+    running.iter().enumerate().all(|(at, one)| is_traitor(at) || decided(one))
+}

@@ -1,0 +1,160 @@
+//! Reads and writes trace files, and writes diagrams of runs.
+
+use std::io::{BufRead, BufReader, Read};
+use std::path::{Path, PathBuf};
+
+use quorate::question::Files;
+use quorate::{Question, Verdict};
+use quorate_terminal::file_io::{check_output, check_outputs, write};
+use quorate_terminal::output::OutputArgs;
+use quorate_trace::{Event, Footer, Header, SCHEMA, Trace, VERSION};
+
+use crate::failure::Failure;
+use crate::report::{ProcessNames, plot};
+
+/// Checks that the answer to a question can be shown, and overwrites no input.
+///
+/// # Errors
+/// If a file cannot be written or is named twice, or a name of a process is invalid.
+pub fn check_files(question: &Question, output: &OutputArgs) -> Result<(), Failure> {
+    let Files { checkpoint, resume, hosts, certificate, smtlib, plot, results, merge } =
+        &question.files;
+    let scenario = question.origin.iter().map(|origin| Path::new(&origin.name));
+    let read = hosts.iter().chain(merge).chain(resume.iter().filter(|_| resume != checkpoint));
+    let mut taken: Vec<&Path> = read.map(PathBuf::as_path).chain(scenario).collect();
+    for path in [checkpoint, certificate, smtlib, plot, results].into_iter().flatten() {
+        check_output(path, &taken)?;
+        taken.push(path);
+    }
+    check_outputs(output, &taken)?;
+    ProcessNames::new(&question.labels.names)?;
+    Ok(())
+}
+
+/// Blames a trace for the reason why it cannot be replayed.
+pub fn unfit(path: &Path, why: Failure) -> Failure {
+    Failure::file(format!("{}: {}", path.display(), why.0))
+}
+
+/// Writes the pictures, the trace and the plot that are asked for, and returns their names. A
+/// verdict
+/// without a violation may have no run to write.
+///
+/// # Errors
+/// If a file cannot be written, or the run is too long.
+pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<String>, Failure> {
+    let (question, mut files) = (&verdict.asked.question, Vec::new());
+    files.extend(
+        question.files.plot.iter().filter_map(|path| Some((path, plot(verdict)?.into_bytes()))),
+    );
+    if let Some(run) = &verdict.run {
+        let too_long =
+            "the run is too long for a picture or a trace: take fewer processes or rounds";
+        let trace = || run.trace.as_ref().ok_or_else(|| Failure::usage(too_long));
+        if let Some(path) = &output.svg {
+            let names = ProcessNames(question.labels.names.clone());
+            files.push((path, names.in_svg(&quorate_diagram::svg(trace()?)).into_bytes()));
+        }
+        if let Some(path) = &output.html {
+            files.push((path, quorate_diagram::html(trace()?).into_bytes()));
+        }
+        if let Some(path) = &output.trace {
+            let is_scenario = path.extension().is_some_and(|end| end == "toml");
+            files.push((
+                path,
+                if is_scenario {
+                    run.question()?.to_toml().into_bytes()
+                } else {
+                    encoded(path, trace()?)
+                },
+            ));
+        }
+    }
+    files.iter().try_for_each(|(path, bytes)| write(path, bytes))?;
+    Ok(files.iter().map(|(path, _)| path.display().to_string()).collect())
+}
+
+/// Encodes a trace in the format that the file's suffix selects.
+fn encoded(path: &Path, trace: &Trace) -> Vec<u8> {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let converted = match &*name {
+        name if name.ends_with(".itf.json") => quorate_diagram::itf(trace),
+        name if name.ends_with(".shiviz") => quorate_diagram::shiviz(trace),
+        name if name.ends_with(".mmd") => quorate_diagram::mermaid(trace),
+        _ => quorate_diagram::json_lines(trace),
+    };
+    converted.into_bytes()
+}
+
+/// The maximum size of a trace file that is read, in bytes.
+const TRACE_BYTES_MAX: u64 = 1 << 30;
+
+/// Reads the trace of a whole run from a JSON Lines file. Its events must be numbered consecutively
+/// from 0.
+///
+/// # Errors
+/// If it cannot be read, or is damaged.
+pub fn read_trace(path: &Path) -> Result<Trace, Failure> {
+    read_events(path, |index, next_index| index == next_index)
+}
+
+/// Reads the trace that one node wrote. Its event indices increase but may have gaps.
+#[cfg(feature = "sockets")]
+pub(crate) fn read_node_trace(path: &Path) -> Result<Trace, Failure> {
+    read_events(path, |index, next_index| index >= next_index)
+}
+
+/// Returns the non-empty lines of a file with their zero-based line numbers.
+fn read_lines(path: &Path) -> Result<Vec<(usize, Vec<u8>)>, Failure> {
+    let name = path.display();
+    let failed = |error| Failure::file(format!("{name} cannot be read: {error}"));
+    let file = std::fs::File::open(path).map_err(failed)?;
+    if file.metadata().is_ok_and(|data| data.len() > TRACE_BYTES_MAX) {
+        return Err(Failure::file(format!("{name} is too large to be a trace")));
+    }
+    let mut all = Vec::new();
+    for (number, line) in BufReader::new(file.take(TRACE_BYTES_MAX)).split(b'\n').enumerate() {
+        let line = line.map_err(failed)?;
+        if !line.trim_ascii().is_empty() {
+            all.push((number, line));
+        }
+    }
+    Ok(all)
+}
+
+/// Reads a trace from a JSON Lines file. `is_valid_index` checks each event's index against the
+/// successor of the previous one.
+fn read_events(path: &Path, is_valid_index: impl Fn(u32, u32) -> bool) -> Result<Trace, Failure> {
+    let name = path.display();
+    let lines = read_lines(path)?;
+    let bad = |at: usize, what: String| Failure::file(format!("{name}:{}: {what}", at + 1));
+    let Some(((first, text), rest)) = lines.split_first() else {
+        return Err(Failure::file(format!("{name} is empty: it is not a trace")));
+    };
+    let header: Header = serde_json::from_slice(text)
+        .map_err(|error| bad(*first, format!("this is not the header of a trace: {error}")))?;
+    if header.schema != SCHEMA || header.version != VERSION {
+        let what = format!(
+            "this is {} version {}, and {SCHEMA} version {VERSION} is what can be read",
+            header.schema, header.version
+        );
+        return Err(bad(*first, what));
+    }
+    let (last, text) = rest.last().unwrap_or(&lines[0]);
+    let Ok(footer) = serde_json::from_slice::<Footer>(text) else {
+        let what = "the trace is truncated: its last line is not the verdict";
+        return Err(bad(*last, what.into()));
+    };
+    let mut events: Vec<Event> = Vec::new();
+    for (at, line) in &rest[..rest.len().saturating_sub(1)] {
+        let event: Event = serde_json::from_slice(line)
+            .map_err(|error| bad(*at, format!("this is not an event: {error}")))?;
+        let next_index = events.last().map_or(0, |last| last.i.saturating_add(1));
+        if !is_valid_index(event.i, next_index) {
+            let what = format!("event {} stands where event {next_index} should", event.i);
+            return Err(bad(*at, what));
+        }
+        events.push(event);
+    }
+    Ok(Trace { header, events, footer })
+}

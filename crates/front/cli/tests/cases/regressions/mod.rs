@@ -1,0 +1,80 @@
+//! Regression protocols from outside the catalogue, which test the correctness of verdicts.
+//!
+//! The transcripts `regressions-*.md` have the expected verdict for each.
+
+#[macro_use]
+mod protocol_macro;
+mod abd;
+mod cases;
+mod more_cases;
+
+use std::process::ExitCode;
+
+use quorate::prelude::*;
+use quorate::problems::OneShotObservations;
+
+use more_cases::{MinValueConsensus, TrustsFirstProcess};
+
+type Decisions = OneShotObservations<Value, Value>;
+
+fn all_decide_at_once(seen: &Decisions, _: &RunEnd) -> Result<(), Violation> {
+    let decided = seen.decisions.iter().flatten().count();
+    match decided == 0 || decided == seen.decisions.len() {
+        true => Ok(()),
+        false => Err(Violation { witnesses: Vec::new(), text: "some have decided".into() }),
+    }
+}
+
+fn losses_are_not_counted(_: &Decisions, end: &RunEnd) -> Result<(), Violation> {
+    match end.lost {
+        None => Ok(()),
+        Some(lost) => Err(Violation { witnesses: Vec::new(), text: format!("lost is {lost}") }),
+    }
+}
+
+/// Runs `quorate` with these protocols added.
+pub(crate) fn main() -> ExitCode {
+    type Check = fn(&Decisions, &RunEnd) -> Result<(), Violation>;
+    let safety = |name, check: Check| Requirement::new(name, name, RequirementClass::Safety, check);
+    let at_once = || safety("at-once", all_decide_at_once);
+    let trusts = |name| {
+        let description = Description { name, ..TrustsFirstProcess::describe() };
+        quorate::protocol_as::<TrustsFirstProcess>(description)
+    };
+    let minimum = Description { name: "minimum-at-once", ..MinValueConsensus::describe() };
+    quorate_cli::Program::new()
+        .protocol::<cases::MessageBeforeInputBug>()
+        .protocol::<cases::RequirementAliasProtocol>()
+        .protocol::<cases::MisspeltClaimProtocol>()
+        .protocol::<cases::DecidesAtTwentiethTimeout>()
+        .protocol::<cases::GivesUpAfterRetries>()
+        .protocol::<cases::ExponentialBackoff>()
+        .protocol::<cases::DisagreesOnThreeValues>()
+        .protocol::<cases::DeliversOnlyOnce>()
+        .protocol::<cases::SendsToMissingProcess>()
+        .protocol::<cases::PanicsOnMessageOrder>()
+        .protocol::<cases::UnstableLeaderElection>()
+        .protocol::<cases::EndlessBroadcaster>()
+        .protocol::<cases::ServedImmediately>()
+        .protocol::<cases::TokenRing>()
+        .protocol::<abd::Abd>()
+        .protocol::<abd::AbdWithTimedHistory>()
+        .protocol::<more_cases::EndlessPolling>()
+        .protocol::<more_cases::RetriesLateReplies>()
+        .protocol::<more_cases::StarvingTokenRing>()
+        .protocol::<more_cases::DecidesAfterOneMinute>()
+        .protocol::<TrustsFirstProcess>()
+        .protocol::<more_cases::FailsOnThirdDuplicate>()
+        .protocol::<more_cases::NondeterministicHandler>()
+        .protocol::<more_cases::UsesLateCoinToss>()
+        .protocol::<more_cases::RevokesDecision>()
+        .protocol::<more_cases::RejectionSampling>()
+        .protocol::<more_cases::ZeroDelayTimerLoop>()
+        .rounds::<cases::FalselySymmetricConsensus>()
+        .rounds::<MinValueConsensus>()
+        .with(quorate::rounds_as::<MinValueConsensus>(minimum).require(at_once()))
+        .with(trusts("trusts-at-once").require(at_once()))
+        .with(trusts("trusts-always").require(safety("always", |_, _| Ok(()))))
+        .with(trusts("trusts-uncounted").require(safety("uncounted", losses_are_not_counted)))
+        .run()
+}

@@ -1,0 +1,13 @@
+//! Tests of the program that no transcript can express.
+
+mod all_sizes_certificates;
+mod distributed_search;
+mod fuzz;
+mod impossibility_proofs;
+mod lists;
+mod output;
+#[expect(dead_code, reason = "several suites share these helpers")]
+mod program;
+mod search_checkpoints;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");

@@ -1,0 +1,8 @@
+//! What `list`, `explain` and `advise` know.
+
+pub mod advise;
+pub mod catalogue;
+pub mod glossary;
+pub mod hybrid_faults;
+pub mod museum;
+pub mod scenarios;

@@ -1,0 +1,14 @@
+//! Quorate's course: chapters, exercises, published errors, the museum of mutants, the glossary and
+//! the lab.
+//!
+//! Its files hold each [`Question`](quorate::Question) as a table with the keys of a scenario.
+
+pub mod chapter;
+pub mod errata;
+pub mod exercise;
+pub mod explain;
+mod input;
+pub mod lab;
+pub mod scene;
+pub mod text;
+pub mod vocabulary;

@@ -1,0 +1,221 @@
+//! A scene of a lesson: a run up to some moment, a few sentences, and the facts that they state.
+
+use quorate::verdict::Note;
+use quorate::{Catalogue, Error, Method, Question, Result, Verdict};
+use quorate_trace::text::TICKS_PER_MS;
+use quorate_trace::{Event, EventKind, Trace};
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::input;
+
+/// A run, with the question that gives it.
+#[derive(Clone, Debug)]
+pub(crate) struct Recorded {
+    pub(crate) question: Question,
+    pub(crate) trace: Trace,
+}
+
+impl Recorded {
+    /// Makes one run.
+    pub(crate) fn new(catalogue: &Catalogue, question: &Question) -> Result<Self> {
+        let verdict = quorate::ask(catalogue, &question.clone().method(Method::Run))?;
+        Self::of(&verdict)?.ok_or_else(|| Error::Defect("a run has no events".into()))
+    }
+
+    /// Returns the run of a verdict. One that was asked for keeps its script as it was given.
+    pub(crate) fn of(verdict: &Verdict) -> Result<Option<Self>> {
+        let Some(run) = &verdict.run else { return Ok(None) };
+        let trace = run.trace.clone().ok_or_else(|| Error::question(Note::TooLong))?;
+        let is_given = verdict.asked.question.method == Method::Run;
+        let question = if is_given { verdict.asked.explicit() } else { run.question()? };
+        Ok(Some(Self { question, trace }))
+    }
+}
+
+/// One scene of a chapter, or of the story of an exercise.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Scene {
+    /// What it tells.
+    pub text: String,
+    /// Its run.
+    #[serde(deserialize_with = "input::run")]
+    pub run: Question,
+    /// A second run, which is shown beside the first.
+    #[serde(default, deserialize_with = "input::run")]
+    pub beside: Option<Question>,
+    /// A caption for each of the two runs.
+    #[serde(default)]
+    pub captions: Vec<String>,
+    /// The process for which the two runs are indistinguishable.
+    same_for: Option<String>,
+    /// The round, or the time in milliseconds, up to which the runs are shown. By default, all.
+    at: Option<f64>,
+    /// The fields of the state that are shown.
+    #[serde(default)]
+    show: Vec<String>,
+    /// What the text says about the run, in the forms that `is_true` reads.
+    #[serde(default)]
+    pub facts: Vec<String>,
+}
+
+impl Scene {
+    /// Returns the one or two runs up to the scene's moment.
+    ///
+    /// # Errors
+    /// If a run is invalid, a fact is false, or the runs differ for the process `same-for`.
+    pub fn traces(&self, catalogue: &Catalogue) -> Result<Vec<Trace>> {
+        let mut traces = Vec::new();
+        for question in [&self.run].into_iter().chain(&self.beside) {
+            traces.push(truncate(Recorded::new(catalogue, question)?.trace, self.at));
+        }
+        let wrong = |what: String| Error::File(format!("{what}: quorate run {}", self.run));
+        for fact in &self.facts {
+            let (trace, claim) = match fact.strip_prefix("beside: ") {
+                Some(claim) => (traces.get(1), claim),
+                None => (traces.first(), fact.as_str()),
+            };
+            match trace.and_then(|trace| is_true(claim, trace)) {
+                Some(true) => {}
+                Some(false) => return Err(wrong(format!("the fact {fact:?} is false"))),
+                None => return Err(wrong(format!("the fact {fact:?} cannot be read"))),
+            }
+        }
+        if let Some(process) = self.same_for.as_deref().map(input::process).transpose()?
+            && !matches!(&*traces, [one, other] if view(one, process) == view(other, process))
+        {
+            return Err(wrong(format!("the two runs are not the same for p{process}")));
+        }
+        Ok(traces)
+    }
+
+    /// Returns the scene as the lab reads it.
+    pub fn json(&self) -> Json {
+        let runs = [&self.run].into_iter().chain(&self.beside).map(input::brief);
+        json!({
+            "text": self.text.trim(), "runs": Vec::from_iter(runs),
+            "captions": self.captions, "same_for": self.same_for, "at": self.at, "show": self.show,
+        })
+    }
+}
+
+/// Cuts a trace off after a round or a time in milliseconds. It then has no verdicts.
+fn truncate(mut trace: Trace, until: Option<f64>) -> Trace {
+    let Some(until) = until else { return trace };
+    let ticks = (until * TICKS_PER_MS as f64) as u64;
+    trace.events.retain(|event| match event.at {
+        Some(at) => at <= ticks,
+        None => f64::from(event.round) <= until,
+    });
+    trace.footer.requirements.clear();
+    if let Some(time) = &mut trace.header.time {
+        time.end_time = time.end_time.min(ticks);
+    }
+    trace
+}
+
+/// Returns all that a process learns in a run, each with its round and time.
+fn view(trace: &Trace, process: u16) -> Vec<(u16, Option<u64>, String)> {
+    let learns = |event: &Event| match &event.kind {
+        EventKind::Receive { from, sent } => match &trace.events.get(*sent as usize)?.kind {
+            EventKind::Send { message, .. } => Some(format!("{message} from p{from}")),
+            _ => None,
+        },
+        EventKind::Input { value } | EventKind::Request { request: value, .. } => {
+            Some(value.clone())
+        }
+        EventKind::Timer { timer } => Some(format!("timer {timer}")),
+        EventKind::Choose { chosen, .. } => Some(format!("draws {chosen}")),
+        EventKind::Crash { .. } => Some("crash".into()),
+        _ => None,
+    };
+    let own = trace.events.iter().filter(|event| event.process == process);
+    own.filter_map(|event| Some((event.round, event.at, learns(event)?))).collect()
+}
+
+/// Decides a fact about a run. Returns `None` unless it has one of these forms, perhaps after
+/// `not`: `R holds`, `R is violated`, `K messages`, `nobody decides`, and for a process P:
+/// `P decides V`, `P is undecided`, `P sends M to Q`, `P outputs V`, `P has FIELD = V`,
+/// `P draws K`, `P exposes Q`, `P crashes`, `P lies`.
+fn is_true(fact: &str, trace: &Trace) -> Option<bool> {
+    let decides = |kind: &EventKind| matches!(kind, EventKind::Decide { .. });
+    let (subject, rest) = fact.split_once(' ')?;
+    let verdict = || trace.footer.requirements.iter().find(|it| it.name == subject);
+    match (subject, rest) {
+        ("not", _) => return is_true(rest, trace).map(|it| !it),
+        ("nobody", "decides") => return Some(!trace.events.iter().any(|it| decides(&it.kind))),
+        (_, "messages") => return Some(subject.parse() == Ok(trace.footer.messages)),
+        (_, "holds") => return Some(verdict()?.verdict == "holds"),
+        (_, "is violated") => return Some(verdict()?.verdict == "violated"),
+        _ => {}
+    }
+    let process =
+        subject.strip_prefix('p')?.parse::<u16>().ok().filter(|it| *it < trace.header.n)?;
+    let mut kinds = trace.events.iter().filter(|it| it.process == process).map(|it| &it.kind);
+    let (verb, object) = rest.split_once(' ').unwrap_or((rest, ""));
+    match (verb, object) {
+        ("is", "undecided") => Some(!kinds.any(decides)),
+        ("has", _) => {
+            let (name, wanted) = object.split_once(" = ")?;
+            let fields = kinds.flat_map(|kind| match kind {
+                EventKind::State { fields, computed } => fields.iter().chain(computed).collect(),
+                _ => Vec::new(),
+            });
+            Some(fields.rev().find(|(field, _)| field == name)?.1 == wanted)
+        }
+        ("decides" | "sends" | "outputs" | "draws" | "exposes", _) | ("crashes" | "lies", "") => {
+            Some(kinds.any(|kind| phrases(kind).iter().any(|phrase| phrase == rest)))
+        }
+        _ => None,
+    }
+}
+
+/// Returns the facts that an event makes true, without the name of its process.
+fn phrases(kind: &EventKind) -> Vec<String> {
+    match kind {
+        EventKind::Decide { value } => vec![format!("decides {value}")],
+        EventKind::Output { value } => vec![format!("outputs {value}")],
+        EventKind::Choose { chosen, .. } => vec![format!("draws {chosen}")],
+        EventKind::Expose { liar, .. } => vec![format!("exposes p{liar}")],
+        EventKind::Crash { .. } => vec!["crashes".into()],
+        EventKind::Unsent { cause, .. } if cause == "silence" => vec!["lies".into()],
+        EventKind::Send { to, message, honest, .. } => {
+            let lie = honest.iter().map(|_| "lies".to_owned());
+            lie.chain([format!("sends {message} to p{to}")]).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Catalogue, Scene};
+
+    /// Returns the error of a scene in which the traitor p2 tells p1 to retreat.
+    fn error(more: &str) -> Option<String> {
+        let run = "om -n 3 -f 1 --inputs attack --lie p2@2:p1=retreat";
+        let scene: Scene =
+            toml::from_str(&format!("text = ''\nrun = '{run}'\n{more}")).expect(more);
+        scene.traces(Catalogue::known()).err().map(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_scene_with_a_false_fact_is_refused() {
+        assert_eq!(error("facts = ['p1 decides retreat', 'p2 lies', 'not p0 lies']"), None);
+        let wrong = ["p1 decides attack", "p0 lies", "ic2 holds", "nobody decides", "3 messages"];
+        for fact in wrong.into_iter().chain(["p2 sends attack to p1", "p1 is undecided"]) {
+            assert!(error(&format!("facts = ['{fact}']")).is_some_and(|it| it.contains("false")));
+        }
+        for fact in ["not p1 decided attack", "not p7 lies", "not ic3 holds", "beside: p2 lies"] {
+            assert!(error(&format!("facts = ['{fact}']")).is_some_and(|it| it.contains("read")));
+        }
+    }
+
+    #[test]
+    fn runs_that_differ_for_the_named_process_are_refused() {
+        let beside = "beside = 'om -n 3 -f 1 --inputs attack --lie p0@1:p2=retreat'";
+        assert_eq!(error(&format!("{beside}\nsame-for = 'p1'")), None);
+        assert!(error(&format!("{beside}\nsame-for = 'p2'")).is_some());
+    }
+}

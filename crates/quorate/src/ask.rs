@@ -1,0 +1,125 @@
+//! From a question to its verdict: plan, run, judge.
+
+use std::time::Duration;
+
+use quorate_catalogue::Catalogue;
+use quorate_trace::Trace;
+
+use crate::catch_panics;
+use crate::error::{Error, Result};
+use crate::evidence::{Evidence, Source, Stop};
+use crate::experiment::Experiment;
+use crate::judge::{Verdict, judge};
+use crate::plan::plan;
+use crate::question::{Labels, Method, Question};
+use crate::run::repeat;
+use crate::verdict::Note;
+
+/// Answers a question about a protocol of the catalogue. A violation is a verdict, and no error.
+///
+/// # Errors
+/// If the question is invalid, or a handler never returns.
+pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
+    let entry = question.subject.protocol.as_ref().and_then(|name| catalogue.find(name));
+    if !entry.is_some_and(|entry| entry.is_user_defined) {
+        return ask_unwatched(catalogue, question);
+    }
+    let (catalogue, question) = (catalogue.clone(), question.clone());
+    watched(question.budget.budget, move || ask_unwatched(&catalogue, &question))
+}
+
+/// Answers as [`ask`] does, but on this thread. It is for an interpreter, which prepares the thread
+/// and watches its handlers itself.
+///
+/// # Errors
+/// If the question is invalid.
+pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
+    let answer = || {
+        let (asked, note) = with_example(Experiment::new(catalogue, question)?)?;
+        let mut evidence = gather(&asked)?;
+        evidence[0].notes.extend(note);
+        judge(&asked, &evidence)
+    };
+    answer()
+        .map_err(|error| question.origin.iter().fold(error, |error, origin| origin.locate(error)))
+}
+
+/// Does work that calls a user's protocol, and gives it up if a handler never returns.
+fn watched(
+    budget: Option<Duration>,
+    work: impl FnOnce() -> Result<Verdict> + Send + 'static,
+) -> Result<Verdict> {
+    catch_panics::watch(budget, work).map_err(|stuck| Error::Unfinished(stuck.to_string()))?
+}
+
+/// Carries out the plan of a question.
+///
+/// # Errors
+/// If an engine cannot honour the question, or two engines disagree.
+pub fn gather(asked: &Experiment) -> Result<Vec<Evidence>> {
+    let mut evidence: Vec<Evidence> = Vec::new();
+    for job in plan(asked)? {
+        let is_halted = evidence.last().is_some_and(|last| last.stopped == Some(Stop::HALT));
+        if !is_halted && job.when.holds(asked, &evidence) {
+            evidence.push(job.run(&evidence)?);
+        }
+    }
+    Ok(evidence)
+}
+
+/// Returns the protocol's example, for a single run of which nothing is said.
+pub(crate) fn with_example(asked: Experiment) -> Result<(Experiment, Option<Note>)> {
+    let Question { method, subject, budget, labels, origin, .. } = asked.question.clone();
+    let is_unsaid = method == Method::Run
+        && origin.is_none()
+        && asked.question.key_other_than(&["require"]).is_none();
+    let Some(text) = asked.descriptor.example.filter(|_| is_unsaid) else {
+        return Ok((asked, None));
+    };
+    let example = Question::from_toml(&format!("the example of {}", asked.descriptor.name), text)?;
+    let (labels, example) =
+        (Labels { title: example.labels.title.clone(), ..labels }, example.bare());
+    let mut question = Question { budget, labels, ..example.clone() }
+        .method(method)
+        .protocol(asked.descriptor.name);
+    if !subject.require.is_empty() {
+        question.subject.require = subject.require;
+    }
+    Ok((asked.with(question)?, Some(Note::Example(Box::new(example)))))
+}
+
+/// Makes the run of a trace again, and judges it.
+///
+/// # Errors
+/// If any event differs from the trace.
+pub fn replay(catalogue: &Catalogue, trace: &Trace) -> Result<Verdict> {
+    let (catalogue, trace) = (catalogue.clone(), trace.clone());
+    watched(None, move || {
+        let evidence = Evidence::of_run(repeat(&catalogue, &trace)?, &Source::Script);
+        judge(&evidence.experiment.clone(), &[evidence])
+    })
+}
+
+/// Searches the runs of a built-in protocol, as `quorate check` does.
+///
+/// # Errors
+/// See [`ask`].
+pub fn check(question: &Question) -> Result<Verdict> {
+    ask(Catalogue::known(), &Question { method: Method::Check, ..question.clone() })
+}
+
+/// Makes one run of a built-in protocol, as `quorate run` does.
+///
+/// # Errors
+/// See [`ask`].
+pub fn run(question: &Question) -> Result<Verdict> {
+    ask(Catalogue::known(), &Question { method: Method::Run, ..question.clone() })
+}
+
+/// Makes `runs` random runs of a built-in protocol, as `quorate sweep` does.
+///
+/// # Errors
+/// See [`ask`].
+pub fn sweep(question: &Question, runs: u64) -> Result<Verdict> {
+    ask(Catalogue::known(), &Question { method: Method::Sweep, ..question.clone().runs(runs) })
+}

@@ -1,0 +1,58 @@
+//! `check --hosts`: reads the hosts file and connects the machines of a distributed search.
+
+use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
+use std::path::Path;
+
+use quorate_checker::network::NetworkSearchOptions;
+
+use crate::distributed_search::{ClusterConnectError, ClusterConnection};
+use crate::error::{Error, Result};
+use crate::experiment::Experiment;
+use crate::progress::{Progress, report};
+
+/// Connects a search to the other hosts, if the question has any. All must ask the same.
+pub(super) fn connect(
+    experiment: &Experiment,
+    options: &mut NetworkSearchOptions,
+) -> Result<Option<ClusterConnection>> {
+    let Some(file) = &experiment.question.files.hosts else { return Ok(None) };
+    let question = experiment.explicit().group(experiment.group);
+    let addresses = read_addresses(file)?;
+    let bind = |(index, address)| Some((index, TcpListener::bind(address).ok()?));
+    let (index, listener) = addresses.iter().enumerate().find_map(bind).ok_or_else(|| {
+        Error::File(format!("{} has no free address of this machine", file.display()))
+    })?;
+    let count = addresses.len();
+    let question_hash =
+        blake3::hash(format!("{} {count} {question}", env!("CARGO_PKG_VERSION")).as_bytes());
+    report(Progress::Waiting { host: index + 1, hosts: count });
+    let connection =
+        ClusterConnection::connect(&addresses, (index, listener), question_hash.as_bytes());
+    let connection = connection.map_err(|error| match error {
+        ClusterConnectError::JoinTimeout(_) => Error::Unfinished(error.to_string()),
+        ClusterConnectError::ConfigMismatch => Error::question(error),
+        ClusterConnectError::Threads(_) => Error::Defect(error.to_string()),
+    })?;
+    options.hosts = Some(connection.hosts.clone());
+    Ok(Some(connection))
+}
+
+fn read_addresses(file: &Path) -> Result<Vec<SocketAddr>> {
+    let mut all = Vec::new();
+    let unreadable = |error| Error::File(format!("{} cannot be read: {error}", file.display()));
+    for (line, number) in std::fs::read_to_string(file).map_err(unreadable)?.lines().zip(1..) {
+        let text = line.split('#').next().unwrap_or_default().trim();
+        let wrong =
+            |why| Error::File(format!("{}, line {number}: `{text:.80}` {why}", file.display()));
+        match text.to_socket_addrs().ok().and_then(|mut found| found.next()) {
+            _ if text.is_empty() => {}
+            Some(address) if all.contains(&address) => return Err(wrong("is named twice")),
+            Some(_) if all.len() > u8::MAX.into() => {
+                return Err(wrong("is one more than 256 hosts"));
+            }
+            Some(address) if address.port() != 0 => all.push(address),
+            _ => return Err(wrong("is no known address with a port, such as 10.0.0.1:2101")),
+        }
+    }
+    Ok(all)
+}

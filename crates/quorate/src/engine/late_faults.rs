@@ -1,0 +1,92 @@
+//! Fits a single run to the time at which the protocol has done its work.
+
+use quorate_kernel::{Process, Value};
+use quorate_simulator::semantics::FaultEvent;
+use quorate_simulator::{EVENTS_MAX, RunPlan};
+use quorate_trace::text::TICKS_PER_MS;
+
+use crate::engine::NetworkRunner;
+use crate::error::Result;
+use crate::experiment::Experiment;
+use crate::script::Event;
+use crate::verdict::Note;
+
+impl NetworkRunner<'_> {
+    /// If the scripted faults come after all work is done, adds a request after them, which shows
+    /// whether the group still makes progress.
+    pub(super) fn with_late_request(&self) -> Result<(Experiment, Option<Note>)> {
+        let (experiment, plan) = (self.experiment, self.plan()?);
+        let unchanged = |note| Ok((experiment.clone(), note));
+        let faults = plan.fault_events.iter().filter(|(_, fault)| is_disruptive(fault));
+        let times: Vec<u64> = faults.map(|(at, _)| *at).collect();
+        let says_more = |it: &Event| matches!(it.kind(), "request" | "until" | "traitor");
+        let (Some(&first), Some(&last), false) =
+            (times.first(), times.last(), experiment.question.script.iter().any(says_more))
+        else {
+            return unchanged(None);
+        };
+        let fault_free = RunPlan { fault_events: Vec::new(), ..plan.clone() };
+        let Some(done) = self.simulator().run(&fault_free, EVENTS_MAX).outcome.done_at else {
+            return unchanged(None);
+        };
+        if self.decides_once() {
+            return unchanged((done < first).then_some(Note::FaultTooLate { done, first }));
+        }
+        let Some(who) = self.target_after_faults(&plan).filter(|_| done < last) else {
+            return unchanged(None);
+        };
+        let at = (plan.last_fault_end() - 1).next_multiple_of(TICKS_PER_MS)
+            + plan.model.delay_ticks.next_multiple_of(TICKS_PER_MS);
+        let value = experiment.names.of(Value(experiment.domain.size - 1));
+        let mut more = experiment.question.clone().inputs(experiment.input_names(&plan.inputs));
+        more.script.push(Event::Request { process: who.0, at, value: value.clone() });
+        Ok((experiment.with(more)?, Some(Note::LateRequest { done, who, value, at })))
+    }
+
+    /// Shortens a run to end soon after all liveness obligations are met, if processes would keep
+    /// sending messages and the shorter run has the same verdict.
+    pub(crate) fn end_when_done(&self, plan: &mut RunPlan) {
+        let ends_by_itself = self.decides_once() && !self.experiment.is_user_defined;
+        if self.network.scripted.end_time.is_some() || ends_by_itself {
+            return;
+        }
+        let runner = self.simulator();
+        let whole = runner.run(plan, EVENTS_MAX);
+        let Some(done) = whole.outcome.done_at.filter(|_| whole.violations.is_empty()) else {
+            return;
+        };
+        let last_request = plan.requests.last().map_or(0, |one| one.at);
+        let last = done.max(last_request).max(plan.last_fault_end()).max(plan.gst);
+        let over_at = last.saturating_add(4 * plan.model.delay_ticks);
+        if over_at >= whole.outcome.end.end_time {
+            return;
+        }
+        let shorter = RunPlan { end_time: over_at, ..plan.clone() };
+        let checked = runner.run(&shorter, EVENTS_MAX);
+        if checked.violations.is_empty() && checked.undecided.is_empty() {
+            *plan = shorter;
+        }
+    }
+
+    /// Returns the lowest-numbered process that accepts requests and is up after the last fault.
+    fn target_after_faults(&self, plan: &RunPlan) -> Option<Process> {
+        let is_up = |who: &Process| {
+            let last = plan.fault_events.iter().rfind(|(_, fault_event)| match fault_event {
+                FaultEvent::Crash { process, .. } | FaultEvent::Restart { process } => {
+                    process == who
+                }
+                _ => false,
+            });
+            !matches!(last, Some((_, FaultEvent::Crash { .. })))
+        };
+        let all = vec![Some(Value(0)); self.experiment.group.size()];
+        let targets = self.instance.requests(&all, &[]).into_iter().map(|one| one.process);
+        targets.filter(is_up).min()
+    }
+}
+
+/// Returns true for a crash, restart, pause, partition or heal event.
+fn is_disruptive(fault_event: &FaultEvent) -> bool {
+    use FaultEvent::{Crash, Cut, Heal, Pause, Restart};
+    matches!(fault_event, Crash { .. } | Restart { .. } | Cut { .. } | Heal { .. } | Pause { .. })
+}

@@ -1,0 +1,422 @@
+//! A protocol that is configured for a network, with its workload and its random faults.
+
+use std::sync::Arc;
+
+use quorate_catalogue::{ConfiguredProtocol, ProposalSource, ProposalWorkload};
+use quorate_kernel::any::{AnyMessage, AnyProtocol, Instrumentation, NO_SUCH_PROCESS};
+use quorate_kernel::{Faults, Observations as _, Process, Protocol as _, Setup, Value, Violation};
+use quorate_simulator::semantics::{FaultEvent, SynchronousRunCost, SystemModel};
+use quorate_simulator::{
+    CheckedRun, CounterexampleMinimiser, EnabledEvent, FaultPlanGenerator, MessageOutcome, NEVER,
+    ProtocolInstance, RunOutcome, RunPlan, ScheduledEvent, ScriptedFaults, SimulatedRun,
+    SimulationRunner, TraceRecorder,
+};
+use quorate_trace::text::TICKS_PER_MS;
+use quorate_trace::validator::{CounterexampleKind, validate};
+use quorate_trace::{Header, TimingAssumptions};
+
+use crate::Method;
+use crate::error::{Result, refuse};
+use crate::evidence::{Counterexample, Evidence, Finding, Gap, Source};
+use crate::experiment::{Experiment, Network, Required, Selection};
+use crate::run::{Fault, ProcessSummary, Run, Status, Witness};
+use crate::script::{Event, Moment};
+use crate::verdict::Note;
+
+/// The fewest events before a run is given up, if the protocol declares no time to recover.
+const EVENTS_MIN: u64 = 5_000;
+/// The events of one attempt to minimise a run: a second or two.
+const MINIMISE_EVENTS: u64 = 2_000_000;
+
+/// Simulates and searches the protocol of an experiment on its network.
+pub struct NetworkRunner<'e> {
+    /// What is asked.
+    pub experiment: &'e Experiment,
+    /// The protocol with its configuration.
+    pub protocol: Arc<dyn ConfiguredProtocol>,
+    /// The same with its requirements, its workload and its generator of faults.
+    pub instance: ProtocolInstance<AnyProtocol, ProposalWorkload>,
+    /// The requirements, in the order by which the engines number them.
+    pub required: Vec<Required>,
+    pub(super) network: &'e Network,
+    /// False if there are traitors, and the protocol does not say what they can send.
+    pub(super) declares_lies: bool,
+}
+
+pub(super) fn configure(
+    experiment: &Experiment,
+) -> Result<(Arc<dyn ConfiguredProtocol>, Selection)> {
+    let setup = experiment.setup();
+    let protocol = experiment.set_up(|| {
+        let protocol = (experiment.code.configure)(&setup)?;
+        let requests = protocol.requests(&setup, &experiment.run_inputs());
+        match requests.iter().find(|it| it.process.0 >= setup.group.n) {
+            Some(request) => {
+                Err(format!("a request is for {}, {NO_SUCH_PROCESS}", request.process))
+            }
+            None => Ok(protocol),
+        }
+    })?;
+    let has_deadline = protocol.deadline_ticks(setup.group).is_some();
+    let selection =
+        experiment.select(AnyProtocol::requirements(protocol.config()), has_deadline)?;
+    Ok((protocol.into(), selection))
+}
+
+impl<'e> NetworkRunner<'e> {
+    /// Configures the protocol.
+    ///
+    /// # Errors
+    /// If the experiment is in synchronous rounds, or the protocol refuses it.
+    pub fn new(experiment: &'e Experiment) -> Result<Self> {
+        let Some(network) = &experiment.network else {
+            refuse!(
+                "in synchronous rounds all messages of a round arrive together: choose a network \
+                    with --timing"
+            );
+        };
+        let (protocol, Selection { monitors, required, .. }) = configure(experiment)?;
+        let mut instance = instantiate(experiment, network, &protocol);
+        instance.requirements = monitors;
+        let has_traitors = experiment.faults == Faults::Byzantine && experiment.group.f > 0;
+        let lies = has_traitors.then(|| sampled_lies(experiment, network, &protocol)).flatten();
+        let declares_lies = lies.is_none();
+        // Messages of honest processes carry their signatures, which a traitor cannot forge.
+        if !experiment.descriptor.signed {
+            instance.config =
+                instance.config.with(Instrumentation { lies, ..experiment.instrumentation() });
+        }
+        Ok(Self { experiment, protocol, instance, required, network, declares_lies })
+    }
+
+    /// Returns the simulator, which draws and executes the plans of runs.
+    pub fn simulator(&self) -> Box<dyn SimulationRunner + '_> {
+        match self.declares_lies {
+            true => (self.experiment.code.runner)(self.instance.as_dyn()),
+            // Only the type-erased configuration has the sampled lies.
+            false => self.instance.as_dyn().runner(),
+        }
+    }
+
+    /// Returns true if each process outputs a single decision.
+    pub fn decides_once(&self) -> bool {
+        let known = AnyProtocol::requirements(&self.instance.config);
+        let has = |name| known.iter().any(|one| one.name == name);
+        has("termination") && !has("log-agreement")
+    }
+
+    /// Returns an empty recorder of a run's events.
+    pub fn recorder(&self) -> TraceRecorder {
+        let (Experiment { group, names, .. }, rules) =
+            (self.experiment, &self.experiment.descriptor.rules);
+        TraceRecorder::new(group.n, names.clone(), rules, self.decides_once())
+    }
+
+    /// Simulates a plan, and records its events.
+    pub fn record(&self, plan: &RunPlan) -> Run {
+        let simulate = |plan| self.instance.as_dyn().recorded(plan, self.recorder());
+        let run = self.conclude(plan, simulate(plan));
+        let is_violated = run.requirements.iter().any(|(_, it)| matches!(it, Status::Violated(_)));
+        if self.experiment.question.method != Method::Run
+            || !is_violated
+            || !self.is_unfair(plan, &run)
+        {
+            return run;
+        }
+        let finite = RunPlan { cycle_start: None, ..plan.clone() };
+        let mut prefix = simulate(&finite);
+        prefix.outcome.end.complete = false;
+        self.conclude(plan, prefix)
+    }
+
+    /// Returns true if a single run holds back for ever what must happen. It is then only the
+    /// prefix of a run of its model.
+    fn is_unfair(&self, plan: &RunPlan, run: &Run) -> bool {
+        let count = |is_one: fn(&FaultEvent) -> bool| {
+            plan.fault_events.iter().filter(|(_, it)| is_one(it)).count()
+        };
+        let holds_back = count(|it| matches!(it, FaultEvent::Cut { .. }))
+            > count(|it| matches!(it, FaultEvent::Heal { .. }))
+            || plan
+                .message_outcomes
+                .values()
+                .any(|it| matches!(it, MessageOutcome::Arrives(NEVER..)));
+        let since = plan.cycle_start.unwrap_or(plan.gst.midpoint(plan.end_time));
+        let is_correct =
+            |who: Process| run.processes.get(who.index()).is_some_and(|it| it.fault.is_none());
+        let has_cycle = plan.cycle_start.is_some();
+        let starves = |pending: &ScheduledEvent<AnyProtocol>| {
+            pending.since <= since
+                && match &pending.event {
+                    EnabledEvent::Timer(who, ..) => {
+                        is_correct(*who) && (has_cycle || pending.due >= NEVER)
+                    }
+                    EnabledEvent::Message(id, _) => {
+                        is_correct(id.to) && has_cycle && pending.due < NEVER
+                    }
+                }
+        };
+        holds_back
+            && run
+                .trace
+                .as_ref()
+                .is_some_and(|it| validate(it, CounterexampleKind::Fair(since)).is_err())
+            || (has_cycle || !plan.timers.is_empty())
+                && self.instance.as_dyn().pending(plan).iter().any(starves)
+    }
+
+    /// Returns the evidence of a run of real processes, whose events are in `ran`.
+    ///
+    /// # Errors
+    /// If more processes are scripted to fail than may.
+    pub fn observed(&self, ran: SimulatedRun<AnyProtocol>) -> Result<Evidence> {
+        let mut run = self.conclude(&self.plan()?, ran);
+        run.trace.iter_mut().for_each(|trace| trace.header.build += super::OBSERVED);
+        let mut evidence = Evidence::of_run(run, &Source::Observed);
+        for (required, finding) in &mut evidence.findings {
+            if self.experiment.properties.iter().any(|property| property.name == required.name) {
+                *finding = Finding::Open(Gap::NoGlobalState);
+            }
+        }
+        Ok(evidence)
+    }
+
+    fn conclude(&self, plan: &RunPlan, ran: SimulatedRun<AnyProtocol>) -> Run {
+        let experiment = self.experiment;
+        let checked = self.instance.check(&ran);
+        let CheckedRun { outcome, violations, undecided } = &checked;
+        let status = |index: usize| {
+            let among = |all: &[(usize, Violation)]| {
+                all.iter().find(|it| it.0 == index).map(|(_, it)| Witness::new(experiment, it))
+            };
+            among(violations)
+                .map(Status::Violated)
+                .or(among(undecided).map(Status::Pending))
+                .unwrap_or(Status::Holds)
+        };
+        let process = |who: Process| {
+            let is_named =
+                plan.faulty.contains(&who) || plan.omitting.iter().any(|it| it.process == who);
+            let omits = experiment.has_omissions() && (is_named || !outcome.hit.contains(who));
+            let is_asked = plan.requests.iter().any(|request| request.process == who);
+            let input = plan.inputs.get(who.index()).copied().flatten().filter(|_| is_asked);
+            let output =
+                ran.observations.decision(who).map(|(output, at)| (output, Moment::Time(at)));
+            ProcessSummary::new(
+                experiment,
+                input,
+                output,
+                Fault::of(who, omits, &outcome.end, &outcome.hit),
+            )
+        };
+        let is_usual = plan.faults() == 0
+            && plan.faulty.is_empty()
+            && outcome.lost == 0
+            && outcome.end.complete
+            && experiment.question.subject.rounds.is_none()
+            && !experiment.has_requests();
+        let RunOutcome { messages, bits, .. } = *outcome;
+        let rounds = outcome.rounds.unwrap_or(0).min(u16::MAX.into()) as u16;
+        let run = Run {
+            experiment: experiment.clone(),
+            inputs: plan.inputs.clone(),
+            plan: Some(plan.clone()),
+            requirements: self
+                .required
+                .iter()
+                .enumerate()
+                .map(|(index, it)| (*it, status(index)))
+                .collect(),
+            processes: experiment.group.processes().map(process).collect(),
+            cost: SynchronousRunCost { rounds, messages, items: messages, bits },
+            formula: is_usual.then(|| self.protocol.cost(experiment.group, &plan.inputs)).flatten(),
+            fired_rules: outcome.cited,
+            notes: self.notes(plan, &checked),
+            trace: None,
+        };
+        let rounds = experiment.question.subject.rounds.filter(|_| experiment.descriptor.in_rounds);
+        let header = Header {
+            time: Some(self.assumptions(plan, outcome)),
+            ..run.header(rounds.unwrap_or(0))
+        };
+        run.with_trace(header, ran.events, outcome.done_at)
+    }
+
+    fn assumptions(&self, plan: &RunPlan, outcome: &RunOutcome) -> TimingAssumptions {
+        let (Experiment { question, names, .. }, model) = (self.experiment, &plan.model);
+        let inputs = plan.inputs.iter().map(|input| input.map(|value| names.of(value)));
+        let requests =
+            question.script.iter().filter(|event| matches!(event, Event::Request { .. }));
+        TimingAssumptions {
+            ticks_per_ms: TICKS_PER_MS,
+            delay_ticks: model.delay_ticks,
+            gst: plan.gst,
+            end_time: outcome.end.end_time,
+            round_ticks: self.protocol.round_ticks(),
+            links: model.links.name().into(),
+            fifo: model.fifo,
+            no_duplicates: !model.duplicates,
+            restarts: model.restarts,
+            lossy_disks: model.lossy_disks,
+            complete: outcome.end.complete,
+            plan: plan.to_record(inputs.collect(), requests.map(Event::to_string).collect()),
+        }
+    }
+
+    fn notes(&self, plan: &RunPlan, checked: &CheckedRun) -> Vec<Note> {
+        let CheckedRun { outcome, violations, undecided } = checked;
+        let is_given_up = self.experiment.is_user_defined
+            && !outcome.quiescent
+            && plan.cycle_start.is_none()
+            && violations.iter().any(|(index, _)| self.required[*index].class.is_liveness());
+        let is_early = !outcome.end.complete && !undecided.is_empty() && violations.is_empty();
+        let notes = [
+            (outcome.broken_assumptions > 0)
+                .then_some(Note::LateMessages(outcome.broken_assumptions.into())),
+            outcome.truncated.then_some(Note::Truncated(outcome.events)),
+            is_given_up.then_some(Note::GivenUp(outcome.end.end_time)),
+            is_early.then_some(Note::EndedEarly(outcome.end.end_time)),
+        ];
+        notes.into_iter().flatten().collect()
+    }
+
+    fn ending(&self, plan: &RunPlan, requirement: usize) -> CounterexampleKind {
+        match self.required[requirement].class.is_liveness() {
+            true => CounterexampleKind::Fair(plan.cycle_start.unwrap_or(plan.gst)),
+            false => CounterexampleKind::Prefix,
+        }
+    }
+
+    /// Records a run of the simulator or the fuzzer that violates a requirement.
+    pub(super) fn violation(
+        &self,
+        plan: &RunPlan,
+        requirement: usize,
+        source: Source,
+    ) -> (Required, Finding) {
+        let (run, ending) = (Arc::new(self.record(plan)), self.ending(plan, requirement));
+        (self.required[requirement], Finding::Violated(Counterexample { run, ending, source }))
+    }
+
+    /// Returns a simpler run that violates the same requirement.
+    ///
+    /// Validating every candidate takes several times as long, so that is done only if minimising
+    /// without it leaves the model.
+    pub(super) fn minimised(&self, sampled: &RunPlan, requirement: usize) -> RunPlan {
+        let (simulator, Required { name, class, .. }) =
+            (self.simulator(), self.required[requirement]);
+        let keeps_order = |plan: &RunPlan| {
+            !self.experiment.is_user_defined || has_request_prefixes(plan, sampled)
+        };
+        let is_scripted = !self.network.scripted.fault_events.is_empty()
+            || !self.network.scripted.message_outcomes.is_empty();
+        let is_valid = |plan: &RunPlan| {
+            let run = self.record(plan);
+            let ending = if is_scripted {
+                CounterexampleKind::Prefix
+            } else {
+                self.ending(plan, requirement)
+            };
+            keeps_order(plan)
+                && run.violates(name)
+                && run.trace.is_none_or(|it| validate(&it, ending).is_ok())
+        };
+        let attempts =
+            [&keeps_order as &dyn Fn(&RunPlan) -> bool, &is_valid].into_iter().map(|admits| {
+                CounterexampleMinimiser::new(&*simulator, (requirement, class), MINIMISE_EVENTS)
+                    .within(admits)
+                    .minimise(sampled)
+            });
+        attempts.into_iter().find(|plan| is_valid(plan)).unwrap_or_else(|| sampled.clone())
+    }
+}
+
+/// Returns true if each process's requests in `plan` are a prefix of its requests in `whole`.
+fn has_request_prefixes(plan: &RunPlan, whole: &RunPlan) -> bool {
+    let of = |plan: &RunPlan, who: Process| -> Vec<u32> {
+        plan.requests.iter().filter(|one| one.process == who).map(|one| one.number).collect()
+    };
+    plan.requests.iter().all(|one| of(whole, one.process).starts_with(&of(plan, one.process)))
+}
+
+/// Returns the protocol with its workload and its generator of faults, and without requirements.
+fn instantiate(
+    experiment: &Experiment,
+    network: &Network,
+    protocol: &Arc<dyn ConfiguredProtocol>,
+) -> ProtocolInstance<AnyProtocol, ProposalWorkload> {
+    let (Experiment { question, traitors, .. }, setup, group) =
+        (experiment, experiment.setup(), experiment.group);
+    let generate =
+        |inputs: Vec<Option<Value>>| quorate_catalogue::requests(&**protocol, &setup, &inputs);
+    // Requests that come whatever the inputs are must not be added again.
+    let unconditional = generate(vec![None; group.size()]);
+    let mut scripted_requests = Vec::new();
+    for &(at, process, value) in &network.requests {
+        let own =
+            generate(group.processes().map(|who| (who == process).then_some(value)).collect());
+        let own = own.into_iter().filter(|request| !unconditional.contains(request));
+        scripted_requests.extend(own.map(|(after, who, input)| (at + after, who, input)));
+    }
+    let inputs = match experiment.inputs {
+        None if scripted_requests.is_empty() => ProposalSource::Random {
+            only: experiment.descriptor.one_input.then_some(experiment.distinguished),
+        },
+        _ => ProposalSource::Fixed(experiment.run_inputs()),
+    };
+    let (recovery_ticks, mut scripted) = (protocol.recovery_ticks(group), network.scripted.clone());
+    if let Some(round_ticks) = protocol.round_ticks() {
+        scripted.fault_events =
+            question.script.iter().flat_map(|event| event.faults(round_ticks)).collect();
+    }
+    if experiment.is_user_defined
+        && recovery_ticks == Setup::RECOVERY_TICKS
+        && scripted.end_time.is_none()
+    {
+        scripted.events_min = EVENTS_MIN;
+    }
+    let starts_together = protocol.needs_simultaneous_start() || question.model.requests_first;
+    let plan_generator = FaultPlanGenerator {
+        group,
+        model: network.model.clone(),
+        traitors: (!traitors.is_empty())
+            .then(|| traitors.iter().map(|&(who, how)| (who, how.into())).collect()),
+        late_requests: !starts_together && network.requests.is_empty(),
+        recovery_ticks,
+        scripted,
+    };
+    ProtocolInstance {
+        group,
+        config: protocol.config().with(experiment.instrumentation()),
+        requirements: Vec::new(),
+        deadline_ticks: protocol.deadline_ticks(group),
+        plan_generator,
+        workload: ProposalWorkload {
+            protocol: Arc::clone(protocol),
+            setup,
+            inputs,
+            scripted_requests,
+        },
+        mutation: experiment.mutation(),
+    }
+}
+
+/// Returns what honest processes send in some runs, if the protocol declares no lies.
+///
+/// A script names a lie by its index. So the list must not depend on what differs between a
+/// question
+/// and one of its runs: inputs, traitors and events.
+fn sampled_lies(
+    experiment: &Experiment,
+    network: &Network,
+    protocol: &Arc<dyn ConfiguredProtocol>,
+) -> Option<Vec<AnyMessage>> {
+    let mut plain = experiment.clone();
+    plain.inputs = None;
+    plain.traitors.clear();
+    plain.question.script.events.clear();
+    plain.question.model.requests_first = false;
+    let model = SystemModel { flips_max: 0, ..network.model.clone() };
+    let network = Network { model, scripted: ScriptedFaults::default(), ..network.clone() };
+    instantiate(&plain, &network, protocol).as_dyn().generic_lies()
+}

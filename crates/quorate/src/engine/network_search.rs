@@ -1,0 +1,484 @@
+//! Searches every run on a network within bounds.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use quorate_checker::network::{
+    LOSSES_MAX, NetworkSearchOptions, NetworkSearchResult, SearchFindings, SearchScope,
+    TIMER_RATIO_GROUP_MAX,
+};
+use quorate_checker::{SearchBudget, StopReason, network as checker};
+use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{Faults, Links, ProcessSet, Timing, Value, substitute_names};
+use quorate_simulator::semantics::{ByzantineStrategy, FaultEvent};
+use quorate_simulator::{CheckedRun, RunBounds, RunPlan};
+use quorate_trace::validator::CounterexampleKind;
+
+use crate::engine::{NetworkRunner, check_unscripted, checkpoint, search_budget};
+use crate::error::{Error, Result, refuse};
+use crate::evidence::{Counterexample, Evidence, Finding, Gap, Limit, Scope, Source, Stop};
+use crate::plan::Effort;
+use crate::progress::searching;
+use crate::question::{Adversary, Bounds, Fairness, Question};
+use crate::verdict::{Note, SearchStatistics};
+
+/// How long a search continues after the first violation, to decide the other requirements.
+const AFTER_VIOLATION: Duration = Duration::from_secs(5);
+
+/// The maximum number of input vectors that a search enumerates.
+const INPUT_VECTORS_MAX: usize = 1 << 16;
+
+/// Up to this many states, a user's protocol is searched with all senders together, without
+/// trusting its declaration that senders are independent.
+const UNSPLIT_STATES_MAX: u64 = 500_000;
+
+/// The minimum total number of events in the random runs that cross-check a model-checking result:
+/// about 30 ms.
+const EVENTS_MIN: u64 = 40_000;
+
+/// The cross-check simulates one event per this many search transitions: about 5% of the search
+/// time.
+const TRANSITIONS_PER_EVENT: u64 = 200;
+
+/// The event limit of one random run that cross-checks a model-checking result.
+const RUN_EVENTS: u64 = 2_000;
+
+/// The cost of starting a random run, in events, as charged to the event budget of the cross-check.
+const RUN_COST: u64 = 20;
+
+/// The number of honest copies that play one traitor as twins.
+const COPIES: u8 = 2;
+
+impl NetworkRunner<'_> {
+    /// Refuses the models and the events that the checker cannot honour.
+    pub(crate) fn check_searchable(&self) -> Result<()> {
+        let (descriptor, model) = (&self.experiment.descriptor, &self.network.model);
+        // A search has no time. It can model synchrony only if no timer is faster than a message.
+        let waits = descriptor.timing == Timing::Synchronous
+            && !descriptor.in_rounds
+            && descriptor.search.enabled;
+        if model.timing == Timing::Synchronous && !waits {
+            refuse!("timing" =>
+                "`check` does not model time on a network: take --timing partial or \
+                asynchronous, or sample runs with `quorate sweep {}`, which keeps every bound on \
+                    time", descriptor.name);
+        }
+        if matches!(model.faults, Faults::Omission | Faults::GeneralOmission) {
+            refuse!("faults" =>
+                "on a network a process that omits is one whose links lose messages: \
+                take --links lossy with --faults crash, or make many runs with `quorate sweep`");
+        }
+        if !model.protection.is_none() && !model.restarts {
+            refuse!("protect" => "a search on a network follows detected errors only if processes \
+                restart: take a protocol that stores records, as paxos, or `quorate sweep`");
+        }
+        check_unscripted(self.experiment)
+    }
+
+    fn scope(&self) -> Result<SearchScope> {
+        let (experiment, model) = (self.experiment, &self.network.model);
+        let Question { subject, bounds, search, .. } = &experiment.question;
+        let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio } =
+            *bounds;
+        let mut scope =
+            SearchScope::for_model(model, self.required.iter().any(|it| it.class.is_liveness()));
+        // Rounds that are simulated with timers end by themselves.
+        let is_endless = !experiment.descriptor.in_rounds;
+        scope.timeouts_max = max_timeouts.or(scope.timeouts_max.filter(|_| is_endless));
+        scope.rounds = subject.rounds.filter(|_| is_endless).map(u32::from);
+        if model.timing == Timing::Synchronous {
+            (scope.has_gst, scope.timeouts_max) = (true, Some(0));
+        }
+        scope.crashes = max_crashes.unwrap_or(scope.crashes);
+        scope.restarts = max_restarts.unwrap_or(scope.restarts);
+        if model.faults == Faults::Byzantine && (scope.crashes > 0 || scope.restarts > 0) {
+            refuse!(
+                "a traitor can fall silent by itself, and a crash beside it would be more than f \
+                faults: leave out --max-crashes and --max-restarts, or take --faults crash"
+            );
+        }
+        if !model.restarts {
+            scope.crashes = model.faulty_max.min(scope.crashes.into()) as u8;
+        }
+        scope.lossy_disks &= scope.crashes > 0;
+        scope.lies = max_lies;
+        match max_losses {
+            Some(..=LOSSES_MAX) => (scope.links, scope.losses) = (Links::Reliable, max_losses),
+            Some(_) => {
+                refuse!("max-losses" =>
+                    "a search counts at most {LOSSES_MAX} losses: take --links lossy")
+            }
+            None => {}
+        }
+        scope.twin_copies = if self.has_twins(&scope)? { COPIES } else { 0 };
+        scope.reduce_order = !search.no_reduction;
+        scope.symmetry = !search.no_symmetry;
+        scope.per_sender = self.is_per_sender();
+        let has_ratio = scope.has_gst && experiment.group.n <= TIMER_RATIO_GROUP_MAX;
+        if scope.has_gst && !has_ratio && timer_ratio.is_some() {
+            refuse!("timer-ratio" =>
+                "--timer-ratio takes at most {TIMER_RATIO_GROUP_MAX} processes: leave it out");
+        }
+        scope.timer_ratio = timer_ratio.or(scope.timer_ratio).filter(|_| has_ratio);
+        let strong = search.fairness == Some(Fairness::Strong);
+        scope.fairness =
+            Some(checker::Fairness { strong, probabilistic: !search.adversarial_coins });
+        Ok(scope)
+    }
+
+    /// Returns true if traitors are twins. They must be if their lies are signed and not declared.
+    fn has_twins(&self, scope: &SearchScope) -> Result<bool> {
+        let (experiment, search) = (self.experiment, &self.experiment.question.search);
+        let has_twins = search.adversary == Some(Adversary::Twins)
+            || !self.declares_lies && experiment.descriptor.signed;
+        if has_twins && experiment.faults != Faults::Byzantine {
+            refuse!("adversary" => "--adversary twins needs a traitor: add --faults byzantine, or \
+                leave out --adversary");
+        }
+        if has_twins && (scope.lies.is_some() || scope.flips > 0 || search.undecided.is_some()) {
+            refuse!("adversary" =>
+                "twins are searched without other faults, and their lies are not counted: \
+                leave out --max-lies, --max-flips and --undecided, or use --adversary messages");
+        }
+        Ok(has_twins)
+    }
+
+    /// Returns true if the multicasts of each sender can be searched alone (decision 0040).
+    fn is_per_sender(&self) -> bool {
+        let (experiment, search) = (self.experiment, &self.experiment.question.search);
+        // A flipped bit can move a message to another sender.
+        experiment.flips == 0
+            && experiment.invariants.is_empty()
+            && !experiment.has_requests()
+            && search.undecided.or(search.probabilities).is_none()
+            && !self.protocol.per_sender().is_empty()
+            && self.required.iter().all(|it| self.protocol.per_sender().contains(&it.name))
+    }
+
+    fn options(&self, effort: Effort) -> Result<NetworkSearchOptions> {
+        self.check_searchable()?;
+        let (experiment, group, mut scope) =
+            (self.experiment, self.experiment.group, self.scope()?);
+        let faulty = match &experiment.traitors[..] {
+            [] => {
+                scope.faulty_sets(group, &self.network.model, experiment.descriptor.watches_crashes)
+            }
+            named => vec![(named.iter().map(|(who, _)| *who).collect(), ProcessSet::new())],
+        };
+        let values: Vec<Value> = experiment.domain.values().collect();
+        let proposers = if experiment.descriptor.one_input { 1 } else { group.n.into() };
+        let inputs = match values.len().checked_pow(proposers) {
+            _ if experiment.inputs.is_some() || experiment.has_requests() => {
+                vec![experiment.run_inputs()]
+            }
+            Some(..=INPUT_VECTORS_MAX) => {
+                checker::all_inputs(group, &values, &|who| experiment.proposes(who))
+            }
+            _ => refuse!("there are too many inputs to search them all: give one with --inputs"),
+        };
+        let budget = search_budget(experiment, AFTER_VIOLATION);
+        Ok(NetworkSearchOptions {
+            scope,
+            inputs,
+            values,
+            faulty,
+            budget: SearchBudget {
+                steps_max: effort.states,
+                liveness_time: effort.liveness,
+                ..budget
+            },
+            wide_fingerprints: experiment.question.search.wide_fingerprints,
+            threads: experiment.question.budget.threads(),
+            checkpoint_file: None,
+            hosts: None,
+        })
+    }
+
+    /// Runs the checker. It leaves in `options` what was searched.
+    fn explore(&self, options: &mut NetworkSearchOptions) -> Result<NetworkSearchResult> {
+        let (Question { files, budget, .. }, instance) =
+            (&self.experiment.question, self.instance.as_dyn());
+        let search = |options: &NetworkSearchOptions, saved| {
+            searching(budget, |progress| {
+                checker::search_instance(&instance, options, saved, progress)
+            })
+        };
+        if self.experiment.is_user_defined && options.is_split() && !files.is_shared() {
+            let mut whole = options.clone();
+            (whole.scope.per_sender, whole.budget.steps_max) = (false, Some(UNSPLIT_STATES_MAX));
+            let result = search(&whole, None);
+            if result.findings.stopped.is_none() || !result.plans.is_empty() {
+                *options = whole;
+                return Ok(result);
+            }
+        }
+        #[cfg(feature = "hosts")]
+        let _connection = super::hosts::connect(self.experiment, options)?;
+        if files.hosts.is_some() && options.hosts.is_none() {
+            refuse!("hosts" => "--hosts needs the feature `hosts`. In Quorate's repository, run: \
+                cargo install --path crates/front/cli --features hosts");
+        }
+        let saved = checkpoint::prepare(self.experiment, options)?;
+        let result = search(options, saved);
+        options.hosts = None;
+        checkpoint::check_accepted(files, &result.findings).map(|()| result)
+    }
+
+    pub(super) fn search(&self, effort: Effort) -> Result<Evidence> {
+        let (experiment, mut options, started) =
+            (self.experiment, self.options(effort)?, Instant::now());
+        let NetworkSearchResult { findings: found, plans } = self.explore(&mut options)?;
+        let mut evidence = Evidence::new(experiment);
+        // The checker reports all of its limits on work as time.
+        let is_limited = effort.states.is_some() && options.budget.deadline > Some(Instant::now());
+        let wants_cycles =
+            !experiment.question.subject.require.is_empty() || experiment.is_bounded();
+        let of_cycles = found
+            .liveness
+            .and_then(|it| it.stopped)
+            .filter(|_| wants_cycles && effort.liveness != Some(Duration::ZERO));
+        let stopped = found.stopped.or(of_cycles).map(|why| {
+            if why == StopReason::Time && is_limited { Stop::States } else { Stop::Engine(why) }
+        });
+        // An unfinished extra search must not hide the bounds of the search that has proved
+        // something.
+        if effort.is_optional && stopped.is_some() && plans.is_empty() {
+            return Ok(Evidence { stopped: stopped.filter(|it| *it != Stop::States), ..evidence });
+        }
+        evidence.stopped = stopped;
+        evidence.scope = Scope::Network(options.scope.clone(), options.bounds());
+        for (index, required) in self.required.iter().enumerate() {
+            let finding = match found
+                .counterexamples
+                .iter()
+                .zip(&plans)
+                .find(|(it, _)| it.requirement == index)
+            {
+                Some((counterexample, plan)) => self.replay(counterexample, plan),
+                None => self.finding(index, &options.scope, &found),
+            };
+            evidence.findings.push((*required, finding));
+        }
+        let search = SearchStatistics::of_network(&evidence, &options, &found);
+        evidence.statistics.search =
+            Some(SearchStatistics { seconds: started.elapsed().as_secs_f64(), ..search });
+        evidence.statistics.fired_rules = found.fired_rules;
+        evidence.notes = self.search_notes(&options, &found);
+        if plans.is_empty() && found.checkpoint_status.is_none() {
+            self.cross_check(&options, &found, &mut evidence)?;
+        }
+        if let Some(last) = experiment.question.search.probabilities {
+            let odds = searching(&experiment.question.budget, |progress| {
+                checker::decision_probabilities(
+                    &self.instance.as_dyn(),
+                    &options,
+                    last.into(),
+                    progress,
+                )
+            });
+            evidence.statistics.probabilities =
+                Some(odds.map_err(|why| {
+                    Error::key("probabilities", format!("--probabilities: {why}"))
+                })?);
+        }
+        Ok(evidence)
+    }
+
+    /// Lets the simulator repeat a run of the checker.
+    fn replay(&self, found: &checker::Counterexample, plan: &RunPlan) -> Finding {
+        let (mut run, steps) = (self.record(plan), found.run.steps.len());
+        let (source, note) = match found.run.cycle_start {
+            Some(prefix) => (
+                Source::Cycle(steps - prefix),
+                Note::Cycle { prefix, steps: steps - prefix, shift: found.run.round_shift },
+            ),
+            None => (Source::Shortest(steps), Note::Shortest(steps)),
+        };
+        run.notes = vec![note];
+        let fair_until = plan.cycle_start.or(found.complete.then_some(u64::MAX));
+        let ending = fair_until.map_or(CounterexampleKind::Prefix, CounterexampleKind::Fair);
+        Finding::Violated(Counterexample { run: Arc::new(run), ending, source })
+    }
+
+    /// Says how far a requirement holds that has no counterexample.
+    fn finding(&self, index: usize, scope: &SearchScope, found: &SearchFindings) -> Finding {
+        let is_in = |set: u64| set >> index & 1 == 1;
+        // The search for infinite runs has no bound on timeouts, except for those before GST.
+        let is_live = is_in(found.liveness_requirements);
+        // It is complete only if it has met no panic.
+        let has_cycles = (is_live || is_no_panic(self.required[index].name))
+            && found.liveness.is_some_and(|it| it.is_complete());
+        // The search ends once all others are violated, so it may miss a later panic.
+        let is_last = is_no_panic(self.required[index].name)
+            && index > 0
+            && found.counterexamples.len() == index;
+        let gaps = [
+            (Gap::Stopped, found.stopped.is_some()),
+            (Gap::Preempted, is_last),
+            (Gap::Tosses, found.cut_off.tosses),
+            (Gap::BlockedTimers, found.blocks_timers),
+            (Gap::HiddenStarvation, is_in(found.inconclusive)),
+            (Gap::BeyondBounds, is_live && !has_cycles && found.cut_off.any()),
+            (Gap::UncheckedCycles, is_live && !has_cycles && found.unchecked_cycles),
+        ];
+        if let Some((gap, _)) = gaps.into_iter().find(|(_, has)| *has) {
+            return Finding::Open(gap);
+        }
+        let counts_before_gst = scope.has_gst
+            && scope.timeouts_max.is_some()
+            && self.experiment.timing() == Timing::Partial;
+        let are_twins_asked = self.experiment.question.search.adversary == Some(Adversary::Twins);
+        let limits = [
+            (Limit::Timeouts, counts_before_gst || found.cut_off.timers && !has_cycles),
+            (Limit::Rounds, found.cut_off.rounds),
+            (Limit::SampledLies, !self.declares_lies && !are_twins_asked),
+            (Limit::AbsentFault, !absent_faults(found).is_empty()),
+        ];
+        match Vec::from_iter(
+            limits.into_iter().filter_map(|(limit, is_met)| is_met.then_some(limit)),
+        ) {
+            _ if !has_cycles && !is_in(found.tested) => Finding::Vacuous,
+            limits if limits.is_empty() => Finding::Exhausted,
+            limits => Finding::CutOff(limits),
+        }
+    }
+
+    fn search_notes(&self, options: &NetworkSearchOptions, found: &SearchFindings) -> Vec<Note> {
+        let (experiment, scope, absent) = (self.experiment, &options.scope, absent_faults(found));
+        let is_clean = found.counterexamples.is_empty();
+        let is_unreached =
+            experiment.is_user_defined && scope.rounds.is_some() && !found.cut_off.rounds;
+        let notes = [
+            (is_clean && found.stopped.is_none() && !absent.is_empty())
+                .then_some(Note::AbsentFaults(absent)),
+            (!self.declares_lies && experiment.question.search.adversary != Some(Adversary::Twins))
+                .then(|| Note::undeclared_lies(experiment)),
+            found.blocks_timers.then_some(Note::BlockedTimers),
+            (is_clean && is_unreached).then_some(Note::RoundsUnreached),
+            (scope.twin_copies > 0).then_some(Note::Twins),
+            options.is_split().then_some(Note::PerSender),
+            found.uses_timestamps.then_some(Note::Timestamps),
+        ];
+        notes.into_iter().flatten().chain(checkpoint::notes(experiment, found)).collect()
+    }
+
+    /// Follows a search without a violation by random runs within its bounds. If one has a
+    /// violation,
+    /// that is a defect, unless the search was incomplete or rests on what the protocol declares.
+    fn cross_check(
+        &self,
+        options: &NetworkSearchOptions,
+        found: &SearchFindings,
+        evidence: &mut Evidence,
+    ) -> Result<()> {
+        let events = EVENTS_MIN.max(found.explored.transitions / TRANSITIONS_PER_EVENT);
+        let (runs, failing) = self.first_violation_within(options, events);
+        let Some((plan, requirement)) = failing else {
+            evidence.notes.push(Note::SimulatorAgrees(runs));
+            return Ok(());
+        };
+        let why = match self.experiment.faults {
+            _ if found.stopped.is_some() || found.cut_off.tosses => "the search had not reached it",
+            Faults::Byzantine if !plan.traitors.is_empty() => {
+                "its traitor sends what is not among the protocol's lies"
+            }
+            _ if found.uses_timestamps => "it depends on durations",
+            _ if self.experiment.is_user_defined && options.is_split() => {
+                "senders are not independent"
+            }
+            _ => {
+                let (name, seed) = (self.required[requirement].name, plan.seed);
+                return Err(Error::Defect(format!(
+                    "the search has no violation of {name}, and the simulator has one with seed \
+                        {seed}"
+                )));
+            }
+        };
+        evidence.notes.push(Note::Missed(why));
+        // The simpler run must be within the bounds too.
+        let simpler =
+            self.run_within(self.minimised(&plan, requirement), options.bounds(), RUN_EVENTS);
+        let plan =
+            simpler.filter(|(_, run)| run.violates(requirement)).map_or(plan, |(plan, _)| plan);
+        evidence.findings = vec![self.violation(&plan, requirement, Source::Random)];
+        Ok(())
+    }
+
+    /// Simulates random runs within the bounds of a search until `events` are used up. Returns the
+    /// number of runs, and the plan (inputs and faults) of the first violating run with the index
+    /// of the violated requirement.
+    fn first_violation_within(
+        &self,
+        options: &NetworkSearchOptions,
+        mut events: u64,
+    ) -> (u64, Option<(RunPlan, usize)>) {
+        let (runner, bounds) = (self.simulator(), options.bounds());
+        let (mut runs, mut seed) = (0, self.experiment.seed());
+        while events > 0 {
+            let mut plan = runner.plan(seed);
+            seed = seed.wrapping_add(1);
+            if options.scope.twin_copies > 0 {
+                // Silence is the only simulator strategy that twins can reproduce.
+                plan.traitors
+                    .iter_mut()
+                    .for_each(|(_, strategy)| *strategy = ByzantineStrategy::Silent);
+                plan.fault_events
+                    .retain(|(_, event)| !matches!(event, FaultEvent::SpontaneousLie { .. }));
+            }
+            events = events.saturating_sub(RUN_COST);
+            let Some((plan, checked)) = self.run_within(plan, bounds, RUN_EVENTS) else {
+                continue;
+            };
+            runs += 1;
+            // A run that reaches a bound is executed twice.
+            let times = if checked.outcome.quiescent { 1 } else { 2 };
+            events = events.saturating_sub(times * checked.outcome.events);
+            if let Some((requirement, _)) = checked.violations.first() {
+                return (runs, Some((plan, *requirement)));
+            }
+        }
+        (runs, None)
+    }
+
+    /// Simulates the run that `plan` describes as far as it stays within the bounds of a search.
+    /// Returns the truncated plan and the run's verdicts.
+    pub(crate) fn run_within(
+        &self,
+        plan: RunPlan,
+        bounds: RunBounds,
+        events_max: u64,
+    ) -> Option<(RunPlan, CheckedRun)> {
+        let (plan, ran) = self.instance.as_dyn().run_within(plan, bounds, events_max)?;
+        Some((plan, self.instance.check(&ran)))
+    }
+
+    /// Finds a run that stays bivalent, as in the proof of Fischer, Lynch and Paterson.
+    pub(super) fn bivalent_run(&self, steps: usize) -> Result<Evidence> {
+        let (experiment, options) = (self.experiment, self.options(Effort::default())?);
+        let Some(found) = checker::find_bivalent_plan(&self.instance.as_dyn(), &options, steps)
+        else {
+            let stopped = (options.budget.deadline <= Some(Instant::now())).then_some(Stop::TIME);
+            let notes = stopped.is_none().then_some(Note::NotBivalent).into_iter().collect();
+            return Ok(Evidence { stopped, notes, ..Evidence::new(experiment) });
+        };
+        let mut run = self.record(&found.plan);
+        run.notes = vec![Note::Bivalent { steps, wait: found.bivalent.longest_wait }];
+        for (paths, after) in found.bivalent.witnesses.iter().zip([0, steps]) {
+            let named = |result| substitute_names(result, &|value| experiment.names.of(value));
+            let results =
+                paths.iter().map(|(result, path)| (named(result), path.steps.len() - after));
+            run.notes.push(Note::Reachable { after, results: results.collect() });
+        }
+        Ok(Evidence::of_run(run, &Source::Script))
+    }
+}
+
+/// Returns those of the fault kinds `crash`, `restart` and `lie` that the search bounds allow but
+/// that occurred in no explored run.
+pub(crate) fn absent_faults(found: &SearchFindings) -> Vec<&'static str> {
+    let is_absent = |kind: &&str| match found.fault_coverage.get(*kind) {
+        Some(_) if *kind == "lie" => !found.has_lies,
+        met => met.is_some_and(|phases| phases.is_empty()),
+    };
+    ["crash", "restart", "lie"].into_iter().filter(is_absent).collect()
+}

@@ -1,0 +1,310 @@
+//! The searches that `check` makes beyond its exhaustive one: random runs and searches by views, of
+//! the question and of variations of it (decision 0047).
+//!
+//! The jobs, their seeds and their work are fixed, and the first job with a violation counts. So
+//! the result depends neither on the load nor on the number of threads.
+
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use quorate_fuzzer::{FoundBy, JobResult, Method, Random};
+use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{Claim, Faults};
+use quorate_protocols::claim_applies;
+use quorate_simulator::{SweepProgress, run_in_parallel};
+
+use crate::engine::NetworkRunner;
+use crate::engine::variations::draw_variation;
+use crate::error::Result;
+use crate::evidence::{Evidence, Finding, Source, Stop};
+use crate::experiment::{Experiment, Required};
+use crate::progress::simulating;
+use crate::verdict::Note;
+
+/// A number of jobs of one kind.
+#[derive(Clone, Copy)]
+struct Batch {
+    jobs: u64,
+    method: Method,
+    /// The work of each job.
+    work: u64,
+    /// The probabilities, in eighths, from which a job draws that of varying the group.
+    group: &'static [u8],
+}
+
+/// The jobs that try many questions briefly.
+const BROAD: [Batch; 2] = [
+    Batch { jobs: 48, method: Method::RandomRuns, work: 24_000, group: &[2, 6] },
+    Batch { jobs: 8, method: Method::MixedFaults, work: 128_000, group: &[2, 6] },
+];
+
+/// The jobs that search a few questions at length, without traitors.
+const DEEP: [Batch; 5] = [
+    Batch { jobs: 2, method: Method::RandomRuns, work: 400_000, group: &[0, 4] },
+    Batch { jobs: 4, method: Method::FewFaults, work: 300_000, group: &[0, 6] },
+    Batch { jobs: 5, method: Method::MixedFaults, work: 400_000, group: &[1, 6] },
+    Batch { jobs: 1, method: Method::FewFaults, work: 2_000_000, group: &[0] },
+    Batch { jobs: 1, method: Method::FewFaults, work: 1_000_000, group: &[0, 6] },
+];
+
+/// The same with traitors.
+const DEEP_BYZANTINE: [Batch; 5] = [
+    Batch { jobs: 1, method: Method::RepeatedPolicies, work: 800_000, group: &[1] },
+    Batch { jobs: 1, method: Method::FairRuns, work: 1_200_000, group: &[0] },
+    Batch { jobs: 1, method: Method::FewFaults, work: 3_000_000, group: &[0] },
+    Batch { jobs: 1, method: Method::RepeatedPolicies, work: 800_000, group: &[0] },
+    Batch { jobs: 1, method: Method::MixedFaults, work: 600_000, group: &[4] },
+];
+
+/// The first job. It ends at once for a protocol without a common coin, so its work is not counted.
+const COIN_GAME: Batch = Batch { jobs: 1, method: Method::CoinGame, work: 30_000_000, group: &[0] };
+
+/// The work of all other jobs without `--budget`: five to ten seconds of one core.
+const USUAL_WORK: u64 = 34_000_000;
+
+/// The budget for which `check` does as much work as without one.
+const USUAL_BUDGET: Duration = Duration::from_secs(10);
+
+/// Longer budgets count as this one, so that the work fits into 64 bits.
+const BUDGET_MAX: Duration = Duration::from_secs(1 << 30);
+
+/// If the question itself is proved, the work on its variations is divided by this.
+const PROVED_DIVISOR: u64 = 8;
+
+/// How often a variation is drawn again if the protocol refuses it.
+const DRAWS_MAX: u32 = 8;
+
+/// The searches beyond the exhaustive one, for one question.
+pub(super) struct Portfolio<'a> {
+    pub(super) experiment: &'a Experiment,
+    /// Whether every run of the question itself has been searched.
+    pub(super) is_proved: bool,
+    pub(super) earlier: &'a [Evidence],
+}
+
+/// A job that has ended.
+struct Finished {
+    index: u64,
+    experiment: Experiment,
+    result: JobResult,
+    /// The requirements that its first run could have violated, and no earlier one could.
+    tested: Vec<Required>,
+}
+
+impl Portfolio<'_> {
+    pub(super) fn run(&self) -> Result<Evidence> {
+        let (pass, budget) = (self.pass(), &self.experiment.question.budget);
+        let jobs = self.jobs(&pass, budget.budget.unwrap_or(USUAL_BUDGET));
+        let (next, first_violated, stopped) =
+            (AtomicU64::new(0), AtomicU64::new(jobs), OnceLock::new());
+        let work = |progress: &SweepProgress| {
+            let stop = || {
+                progress
+                    .stop
+                    .load(Relaxed)
+                    .then_some(Stop::HALT)
+                    .or(self.experiment.is_time_up().then_some(Stop::TIME))
+            };
+            let mut finished = Vec::new();
+            loop {
+                let index = next.fetch_add(1, Relaxed);
+                let is_needless = || index >= first_violated.load(Relaxed);
+                if is_needless() || stopped.get().is_some() {
+                    return finished;
+                }
+                let batch = index
+                    .checked_sub(1)
+                    .map_or(COIN_GAME, |at| pass[(at % pass.len() as u64) as usize]);
+                let job = self.run_job(index, batch, &|| is_needless() || stop().is_some());
+                if job.as_ref().is_some_and(|job| job.result.finding.is_some()) {
+                    first_violated.fetch_min(index, Relaxed);
+                }
+                finished.extend(job);
+                progress.runs.fetch_add(1, Relaxed);
+                stop().map(|why| stopped.set(why));
+            }
+        };
+        let finished =
+            simulating(jobs, |progress| run_in_parallel(0..budget.threads(), |_| work(progress)));
+        let mut finished: Vec<Finished> = finished.into_iter().flatten().collect();
+        finished.sort_by_key(|job| job.index);
+        if let Some((job, found)) =
+            finished.iter().find_map(|job| Some((job, job.result.finding.as_ref()?)))
+        {
+            return self.violation(&job.experiment, found);
+        }
+        // A short budget plans fewer jobs than a plain check has.
+        let is_short = jobs < self.jobs(&pass, USUAL_BUDGET);
+        Ok(Evidence {
+            stopped: stopped.into_inner().or(is_short.then_some(Stop::TIME)),
+            ..self.coverage(&finished)
+        })
+    }
+
+    /// Returns the jobs that are repeated until the work is done. The more parameters a protocol
+    /// has, the more of them are broad.
+    fn pass(&self) -> Vec<Batch> {
+        let ranges =
+            if self.experiment.is_open() { self.experiment.descriptor.ranges.len() } else { 0 };
+        let (broad, deep) = match ranges {
+            _ if self.is_proved => (1, 0),
+            0..=1 => (1, 3),
+            2..=7 => (1, 2),
+            _ => (3, 1),
+        };
+        let has_traitors =
+            self.experiment.faults == Faults::Byzantine && self.experiment.group.f > 0;
+        let deep = if has_traitors { DEEP_BYZANTINE.repeat(deep) } else { DEEP.repeat(deep) };
+        let batches = BROAD.repeat(broad).into_iter().chain(deep);
+        batches.flat_map(|batch| (0..batch.jobs).map(move |_| batch)).collect()
+    }
+
+    /// Returns the number of jobs, whose work is proportional to the budget.
+    fn jobs(&self, pass: &[Batch], budget: Duration) -> u64 {
+        let divisor = match (self.is_proved, self.experiment.is_open()) {
+            (false, _) => 1,
+            (true, true) => PROVED_DIVISOR,
+            (true, false) => return 0,
+        };
+        let work = USUAL_WORK / divisor / USUAL_BUDGET.as_millis() as u64
+            * budget.min(BUDGET_MAX).as_millis() as u64;
+        let per_pass: u64 = pass.iter().map(|job| job.work).sum();
+        let mut left = work % per_pass;
+        let fits = |job: &&Batch| left.checked_sub(job.work).map(|rest| left = rest).is_some();
+        1 + work / per_pass * pass.len() as u64 + pass.iter().take_while(fits).count() as u64
+    }
+
+    /// Draws the question of a job and searches it. Returns `None` if the protocol refuses all
+    /// draws.
+    fn run_job(&self, index: u64, batch: Batch, is_stopped: &dyn Fn() -> bool) -> Option<Finished> {
+        let asked = self.experiment;
+        let mut random = Random::new(Random::new(asked.seed()).bits() ^ index);
+        (0..DRAWS_MAX).find_map(|_| {
+            let varies = asked.is_open() && batch.method != Method::CoinGame;
+            let drawn =
+                varies.then(|| draw_variation(asked, random.pick(batch.group), &mut random));
+            let experiment = match drawn.filter(|drawn| *drawn != asked.question) {
+                Some(drawn) => without_unclaimed_restarts(asked.with(drawn).ok()?, &mut random)?,
+                None => Some(asked.clone()).filter(|_| !self.is_proved)?,
+            };
+            let runner = NetworkRunner::new(&experiment).ok()?;
+            let job = quorate_fuzzer::Job {
+                instance: &runner.instance.as_dyn(),
+                runner: &*runner.simulator(),
+                judged: if experiment.question == asked.question {
+                    u64::MAX
+                } else {
+                    claimed(&runner)?
+                },
+                seed: random.bits() >> 32,
+                work: batch.work,
+                handler_cost: experiment.code.handler_cost,
+                is_stopped,
+            };
+            let last = |name| self.earlier.last().and_then(|evidence| evidence.finding(name));
+            let tested = match job.judged
+                & mask(&runner, |it| matches!(last(it.name), Some(Finding::Vacuous)))
+            {
+                wanted if wanted == 0 || batch.method != Method::RandomRuns || self.is_proved => 0,
+                wanted => job.runner.tested(&job.runner.plan(job.seed), wanted),
+            };
+            let tested = (0..)
+                .zip(&runner.required)
+                .filter(|(at, _)| tested >> at & 1 == 1)
+                .map(|(_, it)| *it);
+            Some(Finished {
+                index,
+                experiment: experiment.clone(),
+                result: job.run(batch.method),
+                tested: tested.collect(),
+            })
+        })
+    }
+
+    fn violation(
+        &self,
+        experiment: &Experiment,
+        found: &quorate_fuzzer::Finding,
+    ) -> Result<Evidence> {
+        let (runner, mut evidence) = (NetworkRunner::new(experiment)?, Evidence::new(experiment));
+        let (plan, source) = match found.found_by {
+            FoundBy::RandomRun => {
+                (&runner.minimised(&found.plan, found.requirement), Source::Random)
+            }
+            FoundBy::Views => (&found.plan, Source::Views),
+            FoundBy::CoinGame => (&found.plan, Source::CoinGame),
+        };
+        evidence.findings.push(runner.violation(plan, found.requirement, source));
+        evidence.notes.extend((found.found_by == FoundBy::CoinGame).then_some(Note::CoinGame));
+        if experiment.question != self.experiment.question {
+            evidence.notes.push(Note::Variation(Box::new(experiment.question.bare())));
+        }
+        Ok(evidence)
+    }
+
+    /// Says what the jobs have covered without finding a violation.
+    fn coverage(&self, jobs: &[Finished]) -> Evidence {
+        let (mut evidence, asked) = (Evidence::new(self.experiment), &self.experiment.question);
+        let (mut questions, mut keys) = (BTreeSet::new(), BTreeSet::new());
+        for Finished { experiment: Experiment { question, .. }, result, tested, .. } in jobs {
+            evidence.statistics.runs += result.runs;
+            evidence.statistics.views += result.views;
+            evidence.statistics.fired_rules |= result.cited;
+            evidence.findings.extend(tested.iter().map(|required| (*required, Finding::Sampled)));
+            questions.extend((question != asked).then(|| question.to_string()));
+            keys.extend(
+                question
+                    .subject
+                    .set
+                    .keys()
+                    .filter(|key| !asked.subject.set.contains_key(*key))
+                    .cloned(),
+            );
+        }
+        let groups = jobs.iter().map(|job| job.experiment.group);
+        let (n, f) = groups.map(|group| (group.n, group.f)).unzip();
+        evidence.notes.extend((!questions.is_empty()).then_some(Note::Variations {
+            count: questions.len(),
+            n,
+            f,
+            keys,
+        }));
+        evidence
+    }
+}
+
+/// Sometimes makes crashes permanent, if the protocol claims a requirement only for that case.
+fn without_unclaimed_restarts(drawn: Experiment, random: &mut Random) -> Option<Experiment> {
+    let has_claim =
+        drawn.descriptor.claims.iter().any(|claim| claim.is_promise() && !claim.restarts);
+    let mut question = drawn.question.clone();
+    question.model.crash_stop = has_claim && random.chance(3) && drawn.model()?.restarts;
+    drawn.with(question).ok()
+}
+
+/// Returns a set of requirements as the engines take it: bit k stands for requirement k.
+fn mask(runner: &NetworkRunner<'_>, is_in: impl Fn(&Required) -> bool) -> u64 {
+    (0..).zip(&runner.required).filter(|(_, it)| is_in(it)).map(|(index, _)| 1 << index).sum()
+}
+
+/// Returns the requirements that count in a variation, or `None` if it can break no claim.
+fn claimed(runner: &NetworkRunner<'_>) -> Option<u64> {
+    let (experiment, settings) = (runner.experiment, runner.experiment.settings());
+    let applies =
+        |it: &&Claim| claim_applies(it, experiment.assumptions()) && it.applies_with(&settings);
+    let claims = experiment.descriptor.claims.iter().filter(applies);
+    let claimed = mask(runner, |it| claims.clone().any(|claim| claim.requirement == it.name));
+    let judged = (claimed != 0).then(|| claimed | mask(runner, |it| is_no_panic(it.name)))?;
+    if experiment.inputs.is_none() {
+        return Some(judged);
+    }
+    // A process without an input is one whose request has not come yet.
+    runner
+        .instance
+        .plan_generator
+        .late_requests
+        .then(|| judged & mask(runner, |it| !it.class.is_liveness()))
+}

@@ -1,0 +1,282 @@
+//! A protocol that is configured for synchronous rounds, and its single runs.
+
+use std::collections::BTreeMap;
+
+use quorate_catalogue::ConfiguredRounds;
+use quorate_checker::{RoundsQuestion, ScriptedRun, SearchBudget};
+use quorate_kernel::any::{AnyData, AnyProblem, AnyRounds, AnyRoundsConfig, Instrumentation};
+use quorate_kernel::{
+    Observations as _, Process, ProcessSet, Requirement, Rounds as _, RunEnd, Value,
+};
+use quorate_simulator::semantics::{
+    FaultModel, FinishedSynchronousRun, RoundAdversary, RoundSetup, RoundTraceRecorder,
+    check_requirements,
+};
+use quorate_trace::text::grouped;
+
+use crate::engine::scripted_adversary::ScriptedAdversary;
+use crate::error::{Error, Result, refuse};
+use crate::experiment::{Experiment, Required, Selection};
+use crate::question::Question;
+use crate::run::{Fault, ProcessSummary, Run, Status, Witness};
+use crate::script::Moment;
+use crate::verdict::{Note, Survival};
+
+/// The most messages of one run.
+const MESSAGES_MAX: u64 = 100_000_000_000;
+/// The most messages of a run whose events are recorded.
+const RECORDED_MESSAGES_MAX: u64 = 400_000;
+
+/// Runs and searches the protocol of an experiment in synchronous rounds.
+pub struct RoundsRunner<'e> {
+    /// What is asked.
+    pub experiment: &'e Experiment,
+    /// The protocol with its configuration.
+    pub protocol: Box<dyn ConfiguredRounds>,
+    /// What may fail.
+    pub model: FaultModel,
+    /// The number of rounds of a run.
+    pub last_round: u16,
+    /// The requirements, in the order by which the engines number them.
+    pub required: Vec<Required>,
+    /// The monitors of those requirements.
+    pub monitors: Vec<Requirement<AnyProblem>>,
+    /// The configuration, with what the engines add to it.
+    config: AnyRoundsConfig,
+    /// False if there are traitors, and the protocol does not say what they can send.
+    pub(super) declares_lies: bool,
+}
+
+pub(super) fn configure(experiment: &Experiment) -> Result<(Box<dyn ConfiguredRounds>, Selection)> {
+    let Some(configure) = &experiment.code.in_rounds else {
+        refuse!("{} does not run in synchronous rounds", experiment.descriptor.name)
+    };
+    let protocol = experiment.set_up(|| configure(&experiment.setup()))?;
+    let has_deadline = experiment.question.subject.rounds.is_none();
+    let selection = experiment.select(AnyRounds::requirements(protocol.config()), has_deadline)?;
+    Ok((protocol, selection))
+}
+
+/// Converts inputs to the type-erased form that the engines take.
+pub fn erase_inputs(inputs: &[Option<Value>]) -> Vec<Option<AnyData>> {
+    inputs.iter().map(|input| input.map(AnyData::new)).collect()
+}
+
+impl<'e> RoundsRunner<'e> {
+    /// Configures the protocol.
+    ///
+    /// # Errors
+    /// If it has no rounds, or refuses the experiment.
+    pub fn new(experiment: &'e Experiment) -> Result<Self> {
+        let (protocol, Selection { monitors, required, .. }) = configure(experiment)?;
+        let (Question { subject, script, .. }, model) =
+            (&experiment.question, experiment.fault_model());
+        if model.is_lossy() && (experiment.has_omissions() || model.flips_max > 0) {
+            refuse!("links" => "lossy links in rounds go with crashes and traitors, and not with \
+                omissions or flipped bits: leave those out (--omit-receive loses one message)");
+        }
+        let own =
+            experiment.set_up(|| Ok(AnyRounds::rounds(experiment.group, protocol.config())))?;
+        let last_round = subject.rounds.unwrap_or(own);
+        for event in script.iter() {
+            if let Some(round) = event.moment().filter(|it| *it > Moment::Round(last_round)) {
+                refuse!(event.kind() => "nothing can fail in round {round}: this run has \
+                    {last_round} (more with --rounds)");
+            }
+        }
+        let config = protocol.config().with(experiment.instrumentation());
+        let mut new = Self {
+            experiment,
+            protocol,
+            model,
+            last_round,
+            required,
+            monitors,
+            config,
+            declares_lies: true,
+        };
+        if let Some(lies) = new.generic_lies() {
+            new.declares_lies = false;
+            // Messages of honest processes carry their signatures, which a traitor cannot forge.
+            let lies = (!experiment.descriptor.signed).then_some(lies);
+            new.config = new.config.with(Instrumentation { lies, ..experiment.instrumentation() });
+        }
+        Ok(new)
+    }
+
+    /// Returns what all of its runs share.
+    pub fn arena(&self) -> RoundSetup<'_, AnyRounds> {
+        let (group, mutation) = (self.experiment.group, self.experiment.mutation());
+        RoundSetup { group, config: &self.config, last: self.last_round, mutation }
+    }
+
+    /// Returns for each process the inputs that a search tries: the given one, or every value.
+    pub fn all_inputs(&self) -> Vec<Vec<Option<Value>>> {
+        let Experiment { inputs, group, domain, .. } = self.experiment;
+        let options = |who: Process| match inputs {
+            Some(given) => vec![given[who.index()]],
+            None if self.experiment.proposes(who) => domain.values().map(Some).collect(),
+            None => vec![None],
+        };
+        group.processes().map(options).collect()
+    }
+
+    /// Returns the question in the checker's terms.
+    pub fn question(&self, budget: SearchBudget, symmetry: bool) -> RoundsQuestion<'_, AnyRounds> {
+        let traitors: ProcessSet = self.experiment.traitors.iter().map(|(who, _)| *who).collect();
+        RoundsQuestion {
+            arena: self.arena(),
+            model: self.model.clone(),
+            inputs: self.all_inputs().iter().map(|options| erase_inputs(options)).collect(),
+            faulty: (!traitors.is_empty()).then_some(traitors),
+            requirements: self.monitors.clone(),
+            symmetry,
+            budget,
+        }
+    }
+
+    pub(super) fn is_recordable(&self) -> bool {
+        u64::from(self.experiment.group.n).pow(2) * u64::from(self.last_round)
+            <= RECORDED_MESSAGES_MAX
+    }
+
+    /// Makes the one run that the question scripts.
+    pub(super) fn run(&self) -> Result<Run> {
+        let (group, rounds) = (self.experiment.group, u64::from(self.last_round));
+        let (n, formula) =
+            (u64::from(group.n), self.protocol.cost(group, &self.experiment.run_inputs()));
+        let messages = formula.map_or(n * n * rounds, |cost| cost.messages);
+        if messages.saturating_add(n * rounds) > MESSAGES_MAX {
+            let [messages, rounds, max] =
+                [messages, rounds, MESSAGES_MAX].map(|it| grouped(it.into()));
+            refuse!(
+                "this run would send {messages} messages in {rounds} rounds, and a run is made of \
+                    at most {max}: take a smaller n or f"
+            );
+        }
+        let mut run = self.run_with_worst_traitors()?;
+        let has_flipped = run.notes.iter().any(|note| matches!(note, Note::Flip { .. }));
+        run.notes.extend((self.experiment.flips > 0 && !has_flipped).then_some(Note::NoFlip));
+        Ok(run)
+    }
+
+    /// Makes the run with the inputs, the traitors, the script and the seed of `given`.
+    pub(super) fn follow(&self, given: &Experiment) -> Result<Run> {
+        let scripted = given.question.script.faulty(self.model.is_lossy());
+        let faulty = scripted.iter().chain(given.traitors.iter().map(|it| it.0)).collect();
+        let run = self.record(given.run_inputs(), faulty, &mut ScriptedAdversary::new(given));
+        run.map_err(|why| {
+            if given.is_time_up() {
+                Error::Unfinished(why)
+            } else {
+                Error::Question {
+                    key: given.question.script.iter().next_back().map(|it| it.kind()),
+                    text: why,
+                }
+            }
+        })
+    }
+
+    /// Returns the labels that there are for the first lie of the script that has none of them.
+    pub(super) fn offered_lies(&self) -> Result<Vec<String>> {
+        let (given, mut adversary) = (self.experiment, ScriptedAdversary::new(self.experiment));
+        let scripted = given.question.script.faulty(self.model.is_lossy());
+        let faulty = scripted.iter().chain(given.traitors.iter().map(|it| it.0)).collect();
+        let run = self.record(given.run_inputs(), faulty, &mut adversary).map(|_| Vec::new());
+        run.or_else(|why| adversary.offered.take().ok_or_else(|| Error::question(why)))
+    }
+
+    /// Repeats a run that an engine has found.
+    pub(super) fn replay(&self, found: &ScriptedRun<AnyRounds>) -> Result<Run> {
+        let inputs = found.inputs.iter().map(|input| input.as_ref().map(|it| *it.get())).collect();
+        let run = self.record(inputs, found.faulty.clone(), &mut found.script.clone());
+        run.map_err(|why| {
+            Error::Defect(format!("a run that was found is outside the model ({why})"))
+        })
+    }
+
+    /// Makes the run that an adversary chooses.
+    ///
+    /// # Errors
+    /// If the adversary leaves the model.
+    pub fn record(
+        &self,
+        inputs: Vec<Option<Value>>,
+        faulty: ProcessSet,
+        adversary: &mut dyn RoundAdversary<AnyRounds>,
+    ) -> Result<Run, String> {
+        let experiment @ Experiment { group, names, question, .. } = self.experiment;
+        let recorder = self
+            .is_recordable()
+            .then(|| RoundTraceRecorder::new(group.n, names.clone(), &experiment.descriptor.rules));
+        let done = quorate_catalogue::run(
+            self.arena(),
+            &self.model,
+            &erase_inputs(&inputs),
+            faulty.clone(),
+            adversary,
+            recorder,
+        )?;
+        let statuses = done.check(&self.monitors).into_iter().map(|checked| {
+            checked
+                .violation
+                .map_or(Status::Holds, |it| Status::Violated(Witness::new(experiment, &it)))
+        });
+        let process = |who: Process| {
+            let output = done
+                .observations
+                .decision(who)
+                .map(|(it, round)| (it, Moment::Round(round as u16)));
+            ProcessSummary::new(
+                experiment,
+                inputs[who.index()],
+                output,
+                Fault::of(
+                    who,
+                    experiment.has_omissions() && faulty.contains(who),
+                    &done.end,
+                    &done.hit,
+                ),
+            )
+        };
+        let is_usual =
+            done.end.faulty.is_empty() && done.hit.is_empty() && question.subject.rounds.is_none();
+        let run = Run {
+            experiment: experiment.clone(),
+            plan: None,
+            requirements: self.required.iter().copied().zip(statuses).collect(),
+            processes: group.processes().map(process).collect(),
+            cost: done.cost,
+            formula: is_usual.then(|| self.protocol.cost(*group, &inputs)).flatten(),
+            fired_rules: done.cited,
+            notes: if done.hit.is_empty() { Vec::new() } else { self.flip_notes(&done) },
+            trace: None,
+            inputs,
+        };
+        let header = run.header(self.last_round);
+        Ok(run.with_trace(header, self.is_recordable().then_some(done.events), None))
+    }
+
+    /// Says which requirements survive a flipped bit, and which only if its process counts as
+    /// faulty.
+    fn flip_notes(&self, done: &FinishedSynchronousRun<AnyRounds>) -> Vec<Note> {
+        let spared = RunEnd {
+            faulty: done.end.faulty.iter().chain(done.hit.iter()).collect(),
+            ..done.end.clone()
+        };
+        let others = check_requirements(&self.monitors, &done.observations, &spared);
+        let (hit, mut names) = (Vec::from_iter(done.hit.iter()), BTreeMap::<_, Vec<_>>::new());
+        for (all, rest) in done.check(&self.monitors).iter().zip(&others) {
+            let survival = match (&all.violation, &rest.violation) {
+                (None, _) => Survival::Everywhere(hit.clone()),
+                (Some(_), None) => Survival::Elsewhere(hit.clone()),
+                (Some(_), Some(_)) => Survival::Nowhere,
+            };
+            names.entry(survival).or_default().push(all.requirement.name);
+        }
+        names
+            .into_iter()
+            .map(|(survival, requirements)| Note::Flip { survival, requirements })
+            .collect()
+    }
+}

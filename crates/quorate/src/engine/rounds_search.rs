@@ -1,0 +1,320 @@
+//! Searches every run in synchronous rounds.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+
+use quorate_catalogue::search;
+use quorate_checker::{RoundsSearchResult, RoundsSearchStats, SearchBudget, SearchProgress};
+use quorate_kernel::any::AnyRounds;
+use quorate_kernel::{Faults, Process, ProcessSet, Rounds as _, Value};
+use quorate_simulator::semantics::RoundSetup;
+use quorate_trace::validator::CounterexampleKind;
+
+use crate::engine::scripted_adversary::ScriptedAdversary;
+use crate::engine::{RoundsRunner, check_unscripted, erase_inputs, search_budget};
+use crate::error::{Error, Result, refuse};
+use crate::evidence::{Counterexample, Evidence, Finding, Gap, Limit, Scope, Source, Stop};
+use crate::experiment::{Experiment, Required};
+use crate::progress::searching;
+use crate::question::{Adversary, Bounds, Question};
+use crate::run::Run;
+use crate::script::Strategy;
+use crate::verdict::{Note, SearchStatistics};
+
+/// How long a search continues after the first violation, to decide the other requirements.
+const AFTER_VIOLATION: Duration = Duration::from_secs(20);
+
+/// The number of random runs made when the state space is too large to search.
+const FALLBACK_RUNS: u64 = 2_000;
+
+/// Up to this many steps, a user's protocol is searched without trusting its declared symmetry.
+const UNREDUCED_STEPS_MAX: u64 = 2_000_000;
+
+/// The minimum total number of messages in the random runs that cross-check a violation-free search
+/// in synchronous rounds: about 20 ms.
+const MESSAGES_MIN: u64 = 20_000;
+
+/// The random runs that cross-check a violation-free search send one message per this many
+/// transitions of the search: about 5% of its time.
+const TRANSITIONS_PER_MESSAGE: u64 = 100;
+
+/// The maximum number of random runs that cross-check a violation-free search.
+const RUNS_MAX: u64 = 20_000;
+
+impl RoundsRunner<'_> {
+    /// Refuses what a search in rounds cannot honour, unless it has no effect.
+    pub(crate) fn check_searchable(&self) -> Result<()> {
+        let Question { bounds, search, files, .. } = &self.experiment.question;
+        // Rounds have no timers, and the model has the losses.
+        let Bounds {
+            max_timeouts: _,
+            max_crashes,
+            max_restarts,
+            max_lies,
+            max_losses: _,
+            timer_ratio: _,
+        } = *bounds;
+        let refusals = [
+            ("probabilities", search.probabilities.is_some(), "have no scheduler"),
+            ("undecided", search.undecided.is_some(), "have no scheduler"),
+            (
+                "adversary",
+                search.adversary == Some(Adversary::Twins),
+                "have every lie and no twins",
+            ),
+            ("hosts", files.hosts.is_some(), "are searched on one host"),
+            ("checkpoint", files.checkpoint.is_some(), "cannot be saved and resumed"),
+            ("resume", files.resume.is_some(), "cannot be saved and resumed"),
+            (
+                "max-crashes",
+                max_crashes.is_some_and(|max| u16::from(max) < self.model.faulty_max),
+                "bound the crashes by -f alone",
+            ),
+            (
+                "max-lies",
+                max_lies.is_some() && self.model.faults == Faults::Byzantine,
+                "bound the traitors by -f, and not their lies",
+            ),
+            ("max-restarts", max_restarts > Some(0), "have no restarts"),
+        ];
+        if let Some((key, _, reason)) = refusals.into_iter().find(|(_, is_given, _)| *is_given) {
+            refuse!(key => "synchronous rounds {reason}: leave out --{key}, or search a network \
+                with --timing asynchronous");
+        }
+        check_unscripted(self.experiment)
+    }
+
+    pub(super) fn search(&self) -> Result<Evidence> {
+        let (experiment, started) = (self.experiment, Instant::now());
+        let (mut answer, is_assumed) =
+            searching(&experiment.question.budget, |it| self.search_with_symmetry(it));
+        let RoundsSearchStats { runs, states, transitions, depth, .. } = answer.work;
+        let mut evidence = Evidence::new(experiment);
+        evidence.scope = Scope::Rounds(self.model.clone());
+        evidence.stopped = answer.stopped.map(Stop::Engine);
+        evidence.statistics.fired_rules = answer.fired_rules;
+        evidence.statistics.search = Some(SearchStatistics {
+            runs: Some(runs),
+            states,
+            transitions,
+            depth: depth.into(),
+            seconds: started.elapsed().as_secs_f64(),
+            is_complete: answer.stopped.is_none(),
+            scope: is_assumed.then(|| "symmetry assumed".into()).into_iter().collect(),
+            ..SearchStatistics::default()
+        });
+        evidence.notes.extend((!self.declares_lies).then(|| Note::undeclared_lies(experiment)));
+        // The simplest violation comes first.
+        answer.findings.sort_by_key(|it| (it.faults, it.lost, it.requirement));
+        for found in &answer.findings {
+            let share = Source::Rounds { violating: found.runs, all: runs };
+            let source = answer.stopped.map_or(share, |_| Source::Unfinished);
+            evidence.findings.push(self.violation(
+                self.replay(&found.run)?,
+                found.requirement,
+                source,
+            ));
+        }
+        if answer.findings.is_empty() {
+            match answer.stopped {
+                None => self.cross_check(transitions, is_assumed, &mut evidence)?,
+                Some(_) => self.sample_traitors(&mut evidence)?,
+            }
+        }
+        let was_missed = evidence.findings.len() > answer.findings.len();
+        if evidence.findings.is_empty() {
+            self.add_example(&answer, &mut evidence)?;
+        }
+        for (index, required) in self.required.iter().enumerate() {
+            let finding = match answer.stopped {
+                _ if evidence.finding(required.name).is_some() || was_missed => continue,
+                Some(_) => Finding::Open(Gap::Stopped),
+                None if answer.tested >> index & 1 == 0 => Finding::Vacuous,
+                None if self.declares_lies => Finding::Exhausted,
+                None => Finding::CutOff(vec![Limit::SampledLies]),
+            };
+            evidence.findings.push((*required, finding));
+        }
+        Ok(evidence)
+    }
+
+    fn violation(&self, run: Run, requirement: usize, source: Source) -> (Required, Finding) {
+        let found =
+            Counterexample { run: Arc::new(run), ending: CounterexampleKind::Prefix, source };
+        (self.required[requirement], Finding::Violated(found))
+    }
+
+    /// Searches with as much symmetry as can be trusted. Also returns true if the result rests on
+    /// symmetry that a user's protocol declares and that was not checked.
+    fn search_with_symmetry(
+        &self,
+        progress: &SearchProgress,
+    ) -> (RoundsSearchResult<AnyRounds>, bool) {
+        let experiment = self.experiment;
+        let (budget, threads) =
+            (search_budget(experiment, AFTER_VIOLATION), experiment.question.budget.threads());
+        let symmetry = !experiment.question.search.no_symmetry
+            && experiment.instrumentation().properties.is_empty();
+        let question = self.question(budget, symmetry);
+        let RoundSetup { group, config, .. } = question.arena;
+        let must_stop = || {
+            progress.halt.load(Relaxed)
+                || progress.memory_full.load(Relaxed)
+                || budget.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+        };
+        let check_symmetry = || AnyRounds::check_symmetry(config, &must_stop);
+        if symmetry && check_symmetry().is_some() {
+            loop {
+                let answer = search(&question, threads, progress);
+                if answer.stopped.is_some() || check_symmetry() == Some(true) {
+                    return (answer, false);
+                }
+            }
+        }
+        let mut pairs = group.processes().flat_map(|p| group.others(p).map(move |q| (p, q)));
+        let is_assumed = experiment.is_user_defined
+            && symmetry
+            && pairs.any(|(p, q)| AnyRounds::are_symmetric(p, q, group, config));
+        if is_assumed {
+            let budget = SearchBudget { steps_max: Some(UNREDUCED_STEPS_MAX), ..budget };
+            let whole = search(&self.question(budget, false), threads, progress);
+            if whole.stopped.is_none() || !whole.findings.is_empty() {
+                return (whole, false);
+            }
+        }
+        (search(&question, threads, progress), is_assumed)
+    }
+
+    /// Follows a search without a violation by random runs. If one has a violation, that is a
+    /// defect,
+    /// unless a wrong declaration in a user's protocol explains it.
+    fn cross_check(
+        &self,
+        transitions: u64,
+        is_assumed: bool,
+        evidence: &mut Evidence,
+    ) -> Result<()> {
+        let per_run = u64::from(self.experiment.group.n).pow(2) * u64::from(self.last_round).max(1);
+        let messages = MESSAGES_MIN.max(transitions / TRANSITIONS_PER_MESSAGE);
+        let mut seeds = 0..messages.div_ceil(per_run).min(RUNS_MAX);
+        let Some(found) = seeds.find_map(|seed| self.random_violation(seed).transpose()) else {
+            return Ok(());
+        };
+        let (run, requirement) = found.map_err(Error::Defect)?;
+        evidence.notes.push(Note::Missed(match self.model.faults {
+            _ if is_assumed => "processes declared symmetric behave differently",
+            Faults::Byzantine if self.experiment.is_user_defined => {
+                "the declared lies do not include silence"
+            }
+            _ => {
+                let name = self.required[requirement].name;
+                return Err(Error::Defect(format!(
+                    "the search has no violation of {name}, and a random run has"
+                )));
+            }
+        }));
+        evidence.findings.push(self.violation(self.replay(&run)?, requirement, Source::Random));
+        Ok(())
+    }
+
+    /// Makes random runs of a group that is too large to search.
+    pub(super) fn sample(&self) -> Result<Evidence> {
+        let mut evidence = Evidence::new(self.experiment);
+        self.sample_traitors(&mut evidence)?;
+        if evidence.findings.is_empty() && evidence.statistics.runs > 0 {
+            evidence.findings.extend(self.required.iter().map(|it| (*it, Finding::Sampled)));
+        }
+        Ok(Evidence { stopped: self.experiment.is_time_up().then_some(Stop::TIME), ..evidence })
+    }
+
+    fn has_traitors(&self) -> bool {
+        self.model.faults == Faults::Byzantine && self.model.faulty_max > 0
+    }
+
+    /// Makes runs with random traitors until one has a violation.
+    fn sample_traitors(&self, evidence: &mut Evidence) -> Result<()> {
+        for seed in
+            (1..=FALLBACK_RUNS).take_while(|_| self.has_traitors() && !self.experiment.is_time_up())
+        {
+            let drawn = with_random_traitors(self.experiment, seed);
+            let (inputs, faulty) =
+                (erase_inputs(&drawn.run_inputs()), drawn.traitors.iter().map(|it| it.0).collect());
+            let done = quorate_catalogue::run(
+                self.arena(),
+                &self.model,
+                &inputs,
+                faulty,
+                &mut ScriptedAdversary::new(&drawn),
+                None,
+            );
+            evidence.statistics.runs = seed;
+            if let Some(index) = done
+                .map_err(Error::Defect)?
+                .check(&self.monitors)
+                .iter()
+                .position(|it| it.violation.is_some())
+            {
+                evidence.findings.push(self.violation(self.follow(&drawn)?, index, Source::Random));
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the cost of a run without faults, and an example: the slowest run of a protocol that
+    /// stops early, or else one in which a traitor equivocates, or else that without faults.
+    fn add_example(
+        &self,
+        answer: &RoundsSearchResult<AnyRounds>,
+        evidence: &mut Evidence,
+    ) -> Result<()> {
+        let mut given = self.experiment.clone();
+        let traitor = given.traitors.drain(..).next().map_or(given.distinguished, |it| it.0);
+        given.question.script.events.clear();
+        let mut example = self.follow(&given)?;
+        evidence.statistics.usual_cost = Some(example.cost);
+        let promised =
+            |failures| AnyRounds::deadline(self.experiment.group, self.protocol.config(), failures);
+        let latest = answer.slowest.iter().rev().max_by_key(|slowest| slowest.round);
+        if let Some(latest) = latest.filter(|_| promised(0) < promised(self.model.faulty_max)) {
+            evidence.notes.extend(answer.slowest.iter().map(|it| Note::Slowest {
+                failures: it.failures,
+                round: it.round,
+                promised: promised(it.failures),
+            }));
+            example = self.replay(&latest.run)?;
+        } else if self.has_traitors() {
+            given.traitors.push((traitor, Strategy::Equivocate));
+            example = self.follow(&given)?;
+        }
+        evidence.example = Some(Arc::new(example));
+        Ok(())
+    }
+}
+
+/// Returns the experiment with up to f traitors, their strategies and the inputs drawn from `seed`.
+fn with_random_traitors(experiment: &Experiment, seed: u64) -> Experiment {
+    let (mut drawn, group) = (experiment.clone(), experiment.group);
+    drawn.question.subject.seed = Some(seed);
+    // Multiplicative hashing spreads seeds and indices over the group. Lies have their own
+    // generator.
+    let below = |key: u16, bound: u16| {
+        let mixed = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15)
+            ^ u64::from(key).wrapping_mul(0xD1B5_4A32_D192_ED03);
+        ((mixed.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 33) % u64::from(bound)) as u16
+    };
+    if drawn.traitors.is_empty() {
+        let (mut seen, strategy) =
+            (ProcessSet::new(), [Strategy::Random, Strategy::Equivocate][seed as usize % 2]);
+        let all = (0..4 * group.n)
+            .map(|key| Process(below(key, group.n)))
+            .filter(|who| seen.insert(*who));
+        drawn.traitors.extend(all.take(group.f.into()).map(|who| (who, strategy)));
+    }
+    let input = |who: Process| {
+        experiment.proposes(who).then(|| Value(below(1000 + who.0, experiment.domain.size)))
+    };
+    drawn.inputs.get_or_insert_with(|| group.processes().map(input).collect());
+    drawn
+}

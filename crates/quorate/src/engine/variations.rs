@@ -1,0 +1,75 @@
+//! Draws variations of a question: the group, the values, the parameters and the model (swarm
+//! testing: Groce et al. 2012). All are cases in which the protocol claims to be correct.
+
+use quorate_fuzzer::Random;
+use quorate_kernel::{Claim, Group};
+
+use crate::experiment::Experiment;
+use crate::question::{Question, Values};
+
+/// How many processes more than the default a drawn group may have.
+const MORE_PROCESSES: u16 = 2;
+
+/// Returns a variation of the question. It keeps every option
+/// that is set. The protocol may still refuse its combination of parameters.
+///
+/// The group is varied with a probability of `eighths` / 8, and the model and inputs less often.
+pub(crate) fn draw_variation(
+    experiment: &Experiment,
+    eighths: u8,
+    random: &mut Random,
+) -> Question {
+    let descriptor = &experiment.descriptor;
+    let mut drawn = experiment.question.clone();
+    let mut bound = descriptor.bound;
+    let claims = claims_in_other_models(experiment);
+    let has_other_model = !claims.is_empty() && random.chance(eighths / 2);
+    if has_other_model {
+        let claim = random.pick(&claims);
+        drawn.model.timing = Some(claim.timing).filter(|timing| *timing != descriptor.timing);
+        drawn.model.links = Some(claim.links).filter(|links| *links != descriptor.links);
+        drawn.model.faults = Some(claim.faults).filter(|faults| *faults != descriptor.faults);
+        drawn.subject.set = claim.settings().into_iter().chain(drawn.subject.set).collect();
+        bound = claim.within;
+    }
+    // A user's protocol may rely on two values and on its usual processes without saying so.
+    let fewest = if experiment.is_user_defined { experiment.group.n } else { 2 };
+    let groups = groups(fewest, experiment.group).filter(|group| (bound.admits)(*group));
+    let groups: Vec<Group> = groups.collect();
+    if !groups.is_empty() && (has_other_model || random.chance(eighths)) {
+        drawn = drawn.group(random.pick(&groups));
+    }
+    if random.chance(4) && !experiment.is_user_defined {
+        drawn.subject.values = Some(Values::Count(3));
+    }
+    if !descriptor.one_input && random.chance(eighths / 3) {
+        let n = drawn.group.n.unwrap_or(experiment.group.n);
+        drawn = drawn.inputs((0..n).map(|_| random.pick(&["0", "1", "-"])));
+    }
+    // The fewer parameters there are, the more often each is set.
+    let eighths = if descriptor.ranges.len() > 3 { random.pick(&[2, 3, 5]) } else { 5 };
+    for (key, values) in descriptor.ranges.iter().filter(|(_, values)| !values.is_empty()) {
+        if random.chance(eighths) && !drawn.subject.set.contains_key(*key) {
+            drawn = drawn.set(key, random.pick(values));
+        }
+    }
+    drawn
+}
+
+/// Returns one claim for each model, bound and setting other than those of the protocol itself.
+fn claims_in_other_models(experiment: &Experiment) -> Vec<&Claim> {
+    let terms = |it: &Claim| (it.timing, it.links, it.faults, it.within.text, it.only);
+    let mut known = vec![terms(&experiment.descriptor.claim(""))];
+    let mut is_new = |claim: &&Claim| {
+        let is_new = !known.contains(&terms(claim));
+        known.push(terms(claim));
+        is_new
+    };
+    experiment.descriptor.claims.iter().filter(|it| it.is_promise()).filter(&mut is_new).collect()
+}
+
+/// Returns the groups near `usual`, from `fewest` processes on.
+fn groups(fewest: u16, usual: Group) -> impl Iterator<Item = Group> {
+    let sizes = fewest..=usual.n + MORE_PROCESSES;
+    sizes.flat_map(move |n| (0..n.min(usual.f + 2)).map(move |f| Group { n, f }))
+}

@@ -1,0 +1,430 @@
+//! A question that is checked against its protocol, with every default filled in.
+
+mod network;
+mod requirements;
+mod subject;
+
+use quorate_checker::network::TIMER_RATIO_MAX;
+use std::collections::BTreeSet;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::time::Instant;
+
+use quorate_catalogue::{Catalogue, CatalogueEntry};
+use quorate_kernel::any::{Instrumentation, StateProperty};
+use quorate_kernel::{Domain, Faults, Group, Links, Mutation, Process, Setup, Timing, Value};
+use quorate_protocols::MutantInfo;
+use quorate_simulator::semantics::{FaultModel, SystemModel, UNBOUNDED, ValueNames};
+
+pub use self::network::Network;
+pub(crate) use self::requirements::Selection;
+pub use self::requirements::{Required, Unclaimed};
+pub use self::subject::find_protocol;
+use crate::catch_panics;
+use crate::error::{Error, Result, refuse};
+use crate::question::Keyword as _;
+use crate::question::{Adversary, Bounds, Method, Model, Question};
+use crate::script::{Event, Moment, Script, Strategy};
+
+/// A valid [`Question`], with what it leaves open taken from its protocol. Every engine gets one.
+/// It dereferences to the protocol.
+#[derive(Clone, Debug)]
+pub struct Experiment {
+    entry: Arc<CatalogueEntry>,
+    /// The question as it was given.
+    pub question: Question,
+    /// The number of processes and of faults.
+    pub group: Group,
+    /// The values that can be proposed.
+    pub domain: Domain,
+    /// The names of those values.
+    pub names: ValueNames,
+    /// The input of each process, if they are given. A process with `None` proposes nothing.
+    pub inputs: Option<Vec<Option<Value>>>,
+    /// The commander, the first king or the first leader.
+    pub distinguished: Process,
+    /// The protocol's deliberate error.
+    pub mutant: Option<MutantInfo>,
+    /// How processes fail.
+    pub faults: Faults,
+    /// The processes that are named as traitors.
+    pub traitors: Vec<(Process, Strategy)>,
+    /// The largest number of bits that flip in a run.
+    pub flips: u16,
+    /// The network, or `None` in synchronous rounds.
+    pub network: Option<Network>,
+    /// Which requirements are judged besides those that the protocol claims in this model.
+    pub unclaimed: Unclaimed,
+    /// The instant from which the budget counts.
+    pub(crate) started: Instant,
+}
+
+impl Deref for Experiment {
+    type Target = CatalogueEntry;
+
+    fn deref(&self) -> &CatalogueEntry {
+        &self.entry
+    }
+}
+
+impl Experiment {
+    /// Checks a question against the protocol that it names.
+    ///
+    /// # Errors
+    /// If the question or the protocol's description is invalid.
+    pub fn new(catalogue: &Catalogue, question: &Question) -> Result<Self> {
+        let entry = find_protocol(catalogue, question)?;
+        Self::of(Arc::new(entry.clone()), question.clone(), Instant::now())
+    }
+
+    /// Checks another question about the same protocol. Its budget counts from the same instant.
+    ///
+    /// # Errors
+    /// If the question is invalid.
+    pub fn with(&self, question: Question) -> Result<Self> {
+        Self::of(Arc::clone(&self.entry), question, self.started)
+    }
+
+    fn of(entry: Arc<CatalogueEntry>, question: Question, started: Instant) -> Result<Self> {
+        check_keys(&question)?;
+        let (descriptor, script) = (&entry.descriptor, &question.script);
+        let group = subject::group(descriptor, &question.group)?;
+        check_script(script, group)?;
+        let names = subject::value_names(descriptor, question.subject.values.as_ref())?;
+        let traitors = script.iter().filter_map(|event| match event {
+            Event::Traitor { process, strategy } => Some((Process(*process), *strategy)),
+            _ => None,
+        });
+        let flips = script.iter().filter(|event| matches!(event, Event::Flip { .. })).count();
+        let mut new = Self {
+            group,
+            domain: Domain { size: names.0.len() as u16 },
+            names,
+            inputs: None,
+            distinguished: subject::commander(descriptor, question.subject.commander, group)?,
+            mutant: subject::mutant(descriptor, question.subject.mutant.as_deref())?,
+            faults: descriptor.faults,
+            traitors: traitors.collect(),
+            flips: question.model.max_flips.unwrap_or(0).max(flips as u16),
+            network: None,
+            unclaimed: Unclaimed::Nothing,
+            started,
+            entry,
+            question,
+        };
+        new.inputs = new.given_inputs()?;
+        new.faults = new.fault_kind()?;
+        new.network = new.needs_network().then(|| Network::new(&new)).transpose()?;
+        new.unclaimed = new.default_unclaimed();
+        new.check_properties().map(|()| new)
+    }
+
+    /// Returns the kind of links, if the question gives or implies one.
+    pub(crate) fn given_links(&self) -> Option<Links> {
+        self.question.model.links.or(self.question.bounds.max_losses.map(|_| Links::Lossy))
+    }
+
+    fn needs_network(&self) -> bool {
+        let Question { method, model, script, .. } = &self.question;
+        !self.descriptor.in_rounds
+            || *method == Method::Sweep
+            || model.timing.is_some_and(|timing| timing != Timing::Synchronous)
+            || model.links.is_some_and(|links| links != Links::Lossy)
+            || model.fifo
+            || model.lossy_disks
+            || script.iter().any(Event::needs_network)
+    }
+
+    /// Returns the kind of faults that is given, or that the script needs, or the protocol's own.
+    fn fault_kind(&self) -> Result<Faults> {
+        let (given, descriptor) = (self.question.model.faults, &self.descriptor);
+        let loses = !self.needs_network() && self.given_links() == Some(Links::Lossy);
+        let needs = |event: &Event| match event {
+            Event::Crash { .. } => Some(Faults::Crash),
+            Event::Omit { .. } => Some(Faults::Omission),
+            Event::OmitReceive { .. } if !loses => Some(Faults::GeneralOmission),
+            Event::Traitor { .. } | Event::Twin { .. } | Event::Lie { .. } => {
+                Some(Faults::Byzantine)
+            }
+            _ => None,
+        };
+        let mut needed: BTreeSet<Faults> = self.question.script.iter().filter_map(needs).collect();
+        let default = match descriptor.faults {
+            Faults::None if self.group.f > 0 => Faults::Crash,
+            own => own,
+        };
+        let kind = given.or(needed.last().copied()).unwrap_or(default);
+        needed.retain(|needed| match (needed, kind) {
+            (Faults::Omission, Faults::GeneralOmission) => false,
+            // A process that restarts is not faulty.
+            (Faults::Crash, Faults::None | Faults::Byzantine) => !self.has_restarts(kind),
+            _ => *needed != kind,
+        });
+        let Some(other) = needed.first().map(|it| it.name()) else { return Ok(kind) };
+        match given {
+            Some(_) => {
+                refuse!("faults" => "--faults {} does not allow the scripted faults, which need \
+                    {other}", kind.name())
+            }
+            None => refuse!(
+                "one experiment has one kind of faulty process; {other} and {} are two",
+                kind.name()
+            ),
+        }
+    }
+
+    /// Returns true if processes may restart. Beside worse faults than crashes they do so only in a
+    /// protocol that is made for both.
+    fn has_restarts(&self, faults: Faults) -> bool {
+        let (Question { model, bounds, script, .. }, descriptor) =
+            (&self.question, &self.descriptor);
+        let is_asked = bounds.max_restarts > Some(0)
+            || script.iter().any(|event| matches!(event, Event::Restart { .. }));
+        match faults {
+            _ if model.crash_stop => false,
+            Faults::None | Faults::Crash => descriptor.restarts || is_asked,
+            _ => descriptor.restarts && descriptor.faults == faults,
+        }
+    }
+
+    pub(crate) fn has_omissions(&self) -> bool {
+        matches!(self.faults, Faults::Omission | Faults::GeneralOmission)
+    }
+
+    /// Returns what may fail in synchronous rounds.
+    pub(crate) fn fault_model(&self) -> FaultModel {
+        // Rounds duplicate nothing, begin together and have no restarts. The other fields that are
+        // not read here ask for a network.
+        let Model {
+            faults,
+            timing: _,
+            links: _,
+            fifo: _,
+            no_duplicates: _,
+            requests_first: _,
+            crash_stop: _,
+            lossy_disks: _,
+            max_flips: _,
+            protect,
+        } = self.question.model;
+        // Where only flipped bits are asked for, no process fails.
+        let has_only_flips = self.flips > 0
+            && faults.is_none()
+            && self.question.script.iter().all(|event| matches!(event, Event::Flip { .. }));
+        let losses = self.question.bounds.max_losses.map_or(UNBOUNDED, u16::from);
+        FaultModel {
+            flips_max: self.flips,
+            losses_max: if self.given_links() == Some(Links::Lossy) { losses } else { 0 },
+            protection: protect.unwrap_or_default(),
+            ..FaultModel::of(self.group, if has_only_flips { Faults::None } else { self.faults })
+        }
+    }
+
+    /// Returns the model of the network, if there is one.
+    pub fn model(&self) -> Option<&SystemModel> {
+        self.network.as_ref().map(|network| &network.model)
+    }
+
+    /// Returns what is assumed about delays.
+    pub fn timing(&self) -> Timing {
+        self.model().map_or(Timing::Synchronous, |model| model.timing)
+    }
+
+    /// Returns the seed of all random choices.
+    pub fn seed(&self) -> u64 {
+        self.question.subject.seed.unwrap_or(1)
+    }
+
+    /// Returns the instant at which the budget is spent, if there is one.
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.started.checked_add(self.question.budget.budget?)
+    }
+
+    pub(crate) fn is_time_up(&self) -> bool {
+        self.deadline().is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    /// Returns the parameters that are set, as pairs of a key and a value.
+    pub fn settings(&self) -> Vec<(String, String)> {
+        self.question.subject.set.clone().into_iter().collect()
+    }
+
+    /// Returns the protocol's deliberate error in the form that the engines take.
+    pub fn mutation(&self) -> Mutation {
+        self.mutant.as_ref().map_or(Mutation::None, |mutant| mutant.mutation)
+    }
+
+    /// Returns what the protocol is configured with.
+    pub fn setup(&self) -> Setup {
+        Setup {
+            special: self.distinguished,
+            settings: self.settings(),
+            delay_ticks: self.model().map_or(Setup::DELAY_TICKS, |model| model.delay_ticks),
+            rounds: self.question.subject.rounds,
+            ..Setup::of(self.group, self.domain)
+        }
+    }
+
+    /// Returns true if there are more faults, or worse ones, than the protocol tolerates.
+    pub(crate) fn is_outside_bound(&self) -> bool {
+        let f = if self.faults == Faults::None { 0 } else { self.group.f };
+        let has_worse_faults = self.faults > self.descriptor.faults && f > 0;
+        has_worse_faults || !(self.descriptor.bound.admits)(Group { f, ..self.group })
+    }
+
+    /// Returns true for a check that leaves the group, the values and the model open. It is then
+    /// also about the others in which the protocol claims to be correct.
+    pub(crate) fn is_open(&self) -> bool {
+        let Question { method, bounds, origin, .. } = &self.question;
+        let keys =
+            ["set", "mutant", "require", "seed", "max-flips", "no-duplicates", "requests-first"];
+        let selects = self.question.clone().method(Method::Run).key_other_than(&keys).is_some();
+        *method == Method::Check && origin.is_none() && bounds.max_losses.is_none() && !selects
+    }
+
+    /// Returns true if the question is about the runs within bounds, and not about every run.
+    pub(crate) fn is_bounded(&self) -> bool {
+        let Question { subject, bounds, search, files, .. } = &self.question;
+        *bounds != Bounds::default()
+            || search.undecided.or(search.probabilities).or(subject.rounds).is_some()
+            || search.adversary == Some(Adversary::Twins)
+            || files.is_shared()
+            || self.flips > 0
+            || self.descriptor.in_rounds
+            || self.has_requests()
+    }
+
+    /// Returns the question as it can be asked again: with its protocol's own name, and with its
+    /// group unless that is open.
+    pub fn explicit(&self) -> Question {
+        let mut question = self.question.bare().protocol(self.descriptor.name);
+        question.subject.signed = false;
+        if self.is_open() || question.is_about_all_sizes() {
+            question
+        } else {
+            question.group(self.group)
+        }
+    }
+
+    /// Returns what the engines add to the protocol's configuration.
+    pub fn instrumentation(&self) -> Instrumentation {
+        let required = &self.question.subject.require;
+        let is_required = |it: &&StateProperty| {
+            required.is_empty() || required.iter().any(|name| name == it.name)
+        };
+        Instrumentation {
+            catch: self.is_user_defined.then_some(catch_panics::catch),
+            drops_misaddressed: self.faults == Faults::Byzantine || self.flips > 0,
+            lies: None,
+            properties: self.properties.iter().filter(is_required).cloned().collect(),
+            keeps_messages: self
+                .model()
+                .is_some_and(|it| it.links == Links::Lossy && it.duplicates),
+        }
+    }
+
+    /// Refuses properties of global states in the models that cannot check them.
+    fn check_properties(&self) -> Result<()> {
+        let properties = self.instrumentation().properties;
+        let (Some(_), Some(property)) = (&self.network, properties.first()) else { return Ok(()) };
+        let place = if self.descriptor.in_rounds {
+            "between synchronous rounds, which a sweep or a run in time does not have: ask \
+             `check` or `run`, without options about time"
+        } else if self.flips > 0 {
+            "on a network only without flipped bits: leave those out"
+        } else {
+            return Ok(());
+        };
+        refuse!("{} is judged {place}, or name other requirements with --require", property.name)
+    }
+
+    /// Runs code such as `configure`. A panic of a user's protocol becomes an error.
+    pub(crate) fn set_up<T>(&self, work: impl FnOnce() -> Result<T, String>) -> Result<T> {
+        match if self.is_user_defined { catch_panics::call("configure", work) } else { Ok(work()) }
+        {
+            Ok(done) => done.map_err(|why| Error::key("set", why)),
+            Err(panic) => {
+                refuse!("{} cannot be set up for this question: it {panic}", self.descriptor.name)
+            }
+        }
+    }
+}
+
+/// Refuses keys that are out of range, that contradict each other, or that the method does not use.
+fn check_keys(question: &Question) -> Result<()> {
+    let Question { method, subject, model, bounds, search, sweep, budget, files, .. } = question;
+    if let Some((key, _)) = question.entries().find(|(key, _)| !key.applies_to(*method)) {
+        refuse!(key.name => "{} does not use {}: leave it out", method.word(), key.option());
+    }
+    let ranges = [
+        ("rounds", subject.rounds, u16::MAX),
+        ("timer-ratio", bounds.timer_ratio.map(u16::from), TIMER_RATIO_MAX.into()),
+        ("undecided", search.undecided, 2_000),
+        ("probabilities", search.probabilities, 64),
+        ("threads", budget.threads, 1_024),
+    ];
+    for (key, given, max) in ranges {
+        if let Some(given) = given.filter(|given| !(1..=max).contains(given)) {
+            refuse!(key => "{key} must be between 1 and {max}, not {given}");
+        }
+    }
+    let is_special = search.undecided.or(search.probabilities).is_some();
+    let wants_proof = files.certificate.is_some() || files.smtlib.is_some() || files.plot.is_some();
+    let contradiction = if sweep.runs == Some(0) {
+        "a sweep needs at least one run"
+    } else if bounds.max_losses.is_some() && model.links.is_some_and(|it| it != Links::Lossy) {
+        "only lossy links lose messages: leave out --links or --max-losses"
+    } else if model.crash_stop && bounds.max_restarts > Some(0) {
+        "with --crash-stop no process restarts: leave out that or --max-restarts"
+    } else if is_special && (files.is_shared() || bounds.max_losses.is_some()) {
+        "--undecided and --probabilities do not count losses, and cannot be saved or shared: leave \
+         out --max-losses, --checkpoint, --resume and --hosts"
+    } else if search.undecided.and(search.probabilities).is_some() {
+        "--undecided and --probabilities are two questions: leave out one"
+    } else if !files.merge.is_empty() && (sweep.shard.is_some() || files.results.is_some()) {
+        "--merge makes no runs: leave out --shard and --results"
+    } else if wants_proof && *method == Method::Check && !question.is_about_all_sizes() {
+        "--certificate, --smtlib and --plot are about a proof: add --all-sizes"
+    } else {
+        return Ok(());
+    };
+    Err(Error::question(contradiction))
+}
+
+/// Refuses events that can happen in no run of this group.
+fn check_script(script: &Script, group: Group) -> Result<()> {
+    let twins = script.iter().filter(|event| matches!(event, Event::Twin { .. })).count();
+    let (mut traitors, mut crashed) = (BTreeSet::new(), BTreeSet::new());
+    for event in script.iter() {
+        let key = event.kind();
+        if let Some(flaw) = event.flaw() {
+            refuse!(key => "\"{event}\" {flaw}");
+        }
+        // A twin has a number only where it acts as an honest process does.
+        let may_name_twin = matches!(
+            event,
+            Event::Deliver { .. }
+                | Event::Input { .. }
+                | Event::Choices { .. }
+                | Event::Timeout { .. }
+        );
+        let size = group.size() + if may_name_twin { twins } else { 0 };
+        if let Some(id) = event.processes().into_iter().find(|id| usize::from(*id) >= size) {
+            refuse!(key => "there is no p{id}: the processes are p0 to p{}", size - 1);
+        }
+        match event {
+            Event::Traitor { process, .. } if !traitors.insert(process) => {
+                refuse!(key => "p{process} is named as a traitor twice: give one strategy");
+            }
+            Event::Traitor { .. } if traitors.len() > group.f.into() => {
+                let (named, f) = (traitors.len(), group.f);
+                refuse!(key => "{named} named as faulty, and at most {f} may be (raise -f)");
+            }
+            Event::Crash { process, at: Moment::Round(_), .. } if !crashed.insert(process) => {
+                refuse!(key => "p{process} crashes twice: give one round");
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,188 @@
+//! Selects the requirements that are judged.
+
+use quorate_kernel::any::{AnyProblem, is_no_panic};
+use quorate_kernel::{Links, Requirement, RequirementClass, Timing};
+use quorate_protocols::{SystemAssumptions, is_promised, promised};
+use quorate_simulator::semantics::SystemModel;
+use quorate_trace::text::hint;
+
+use crate::error::{Error, Result, refuse};
+use crate::experiment::{Experiment, Network};
+use crate::question::Method;
+
+/// The largest number of requirements besides `no-panic`. The engines keep sets of them in 64 bits.
+const REQUIREMENTS_MAX: usize = 62;
+
+/// Which requirements are judged besides those that the protocol claims in the model that is asked.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Unclaimed {
+    /// None, since this is the model that the protocol is made for.
+    Nothing,
+    /// The safety that it claims in other models. Infinite runs would usually break its liveness.
+    Safety,
+    /// All that it claims in other models.
+    Elsewhere,
+    /// All of its problem, since there are more faults than it tolerates.
+    All,
+}
+
+/// A requirement that is judged.
+#[derive(Clone, Copy, Debug)]
+pub struct Required {
+    /// Its name, such as `agreement`.
+    pub name: &'static str,
+    /// Its definition, in one sentence.
+    pub text: &'static str,
+    /// Whether it is safety, validity or liveness.
+    pub class: RequirementClass,
+    /// Whether the protocol claims it in this model.
+    pub promised: bool,
+    /// Whether the protocol claims it in any model.
+    pub(crate) is_claimed: bool,
+}
+
+impl Required {
+    /// Orders requirements by how much their violation matters, with the worst first.
+    pub(crate) fn rank(&self) -> (bool, bool) {
+        (!self.promised, !self.promised && !self.is_claimed)
+    }
+}
+
+/// The requirements of an experiment.
+#[derive(Clone)]
+pub(crate) struct Selection {
+    pub(crate) monitors: Vec<Requirement<AnyProblem>>,
+    /// The same requirements, in the same order.
+    pub(crate) required: Vec<Required>,
+    /// The names of those that are claimed only in other models, and are not judged.
+    pub(crate) left_out: Vec<&'static str>,
+}
+
+impl Experiment {
+    pub(super) fn default_unclaimed(&self) -> Unclaimed {
+        let (descriptor, settings) = (&self.descriptor, self.settings());
+        let is_own_network = |it: &SystemModel| {
+            it.timing <= descriptor.timing && it.links <= descriptor.links && !it.lossy_disks
+        };
+        let is_own_model = self.model().map_or(!self.fault_model().is_lossy(), is_own_network)
+            && self.faults <= descriptor.faults
+            && descriptor
+                .claims
+                .iter()
+                .all(|it| it.applies_with(&settings) || !it.applies_with(&[]));
+        let is_of_one_size = !self.question.is_about_all_sizes();
+        match (self.question.method, is_of_one_size && self.is_outside_bound()) {
+            (Method::Run, _) => Unclaimed::Elsewhere,
+            // On a network, the rest of the problem gets jobs of its own.
+            (Method::Check, true) if self.network.is_some() => Unclaimed::Elsewhere,
+            (_, true) => Unclaimed::All,
+            _ if is_own_model => Unclaimed::Nothing,
+            (Method::Check, _) if is_of_one_size => Unclaimed::Safety,
+            _ => Unclaimed::Elsewhere,
+        }
+    }
+
+    /// Returns the model in the terms of a protocol's claims.
+    pub(crate) fn assumptions(&self) -> SystemAssumptions {
+        let (group, faults) = (self.group, self.faults);
+        let Some(network @ Network { model, .. }) = &self.network else {
+            let links = if self.fault_model().is_lossy() { Links::Lossy } else { Links::Strong };
+            return SystemAssumptions { links, ..SystemAssumptions::synchronous(group, faults) };
+        };
+        let timing = if network.breaks_synchrony() { Timing::Partial } else { model.timing };
+        SystemAssumptions { group, faults, timing, links: model.links, restarts: model.restarts }
+    }
+
+    /// Selects the requirements that are named, or else those that are claimed. `known` are
+    /// those of
+    /// the problem.
+    pub(crate) fn select(
+        &self,
+        known: Vec<Requirement<AnyProblem>>,
+        has_deadline: bool,
+    ) -> Result<Selection> {
+        let mut known = self.with_invariants(known)?;
+        let (settings, claims, terms) =
+            (self.settings(), &self.descriptor.claims, self.assumptions());
+        let is_claimed =
+            |name: &str| claims.iter().any(|it| it.requirement == name && it.is_promise());
+        let (mut monitors, mut left_out) = (Vec::<Requirement<AnyProblem>>::new(), Vec::new());
+        let named = &self.question.subject.require;
+        for name in named.iter().filter(|name| !self.is_user_defined || !is_no_panic(name)) {
+            let one = self.find_requirement(&known, name)?;
+            monitors.extend(monitors.iter().all(|it| it.name != one.name).then(|| one.clone()));
+        }
+        if named.is_empty() {
+            let here = promised(claims, terms, &settings);
+            known.retain(|one| has_deadline || one.name != "deadline");
+            let (claimed, others): (Vec<_>, Vec<_>) =
+                known.into_iter().partition(|one| here.contains(&one.name) || is_claimed(one.name));
+            for one in claimed {
+                let counts = match self.unclaimed {
+                    Unclaimed::Nothing => false,
+                    Unclaimed::Safety => !one.class.is_liveness(),
+                    Unclaimed::Elsewhere | Unclaimed::All => true,
+                };
+                if counts || here.contains(&one.name) {
+                    monitors.push(one)
+                } else {
+                    left_out.push(one.name)
+                }
+            }
+            if self.unclaimed == Unclaimed::All || monitors.is_empty() {
+                monitors.extend(others);
+            }
+        }
+        if monitors.len() > REQUIREMENTS_MAX {
+            refuse!(
+                "at most {REQUIREMENTS_MAX} requirements can be judged at once: name some with \
+                    --require"
+            );
+        }
+        monitors.extend(self.is_user_defined.then(self.code.no_panic));
+        let required = monitors.iter().map(|&Requirement { name, text, class, .. }| {
+            let promised = is_no_panic(name) || is_promised(name, claims, terms, &settings);
+            Required { name, text, class, promised, is_claimed: is_claimed(name) }
+        });
+        Ok(Selection { required: required.collect(), monitors, left_out })
+    }
+
+    /// Adds the protocol's own requirements, and checks that it claims none that does not exist.
+    fn with_invariants(
+        &self,
+        mut known: Vec<Requirement<AnyProblem>>,
+    ) -> Result<Vec<Requirement<AnyProblem>>> {
+        for own @ &Requirement { name, .. } in &self.invariants {
+            if name.is_empty() || name.contains(',') || name.trim() != name {
+                refuse!("--require could not name {name:?}: take a name like one-leader");
+            }
+            if is_no_panic(name) || known.iter().any(|one| one.name == name) {
+                refuse!("two requirements are called {name:?}: rename yours");
+            }
+            known.push(own.clone());
+        }
+        for claim in &self.descriptor.claims {
+            if let Err(error) = self.find_requirement(&known, claim.requirement) {
+                refuse!("{} promises {:?}, but {error}", self.descriptor.name, claim.requirement);
+            }
+        }
+        Ok(known)
+    }
+
+    fn find_requirement<'k>(
+        &self,
+        known: &'k [Requirement<AnyProblem>],
+        name: &str,
+    ) -> Result<&'k Requirement<AnyProblem>> {
+        let exact = known.iter().find(|one| one.name == name);
+        exact.or_else(|| known.iter().find(|one| one.aliases.contains(&name))).ok_or_else(|| {
+            let names: Vec<&str> = known.iter().map(|one| one.name).collect();
+            let (problem, all, near) =
+                (self.descriptor.problem, names.join(", "), hint(name, names));
+            Error::key(
+                "require",
+                format!("{problem} has no requirement {name:?}; it has {all}{near}"),
+            )
+        })
+    }
+}

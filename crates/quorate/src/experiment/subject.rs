@@ -1,0 +1,210 @@
+//! Finds the protocol, the group, the values and the inputs of a question.
+
+use quorate_catalogue::{Catalogue, CatalogueEntry};
+use quorate_kernel::{Group, Problem as _, Process, Timing, Value};
+use quorate_problems::{AtomicCommitment, CoordinatedAttack};
+use quorate_protocols::{MutantInfo, ProtocolDescriptor};
+use quorate_simulator::semantics::ValueNames;
+use quorate_trace::text::hint;
+
+use crate::catch_panics;
+use crate::error::{Error, Result, refuse};
+use crate::experiment::Experiment;
+use crate::question::{Question, SCENARIOS, Size, Values};
+
+/// The largest number of processes.
+const N_MAX: u16 = 60_000;
+
+/// Returns the protocol that a question names, in the form for its signatures and its timing.
+///
+/// # Errors
+/// If there is none, or its description is wrong.
+pub fn find_protocol<'c>(
+    catalogue: &'c Catalogue,
+    question: &Question,
+) -> Result<&'c CatalogueEntry> {
+    let Some(name) = &question.subject.protocol else { refuse!("the question names no protocol") };
+    let Some(mut entry) = catalogue.find(name) else {
+        let names = catalogue.descriptors().flat_map(|it| it.aliases.iter().chain([&it.name]));
+        let near = hint(name, names.chain(SCENARIOS.iter().map(|(name, _)| name)).copied());
+        refuse!("protocol" => "unknown protocol or scenario {name:?}{near} (`quorate list` shows \
+            the protocols, `quorate list --scenarios` the scenarios)");
+    };
+    let (name, is_users) = (entry.descriptor.name, entry.is_user_defined);
+    if is_users
+        && let Err(why) = catch_panics::call("describe", || entry.validate()).and_then(|it| it)
+    {
+        refuse!("{why}");
+    }
+    let variant = |suffix| {
+        catalogue.find(&format!("{name}-{suffix}")).filter(|it| it.is_user_defined == is_users)
+    };
+    let is_untimed = question.model.timing.is_some_and(|timing| timing != Timing::Synchronous);
+    if question.subject.signed && !entry.descriptor.signed {
+        let text = format!("{name} has no signed form; sm and dolev-strong sign their messages");
+        entry = variant("signed").ok_or_else(|| Error::key("signed", text))?;
+    } else if is_untimed && question.subject.mutant.is_none() {
+        // A protocol that does not need its rounds has a form without them, and no mutants.
+        entry = variant("asynchronous").unwrap_or(entry);
+    }
+    Ok(entry)
+}
+
+pub(super) fn mutant(
+    descriptor: &ProtocolDescriptor,
+    name: Option<&str>,
+) -> Result<Option<MutantInfo>> {
+    let Some(name) = name else { return Ok(None) };
+    let (all, protocol) = (&descriptor.mutant_variants, descriptor.name);
+    let Some(mutant) = all.iter().find(|mutant| mutant.id == name) else {
+        let near = hint(name, all.iter().map(|mutant| mutant.id.as_str()));
+        refuse!("mutant" =>
+            "{protocol} has no mutant {name:?}{near} (`quorate explain {protocol}` lists them)");
+    };
+    Ok(Some(mutant.clone()))
+}
+
+pub(super) fn group(descriptor: &ProtocolDescriptor, &Size { n, f }: &Size) -> Result<Group> {
+    for (key, given) in [("n", n), ("f", f)] {
+        if let Some(given) = given.filter(|given| *given > N_MAX) {
+            refuse!(key => "{key} must be between 0 and {N_MAX}, not {given}");
+        }
+    }
+    let admits = |n, f| (descriptor.bound.admits)(Group { n, f });
+    let usual = u16::from(admits(2, 1) || admits(N_MAX, 1));
+    let most =
+        |n: u16| (1..n).rev().find(|f| admits(n, *f)).unwrap_or(usual.min(n.saturating_sub(1)));
+    let f = f.unwrap_or_else(|| n.map_or(usual, most));
+    let fits =
+        |tolerated| (f.max(2) + 1..=N_MAX).chain((f + 1..3).rev()).find(|n| admits(*n, tolerated));
+    // If no n tolerates f faults, one is chosen that at least suits the protocol without faults.
+    match n.or_else(|| fits(f)).or_else(|| fits(0)).unwrap_or(f.max(2) + 1) {
+        0 => refuse!("n" => "n must be at least 1"),
+        n if f >= n => {
+            refuse!("f" => "f must be below n: with n = {n}, at most {} of them can be faulty",
+                n - 1)
+        }
+        n => Ok(Group { n, f }),
+    }
+}
+
+pub(super) fn commander(
+    descriptor: &ProtocolDescriptor,
+    given: Option<Process>,
+    group: Group,
+) -> Result<Process> {
+    match given {
+        Some(_) if descriptor.special.is_none() => {
+            refuse!("commander" => "{} has no commander and no king", descriptor.name)
+        }
+        Some(who) if who.0 >= group.n => {
+            refuse!("commander" => "there is no {who}: the processes are p0 to p{}", group.n - 1)
+        }
+        _ => Ok(given.unwrap_or_default()),
+    }
+}
+
+pub(super) fn value_names(
+    descriptor: &ProtocolDescriptor,
+    values: Option<&Values>,
+) -> Result<ValueNames> {
+    let size = match values {
+        None => 2,
+        Some(Values::Count(count)) => *count,
+        Some(Values::Names(names)) => names.len() as u64,
+    };
+    if !(2..=1000).contains(&size) {
+        refuse!("values" => "there must be between 2 and 1000 values to propose, not {size}");
+    }
+    let has_orders = descriptor.one_input || descriptor.problem == CoordinatedAttack::NAME;
+    let names = match values {
+        Some(Values::Names(names)) => names.clone(),
+        _ if size == 2 && descriptor.problem == AtomicCommitment::NAME => {
+            vec!["abort".into(), "commit".into()]
+        }
+        _ if size == 2 && has_orders => vec!["retreat".into(), "attack".into()],
+        _ => (0..size).map(|number| number.to_string()).collect(),
+    };
+    for (at, name) in names.iter().enumerate() {
+        // Names appear in lists and in lies.
+        let is_separator = |it: char| it.is_whitespace() || it.is_control() || ",;=#".contains(it);
+        if name.is_empty() || name == "-" || name.contains(is_separator) {
+            refuse!("values" =>
+                "{name:?} cannot be the name of a value: take a word without blanks and commas");
+        }
+        if names[..at].contains(name) {
+            refuse!("values" => "two values have the name {name:?}");
+        }
+    }
+    Ok(ValueNames(names))
+}
+
+impl Experiment {
+    /// Reads a value by its name or its number. An error blames `key`.
+    pub(super) fn value(&self, key: &'static str, text: &str) -> Result<Value> {
+        let names = &self.names.0;
+        match names.iter().position(|name| name == text).or_else(|| text.parse().ok()) {
+            Some(number) if number < names.len() => Ok(Value(number as u16)),
+            _ => {
+                refuse!(key => "{text:?} is not a value; the values are {} (more with --values)",
+                    names.join(", "))
+            }
+        }
+    }
+
+    pub(super) fn given_inputs(&self) -> Result<Option<Vec<Option<Value>>>> {
+        let (descriptor, n) = (&self.descriptor, self.group.size());
+        let read = |text: &String| match text == "-" && !descriptor.in_rounds {
+            true => Ok(None),
+            false => self.value("inputs", text).map(Some),
+        };
+        let mut inputs =
+            self.question.subject.inputs.iter().map(read).collect::<Result<Vec<_>>>()?;
+        match inputs.len() {
+            0 => return Ok(None),
+            1 if descriptor.one_input => inputs = inputs.repeat(n),
+            given if given != n => {
+                let wanted = if descriptor.one_input {
+                    "one, the commander's".into()
+                } else {
+                    n.to_string()
+                };
+                refuse!("inputs" => "{given} inputs were given; {} takes {wanted}",
+                    descriptor.name);
+            }
+            _ => {}
+        }
+        Ok(Some(
+            self.group
+                .processes()
+                .map(|p| inputs[p.index()].filter(|_| self.proposes(p)))
+                .collect(),
+        ))
+    }
+
+    /// Returns inputs as a question gives them.
+    pub fn input_names(&self, inputs: &[Option<Value>]) -> Vec<String> {
+        let given = self.group.processes().zip(inputs).filter(|(who, _)| self.proposes(*who));
+        given.map(|(_, input)| input.map_or("-".into(), |value| self.names.of(value))).collect()
+    }
+
+    /// Returns true if the protocol takes an input at this process.
+    pub fn proposes(&self, who: Process) -> bool {
+        !self.descriptor.one_input || who == self.distinguished
+    }
+
+    pub(crate) fn has_requests(&self) -> bool {
+        self.network.as_ref().is_some_and(|network| !network.requests.is_empty())
+    }
+
+    /// Returns each process's input in a single run. Unless inputs or requests are given, these are
+    /// 1 for a commander, or the protocol's default input, or 0, 1, 0, 1, ...
+    pub fn run_inputs(&self) -> Vec<Option<Value>> {
+        let usual = |who: Process| match self.descriptor.default_input {
+            _ if self.has_requests() || !self.proposes(who) => None,
+            _ if self.descriptor.one_input => Some(Value(1)),
+            default => default.or(Some(Value(who.0 % self.domain.size))),
+        };
+        self.inputs.clone().unwrap_or_else(|| self.group.processes().map(usual).collect())
+    }
+}

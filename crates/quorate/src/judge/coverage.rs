@@ -1,0 +1,130 @@
+//! Decides whether evidence covers every run that a question is about.
+//!
+//! The parts of a question are matched without `..`, so a new field does not compile until it is
+//! compared here.
+
+use quorate_checker::network::SearchScope;
+use quorate_kernel::{Faults, Links, Timing};
+use quorate_simulator::RunBounds;
+use quorate_simulator::semantics::SystemModel;
+
+use crate::evidence::{Evidence, Finding, Limit, Scope};
+use crate::experiment::Experiment;
+use crate::question::{Adversary, Bounds, Fairness, Search};
+
+/// Returns true if evidence is about the code and the group that were asked.
+pub(super) fn is_same_subject(asked: &Experiment, evidence: &Evidence) -> bool {
+    let given = &evidence.experiment;
+    let is_same_size = match evidence.scope {
+        Scope::Sizes(_) => {
+            asked.question.is_about_all_sizes() && given.question.group == asked.question.group
+        }
+        _ => !asked.question.is_about_all_sizes() && given.group == asked.group,
+    };
+    is_same_size
+        && given.descriptor.name == asked.descriptor.name
+        && given.mutation() == asked.mutation()
+}
+
+/// Returns true if a finding proves its requirement for the question.
+pub(super) fn proves(asked: &Experiment, evidence: &Evidence, finding: &Finding) -> bool {
+    let limits = match finding {
+        Finding::Exhausted => &[][..],
+        Finding::CutOff(limits) => limits,
+        Finding::Violated(_) | Finding::Sampled | Finding::Vacuous | Finding::Open(_) => {
+            return false;
+        }
+    };
+    // Only a question with bounds can be proved up to one. The verdict then states it.
+    let is_stated =
+        |limit: &Limit| asked.is_bounded() && matches!(limit, Limit::Timeouts | Limit::Rounds);
+    let given = &evidence.experiment;
+    limits.iter().all(is_stated)
+        && is_same_subject(asked, evidence)
+        && has_same_start(asked, given)
+        && match (&evidence.scope, asked.model()) {
+            (Scope::Rounds(faults), None) => *faults == asked.fault_model(),
+            (Scope::Network(scope, bounds), Some(model)) => {
+                covers_model(model, given, scope) && covers_bounds(asked, scope, bounds)
+            }
+            (Scope::Sizes(_), model) => given.faults == asked.faults && given.model() == model,
+            _ => false,
+        }
+}
+
+/// Returns true if both have the same configuration, inputs and traitors.
+fn has_same_start(asked: &Experiment, given: &Experiment) -> bool {
+    // The other fields are compared as the experiment has resolved them, or select no runs.
+    let crate::question::Subject {
+        protocol: _,
+        values: _,
+        set,
+        mutant: _,
+        commander: _,
+        signed: _,
+        rounds,
+        inputs: _,
+        require: _,
+        seed: _,
+    } = &asked.question.subject;
+    *set == given.question.subject.set
+        && *rounds == given.question.subject.rounds
+        && asked.domain == given.domain
+        && asked.distinguished == given.distinguished
+        && asked.inputs == given.inputs
+        && asked.question.script == given.question.script
+        && asked.question.model.requests_first >= given.question.model.requests_first
+}
+
+fn covers_model(asked: &SystemModel, given: &Experiment, scope: &SearchScope) -> bool {
+    let Some(given) = given.model() else { return false };
+    let SystemModel {
+        timing,
+        links,
+        fifo,
+        duplicates,
+        delay_ticks: _,
+        faults,
+        faulty_max,
+        restarts,
+        lossy_disks,
+        flips_max,
+        protection,
+    } = *asked;
+    // A search counts losses on links that are otherwise reliable.
+    let searched_links = if scope.losses.is_some() { Links::Lossy } else { scope.links };
+    (timing == given.timing || timing == Timing::Partial && given.timing == Timing::Asynchronous)
+        && links == searched_links
+        && fifo >= scope.fifo
+        && (scope.duplicates || !duplicates || links != Links::Lossy)
+        && faults == given.faults
+        && faulty_max == scope.faulty_max
+        && restarts == given.restarts
+        && (scope.lossy_disks || !lossy_disks || scope.crashes == 0)
+        && (flips_max <= scope.flips.into() || u32::from(flips_max) <= protection.corrects())
+        && protection == scope.protection
+}
+
+fn covers_bounds(asked: &Experiment, scope: &SearchScope, searched: &RunBounds) -> bool {
+    let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio } =
+        asked.question.bounds;
+    let Search { adversary, fairness, adversarial_coins, .. } = asked.question.search;
+    let reaches = |searched: Option<u8>, wanted| searched.is_none() || searched >= wanted;
+    let (has_restarts, faulty) =
+        asked.model().map_or((false, 0), |it| (it.restarts, it.faulty_max));
+    let crashes =
+        max_crashes.map_or(if asked.faults == Faults::Crash { faulty } else { 0 }, u16::from);
+    // Under synchrony there is no time before GST, in which timeouts would be counted.
+    (reaches(scope.timeouts_max, max_timeouts) || asked.timing() == Timing::Synchronous)
+        && searched.crashes >= if has_restarts { crashes } else { crashes.min(faulty) }.into()
+        && Some(scope.restarts) >= max_restarts
+        && (asked.is_bounded() || !has_restarts)
+        && scope.lies == max_lies
+        && scope.losses == max_losses
+        && reaches(scope.timer_ratio, timer_ratio)
+        && (scope.twin_copies > 0) == (adversary == Some(Adversary::Twins))
+        && scope.fairness.is_some_and(|it| {
+            it.strong == (fairness == Some(Fairness::Strong))
+                && it.probabilistic != adversarial_coins
+        })
+}

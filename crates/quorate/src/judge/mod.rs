@@ -1,0 +1,220 @@
+//! Turns evidence into a verdict. Nothing else can say "proved" or "violated".
+//!
+//! The judge does not trust the plan: it compares what each engine was given with what was asked.
+
+mod admission;
+mod coverage;
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use quorate_kernel::any::is_no_panic;
+use quorate_trace::Outcome;
+
+use self::admission::admit;
+pub(crate) use self::admission::needs_asynchrony;
+use self::coverage::{is_same_subject, proves};
+use crate::engine::requirements;
+use crate::error::Result;
+use crate::evidence::{Counterexample, Evidence, Finding, Gap, Scope, Source, Stop};
+use crate::experiment::{Experiment, Required, Unclaimed};
+use crate::question::{Method, Question};
+use crate::verdict::{Judgment, Note, Report, Statistics};
+
+/// The answer to a [`Question`](crate::Question). Only [`judge`] makes one, and nothing can change
+/// it. It dereferences to its contents, and displays as a short text.
+///
+/// In a test, call one of the `assert_` methods. Each fails on an inconclusive result.
+#[must_use = "a verdict may be a violation: call assert_proved(), or look at outcome"]
+#[derive(Clone)]
+pub struct Verdict(Report);
+
+impl Deref for Verdict {
+    type Target = Report;
+
+    fn deref(&self) -> &Report {
+        &self.0
+    }
+}
+
+/// A violation, with the evidence that it is part of.
+type Found<'e> = (&'e Evidence, &'e Required, &'e Counterexample);
+
+/// Returns the verdict that the evidence earns for a question.
+///
+/// # Errors
+/// If a run is not one of the model that was asked. Then a script or an engine is wrong.
+pub fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict> {
+    let found = violations(asked, evidence);
+    for (_, required, counterexample) in &found {
+        admit(asked, required, counterexample)?;
+    }
+    let shown = found.first().copied();
+    // All that is said beside the run of a variation is about that variation.
+    let is_variation = |it: &&Evidence| {
+        it.experiment.group != asked.group
+            || it.notes.iter().any(|it| matches!(it, Note::Variation(_)))
+    };
+    let about = shown.map(|(it, ..)| it).filter(is_variation).map_or(asked, |it| &it.experiment);
+    let relevant: Vec<&Evidence> =
+        evidence.iter().filter(|it| is_same_subject(about, it)).collect();
+    let is_of_sizes = asked.question.is_about_all_sizes();
+    let (mut required, mut left_out) =
+        if is_of_sizes { Default::default() } else { requirements(about)? };
+    // The prover has requirements of its own, and a job may add those that nobody claims.
+    let wider =
+        relevant.iter().filter(|it| is_of_sizes || it.experiment.unclaimed == Unclaimed::All);
+    let settled = wider
+        .flat_map(|it| &it.findings)
+        .filter(|(_, it)| is_of_sizes || !matches!(it, Finding::Open(_)));
+    for more in found.iter().map(|(_, required, _)| *required).chain(settled.map(|(it, _)| it)) {
+        required.extend(required.iter().all(|it| it.name != more.name).then_some(*more));
+        left_out.retain(|name| *name != more.name);
+    }
+    let grounds = Grounds { asked: about, evidence: &relevant, violations: &found };
+    let requirements: Vec<Judgment> = required.iter().map(|it| grounds.judgment(it)).collect();
+    let outcome = weakest(asked, &requirements);
+    let run = match shown {
+        Some((_, _, counterexample)) => Some(Arc::clone(&counterexample.run)),
+        None => relevant.iter().find_map(|it| it.example.clone()),
+    };
+    let mut report = Report {
+        asked: asked.clone(),
+        outcome,
+        shown: shown.and_then(|(_, it, _)| required.iter().position(|one| one.name == it.name)),
+        requirements,
+        run,
+        cut_short: cut_short(evidence).filter(|_| shown.is_none()),
+        bounds: asked.question.bounds.clone(),
+        statistics: Statistics::default(),
+        notes: Vec::new(),
+    };
+    let search = relevant.iter().copied().rfind(|it| it.statistics.search.is_some());
+    report.annotate(evidence, shown.map(|(it, ..)| it).or(search), left_out);
+    Ok(Verdict(report))
+}
+
+/// Returns the violations that answer the question, with the one first that is to be shown.
+pub(crate) fn violations<'e>(asked: &Experiment, evidence: &'e [Evidence]) -> Vec<Found<'e>> {
+    let all = evidence
+        .iter()
+        .flat_map(|one| one.counterexamples().map(move |(required, it)| (one, required, it)));
+    let mut all: Vec<Found<'e>> = all.filter(|(_, _, it)| !needs_asynchrony(asked, it)).collect();
+    all.sort_by_key(|(_, required, it)| {
+        (required.rank(), matches!(it.source, Source::Probe), !is_no_panic(required.name))
+    });
+    all
+}
+
+pub(crate) fn is_proved(asked: &Experiment, evidence: &[Evidence]) -> bool {
+    judge(asked, evidence).is_ok_and(|verdict| verdict.outcome == Outcome::Proved)
+}
+
+/// Returns why the plan was not carried out whole. A later search makes up for a limited one.
+fn cut_short(evidence: &[Evidence]) -> Option<Stop> {
+    let spent = evidence.iter().find_map(|it| it.stopped.filter(|stop| *stop != Stop::States));
+    spent.or_else(|| evidence.iter().rfind(|it| matches!(it.scope, Scope::Network(..)))?.stopped)
+}
+
+/// Returns the weakest outcome of the requirements that count.
+fn weakest(asked: &Experiment, all: &[Judgment]) -> Outcome {
+    let counts = |it: &&Judgment| match it.outcome {
+        Outcome::Violated => true,
+        // The run that was asked for ends before liveness is due, or nobody promised that it would.
+        Outcome::Inconclusive if it.witness.is_some() => {
+            it.required.promised && asked.question.search.undecided.is_none()
+        }
+        // That nothing panics does not make up for requirements that were not tested.
+        Outcome::Proved | Outcome::Holds => !is_no_panic(it.required.name) || all.len() == 1,
+        _ => true,
+    };
+    let order = [
+        Outcome::Violated,
+        Outcome::Inconclusive,
+        Outcome::NoViolation,
+        Outcome::Proved,
+        Outcome::Holds,
+    ];
+    let has = |outcome: &Outcome| all.iter().filter(counts).any(|it| it.outcome == *outcome);
+    order.into_iter().find(has).unwrap_or(Outcome::Inconclusive)
+}
+
+/// What the judgment of each requirement rests on.
+struct Grounds<'e> {
+    asked: &'e Experiment,
+    /// The evidence about the protocol and the group that were asked.
+    evidence: &'e [&'e Evidence],
+    violations: &'e [Found<'e>],
+}
+
+impl Grounds<'_> {
+    fn judgment(&self, required: &Required) -> Judgment {
+        let name = required.name;
+        if let Some((_, required, it)) = self.violations.iter().find(|(_, it, _)| it.name == name) {
+            let (witness, remark) = (it.run.witness(name).cloned(), it.source.to_string());
+            return Judgment { required: **required, outcome: Outcome::Violated, witness, remark };
+        }
+        let (outcome, remark) = self.without_violation(required);
+        let is_pending =
+            |it: &&&Evidence| matches!(it.finding(name), Some(Finding::Open(Gap::Pending)));
+        let pending = self.evidence.iter().find(is_pending).and_then(|it| it.example.as_ref());
+        let witness = pending.and_then(|run| run.witness(name).cloned());
+        Judgment { required: *required, outcome, witness, remark }
+    }
+
+    fn without_violation(&self, required: &Required) -> (Outcome, String) {
+        let open = |gap: Gap| (Outcome::Inconclusive, gap.to_string());
+        let all: Vec<(&Evidence, &Finding)> = self
+            .evidence
+            .iter()
+            .rev()
+            .filter_map(|it| Some((*it, it.finding(required.name)?)))
+            .collect();
+        // No requirement is evaluated after a panic.
+        if self.violations.iter().any(|(_, it, _)| is_no_panic(it.name)) {
+            return (Outcome::Inconclusive, "not judged after a handler has failed".into());
+        }
+        if let Some((evidence, _)) =
+            all.iter().find(|(it, finding)| proves(self.asked, it, finding))
+        {
+            return (Outcome::Proved, evidence.extent(required));
+        }
+        let (samples, searches): (Vec<_>, Vec<_>) =
+            all.iter().partition(|(it, _)| matches!(it.scope, Scope::Samples));
+        let is_stopped =
+            |(_, it): &(&Evidence, &Finding)| matches!(it, Finding::Open(Gap::Stopped));
+        if searches.first().into_iter().chain(&samples).any(is_stopped) {
+            return open(if self.violations.is_empty() { Gap::Stopped } else { Gap::Preempted });
+        }
+        let searched =
+            searches.iter().find(|(_, it)| matches!(it, Finding::Exhausted | Finding::CutOff(_)));
+        let searched = searched.map(|(it, _)| it.extent(required) + " within the bounds");
+        let is_sampled = samples.iter().any(|(_, it)| matches!(it, Finding::Sampled));
+        let Question { method, search, .. } = &self.asked.question;
+        let gap = all
+            .iter()
+            .find_map(|(_, it)| if let Finding::Open(gap) = it { Some(*gap) } else { None });
+        match (searched, is_sampled) {
+            (_, true) if *method == Method::Run || search.undecided.is_some() => {
+                (Outcome::Holds, String::new())
+            }
+            (_, true) if search.adversarial_coins && required.class.is_liveness() => {
+                open(Gap::FairCoins)
+            }
+            (Some(extent), true) => (Outcome::NoViolation, extent + ", and in random runs"),
+            (Some(extent), false) => (Outcome::NoViolation, extent),
+            (None, true) => (Outcome::NoViolation, "in random runs".into()),
+            _ if gap.is_none() && all.iter().any(|(_, it)| matches!(it, Finding::Vacuous)) => {
+                (Outcome::NotTested, "no run contained anything it applies to".into())
+            }
+            _ => open(gap.unwrap_or(if self.violations.is_empty() {
+                Gap::Stopped
+            } else {
+                Gap::Preempted
+            })),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

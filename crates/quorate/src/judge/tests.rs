@@ -1,0 +1,103 @@
+//! Gives the judge evidence for other questions than were asked.
+
+use crate::{Catalogue, Evidence, Experiment, Outcome, gather, judge};
+
+fn experiment(keys: &str) -> Experiment {
+    let question = keys.replace("; ", "\n").parse().expect(keys);
+    Experiment::new(Catalogue::known(), &question).expect(keys)
+}
+
+fn outcome(asked: &str, evidence: &[Evidence]) -> Option<Outcome> {
+    judge(&experiment(asked), evidence).ok().map(|verdict| verdict.outcome)
+}
+
+/// For each pair of keys, asserts that `expected` is earned with the first and not with the second.
+fn assert_only_for_its_question(expected: Outcome, base: &str, pairs: &[(&str, &str)]) {
+    for (given, asked) in pairs {
+        let [given, asked] = [given, asked].map(|keys| format!("{base}; {keys}"));
+        let evidence = gather(&experiment(&given)).expect(&given);
+        assert_eq!(outcome(&given, &evidence), Some(expected), "{given}");
+        assert_ne!(outcome(&asked, &evidence), Some(expected), "{given} answers {asked}");
+    }
+}
+
+#[test]
+fn a_proof_in_rounds_counts_only_for_its_question() {
+    let pairs = [
+        ("n = 3", "n = 4"),
+        ("n = 3", "n = 3; mutant = 'one-round-early'"),
+        ("n = 3", "n = 3; rounds = 1"),
+        ("n = 3", "n = 3; values = 3"),
+        ("n = 3", "n = 3; faults = 'omission'"),
+        ("n = 3", "n = 3; links = 'lossy'"),
+        ("n = 3", "n = 3; max-flips = 1"),
+        ("n = 3", "n = 3; timing = 'asynchronous'"),
+        ("n = 3; inputs = [0, 1, 1]", "n = 3"),
+    ];
+    assert_only_for_its_question(
+        Outcome::Proved,
+        "protocol = 'flood-set'; f = 1; require = 'agreement'",
+        &pairs,
+    );
+}
+
+#[test]
+fn a_proof_on_a_network_counts_only_for_its_question() {
+    let base = "protocol = 'paxos'; n = 2; f = 0; inputs = [0, 1]; require = 'agreement'";
+    let narrower = [
+        "no-duplicates = true",
+        "requests-first = true",
+        "crash-stop = true",
+        "links = 'reliable'",
+        "max-losses = 1",
+        "set.start = 'all'",
+    ];
+    let wider = [
+        "max-crashes = 2",
+        "max-restarts = 2",
+        "lossy-disks = true",
+        "max-flips = 1",
+        "timing = 'asynchronous'",
+    ];
+    let pairs = [&narrower.map(|key| (key, ""))[..], &wider.map(|key| ("", key))].concat();
+    assert_only_for_its_question(Outcome::Proved, &format!("{base}; max-timeouts = 0"), &pairs);
+    let pairs = [
+        ("max-timeouts = 0; fifo = true", "max-timeouts = 0"),
+        ("max-timeouts = 0", "max-timeouts = 1"),
+        ("max-timeouts = 0", ""),
+    ];
+    assert_only_for_its_question(
+        Outcome::Proved,
+        &format!("{base}; crash-stop = true; no-duplicates = true"),
+        &pairs,
+    );
+}
+
+#[test]
+fn a_violation_counts_only_for_its_question() {
+    let pairs = [
+        ("n = 3", "n = 4"),
+        ("n = 3", "n = 3; links = 'strong'"),
+        ("n = 3", "n = 3; fifo = true"),
+        ("n = 3", "n = 3; max-crashes = 0"),
+        ("n = 3", "n = 3; faults = 'none'"),
+        ("n = 3; links = 'lossy'", "n = 3; links = 'lossy'; no-duplicates = true"),
+    ];
+    let base = "protocol = 'b-multicast'; f = 1; require = 'agreement'; max-timeouts = 0";
+    assert_only_for_its_question(Outcome::Violated, base, &pairs);
+}
+
+#[test]
+fn without_evidence_nothing_is_proved() {
+    assert_eq!(outcome("protocol = 'om'", &[]), Some(Outcome::Inconclusive));
+}
+
+#[test]
+fn a_plan_has_other_groups_only_where_the_question_allows_them() {
+    let most = |keys: &str| {
+        let jobs =
+            crate::plan(&experiment(&format!("protocol = 'flood-set'; {keys}"))).expect(keys);
+        jobs.iter().map(|job| job.experiment.group.f).max()
+    };
+    assert_eq!(["", "f = 1", "max-crashes = 1"].map(most), [2, 1, 1].map(Some));
+}

@@ -1,7 +1,0 @@
-//! The program `quorate`.
-
-use std::process::ExitCode;
-
-fn main() -> ExitCode {
-    quorate::Program::new().run()
-}

@@ -1,0 +1,350 @@
+//! Which engines a question needs, in which order, and with how much work. All policy is here.
+//!
+//! The work is fixed, so an answer does not depend on the machine. Running out of time can only cut
+//! the plan short, and the verdict then says so.
+
+use std::time::Duration;
+
+use quorate_checker::network::{DEFAULT_TIMEOUTS, SearchScope};
+use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{DefaultSearch, Faults, Group, Timing};
+
+use crate::engine::{NetworkRunner, RoundsRunner};
+use crate::error::Result;
+use crate::evidence::{Evidence, Scope, Source, Stop};
+use crate::experiment::{Experiment, Unclaimed};
+use crate::judge::{is_proved, needs_asynchrony, violations};
+use crate::question::{Bounds, Method, Question};
+use crate::script::{Event, Strategy};
+
+/// The largest group on a network that is searched if no bounds are given.
+const SEARCHED_UNASKED: u16 = 6;
+/// The states of a search for a shorter run, a deeper bound or an unclaimed requirement.
+const FEW_STATES: u64 = 200_000;
+/// The states after which a search first gives way to the other engines: a few seconds.
+const FIRST_STATES: u64 = 1_000_000;
+/// The time for infinite runs, without a budget.
+const LIVENESS_TIME: Duration = Duration::from_secs(60);
+/// The same for a user's protocol, if neither bounds nor liveness are named.
+const SHORT_LIVENESS_TIME: Duration = Duration::from_secs(3);
+
+/// The work of one engine.
+#[derive(Clone, Debug)]
+pub struct Job {
+    /// What the earlier jobs must have found for this one to run.
+    pub when: When,
+    /// The engine, with its amount of work.
+    pub engine: Engine,
+    /// What the engine is asked. It may be narrower than the question, or a variation of it.
+    pub experiment: Experiment,
+}
+
+/// An engine, with its amount of work.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Engine {
+    /// The one run of the script.
+    Run,
+    /// The random runs of a sweep.
+    Sweep,
+    /// A hundred random runs, to learn early whether anything breaks.
+    Probe,
+    /// Thousands of random runs, beyond the bounds of a search.
+    Sample,
+    /// Every run in synchronous rounds.
+    Rounds,
+    /// Every run on a network, within the bounds of the job's question.
+    Search(Effort),
+    /// Guided searches of the question and of its variations (decision 0047).
+    Portfolio,
+    /// An eighth of that, of the variations alone.
+    Variations,
+    /// A run that stays bivalent for so many steps.
+    Bivalence(u16),
+    /// A proof for every n and f.
+    AllSizes,
+    /// The same if it takes less than a second, as a note.
+    AllSizesNote,
+}
+
+/// How much a search on a network may do.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Effort {
+    /// The number of states at which it stops.
+    pub states: Option<u64>,
+    /// The time for infinite runs.
+    pub liveness: Option<Duration>,
+    /// Whether the answer can do without it, if it has more states than that.
+    pub is_optional: bool,
+}
+
+/// A condition on the evidence of earlier jobs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum When {
+    /// Nothing is violated.
+    Clean,
+    /// Everything is proved.
+    Proved,
+    /// Nothing is violated, and something is not proved.
+    Unproved,
+    /// The best violation is a probe's, so a simpler run is wanted.
+    ProbeFailed,
+    /// Either of the last two.
+    Unanswered,
+    /// That, and the last search was small, and was cut off by its bound on timeouts.
+    Shallow,
+    /// A search has a violation that the network's settling might prevent.
+    NeedsGst,
+    /// Nothing is violated, and the last search has stopped at the limit that the plan gave it.
+    Limited,
+}
+
+impl When {
+    /// Returns true if a job with this condition is to run.
+    pub fn holds(self, asked: &Experiment, earlier: &[Evidence]) -> bool {
+        let best = violations(asked, earlier).first().map(|&(_, _, it)| &it.source);
+        let search = earlier.iter().rfind(|it| matches!(it.scope, Scope::Network(..)));
+        let also = |other: Self| other.holds(asked, earlier);
+        match self {
+            Self::Clean => best.is_none(),
+            Self::Proved => best.is_none() && is_proved(asked, earlier),
+            Self::Unproved => best.is_none() && !is_proved(asked, earlier),
+            Self::ProbeFailed => matches!(best, Some(Source::Probe)),
+            Self::Unanswered => also(Self::ProbeFailed) || also(Self::Unproved),
+            Self::Shallow => {
+                let last = earlier.last().and_then(|it| it.statistics.search.as_ref());
+                last.is_some_and(|it| {
+                    it.is_complete && it.is_cut_off && it.states < FEW_STATES / 10
+                }) && also(Self::Unanswered)
+            }
+            Self::NeedsGst => search
+                .is_some_and(|it| it.counterexamples().any(|(_, it)| needs_asynchrony(asked, it))),
+            Self::Limited => {
+                best.is_none() && search.is_some_and(|it| it.stopped == Some(Stop::States))
+            }
+        }
+    }
+}
+
+fn job(when: When, engine: Engine, experiment: &Experiment) -> Job {
+    Job { when, engine, experiment: experiment.clone() }
+}
+
+/// Returns the jobs that answer a question, in their order.
+///
+/// # Errors
+/// If no engine can answer it as it is asked.
+pub fn plan(asked: &Experiment) -> Result<Vec<Job>> {
+    let only = |engine| Ok(vec![job(When::Clean, engine, asked)]);
+    match asked.question.method {
+        Method::Run => return only(Engine::Run),
+        Method::Sweep => return only(Engine::Sweep),
+        Method::Check if asked.question.is_about_all_sizes() => return only(Engine::AllSizes),
+        Method::Check => {}
+    }
+    let mut jobs = match asked.network {
+        None => in_rounds(asked)?,
+        Some(_) if asked.is_bounded() => vec![within_bounds(asked)?],
+        Some(_) => without_bounds(asked)?,
+    };
+    jobs.extend(rest_of_problem(asked, &jobs));
+    jobs.push(job(When::Clean, Engine::AllSizesNote, asked));
+    Ok(jobs)
+}
+
+/// Searches the group, and its neighbours if it is open: not every error shows in the smallest.
+fn in_rounds(asked: &Experiment) -> Result<Vec<Job>> {
+    let (descriptor, Group { n, f }) = (&asked.descriptor, asked.group);
+    RoundsRunner::new(asked)?.check_searchable()?;
+    if !asked.is_open() {
+        return Ok(vec![job(When::Clean, Engine::Rounds, asked)]);
+    }
+    let is_slow = |it: Group| descriptor.slow_groups.iter().any(|(n, f)| it.n >= *n && it.f >= *f);
+    let fits = |it: &Group| {
+        let keeps_bound = asked.question.bounds.max_crashes.is_none_or(|max| it.f <= max.into());
+        *it != asked.group
+            && it.f < it.n
+            && keeps_bound
+            && (descriptor.bound.admits)(*it)
+            && !is_slow(*it)
+    };
+    let near = [(n, 0), (n + 1, f), (n, f + 1), (n + 1, f + 1)].map(|(n, f)| Group { n, f });
+    let near: Vec<Group> = near.into_iter().filter(fits).collect();
+    let mut questions: Vec<_> = near.iter().map(|it| asked.question.clone().group(*it)).collect();
+    // A claim that needs a parameter is searched in the last group that it covers.
+    let subject = &asked.question.subject;
+    questions.extend(descriptor.claims.iter().filter_map(|claim| {
+        let (key, value) = claim.only.filter(|(key, _)| !subject.set.contains_key(*key))?;
+        let group = near.iter().rfind(|group| (claim.within.admits)(**group))?;
+        let question = asked.question.clone().group(*group).set(key, value);
+        let is_required =
+            subject.require.is_empty() || subject.require.iter().any(|it| it == claim.requirement);
+        is_required.then(|| question.require(claim.requirement))
+    }));
+    let engine =
+        if descriptor.slow_groups.contains(&(n, f)) { Engine::Sample } else { Engine::Rounds };
+    let others =
+        questions.into_iter().map(|it| Ok(job(When::Clean, Engine::Rounds, &asked.with(it)?)));
+    [Ok(job(When::Clean, engine, asked))].into_iter().chain(others).collect()
+}
+
+/// Searches within the bounds that are given, and the defaults of the others.
+fn within_bounds(asked: &Experiment) -> Result<Job> {
+    let Question { bounds, search, files, .. } = &asked.question;
+    let has_counts = bounds.max_timeouts.or(bounds.max_crashes).or(bounds.max_restarts).is_some();
+    let bounds = match asked.model().map(|model| SearchScope::for_model(model, false)) {
+        // A search that can be continued may be wide.
+        Some(widest) if files.has_checkpoint() && !has_counts => Bounds {
+            max_timeouts: widest.timeouts_max,
+            max_crashes: Some(widest.crashes),
+            max_restarts: Some(widest.restarts),
+            ..bounds.clone()
+        },
+        // Rounds that are simulated with timers end by themselves.
+        _ if has_counts || asked.descriptor.in_rounds => bounds.clone(),
+        _ => Bounds { max_lies: bounds.max_lies, ..usual_bounds(asked) },
+    };
+    let question = Question { bounds, ..asked.question.clone() };
+    let engine = search.undecided.map_or(Engine::Search(full_effort(asked)), Engine::Bivalence);
+    Ok(job(When::Clean, engine, &asked.with(question)?))
+}
+
+fn full_effort(asked: &Experiment) -> Effort {
+    Effort { liveness: asked.deadline().is_none().then_some(LIVENESS_TIME), ..Effort::default() }
+}
+
+/// Combines the engines for a question whose runs are too many for any one of them.
+fn without_bounds(asked: &Experiment) -> Result<Vec<Job>> {
+    let runner = NetworkRunner::new(asked)?;
+    let has = |is_liveness| {
+        runner
+            .required
+            .iter()
+            .any(|it| it.class.is_liveness() == is_liveness && !is_no_panic(it.name))
+    };
+    let mut jobs = Vec::new();
+    if !asked.question.subject.require.is_empty() && has(true) {
+        jobs = named_liveness(asked)?;
+        if !has(false) {
+            return Ok(jobs);
+        }
+    }
+    let (probe, beyond) = (
+        job(When::Clean, Engine::Probe, asked),
+        [
+            job(When::Unanswered, Engine::Sample, asked),
+            job(When::Unproved, Engine::Portfolio, asked),
+            job(When::Proved, Engine::Variations, asked),
+        ],
+    );
+    if asked.descriptor.search.enabled {
+        runner.check_searchable()?;
+    }
+    if !asked.descriptor.search.enabled || asked.group.n > SEARCHED_UNASKED {
+        return Ok(jobs.into_iter().chain(beyond).collect());
+    }
+    let liveness = Some(if asked.is_user_defined { SHORT_LIVENESS_TIME } else { Duration::ZERO });
+    let search = |states, is_optional| Engine::Search(Effort { states, liveness, is_optional });
+    let (first, extra) = (search(Some(FIRST_STATES), false), search(Some(FEW_STATES), true));
+    // What holds under asynchrony holds under partial synchrony, and needs fewer states.
+    let timing =
+        if asked.timing() == Timing::Partial { Timing::Asynchronous } else { asked.timing() };
+    let timeouts = asked.descriptor.search.timers;
+    let narrow = narrowed(asked, timing, timeouts)?;
+    jobs.extend([probe, job(When::ProbeFailed, extra, &narrow), job(When::Clean, first, &narrow)]);
+    let may_deepen = asked.is_user_defined && asked.descriptor.search == DefaultSearch::WHOLE;
+    let deeper = |timing| {
+        (1..=DEFAULT_TIMEOUTS)
+            .filter(|_| may_deepen)
+            .map(move |timeouts| Ok(job(When::Shallow, extra, &narrowed(asked, timing, timeouts)?)))
+    };
+    jobs.extend(deeper(timing).collect::<Result<Vec<_>>>()?);
+    if timing != asked.timing() {
+        jobs.push(job(When::NeedsGst, first, &narrowed(asked, Timing::Partial, timeouts)?));
+    }
+    jobs.extend(beyond);
+    if asked.deadline().is_some() || !asked.is_user_defined && !asked.is_open() {
+        jobs.push(job(When::Limited, search(None, false), &narrow));
+    }
+    Ok(jobs)
+}
+
+/// Searches the infinite runs in which no timer fires before GST.
+fn named_liveness(asked: &Experiment) -> Result<Vec<Job>> {
+    let bounds = Bounds { max_timeouts: Some(0), ..usual_bounds(asked) };
+    let narrow = asked.with(Question { bounds, ..asked.question.clone() })?;
+    // The first attempt leaves time for the portfolio.
+    let liveness = Some(asked.question.budget.budget.map_or(LIVENESS_TIME, |time| time / 2));
+    let first = Effort { states: Some(FIRST_STATES), liveness, is_optional: false };
+    Ok(vec![
+        job(When::Clean, Engine::Search(first), &narrow),
+        job(When::Unproved, Engine::Portfolio, asked),
+        job(When::Limited, Engine::Search(full_effort(asked)), &narrow),
+    ])
+}
+
+/// Returns the bounds within which the protocol says that a search ends in seconds.
+fn usual_bounds(asked: &Experiment) -> Bounds {
+    let (search, has_traitors) = (&asked.descriptor.search, asked.faults == Faults::Byzantine);
+    let has_restarts = asked.model().is_some_and(|model| model.restarts) && !has_traitors;
+    Bounds {
+        max_timeouts: Some(search.timers),
+        max_lies: search.lies.filter(|_| has_traitors),
+        max_crashes: has_restarts.then_some(asked.group.f.clamp(1, 100) as u8),
+        ..asked.question.bounds.clone()
+    }
+}
+
+/// Returns the question with what it leaves open taken from the protocol's default search.
+fn narrowed(asked: &Experiment, timing: Timing, timeouts: u8) -> Result<Experiment> {
+    let (search, Group { n, f }) = (&asked.descriptor.search, asked.group);
+    let mut narrow = asked.question.clone().timing(timing);
+    narrow.bounds = Bounds { max_timeouts: Some(timeouts), ..usual_bounds(asked) };
+    narrow.subject.rounds = search.rounds;
+    narrow.model.links = narrow.model.links.or(search.links);
+    if asked.inputs.is_none() {
+        for (key, value) in search.settings {
+            narrow.subject.set.entry((*key).into()).or_insert((*value).into());
+        }
+        let inputs = search.inputs.split_terminator(',');
+        if let Some(last) = inputs.clone().next_back() {
+            narrow = narrow.inputs(inputs.chain(std::iter::repeat(last)).take(n.into()));
+            // One vector of inputs proves nothing, so late requests are left to the random runs.
+            narrow.model.requests_first = true;
+        }
+    }
+    let has_one_traitor = asked.faults == Faults::Byzantine && f == 1;
+    if search.only_last_is_byzantine && has_one_traitor && asked.traitors.is_empty() {
+        narrow.script.push(Event::Traitor { process: n - 1, strategy: Strategy::Worst });
+    }
+    let mut narrow = asked.with(narrow)?;
+    if search.links.is_none() {
+        narrow.unclaimed = asked.unclaimed;
+    }
+    Ok(narrow)
+}
+
+/// Outside its bound, a protocol often breaks a requirement that it never claims. On a network
+/// those need far more states, so they come last, and get few.
+fn rest_of_problem(asked: &Experiment, jobs: &[Job]) -> Vec<Job> {
+    let Question { subject, files, .. } = &asked.question;
+    if asked.network.is_none()
+        || !asked.is_outside_bound()
+        || !subject.require.is_empty()
+        || files.is_shared()
+    {
+        return Vec::new();
+    }
+    let again = |first: &Job| {
+        let engine = match (first.when, first.engine) {
+            (When::Clean, Engine::Search(effort)) => {
+                Engine::Search(Effort { states: Some(FEW_STATES), is_optional: true, ..effort })
+            }
+            (_, Engine::Sample) => Engine::Sample,
+            _ => return None,
+        };
+        let mut job = job(When::Clean, engine, &first.experiment);
+        job.experiment.unclaimed = Unclaimed::All;
+        Some(job)
+    };
+    jobs.iter().filter_map(again).collect()
+}

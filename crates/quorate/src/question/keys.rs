@@ -1,0 +1,299 @@
+//! The keys of a question. Options, scenarios, Python's keywords and JSON are all read by them.
+
+use std::fmt;
+use std::fmt::Display;
+use std::sync::LazyLock;
+
+use quorate_kernel::Process;
+use quorate_trace::text::{hint, quoted};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value as Json;
+
+use super::Keyword;
+use crate::error::{Error, Result, refuse};
+use crate::question::{Method, Question};
+use crate::script::{Event, KINDS, Script, read_event, read_id};
+use serde_json::json;
+
+/// How many values a key takes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Arity {
+    /// It is true or false.
+    Flag,
+    /// It has one value.
+    One,
+    /// It has one list, which an option writes with commas.
+    List,
+    /// It can be given any number of times.
+    Many,
+}
+
+/// The part of a question to which a key belongs. Each has the name of its type.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[allow(missing_docs)]
+pub enum Section {
+    Size,
+    Subject,
+    Model,
+    Script,
+    Bounds,
+    Search,
+    Sweep,
+    Budget,
+    Files,
+    Labels,
+}
+
+/// A key of a question.
+#[derive(Debug)]
+pub struct Key {
+    /// Its name in kebab case.
+    pub name: &'static str,
+    /// What stands for its value in the help.
+    pub placeholder: &'static str,
+    /// Its description: a summary, and perhaps more paragraphs after empty lines.
+    pub help: &'static str,
+    /// The part of the question that it sets.
+    pub section: Section,
+    /// How many values it takes.
+    pub arity: Arity,
+    /// Returns the words that it takes, or none if it takes other text.
+    pub choices: fn() -> Vec<&'static str>,
+    pub(super) read: fn(&mut Question, &str, &str) -> Result<(), String>,
+    pub(super) write: fn(&Question) -> Option<Json>,
+}
+
+/// All keys, in the order in which a question is written.
+pub static KEYS: LazyLock<Vec<Key>> = LazyLock::new(|| {
+    let events = KINDS.iter().map(|&(name, placeholder, help)| Key {
+        name,
+        placeholder,
+        help,
+        section: Section::Script,
+        // What is about the whole run is only a time or a percentage.
+        arity: if placeholder.starts_with("TIME") || placeholder == "PERCENT" {
+            Arity::One
+        } else {
+            Arity::Many
+        },
+        choices: Vec::new,
+        read: |question, kind, text| {
+            let event = read_event(kind, text, &mut |name| question.process(name))?;
+            question.script.push(event);
+            Ok(())
+        },
+        write: |_| None,
+    });
+    let mut keys: Vec<Key> = super::fields().into_iter().chain(events).collect();
+    keys.sort_by_key(|key| key.section);
+    keys
+});
+
+impl Key {
+    /// Returns the key with this name or alias.
+    ///
+    /// # Errors
+    /// If there is none. The error suggests the closest.
+    pub fn find(name: &str) -> Result<&'static Self> {
+        match KEYS.iter().find(|key| key.name == name || key.alias() == Some(name)) {
+            Some(key) => Ok(key),
+            None => refuse!("{name:?} is not a key{}", hint(name, KEYS.iter().map(|key| key.name))),
+        }
+    }
+
+    /// Returns its other name, if it has one.
+    pub fn alias(&self) -> Option<&'static str> {
+        match self.name {
+            "inputs" => Some("order"),
+            "max-timeouts" => Some("timers"),
+            name => name.strip_prefix("max-"),
+        }
+    }
+
+    /// Returns true if a question of this method can have the key.
+    pub fn applies_to(&self, method: Method) -> bool {
+        match (self.section, self.name) {
+            (_, "plot") => method != Method::Run,
+            (Section::Sweep, _) | (_, "results" | "merge") => method == Method::Sweep,
+            (Section::Bounds | Section::Search | Section::Files, _) | (_, "memory") => {
+                method == Method::Check
+            }
+            _ => true,
+        }
+    }
+
+    /// Returns its name as an option, such as `-n` or `--inputs`.
+    pub fn option(&self) -> String {
+        format!("{}{}", if self.name.len() == 1 { "-" } else { "--" }, self.name)
+    }
+
+    /// Returns the texts that a value stands for, or `None` if it has the wrong shape.
+    fn texts(&self, value: &Json) -> Option<Vec<String>> {
+        let scalar = |value: &Json| match value {
+            Json::String(text) => Some(text.clone()),
+            Json::Number(number) => Some(number.to_string()),
+            _ => None,
+        };
+        let each = |items: &[Json]| items.iter().map(scalar).collect::<Option<Vec<_>>>();
+        match (self.arity, value) {
+            (Arity::Flag, _) => Some(vec![value.as_bool()?.to_string()]),
+            (Arity::List, Json::Array(items)) => {
+                let items = each(items).filter(|all| all.iter().all(|item| !item.contains(',')))?;
+                Some(vec![items.join(",")])
+            }
+            (Arity::Many, Json::Array(items)) => each(items),
+            (_, Json::Object(map)) if self.name == "set" => {
+                map.iter().map(|(key, value)| Some(format!("{key}={}", scalar(value)?))).collect()
+            }
+            _ => Some(vec![scalar(value)?]),
+        }
+    }
+}
+
+/// Orders keys so that those come first on which the names of processes depend.
+pub(super) fn precedence(key: &str) -> usize {
+    ["names", "commander"].iter().position(|first| *first == key).unwrap_or(usize::MAX)
+}
+
+impl Question {
+    /// Returns the question with more keys read. A value replaces the old one, and an event is
+    /// added.
+    ///
+    /// Besides the [`KEYS`] there are `method`; `script`, whose value is the text or the JSON of a
+    /// [`Script`]; and `search`, a map of further keys.
+    ///
+    /// # Errors
+    /// If a key is unknown, or its value is invalid.
+    pub fn read(mut self, entries: impl IntoIterator<Item = (String, Json)>) -> Result<Self> {
+        let mut entries: Vec<_> = entries.into_iter().collect();
+        entries.sort_by_key(|(key, _)| precedence(key));
+        entries.iter().try_for_each(|(key, value)| self.read_entry(key, value))?;
+        Ok(self)
+    }
+
+    pub(super) fn read_entry(&mut self, name: &str, value: &Json) -> Result<()> {
+        match (name, value) {
+            ("method", Json::String(word)) => {
+                self.method = Method::from_word(word).map_err(Error::question)?
+            }
+            ("search", Json::Object(map)) => *self = std::mem::take(self).read(map.clone())?,
+            ("script", _) => {
+                let script = match value {
+                    Json::String(text) => Script::read(text, &mut |name| self.process(name)),
+                    _ => Script::deserialize(value).map_err(|error| error.to_string()),
+                };
+                self.script.extend(script.map_err(Error::question)?.events);
+                self.origin.iter_mut().for_each(|origin| origin.is_changed = true);
+            }
+            _ => self.read_key(Key::find(name)?, value)?,
+        }
+        Ok(())
+    }
+
+    fn read_key(&mut self, key: &'static Key, value: &Json) -> Result<()> {
+        let Some(texts) = key.texts(value) else {
+            let shape = match key.arity {
+                Arity::Flag => "true or false",
+                Arity::One => "a word or a number",
+                Arity::List | Arity::Many => "a list of words or numbers",
+            };
+            refuse!(key.name => "{} takes {shape}, and not {value}", key.name);
+        };
+        for text in texts {
+            match (key.name, &*text) {
+                ("links", "tcp") => *self = std::mem::take(self).tcp(),
+                ("commander", _) => {
+                    let commander = self.process(&text).map_err(|why| Error::key(key.name, why))?;
+                    self.subject.commander = Some(Process(commander));
+                }
+                _ => (key.read)(self, key.name, &text)
+                    .map_err(|why| Error::key(key.name, format!("{}: {why}", key.name)))?,
+            }
+        }
+        if let Some(origin) = &mut self.origin {
+            origin.places.remove(key.name);
+            origin.is_changed |= key.section < Section::Budget;
+        }
+        Ok(())
+    }
+
+    /// Reads the name of a process. Without names of its own, a question knows those of the
+    /// generals, and adopts them once one is used: C is the commander, and L1, L2, ... the others.
+    ///
+    /// # Errors
+    /// If it is no such name.
+    pub fn process(&mut self, name: &str) -> Result<u16, String> {
+        let name = name.trim();
+        if self.labels.names.is_empty() && name.starts_with(['C', 'L']) {
+            let commander = self.subject.commander.map_or(0, Process::index);
+            self.labels.names = (1..=commander.max(9)).map(|number| format!("L{number}")).collect();
+            self.labels.names.insert(commander, "C".into());
+        }
+        let named = self.labels.names.iter().position(|known| known == name);
+        named.map_or_else(|| read_id(name), |id| Ok(id as u16))
+    }
+
+    /// Returns the keys that are set, with their values. The script is not among them.
+    pub fn entries(&self) -> impl Iterator<Item = (&'static Key, Json)> {
+        KEYS.iter().filter_map(|key| Some((key, (key.write)(self)?)))
+    }
+
+    /// Returns the first key or kind of event that selects runs and is not one of `allowed`.
+    pub fn key_other_than(&self, allowed: &[&str]) -> Option<&'static str> {
+        let keys = self.entries().filter(|(key, _)| key.section < Section::Budget);
+        let mut names = keys.map(|(key, _)| key.name).chain(self.script.iter().map(Event::kind));
+        names.find(|name| *name != "protocol" && !allowed.contains(name))
+    }
+
+    /// Returns its protocol and its options as a user types them, without quotes.
+    pub fn words(&self) -> Vec<String> {
+        let mut words = Vec::from_iter(self.subject.protocol.clone());
+        for (key, value) in
+            self.entries().filter(|(key, _)| !matches!(key.name, "protocol" | "title"))
+        {
+            for text in key.texts(&value).unwrap_or_default() {
+                words.push(key.option());
+                words.extend((key.arity != Arity::Flag).then_some(text));
+            }
+        }
+        words
+            .extend(self.script.iter().flat_map(|it| [format!("--{}", it.kind()), it.to_string()]));
+        words
+    }
+
+    /// Returns the command with which a user can ask this question.
+    pub fn command(&self) -> String {
+        format!("quorate {} {self}", self.method.word())
+    }
+}
+
+/// Writes the options of the program, quoted for a shell.
+impl Display for Question {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&Vec::from_iter(self.words().iter().map(|it| quoted(it))).join(" "))
+    }
+}
+
+impl Serialize for Question {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let script = (!self.script.events.is_empty()).then(|| ("script", json!(self.script)));
+        let entries = self.entries().map(|(key, value)| (key.name, value)).chain(script);
+        to.collect_map(entries.chain([("method", self.method.word().into())]))
+    }
+}
+
+/// The key `protocol` may name a built-in scenario, which the other keys then change.
+impl<'d> Deserialize<'d> for Question {
+    fn deserialize<D: Deserializer<'d>>(from: D) -> Result<Self, D::Error> {
+        let mut entries = serde_json::Map::deserialize(from)?;
+        let scenario = entries.get("protocol").and_then(Json::as_str).and_then(Self::scenario);
+        entries.retain(|key, _| key != "protocol" || scenario.is_none());
+        let method = entries.get("method").and_then(|it| Method::from_word(it.as_str()?).ok());
+        scenario
+            .unwrap_or_default()
+            .method(method.unwrap_or_default())
+            .read(entries)
+            .map_err(D::Error::custom)
+    }
+}

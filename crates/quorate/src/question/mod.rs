@@ -1,0 +1,429 @@
+//! What is asked: a protocol, a group, a model, bounds, a script and a budget.
+//!
+//! Each field is declared once. That gives its option, its key in a scenario and in JSON, and its
+//! help, which is its comment.
+
+mod keys;
+mod scenario;
+mod values;
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use quorate_kernel::{Faults, Group, Links, Process, Timing};
+use quorate_simulator::semantics::BitFlipProtection;
+
+pub use self::keys::{Arity, KEYS, Key, Section};
+pub use self::scenario::{Origin, SCENARIOS};
+use self::values::Field;
+pub(crate) use self::values::read_number;
+pub use self::values::{Adversary, Bytes, Expect, Fairness, Keyword, Method, Shard, Values};
+use crate::script::Script;
+
+/// A question about a protocol. What it leaves open is taken from the protocol's description.
+///
+/// It parses from the text of a scenario, and displays as the options of the program. With serde it
+/// is one map with the keys of a scenario.
+///
+/// ```
+/// use quorate::prelude::*;
+///
+/// let question = Question::new(3, 1).protocol("om").faults(Faults::Byzantine);
+/// assert_eq!(question.to_string(), "om -n 3 -f 1 --faults byzantine");
+/// quorate::check(&question)?.assert_violated("ic2");
+///
+/// let crash = Question::default().protocol("paxos").script("crash p0@3ms".parse()?);
+/// quorate::run(&crash)?.assert_no_violation();
+/// # Ok::<(), quorate::Error>(())
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Question {
+    /// Whether it is about one run, many random runs, or all runs.
+    pub method: Method,
+    /// The protocol, its inputs, and what is required of it.
+    pub subject: Subject,
+    /// The number of processes and of faults.
+    pub group: Size,
+    /// What may fail.
+    pub model: Model,
+    /// How often it may fail in the runs of a check.
+    pub bounds: Bounds,
+    /// How a check searches.
+    pub search: Search,
+    /// How a sweep samples.
+    pub sweep: Sweep,
+    /// The events that are given.
+    pub script: Script,
+    /// The time, memory and threads that may be used.
+    pub budget: Budget,
+    /// The files that the engines read and write.
+    pub files: Files,
+    /// What changes only how the answer is shown.
+    pub labels: Labels,
+    /// The scenario that it was read from, so that an error can name its line.
+    pub origin: Option<Origin>,
+}
+
+/// Declares the parts of a question, and a [`Key`] for each of their fields.
+macro_rules! sections {
+    ($($(#[$about:meta])+ $part:ident: $name:ident {
+        $($(#[doc = $help:literal])+ $field:ident: $kind:ty = $placeholder:literal,)+
+    })+) => {
+        $(
+            $(#[$about])+
+            #[derive(Clone, PartialEq, Eq, Debug, Default)]
+            #[allow(rustdoc::broken_intra_doc_links)]
+            pub struct $name { $($(#[doc = $help])+ pub $field: $kind,)+ }
+        )+
+
+        fn fields() -> Vec<Key> {
+            vec![$($(Key {
+                name: stringify!($field).replace('_', "-").leak(),
+                placeholder: $placeholder,
+                help: concat!($($help, "\n"),+),
+                section: Section::$name,
+                arity: <$kind>::ARITY,
+                choices: <$kind>::choices,
+                read: |question, _, text| question.$part.$field.read(text),
+                write: |question| question.$part.$field.write(),
+            },)+)+]
+        }
+    };
+}
+
+sections! {
+    /// The size of the group.
+    group: Size {
+        /// Number of processes [default: the fewest for f]
+        n: Option<u16> = "N",
+        /// Faults tolerated [default: the most for n]
+        f: Option<u16> = "F",
+    }
+
+    /// The protocol, its inputs, and what is required of it.
+    subject: Subject {
+        /// A protocol, a built-in scenario, or a file
+        ///
+        /// `quorate list` and `quorate list --scenarios` print the names.
+        protocol: Option<String> = "PROTOCOL|FILE",
+        /// How many values, or their names [default: 2]
+        values: Option<Values> = "K|NAME,...",
+        /// Set a parameter of the protocol
+        ///
+        /// `quorate explain PROTOCOL` lists them.
+        set: BTreeMap<String, String> = "KEY=VALUE",
+        /// Take the protocol with a known error
+        ///
+        /// `quorate explain PROTOCOL` lists them.
+        mutant: Option<String> = "NAME",
+        /// The commander, the first king or the first leader [default: p0]
+        commander: Option<Process> = "P",
+        /// Take the variant that signs its messages
+        signed: bool = "",
+        /// Number of rounds [default: the protocol's own]
+        rounds: Option<u16> = "R",
+        /// The value that each process proposes: 0,1,1,0
+        ///
+        /// For generals: the order of the commander alone. On a network, - proposes nothing.
+        inputs: Vec<String> = "V,V,...",
+        /// Requirements to check [default: all claimed ones]
+        require: Vec<String> = "NAME,...",
+        /// Seed of all random choices [default: 1]
+        seed: Option<u64> = "S",
+    }
+
+    /// What may fail. Every field binds every engine.
+    model: Model {
+        /// How processes fail
+        faults: Option<Faults> = "KIND",
+        /// Delays
+        timing: Option<Timing> = "KIND",
+        /// Links
+        ///
+        /// Strong links deliver every message. Reliable links may lose a message if an endpoint
+        /// crashes. Lossy (fair-loss) links lose and duplicate messages, but deliver one that is
+        /// retransmitted for ever. With tcp they are lossy, keep the order and never duplicate, as
+        /// connections that break and are made again.
+        links: Option<Links> = "KIND",
+        /// Deliver the messages of each link in the order of sending
+        fifo: bool = "",
+        /// Deliver each message at most once over lossy links [default: any number of times]
+        no_duplicates: bool = "",
+        /// Make the requests of time 0 before any message is delivered [default: at any time]
+        requests_first: bool = "",
+        /// Let no process restart, even if the protocol can recover
+        crash_stop: bool = "",
+        /// Let a crash lose records that the disk had already acknowledged
+        lossy_disks: bool = "",
+        /// Largest number of bits that flip in a run, in states, messages and stored records
+        max_flips: Option<u16> = "K",
+        /// Protect data against flipped bits: parity, crc, secded, tmr [default: none]
+        ///
+        /// The protocol itself is not changed. `messages=crc,states=secded,records=crc` gives each
+        /// kind of data its own code. A message with a detected error is dropped. A process that
+        /// detects an error in its state stops. The bit number of a scripted flip counts the data
+        /// bits first, and then the check bits.
+        protect: Option<BitFlipProtection> = "CODE",
+    }
+
+    /// The bounds of a check. If one is given, the others take their defaults, and the verdict
+    /// states them all. If none is, the question is about every run.
+    bounds: Bounds {
+        /// Largest number of timeouts before GST [default: 2]
+        max_timeouts: Option<u8> = "K",
+        /// Largest number of crashes [default: f; one more if processes restart]
+        max_crashes: Option<u8> = "K",
+        /// Largest number of restarts [default: 1 if processes restart, else 0]
+        max_restarts: Option<u8> = "K",
+        /// Largest number of messages from Byzantine processes [default: no limit]
+        max_lies: Option<u16> = "K",
+        /// Largest number of messages that links lose; they duplicate none [default: no limit]
+        ///
+        /// It implies --links lossy. Messages to and from a process that crashes do not count.
+        max_losses: Option<u8> = "K",
+        /// After GST: how often other timers may fire before a pending one must [default: 2]
+        ///
+        /// Between 1 and 15.
+        timer_ratio: Option<u8> = "K",
+    }
+
+    /// How a check searches.
+    search: Search {
+        /// Prove it for every n and f, or find a size that breaks
+        ///
+        /// For protocols whose handlers only count messages. With -n or -f, only the other varies.
+        /// With --set THRESHOLD=?, list the formulas for that threshold that are proved.
+        all_sizes: bool = "",
+        /// Find the weakest bound n >= af + b that is proved, and a run just below it
+        weakest_bound: bool = "",
+        /// Compare states by 128-bit fingerprints [default: 64 bits]
+        wide_fingerprints: bool = "",
+        /// Explore every order of deliveries, even where they commute
+        no_reduction: bool = "",
+        /// Let the adversary choose the results of coin flips in infinite runs [default: random]
+        adversarial_coins: bool = "",
+        /// Disable symmetry reduction over processes and values
+        no_symmetry: bool = "",
+        /// Show a fair run that stays undecided for this many steps
+        ///
+        /// The run begins in a state from which both decisions can still be reached (a bivalent
+        /// state), and each of its steps keeps both within reach. This is the run of the theorem of
+        /// Fischer, Lynch and Paterson.
+        undecided: Option<u16> = "STEPS",
+        /// Compute the probability that all correct processes have decided by round 1, 2, ... R
+        ///
+        /// Prints the exact minimum and maximum over all schedules and faults.
+        probabilities: Option<u16> = "R",
+        /// How Byzantine processes are modelled [default: messages]
+        ///
+        /// With messages, one sends anything that the receiver can distinguish. With twins, it is
+        /// two correct copies with one identity, each with its own input.
+        adversary: Option<Adversary> = "KIND",
+        /// Which infinite runs can violate liveness [default: weak]
+        ///
+        /// With weak fairness, a step that stays enabled is eventually taken. With strong fairness,
+        /// so is one that is enabled infinitely often.
+        fairness: Option<Fairness> = "KIND",
+    }
+
+    /// How a sweep samples.
+    sweep: Sweep {
+        /// Number of runs [default: 10000]
+        runs: Option<u64> = "N",
+        /// Count all violations [default: stop at the first]
+        keep_going: bool = "",
+        /// Execute every run twice and compare the two step by step, to detect nondeterminism
+        check_determinism: bool = "",
+        /// Execute only one shard of the runs: 3/16 is the third of sixteen
+        shard: Option<Shard> = "K/M",
+        /// Show the first failing run unminimised [default: minimise it]
+        no_minimise: bool = "",
+    }
+
+    /// The resources for one question.
+    budget: Budget {
+        /// Stop after this time: 500ms, 60s, 5m
+        budget: Option<Duration> = "TIME",
+        /// Stop a search when it takes this much memory [default: 4G]
+        memory: Option<Bytes> = "BYTES",
+        /// Number of threads [default: one for each core]
+        threads: Option<u16> = "N",
+    }
+
+    /// The files that the engines read and write. A scenario cannot name them.
+    files: Files {
+        /// Save an unfinished search to this file, also after Ctrl-C
+        ///
+        /// For message-passing protocols. Without explicit bounds, the search uses the widest
+        /// default bounds.
+        checkpoint: Option<PathBuf> = "FILE",
+        /// Continue the search that --checkpoint saved to this file
+        resume: Option<PathBuf> = "FILE",
+        /// Distribute the search over several machines: a file with one ADDRESS:PORT per line
+        ///
+        /// Start the same command once for each line. A process takes the first address on which it
+        /// can listen. Each has its own checkpoint, FILE.1, FILE.2 and so on, and --memory is for
+        /// one process. Hosts trust each other: use a private network.
+        hosts: Option<PathBuf> = "FILE",
+        /// With --all-sizes: write the certificate of the proof, for `quorate prove verify`
+        certificate: Option<PathBuf> = "FILE",
+        /// With --all-sizes: write the queries of the proof as SMT-LIB, for z3 or cvc5
+        smtlib: Option<PathBuf> = "FILE",
+        /// Plot as SVG: the distributions of a sweep, or with --all-sizes n against f
+        plot: Option<PathBuf> = "FILE",
+        /// Save the statistics to this file; if it exists, resume from it
+        results: Option<PathBuf> = "FILE",
+        /// Merge the saved statistics of several shards, without executing runs
+        merge: Vec<PathBuf> = "FILE",
+    }
+
+    /// What changes only how the answer is shown.
+    labels: Labels {
+        /// One line that says what a scenario shows
+        title: Option<String> = "TEXT",
+        /// Names for p0, p1, ... in the options and the report: C,L1,L2
+        names: Vec<String> = "NAME,...",
+        /// Exit with code 0 if this is the verdict, else with 1
+        expect: Option<Expect> = "VERDICT",
+    }
+}
+
+/// Generates a builder method for each listed field.
+macro_rules! setters {
+    ($($part:ident.$field:ident: $kind:ty,)*) => { $(
+        #[doc = concat!("Returns the question with `", stringify!($field), "` set.")]
+        #[must_use]
+        pub fn $field(mut self, value: $kind) -> Self {
+            self.$part.$field = Some(value.into());
+            self
+        }
+    )* };
+}
+
+impl Question {
+    /// Creates a question about `n` processes, of which at most `f` are faulty.
+    pub fn new(n: u16, f: u16) -> Self {
+        Self::default().group(Group { n, f })
+    }
+
+    setters! {
+        subject.protocol: &str,
+        subject.mutant: &str,
+        subject.rounds: u16,
+        subject.seed: u64,
+        model.faults: Faults,
+        model.timing: Timing,
+        model.links: Links,
+        model.max_flips: u16,
+        bounds.max_timeouts: u8,
+        bounds.max_crashes: u8,
+        bounds.max_restarts: u8,
+        bounds.max_lies: u16,
+        bounds.max_losses: u8,
+        sweep.runs: u64,
+        budget.budget: Duration,
+    }
+
+    /// Returns the question for another method, without what only the others use.
+    #[must_use]
+    pub fn method(mut self, method: Method) -> Self {
+        if method != Method::Check {
+            if self.bounds.max_losses.is_some() {
+                self.model.links.get_or_insert(Links::Lossy);
+                self.model.no_duplicates = true;
+            }
+            self.bounds = Bounds::default();
+            self.search = Search::default();
+        }
+        if method != Method::Sweep {
+            self.sweep = Sweep::default();
+        }
+        Self { method, ..self }
+    }
+
+    /// Returns the question for this group.
+    #[must_use]
+    pub fn group(self, Group { n, f }: Group) -> Self {
+        Self { group: Size { n: Some(n), f: Some(f) }, ..self }
+    }
+
+    /// Returns the question with this script.
+    #[must_use]
+    pub fn script(self, script: Script) -> Self {
+        Self { script, ..self }
+    }
+
+    /// Sets the input of each process, by the name or the number of a value.
+    #[must_use]
+    pub fn inputs(mut self, inputs: impl IntoIterator<Item = impl Display>) -> Self {
+        self.subject.inputs = inputs.into_iter().map(|input| input.to_string()).collect();
+        self
+    }
+
+    /// Adds a requirement. Once any is named, only the named ones are checked.
+    #[must_use]
+    pub fn require(mut self, name: &str) -> Self {
+        self.subject.require.push(name.into());
+        self
+    }
+
+    /// Sets a parameter of the protocol.
+    #[must_use]
+    pub fn set(mut self, key: &str, value: impl Display) -> Self {
+        self.subject.set.insert(key.into(), value.to_string());
+        self
+    }
+
+    /// Asks about links that keep the order, may lose and never repeat: TCP with reconnections.
+    #[must_use]
+    pub fn tcp(self) -> Self {
+        let model = Model { fifo: true, no_duplicates: true, ..self.model };
+        Self { model, ..self }.links(Links::Lossy)
+    }
+
+    /// Asks for a proof for every n and f within the protocol's bound.
+    #[must_use]
+    pub fn all_sizes(mut self) -> Self {
+        self.search.all_sizes = true;
+        self
+    }
+
+    /// Returns the question without its budget, files and labels, which select no runs.
+    #[must_use]
+    pub fn bare(&self) -> Self {
+        let (budget, files, labels) = (Budget::default(), Files::default(), Labels::default());
+        Self { budget, files, labels, origin: None, ..self.clone() }
+    }
+
+    /// Returns true if it asks for a proof for all sizes, or for the weakest bound.
+    pub fn is_about_all_sizes(&self) -> bool {
+        self.search.all_sizes || self.search.weakest_bound
+    }
+}
+
+impl Budget {
+    /// Returns the number of threads to use. WebAssembly has only one.
+    pub fn threads(&self) -> usize {
+        let cores = || std::thread::available_parallelism().map_or(1, usize::from);
+        if cfg!(target_family = "wasm") { 1 } else { self.threads.map_or_else(cores, usize::from) }
+    }
+
+    /// Returns the memory that a search may take, in bytes.
+    pub fn memory_bytes(&self) -> u64 {
+        self.memory.map_or(4 << 30, |bytes| bytes.0)
+    }
+}
+
+impl Files {
+    /// Returns true if a search is saved or resumed.
+    pub(crate) fn has_checkpoint(&self) -> bool {
+        self.checkpoint.is_some() || self.resume.is_some()
+    }
+
+    /// Returns true if a search is shared with another process, earlier, later or on another host.
+    pub(crate) fn is_shared(&self) -> bool {
+        self.has_checkpoint() || self.hosts.is_some()
+    }
+}

@@ -1,0 +1,281 @@
+//! The types of a question's fields, and how each is read and written.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::path::PathBuf;
+use std::str::FromStr;
+use std::time::Duration;
+
+use quorate_kernel::{Faults, Links, Process, Timing};
+use quorate_simulator::semantics::BitFlipProtection;
+use quorate_trace::text::{hint, read_bytes, read_time};
+use serde_json::Value as Json;
+
+use crate::question::Arity;
+use crate::script::{Strategy, read_id};
+use serde_json::json;
+
+/// A field of a question.
+pub(super) trait Field {
+    const ARITY: Arity = Arity::One;
+
+    /// Takes one value. It replaces the old one, unless the arity is `Many`.
+    fn read(&mut self, text: &str) -> Result<(), String>;
+
+    /// Returns the value, if one is set.
+    fn write(&self) -> Option<Json>;
+
+    /// Returns the words that it takes, if it takes nothing else.
+    fn choices() -> Vec<&'static str> {
+        Vec::new()
+    }
+}
+
+/// Implements `Field` for options of types, from a reader and a writer for each.
+macro_rules! optional {
+    ($($kind:ty: $read:expr, $write:expr;)*) => { $(
+        impl Field for Option<$kind> {
+            fn read(&mut self, text: &str) -> Result<(), String> {
+                let read: fn(&str) -> Result<$kind, String> = $read;
+                read(text).map(|value| *self = Some(value))
+            }
+
+            fn write(&self) -> Option<Json> {
+                self.as_ref().map($write)
+            }
+        }
+    )* };
+}
+
+optional! {
+    u8: |text| read_number(text, u8::MAX), |it| json!(it);
+    u16: |text| read_number(text, u16::MAX), |it| json!(it);
+    // The numbers of TOML and JavaScript have fewer than 64 bits.
+    u64: |text| read_number(text, u64::MAX),
+        |it| if *it < 1 << 53 { json!(it) } else { json!(it.to_string()) };
+    String: |text| Ok(text.into()), |it| json!(it);
+    PathBuf: |text| Ok(text.into()), |it| json!(it.to_string_lossy());
+    Process: |text| read_id(text).map(Process), |it| json!(it.to_string());
+    Duration: read_time, |it| json!(format!("{}s", it.as_secs_f64()));
+    Bytes: |text| read_bytes(text).map(Bytes), |it| json!(it.0);
+    Shard: str::parse, |it| json!(format!("{}/{}", it.number, it.count));
+    BitFlipProtection: str::parse, |it| json!(it.name());
+}
+
+/// Reads a whole number of a type whose largest is `max`.
+pub(crate) fn read_number<T: FromStr + Display>(text: &str, max: T) -> Result<T, String> {
+    text.trim().parse().map_err(|_| format!("{text:?} is not a whole number from 0 to {max}"))
+}
+
+fn read_list(text: &str) -> Vec<String> {
+    text.split(',').map(|item| item.trim().into()).collect()
+}
+
+impl Field for bool {
+    const ARITY: Arity = Arity::Flag;
+
+    fn read(&mut self, text: &str) -> Result<(), String> {
+        *self = text.parse().map_err(|_| format!("{text:?} is neither true nor false"))?;
+        Ok(())
+    }
+
+    fn write(&self) -> Option<Json> {
+        self.then_some(Json::Bool(true))
+    }
+}
+
+impl Field for Vec<String> {
+    const ARITY: Arity = Arity::List;
+
+    fn read(&mut self, text: &str) -> Result<(), String> {
+        *self = read_list(text);
+        Ok(())
+    }
+
+    fn write(&self) -> Option<Json> {
+        (!self.is_empty()).then(|| json!(self))
+    }
+}
+
+impl Field for Vec<PathBuf> {
+    const ARITY: Arity = Arity::Many;
+
+    fn read(&mut self, text: &str) -> Result<(), String> {
+        self.push(text.into());
+        Ok(())
+    }
+
+    fn write(&self) -> Option<Json> {
+        (!self.is_empty()).then(|| self.iter().map(|path| path.to_string_lossy()).collect())
+    }
+}
+
+impl Field for BTreeMap<String, String> {
+    const ARITY: Arity = Arity::Many;
+
+    fn read(&mut self, text: &str) -> Result<(), String> {
+        let wrong = || format!("{text:?} sets nothing: write it as KEY=VALUE");
+        let (key, value) = text.split_once('=').ok_or_else(wrong)?;
+        self.insert(key.trim().into(), value.trim().into());
+        Ok(())
+    }
+
+    fn write(&self) -> Option<Json> {
+        (!self.is_empty()).then(|| json!(self))
+    }
+}
+
+/// The values that processes can propose.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Values {
+    /// This many, from 2 to 1,000. They have the protocol's default names, usually 0, 1, ...
+    Count(u64),
+    /// Values with these names.
+    Names(Vec<String>),
+}
+
+impl Field for Option<Values> {
+    const ARITY: Arity = Arity::List;
+
+    fn read(&mut self, text: &str) -> Result<(), String> {
+        let count = text.trim().parse();
+        *self = Some(count.map_or_else(|_| Values::Names(read_list(text)), Values::Count));
+        Ok(())
+    }
+
+    fn write(&self) -> Option<Json> {
+        self.as_ref().map(|values| match values {
+            Values::Count(count) => json!(count),
+            Values::Names(names) => json!(names),
+        })
+    }
+}
+
+/// An amount of memory.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Bytes(pub u64);
+
+/// One of several equal parts of a sweep's seeds. It parses from `3/16`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Shard {
+    pub(crate) number: u64,
+    pub(crate) count: u64,
+}
+
+impl FromStr for Shard {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (number, count) = text.split_once('/').unwrap_or_default();
+        match (number.trim().parse(), count.trim().parse()) {
+            (Ok(number @ 1..), Ok(count @ ..=1_000_000)) if number <= count => {
+                Ok(Self { number, count })
+            }
+            _ => Err(format!("{text:?} is not a shard: write 3/16 for the third of sixteen")),
+        }
+    }
+}
+
+/// An enum whose variants are written as words.
+pub trait Keyword: Copy + PartialEq + 'static {
+    /// What an error calls it, such as `timing`.
+    const NOUN: &str;
+    /// Each variant with its word.
+    const WORDS: &[(Self, &str)];
+
+    /// Returns its word.
+    fn word(self) -> &'static str {
+        Self::WORDS.iter().find(|(it, _)| *it == self).map_or("", |(_, word)| word)
+    }
+
+    /// Reads a word.
+    ///
+    /// # Errors
+    /// If it is none of the words. The error lists them, and suggests the closest.
+    fn from_word(given: &str) -> Result<Self, String> {
+        let known = Self::WORDS.iter().find(|(_, word)| *word == given);
+        known.map(|(it, _)| *it).ok_or_else(|| {
+            let words = Option::<Self>::choices();
+            let (all, near) = (words.join(", "), hint(given, words));
+            format!("there is no {} {given:?}; there are {all}{near}", Self::NOUN)
+        })
+    }
+}
+
+impl<K: Keyword> Field for Option<K> {
+    fn read(&mut self, text: &str) -> Result<(), String> {
+        K::from_word(text).map(|value| *self = Some(value))
+    }
+
+    fn write(&self) -> Option<Json> {
+        self.map(|value| value.word().into())
+    }
+
+    fn choices() -> Vec<&'static str> {
+        K::WORDS.iter().map(|(_, word)| *word).collect()
+    }
+}
+
+macro_rules! keywords {
+    ($($kind:ty, $noun:literal: $($variant:ident $word:literal),+;)*) => { $(
+        impl Keyword for $kind {
+            const NOUN: &str = $noun;
+            const WORDS: &[(Self, &str)] = &[$((Self::$variant, $word)),+];
+        }
+    )* };
+}
+
+keywords! {
+    Faults, "kind of fault": None "none", Crash "crash", Omission "omission",
+        GeneralOmission "general-omission", Byzantine "byzantine";
+    Timing, "timing": Synchronous "synchronous", Partial "partial", Asynchronous "asynchronous";
+    // The reader of a question adds what else "tcp" means.
+    Links, "kind of links": Strong "strong", Reliable "reliable", Lossy "lossy", Lossy "tcp";
+    Method, "method": Run "run", Sweep "sweep", Check "check";
+    Expect, "expected verdict": Holds "holds", Violated "violated", Impossible "impossible";
+    Adversary, "adversary": Messages "messages", Twins "twins";
+    Fairness, "fairness": Weak "weak", Strong "strong";
+    Strategy, "strategy": Worst "worst", Silent "silent", Random "random",
+        Equivocate "equivocate", Flip "flip";
+}
+
+/// Which runs a question is about.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Method {
+    /// The one run that its script and its seed give.
+    Run,
+    /// Many random runs in virtual time.
+    Sweep,
+    /// Every run within its bounds.
+    #[default]
+    Check,
+}
+
+/// The verdict that is expected.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Expect {
+    /// No requirement is violated.
+    Holds,
+    /// A requirement is violated.
+    Violated,
+    /// An impossibility theorem applies.
+    Impossible,
+}
+
+/// How a search models a Byzantine process.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Adversary {
+    /// It sends any message that the receiver can distinguish.
+    Messages,
+    /// It is two correct copies with one identity (Bano et al. 2021).
+    Twins,
+}
+
+/// The fairness assumption for infinite runs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Fairness {
+    /// A step that stays enabled is eventually taken.
+    Weak,
+    /// A step that is enabled infinitely often is eventually taken.
+    Strong,
+}

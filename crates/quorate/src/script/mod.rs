@@ -1,0 +1,395 @@
+//! Scripts: the events of a run that are given, and not drawn from its seed.
+//!
+//! Processes are numbers, as in a trace. Times are ticks, which are microseconds.
+// The comment of a variant explains its fields.
+#![allow(missing_docs)]
+
+mod plan;
+mod read;
+mod write;
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+
+pub(crate) use self::plan::{after_any_end, set_of};
+pub use self::read::read_ticks;
+pub(crate) use self::read::{KINDS, read_event, read_id};
+pub use self::write::ticks_text;
+use quorate_simulator::MessageId;
+pub use quorate_simulator::NEVER;
+use quorate_simulator::semantics::ByzantineStrategy;
+use serde::{Deserialize, Serialize};
+
+/// A scripted run. Every run that an engine finds can be written as one.
+///
+/// As text it has an event on each line: its kind, and what the option of that name takes.
+///
+/// ```
+/// use quorate::script::{Event, Script};
+///
+/// let mut script: Script = "crash p0@3ms\nrestart p0@1s".parse()?;
+/// script.events.retain(|event| !matches!(event, Event::Restart { .. }));
+/// assert_eq!(script.to_string(), "crash p0@3ms\n");
+/// # Ok::<(), quorate::Error>(())
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Script {
+    /// The events. Those of the same time happen in this order.
+    pub events: Vec<Event>,
+}
+
+/// One line of a script.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub enum Event {
+    /// A process is Byzantine, and follows a strategy where no lie is given.
+    Traitor { process: u16, strategy: Strategy },
+    /// A process counts as faulty, even if it follows the protocol.
+    Faulty { process: u16 },
+    /// A Byzantine process has a second copy. The k-th copy of a script is process n + k.
+    Twin { process: u16, input: Option<String> },
+    /// A process crashes between steps or `within` one, and its disk loses its last records.
+    Crash { process: u16, at: Moment, within: Option<Step>, lost_records: u32 },
+    /// A process that is down starts again from its disk.
+    Restart { process: u16, at: u64 },
+    /// The links between the sides are cut at `from`, and heal at `until`. If it is `one_way`, only
+    /// those from the first of two sides to the second are.
+    Partition { sides: Vec<Vec<u16>>, one_way: bool, from: Option<u64>, until: Option<u64> },
+    /// A process takes no steps for a while.
+    Pause { process: u16, from: u64, until: u64 },
+    /// A clock jumps forwards.
+    ClockStep { process: u16, at: u64, ticks: i64 },
+    /// A clock runs fast from now on, by parts per million.
+    ClockDrift { process: u16, at: u64, ppm: i32 },
+    /// A bit flips. Without `bit`, the seed chooses one in rounds, and it is the first elsewhere.
+    Flip { process: u16, at: Moment, target: Target, bit: Option<u32> },
+    /// A Byzantine process sends something else.
+    Lie { message: Message, content: Lie },
+    /// The sender omits a message.
+    Omit { message: Message },
+    /// The receiver omits a message, which arrives after `delay`.
+    OmitReceive { message: Message, delay: Option<u64> },
+    /// A message arrives once after each of the delays. Without any, it is lost.
+    Deliver { message: Message, delays: Vec<u64> },
+    /// A process gets a request for a value.
+    Request { process: u16, at: u64, value: String },
+    /// The request with this number, of those that the inputs give, comes now. The others do not.
+    Input { process: u16, at: u64, number: u32 },
+    /// None of the requests comes that the inputs give.
+    NoInput,
+    /// The random choices of a process have these results, from number `first` on.
+    Choices { process: u16, first: u32, results: Vec<u32> },
+    /// Whether other choices take their first option, or are random.
+    FirstChoices(bool),
+    /// A toss of the common coin has this result.
+    Coin { toss: u64, heads: bool },
+    /// The timer with this number, of those that a process sets, runs for so long.
+    Timeout { process: u16, number: u32, ticks: u64 },
+    /// The range of the delays that are not given.
+    Delay { min: u64, max: u64 },
+    /// The bound on delays that the protocol relies on, if it is not the end of that range.
+    DelayBound(u64),
+    /// So many messages in a thousand take up to `factor` times as long.
+    Slow { permille: u32, factor: u32 },
+    /// So many messages in a thousand are lost before GST.
+    Loss(u32),
+    /// So many messages in a thousand are duplicated before GST.
+    Duplicate(u32),
+    /// So many in a thousand are lost of the messages in flight from a process that crashes.
+    CrashLoss(u32),
+    /// The global stabilisation time.
+    Gst(u64),
+    /// The start of a cycle, which lasts until the end and can repeat for ever.
+    Cycle(u64),
+    /// The latest end of the run.
+    Until(u64),
+}
+
+/// When something happens.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Moment {
+    /// In this round, from 1.
+    Round(u16),
+    /// At this time.
+    Time(u64),
+}
+
+/// How far the step gets in which a process crashes.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Step {
+    /// The number of steps that store or send something, and are completed before it.
+    pub skip: u32,
+    /// The number of its records that reach the disk, if not all do.
+    pub stored: Option<u32>,
+    /// The processes that get its messages, if all records reach the disk.
+    pub reached: Vec<u16>,
+}
+
+/// One message of a run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Message {
+    pub from: u16,
+    pub to: u16,
+    pub which: Which,
+}
+
+/// Which message of a link is meant.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Which {
+    /// That of this round.
+    Round(u16),
+    /// That with this number, from 0.
+    Number(u32),
+    /// One that a traitor adds at this time.
+    Added(u64),
+}
+
+/// Where a bit flips.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub enum Target {
+    /// In the state.
+    State,
+    /// In a message, after `skip` others have passed on its link.
+    Message { to: u16, skip: u32 },
+    /// In the stored record with this number.
+    Record(u32),
+}
+
+/// What a traitor sends.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Lie {
+    /// Nothing.
+    Silence,
+    /// The message with this label.
+    Label(String),
+    /// The message with this index among the protocol's lies.
+    Index(Vec<u32>),
+    /// The one of those lies that this seed chooses.
+    Random(u64),
+    /// The honest message, with the bit flipped that this seed chooses.
+    Flip(u64),
+    /// The first lie for one half of the group, and the last for the other.
+    Equivocate,
+}
+
+/// How a traitor behaves.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Strategy {
+    /// As badly as a search can find.
+    Worst,
+    /// It sends nothing.
+    Silent,
+    /// It lies at random.
+    Random,
+    /// It tells the two halves of the group different things.
+    Equivocate,
+    /// It flips a bit in each message.
+    Flip,
+}
+
+impl From<Strategy> for ByzantineStrategy {
+    /// The worst is searched for among random lies.
+    fn from(strategy: Strategy) -> Self {
+        match strategy {
+            Strategy::Worst | Strategy::Random => Self::Random,
+            Strategy::Silent => Self::Silent,
+            Strategy::Equivocate => Self::Equivocate,
+            Strategy::Flip => Self::Flip,
+        }
+    }
+}
+
+impl From<ByzantineStrategy> for Strategy {
+    fn from(strategy: ByzantineStrategy) -> Self {
+        match strategy {
+            ByzantineStrategy::Random => Self::Random,
+            ByzantineStrategy::Silent => Self::Silent,
+            ByzantineStrategy::Equivocate => Self::Equivocate,
+            ByzantineStrategy::Flip => Self::Flip,
+        }
+    }
+}
+
+impl From<MessageId> for Message {
+    fn from(MessageId { from, to, number }: MessageId) -> Self {
+        Self { from: from.0, to: to.0, which: Which::Number(number) }
+    }
+}
+
+impl Script {
+    /// Returns the events.
+    pub fn iter(&self) -> std::slice::Iter<'_, Event> {
+        self.events.iter()
+    }
+
+    /// Adds an event. One that is about the whole run replaces an earlier one of its kind.
+    pub fn push(&mut self, event: Event) {
+        if event.processes().is_empty()
+            && !matches!(event, Event::Coin { .. } | Event::Partition { .. })
+        {
+            self.events.retain(|earlier| discriminant(earlier) != discriminant(&event));
+        }
+        self.events.push(event);
+    }
+}
+
+impl Extend<Event> for Script {
+    fn extend<I: IntoIterator<Item = Event>>(&mut self, events: I) {
+        events.into_iter().for_each(|event| self.push(event));
+    }
+}
+
+impl FromIterator<Event> for Script {
+    fn from_iter<I: IntoIterator<Item = Event>>(events: I) -> Self {
+        Self { events: events.into_iter().collect() }
+    }
+}
+
+impl Event {
+    /// Creates a crash in a round, whose messages reach only some processes.
+    pub fn crash_in_round(process: u16, round: u16, reached: Vec<u16>) -> Self {
+        let within = (!reached.is_empty()).then(|| Step { reached, ..Step::default() });
+        Self::Crash { process, at: Moment::Round(round), within, lost_records: 0 }
+    }
+
+    /// Returns the message that it is about.
+    pub fn message(&self) -> Option<Message> {
+        match self {
+            Self::Lie { message, .. }
+            | Self::Omit { message }
+            | Self::OmitReceive { message, .. }
+            | Self::Deliver { message, .. } => Some(*message),
+            _ => None,
+        }
+    }
+
+    /// Returns when it begins, if it says so.
+    pub fn moment(&self) -> Option<Moment> {
+        match self {
+            Self::Crash { at, .. } | Self::Flip { at, .. } => Some(*at),
+            Self::Restart { at, .. }
+            | Self::Pause { from: at, .. }
+            | Self::ClockStep { at, .. }
+            | Self::ClockDrift { at, .. }
+            | Self::Request { at, .. }
+            | Self::Input { at, .. }
+            | Self::Gst(at)
+            | Self::Cycle(at)
+            | Self::Until(at) => Some(Moment::Time(*at)),
+            Self::Partition { from, until, .. } => from.or(*until).map(Moment::Time),
+            _ => match self.message()?.which {
+                Which::Round(round) => Some(Moment::Round(round)),
+                Which::Added(at) => Some(Moment::Time(at)),
+                Which::Number(_) => None,
+            },
+        }
+    }
+
+    /// Returns the processes that it names. The one at which it happens, or the sender, is the
+    /// first.
+    pub fn processes(&self) -> Vec<u16> {
+        match self {
+            Self::Crash { process, within: Some(step), .. } => {
+                [&[*process], &step.reached[..]].concat()
+            }
+            Self::Flip { process, target: Target::Message { to, .. }, .. } => vec![*process, *to],
+            Self::Partition { sides, .. } => sides.concat(),
+            Self::Traitor { process, .. }
+            | Self::Faulty { process }
+            | Self::Twin { process, .. }
+            | Self::Crash { process, .. }
+            | Self::Restart { process, .. }
+            | Self::Pause { process, .. }
+            | Self::ClockStep { process, .. }
+            | Self::ClockDrift { process, .. }
+            | Self::Flip { process, .. }
+            | Self::Request { process, .. }
+            | Self::Input { process, .. }
+            | Self::Choices { process, .. }
+            | Self::Timeout { process, .. } => vec![*process],
+            _ => self.message().map_or(Vec::new(), |message| vec![message.from, message.to]),
+        }
+    }
+
+    /// Returns true if it can happen only on a network, and not in synchronous rounds.
+    pub(crate) fn needs_network(&self) -> bool {
+        !matches!(self, Self::Traitor { .. } | Self::Faulty { .. })
+            && !matches!(self.moment(), Some(Moment::Round(_)))
+    }
+
+    /// Says what is wrong with an event that can happen in no run.
+    pub(crate) fn flaw(&self) -> Option<&'static str> {
+        let (named, is_in_round) = (self.processes(), !self.needs_network());
+        let has_double = named.iter().collect::<BTreeSet<_>>().len() < named.len();
+        let is_added = matches!(self.message(), Some(Message { which: Which::Added(_), .. }));
+        Some(match self {
+            _ if self.moment() == Some(Moment::Round(0)) => "names no round: rounds are 1, 2, ...",
+            // An event that was built in code must keep to the ranges of one that was read.
+            _ if read_event(self.kind(), &self.to_string(), &mut read_id).as_ref() != Ok(self) => {
+                "has a field that is out of range"
+            }
+            Self::Crash { within, lost_records, .. }
+                if is_in_round
+                    && (*lost_records > 0
+                        || within
+                            .as_ref()
+                            .is_some_and(|it| it.skip > 0 || it.stored.is_some())) =>
+            {
+                "needs a time, and not a round"
+            }
+            Self::Flip {
+                target: Target::Record(_) | Target::Message { skip: 1.., .. }, ..
+            }
+            | Self::OmitReceive { delay: Some(_), .. }
+            | Self::Lie { content: Lie::Random(_) | Lie::Flip(_) | Lie::Equivocate, .. }
+                if is_in_round =>
+            {
+                "needs a time, and not a round"
+            }
+            Self::Pause { from, until, .. }
+            | Self::Partition { from: Some(from), until: Some(until), .. }
+                if from >= until =>
+            {
+                "ends before it begins"
+            }
+            Self::Partition { sides, .. } if sides.len() < 2 => {
+                "has one side only: write 'p0,p1|p2,p3@100ms..2s'"
+            }
+            // A random run may cut or heal no link.
+            Self::Partition { sides, one_way, from, until }
+                if sides.iter().any(Vec::is_empty) && (!one_way || from.and(*until).is_some()) =>
+            {
+                "has an empty side"
+            }
+            Self::Partition { sides, one_way: true, .. } if sides.len() > 2 => {
+                "has more than two sides: write 'p0>p1,p2@100ms..2s'"
+            }
+            Self::Partition { one_way: false, .. } if has_double => "has a process on two sides",
+            Self::Delay { min, max } if *max == 0 || min > max => {
+                "is not a delay: it must be more than 0, with the larger time last"
+            }
+            Self::DelayBound(0) => "is not a bound: it must be more than 0",
+            Self::Crash { .. } | Self::Partition { .. } => return None,
+            Self::Lie { content: Lie::Label(_), .. } if is_added => {
+                "adds a message, which must be given by its index among the lies, as in =#0"
+            }
+            Self::Lie { .. } if is_added => return None,
+            _ if is_added || is_in_round && matches!(self, Self::Deliver { .. }) => {
+                "names no message: write 'p0>p1#2' for the third from p0 to p1"
+            }
+            // In a long chain of messages to itself, the later ones pass through the network.
+            _ if has_double && is_in_round => {
+                "is about a message of a process to itself, which cannot fail"
+            }
+            _ => return None,
+        })
+    }
+}

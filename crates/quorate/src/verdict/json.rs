@@ -1,0 +1,234 @@
+//! A verdict as JSON.
+
+use std::collections::BTreeMap;
+
+use quorate_all_sizes::Lemma;
+use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability, SearchFindings};
+use quorate_simulator::Histogram;
+use quorate_simulator::semantics::SynchronousRunCost;
+use quorate_trace::Outcome;
+use quorate_trace::text::TICKS_PER_MS;
+use serde_json::{Value as Json, json};
+
+use crate::all_sizes::AllSizes;
+use crate::experiment::Required;
+use crate::question::{Keyword, Method};
+use crate::run::{Fault, ProcessSummary};
+use crate::script::Moment;
+use crate::verdict::{FaultsByRule, Judgment, Note, Report, Statistics, SweepStatistics};
+
+impl Report {
+    /// Returns the object that `--format json` prints.
+    pub fn json(&self) -> Json {
+        let (subject, statistics, run) = (self.subject(), &self.statistics, self.run.as_deref());
+        let SynchronousRunCost { rounds, messages, items, bits } =
+            statistics.usual_cost.or(run.map(|it| it.cost)).unwrap_or_default();
+        let rules = subject.descriptor.rules.iter().enumerate();
+        let rules = rules.map(
+            |(at, rule)| json!({"id": rule.id, "fired": statistics.fired_rules >> at & 1 == 1}),
+        );
+        let slowest = self.notes.iter().filter_map(|note| match note {
+            Note::Slowest { failures, round, promised } => {
+                Some(json!({"failures": failures, "round": round, "promised": promised}))
+            }
+            _ => None,
+        });
+        let bounds = match statistics.search.as_ref().filter(|search| search.network.is_some()) {
+            Some(search) => [&search.bounds[..], &search.premises].concat(),
+            None => [
+                self.stated_search().map_or(Vec::new(), |it| it.scope.clone()),
+                subject.premises(self.asked.question.method == Method::Run),
+            ]
+            .concat(),
+        };
+        let mut verdict = json!({
+            "schema": "quorate/verdict",
+            "version": 1,
+            "command": self.asked.question.method.word(),
+            "protocol": subject.descriptor.name,
+            "mutant": subject.question.subject.mutant,
+            "n": subject.group.n,
+            "f": subject.group.f,
+            "model": {
+                "timing": self.timing().name(),
+                "faults": self.faults(),
+                "signed": subject.descriptor.signed,
+            },
+            "verdict": self.outcome.word(),
+            "cut_short": self.cut_short.map(|stop| stop.to_string()),
+            "requirements": Json::from_iter(self.requirements.iter().map(judgment)),
+            "work": self.work(),
+            "cost": {"rounds": rounds, "messages": messages, "items": items, "bits": bits},
+            "processes": Json::from_iter(run.iter().flat_map(|it|
+                &it.processes).zip(0..).map(process)),
+            "rules": Json::from_iter(rules),
+            "slowest": Json::from_iter(slowest),
+            "bounds": bounds,
+            "notes": Json::from_iter(self.notes.iter().map(Note::to_string)),
+            "seed": self.asked.seed(),
+            "reproduce": self.reproduce(),
+            "run": self.found_run().map(|question| question.command()),
+        });
+        let parts = [
+            ("sweep", statistics.sweep.as_ref().map(|it| self.sweep(it))),
+            (
+                "coverage",
+                statistics
+                    .search
+                    .as_ref()
+                    .and_then(|it| it.network.as_ref())
+                    .map(|it| self.coverage(it)),
+            ),
+            ("all_sizes", statistics.all_sizes.as_ref().map(all_sizes)),
+            ("probabilities", statistics.probabilities.as_ref().map(probabilities_json)),
+        ];
+        for (key, part) in parts {
+            part.into_iter().for_each(|part| verdict[key] = part);
+        }
+        verdict
+    }
+
+    fn work(&self) -> Json {
+        let Statistics { runs, search, sweep, seconds, .. } = &self.statistics;
+        let seconds = search
+            .as_ref()
+            .map(|it| it.seconds)
+            .or(sweep.as_ref().map(|it| it.seconds))
+            .unwrap_or(*seconds);
+        let search = search.clone().unwrap_or_default();
+        json!({
+            "runs": runs_json(search.runs.unwrap_or(0).max((*runs).into())),
+            "states": search.states,
+            "transitions": sweep.as_ref().map_or(search.transitions, |it| it.tally.events),
+            "depth": search.depth,
+            "seconds": seconds,
+        })
+    }
+
+    /// Returns the id of the rule with this index in a [`FaultsByRule`].
+    pub fn rule_id(&self, index: u8) -> &'static str {
+        self.asked.descriptor.rules.get(usize::from(index)).map_or("(none)", |rule| rule.id)
+    }
+
+    fn faults_by_rule(&self, faults: &FaultsByRule) -> Json {
+        let by_rule = |counts: &BTreeMap<u8, u64>| {
+            Json::from_iter(counts.iter().map(|(rule, count)| (self.rule_id(*rule), *count)))
+        };
+        faults.iter().map(|(fault, counts)| (fault, by_rule(counts))).collect()
+    }
+
+    fn coverage(&self, found: &SearchFindings) -> Json {
+        let tested = |it: &Judgment| {
+            json!({"name": it.required.name,
+            "tested": it.outcome != Outcome::NotTested})
+        };
+        let requirements = Json::from_iter(self.requirements.iter().map(tested));
+        json!({"met": self.faults_by_rule(&found.fault_coverage), "requirements": requirements})
+    }
+
+    fn sweep(&self, sweep: &SweepStatistics) -> Json {
+        let tally = &sweep.tally;
+        let violations = tally
+            .violations
+            .iter()
+            .map(|(name, (runs, seed))| json!({"name": name, "runs": runs, "seed": seed}));
+        json!({
+            "seeds": {"from": sweep.seeds.start, "to": sweep.seeds.end},
+            "threads": self.asked.question.budget.threads(),
+            "seconds": sweep.seconds,
+            "events": tally.events,
+            "crashes": tally.crashes,
+            "restarts": tally.restarts,
+            "lost": tally.lost,
+            "lies": tally.lies,
+            "broken": tally.broken,
+            "undone": tally.undone,
+            "unsettled": tally.unsettled,
+            "violations": Json::from_iter(violations),
+            "first_failure": sweep.first_failure,
+            "rounds": histogram(&tally.rounds, 1.0),
+            "messages": histogram(&tally.messages, 1.0),
+            "ms": histogram(&tally.ticks, TICKS_PER_MS as f64),
+            "expected": sweep.expected,
+            "expected_exact": sweep.is_exact,
+            "met": self.faults_by_rule(&tally.met),
+        })
+    }
+}
+
+fn histogram(all: &Histogram, scale: f64) -> Json {
+    let [p50, p95, p99] = [50, 95, 99].map(|percent| all.percentile(percent) as f64 / scale);
+    let counts =
+        Json::from_iter(all.counts().map(|(number, count)| json!([number as f64 / scale, count])));
+    let (runs, mean, max) = (all.runs(), all.mean() / scale, all.max() as f64 / scale);
+    json!({
+        "runs": runs, "mean": mean, "p50": p50, "p95": p95, "p99": p99, "max": max, "counts": counts
+    })
+}
+
+fn judgment(Judgment { required, outcome, witness, remark }: &Judgment) -> Json {
+    let witness = witness.as_ref().filter(|_| *outcome == Outcome::Violated).map(|it| {
+        let processes = Json::from_iter(it.processes.iter().map(|id| format!("p{id}")));
+        json!({"processes": processes, "because": it.because, "found": remark})
+    });
+    let verdict = if *outcome == Outcome::Proved { Outcome::Holds } else { *outcome }.word();
+    let Required { name, promised, .. } = required;
+    json!({"name": name, "promised": promised, "verdict": verdict, "witness": witness})
+}
+
+fn process((summary, id): (&ProcessSummary, u16)) -> Json {
+    let at = summary.output.as_ref().map(|(_, at)| match *at {
+        Moment::Round(round) => json!({"round": round}),
+        Moment::Time(ticks) => json!({"ms": ticks as f64 / TICKS_PER_MS as f64}),
+    });
+    let mut process = json!({
+        "id": format!("p{id}"),
+        "faulty": summary.fault.is_some_and(|fault| fault != Fault::Flip),
+        "fault": summary.fault.map(|fault| fault.to_string()),
+        "input": summary.input,
+        "output": summary.output.as_ref().map(|(output, _)| output),
+        "at": at,
+    });
+    summary.leads.iter().for_each(|leads| process["leads"] = json!(leads));
+    process
+}
+
+fn all_sizes(all: &AllSizes) -> Json {
+    let lemma =
+        |it: &Lemma| json!({"statement": it.statement, "case": it.supposition, "steps": it.steps});
+    json!({
+        "proved_for": all.proved.map(|sizes| sizes.to_string()),
+        "except": all.uncovered,
+        "thresholds": all.threshold.clone().unwrap_or_default().1,
+        "lemmas": Json::from_iter(all.lemmas.iter().map(lemma)),
+        "queries": all.queries,
+    })
+}
+
+/// Renders the decision probabilities as JSON. Fractions are strings, since JSON numbers are
+/// inexact.
+fn probabilities_json(probabilities: &DecisionProbabilities) -> Json {
+    let by = |by: &RoundDecisionProbability| {
+        json!({
+            "round": by.round,
+            "least": by.min.to_string(),
+            "greatest": by.max.to_string(),
+            "about": [by.min.to_f64(), by.max.to_f64()],
+        })
+    };
+    json!({
+        "by_round": probabilities.by_round.iter().map(by).collect::<Vec<Json>>(),
+        "exact": probabilities.is_exact(),
+        "states": probabilities.states,
+        "transitions": probabilities.transitions,
+        "omission": probabilities.collision_probability,
+    })
+}
+
+/// Encodes a run count as an integer if it is below 2^53, and otherwise as a float.
+pub fn runs_json(runs: u128) -> Json {
+    match u64::try_from(runs) {
+        Ok(runs) if runs < 1 << 53 => json!(runs),
+        _ => json!(runs as f64),
+    }
+}

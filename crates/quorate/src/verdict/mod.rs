@@ -1,0 +1,267 @@
+//! What a verdict says, and its forms as text and as JSON.
+
+mod json;
+mod note;
+mod statistics;
+mod summary;
+
+use std::sync::Arc;
+
+use quorate_kernel::{Group, Problem as _, Process, Timing};
+use quorate_problems::Consensus;
+use quorate_trace::{Outcome, Trace};
+
+pub use self::json::runs_json;
+pub use self::note::{Note, Survival};
+pub use self::statistics::{FaultsByRule, SearchStatistics, Statistics, SweepStatistics};
+use crate::engine::SWEEP_RUNS;
+use crate::evidence::{Evidence, Scope, Stop};
+use crate::experiment::{Experiment, Required};
+use crate::judge::Verdict;
+use crate::question::{Bounds, Method, Question, Sweep};
+use crate::run::{Run, Witness};
+
+/// The contents of a [`Verdict`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Report {
+    /// The question that it answers.
+    pub asked: Experiment,
+    /// The weakest outcome of the requirements.
+    pub outcome: Outcome,
+    /// The outcome of each requirement.
+    pub requirements: Vec<Judgment>,
+    /// The index of the requirement that `run` is shown for.
+    pub(crate) shown: Option<usize>,
+    /// The simplest violation that was found, or the run that was asked for, or an example.
+    pub run: Option<Arc<Run>>,
+    /// Why the plan was not carried out whole. The rest of it might have found a violation.
+    pub cut_short: Option<Stop>,
+    /// The bounds of its search, if the question has any: those that are given, and the defaults.
+    pub(crate) bounds: Bounds,
+    /// The work behind it.
+    pub statistics: Statistics,
+    /// What else there is to know.
+    pub notes: Vec<Note>,
+}
+
+/// The outcome of one requirement.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Judgment {
+    /// The requirement.
+    pub required: Required,
+    /// Its outcome.
+    pub outcome: Outcome,
+    /// What violates it, or what is still to happen at the end of a single run.
+    pub witness: Option<Witness>,
+    /// What the outcome rests on, for people: `in all 20 states`.
+    pub remark: String,
+}
+
+impl Report {
+    /// Returns the violation that its run shows.
+    pub fn violation(&self) -> Option<&Judgment> {
+        self.requirements.get(self.shown?)
+    }
+
+    /// Returns the names of the requirements with this outcome.
+    pub fn names(&self, outcome: Outcome) -> Vec<&'static str> {
+        self.requirements
+            .iter()
+            .filter(|it| it.outcome == outcome)
+            .map(|it| it.required.name)
+            .collect()
+    }
+
+    /// Returns the names of the requirements that some run violates.
+    pub fn violated(&self) -> Vec<&'static str> {
+        self.names(Outcome::Violated)
+    }
+
+    /// Returns true if it is neither violated nor inconclusive.
+    pub fn is_clean(&self) -> bool {
+        matches!(self.outcome, Outcome::Proved | Outcome::NoViolation | Outcome::Holds)
+    }
+
+    /// Returns the events of its run.
+    pub fn trace(&self) -> Option<&Trace> {
+        self.run.as_ref()?.trace.as_ref()
+    }
+
+    /// Returns the number of distinct states of its search, if it had one.
+    pub fn states(&self) -> Option<u64> {
+        self.statistics.search.as_ref().map(|search| search.states)
+    }
+
+    /// Returns what its first line names: the experiment of the violation, or else the asked one.
+    pub fn subject(&self) -> &Experiment {
+        self.shown.and(self.run.as_ref()).map_or(&self.asked, |run| &run.experiment)
+    }
+
+    /// Returns the command that gives this verdict again.
+    pub fn reproduce(&self) -> String {
+        // A replayed run has the command that made it.
+        if let Some(trace) = self.trace().filter(|trace| !trace.header.reproduce.is_empty()) {
+            return trace.header.reproduce.clone();
+        }
+        self.again().command()
+    }
+
+    /// Returns the question that gives this verdict again, unless it is that of a replay.
+    pub fn again(&self) -> Question {
+        let (asked, mut again) = (
+            &self.asked.question,
+            Question { bounds: self.bounds.clone(), ..self.asked.explicit() },
+        );
+        if let Some(origin) = asked.origin.as_ref().filter(|origin| !origin.is_changed) {
+            again = Question::default().method(asked.method).protocol(&origin.name);
+        }
+        // The budget decides how much the portfolio does.
+        again.budget.budget = asked
+            .budget
+            .budget
+            .filter(|_| asked.method == Method::Check && !self.asked.is_bounded());
+        if let Some(seed) = self.statistics.sweep.as_ref().and_then(|sweep| sweep.first_failure) {
+            let needed = seed.wrapping_sub(self.asked.seed()).saturating_add(1);
+            again.sweep.runs = again.sweep.runs.or((needed > SWEEP_RUNS).then_some(needed));
+        }
+        again
+    }
+
+    /// Returns the shortest question that gives the run which a check or a sweep has found.
+    pub fn found_run(&self) -> Option<Question> {
+        let run = self.run.as_ref().filter(|_| self.asked.question.method != Method::Run)?;
+        let Some(seed) = self.statistics.sweep.as_ref().and_then(|sweep| sweep.first_failure)
+        else {
+            return run.trace.as_ref().and_then(|_| run.question().ok());
+        };
+        let sweep =
+            Sweep { no_minimise: self.asked.question.sweep.no_minimise, ..Sweep::default() };
+        Some(Question { sweep, ..self.asked.explicit() }.seed(seed).runs(1))
+    }
+
+    /// Adds the statistics and the notes. Of the searches, only the `main` one is described.
+    pub(crate) fn annotate(
+        &mut self,
+        evidence: &[Evidence],
+        main: Option<&Evidence>,
+        left_out: Vec<&'static str>,
+    ) {
+        let is_main = |one: &Evidence| main.is_some_and(|main| std::ptr::eq(main, one));
+        if let Some(main) = main.filter(|_| self.asked.is_bounded()) {
+            self.bounds.clone_from(&main.experiment.question.bounds);
+        }
+        self.notes = self.premises();
+        self.notes.extend(self.run.iter().flat_map(|run| run.notes.clone()));
+        for one in evidence
+            .iter()
+            .filter(|it| is_main(it) || self.shown.is_none() && it.statistics.search.is_none())
+        {
+            self.statistics.add(&one.statistics);
+            let is_apt = |it: &&Note| {
+                self.outcome != Outcome::Inconclusive || !matches!(it, Note::AlsoProved { .. })
+            };
+            self.notes.extend(one.notes.iter().filter(is_apt).cloned());
+        }
+        self.statistics.seconds = self.asked.started.elapsed().as_secs_f64();
+        let finished = evidence
+            .iter()
+            .filter(|it| matches!(it.scope, Scope::Rounds(_)) && it.stopped.is_none());
+        let mut others = Vec::new();
+        for group in finished.map(|it| it.experiment.group).filter(|it| *it != self.asked.group) {
+            others.extend((!others.contains(&group)).then_some(group));
+        }
+        if self.shown.is_none() {
+            self.notes.extend((!others.is_empty()).then_some(Note::AlsoSearched(others)));
+            self.notes.extend((!left_out.is_empty()).then_some(Note::LeftOut(left_out)));
+        }
+        let reproduce = self.reproduce();
+        if let Some(trace) = self.run.as_mut().and_then(|run| Arc::make_mut(run).trace.as_mut()) {
+            trace.header.reproduce = reproduce;
+        }
+    }
+
+    /// Returns the notes without which the outcome would be misunderstood.
+    fn premises(&self) -> Vec<Note> {
+        let (subject, Question { method, group: given, .. }) =
+            (self.subject(), &self.asked.question);
+        let (own, group, is_of_many) = (&subject.descriptor, subject.group, *method != Method::Run);
+        let (name, bound) = (own.name, own.bound.text);
+        let fewest = (group.n..=group.n.saturating_mul(16))
+            .find(|&n| (own.bound.admits)(Group { n, ..group }));
+        let is_one_size = self.shown.is_some() || !self.asked.question.is_about_all_sizes();
+        let is_live =
+            |it: &Judgment| it.required.class.is_liveness() && it.outcome != Outcome::NotTested;
+        let is_clean = self.is_clean() && is_of_many && is_one_size;
+        let is_stuck = self.violation().is_some_and(is_live) && own.problem == Consensus::NAME;
+        let lacks_input = |who: &Process| {
+            self.run.as_ref().is_some_and(|run| {
+                let plan = run
+                    .plan
+                    .as_ref()
+                    .filter(|_| is_stuck && run.processes[who.index()].fault.is_none());
+                plan.is_some_and(|plan| plan.requests.iter().all(|request| request.process != *who))
+            })
+        };
+        let idle: Vec<Process> = group.processes().filter(lacks_input).collect();
+        let notes = [
+            (subject.assumptions().timing != subject.timing()).then_some(Note::BreaksSynchrony),
+            (!idle.is_empty()).then_some(Note::NoInput(idle)),
+            subject.mutant.as_ref().map(|mutant| Note::Mutant(mutant.text.to_string())),
+            (is_one_size && subject.is_outside_bound()).then_some(match fewest == Some(group.n) {
+                true => Note::WorseFaults { name, tolerated: own.faults },
+                false => Note::OutsideBound { name, bound, f: group.f, fewest },
+            }),
+            (self.asked.timing() > own.timing && self.shown.is_some())
+                .then_some(Note::WeakerTiming { name, assumed: own.timing }),
+            (is_clean && group.f == 0 && given.f.is_none() && group.n > 1)
+                .then_some(Note::NothingFails),
+            (is_clean
+                && subject.timing() == Timing::Partial
+                && self.requirements.iter().any(is_live))
+            .then_some(Note::NeedsGst),
+            (subject.is_user_defined && is_of_many && !quorate_fuzzer::is_optimised())
+                .then_some(Note::Unoptimised),
+        ];
+        notes.into_iter().flatten().collect()
+    }
+}
+
+impl Verdict {
+    /// Asserts that every run within the bounds was searched, and none violates a requirement.
+    ///
+    /// # Panics
+    /// Otherwise.
+    #[track_caller]
+    pub fn assert_proved(&self) {
+        self.expect(self.outcome == Outcome::Proved, "a proof");
+    }
+
+    /// Asserts that no violation was found.
+    ///
+    /// # Panics
+    /// If a requirement is violated, or the outcome is inconclusive.
+    #[track_caller]
+    pub fn assert_no_violation(&self) {
+        self.expect(self.is_clean(), "no violation");
+    }
+
+    /// Asserts that the requirement `name` is violated.
+    ///
+    /// # Panics
+    /// Unless some run violates it.
+    #[track_caller]
+    pub fn assert_violated(&self, name: &str) {
+        self.expect(self.violated().contains(&name), &format!("a violation of {name}"));
+    }
+
+    #[track_caller]
+    fn expect(&self, is_so: bool, what: &str) {
+        if !is_so {
+            // The text has its scenario only if it is written before the panic.
+            let text = self.to_string();
+            panic!("expected {what}\n{text}");
+        }
+    }
+}

@@ -1,0 +1,331 @@
+//! What there is to know beside the outcome.
+// The sentence of a variant explains it.
+#![allow(missing_docs)]
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use derive_more::Display;
+use quorate_all_sizes::Sizes;
+use quorate_kernel::{Faults, Group, Process, Timing};
+use quorate_trace::text::{grouped, ms_text, plural};
+
+use crate::engine::SEARCHED_MAX;
+use crate::experiment::Experiment;
+use crate::question::{Keyword, Question};
+use crate::script::{Message, Strategy};
+
+/// A fact about a verdict. It displays as a sentence for people; code matches on the variant.
+#[derive(Clone, Debug, Display)]
+#[non_exhaustive]
+pub enum Note {
+    // The question.
+    #[display("The error: it {_0}.")]
+    Mutant(String),
+    #[display("{name} needs {bound}{}.", each(fewest, "",
+        |n| format!(": with f = {f}, that is {n} processes")))]
+    OutsideBound { name: &'static str, bound: &'static str, f: u16, fewest: Option<u16> },
+    #[display("The faults that {name} is made for: {}.", tolerated.name())]
+    WorseFaults { name: &'static str, tolerated: Faults },
+    #[display("The timing that {name} is made for: {}.", assumed.name())]
+    WeakerTiming { name: &'static str, assumed: Timing },
+    #[display("A scripted delay, pause or clock breaks the bounds of synchrony.")]
+    BreaksSynchrony,
+    #[display("No input was given to {}.", and(_0))]
+    NoInput(Vec<Process>),
+    #[display("This holds if no process fails. To let one crash, add -f 1.")]
+    NothingFails,
+    #[display(
+        "Liveness is judged only where the network settles (GST). Otherwise it need not \
+        hold: ask with --timing asynchronous and --require."
+    )]
+    NeedsGst,
+    #[display("Not judged, since not promised here: {}. To judge: --require {}.", _0.join(", "),
+        _0.join(","))]
+    LeftOut(Vec<&'static str>),
+    #[display(
+        "No option says what happens, so this example was shown: {_0}. Any option of your own \
+        replaces all of these."
+    )]
+    Example(Box<Question>),
+    #[display(
+        "The engines were built without optimisation, and are about ten times slower. Put \
+        `opt-level = 3` below `[profile.dev.package.\"*\"]` in your Cargo.toml."
+    )]
+    Unoptimised,
+
+    // One run.
+    #[display("Replayed: every event is as it was.")]
+    Replayed,
+    #[display("The run is too long to be drawn or saved.")]
+    TooLong,
+    #[display(
+        "The protocol assumes synchronous rounds, but {_0} messages arrived outside their round."
+    )]
+    LateMessages(u64),
+    #[display("The run was cut off after {}: it may never end.", count(*_0, "event"))]
+    Truncated(u64),
+    #[display("The run had not ended by {}, and is judged as if it never would. If the protocol \
+        needs longer, raise Protocol::recovery_ticks.", ms_text(*_0))]
+    GivenUp(u64),
+    #[display("The run stopped at {}. Pending liveness requirements were not judged.",
+        ms_text(*_0))]
+    EndedEarly(u64),
+    #[display("there is no message {_0} in this run: p{} sends fewer to p{}, counted from 0",
+        _0.from, _0.to)]
+    NeverSent(Message),
+    #[display("All processes had decided by {}, so a failure at {} changes nothing. Let it happen \
+        earlier.", ms_text(*done), ms_text(*first))]
+    FaultTooLate { done: u64, first: u64 },
+    #[display("All requests were done by {}. To show who serves requests after the last failure, \
+        {who} gets a request for {value} at {} (--request chooses another request).",
+            ms_text(*done), ms_text(*at))]
+    LateRequest { done: u64, who: Process, value: String, at: u64 },
+    #[display("Nobody leads at the end: {who} led term {term} and crashed at {}.", ms_text(*at))]
+    Leaderless { who: Process, term: String, at: u64 },
+    #[display("p{liar} is caught by {}: it {evidence}.", and(by))]
+    Caught { liar: u16, by: Vec<Process>, evidence: String },
+    #[display("{survival}: {}.", requirements.join(", "))]
+    Flip { survival: Survival, requirements: Vec<&'static str> },
+    #[display("No bit flipped: the process had crashed, or had no bit to flip in that round.")]
+    NoFlip,
+    #[display("The worst that {} can do was searched for, and this is it.", and(_0))]
+    WorstFound(Vec<Process>),
+    #[display("No lie of {} that breaks a requirement was found in time.", and(_0))]
+    WorstNotFound(Vec<Process>),
+    #[display("No lie of {} breaks a requirement (all {} were tried).", and(traitors),
+        grouped(*runs))]
+    HarmlessLies { traitors: Vec<Process>, runs: u128 },
+    #[display(
+        "The worst lie is searched for only if no other fault is given and n is at most {}.",
+        SEARCHED_MAX
+    )]
+    WorstNotSearched,
+    #[display("The run shown is an example, with the strategy {}.", _0.word())]
+    ExampleOfLies(Strategy),
+    #[display("{} has no opportunity to lie.", and(_0))]
+    CannotLie(Vec<Process>),
+
+    // A search.
+    #[display("This is a shortest run within the bounds: {}.", count(*_0 as u64, "step"))]
+    Shortest(usize),
+    #[display("After {}, a cycle of {} can repeat for ever{}. Every message that must arrive does, \
+        and every running timer fires.", count(*prefix as u64, "step"), count(*steps as u64,
+            "step"),
+        each((*shift > 0).then_some(shift), "",
+            |it| format!(", with rounds higher by {it} each time")))]
+    Cycle { prefix: usize, steps: usize, shift: u32 },
+    #[display("With {}, the last decision comes in round {round} at the latest (promised: \
+        {promised}).", count(*failures, "failure"))]
+    Slowest { failures: u16, round: u16, promised: u16 },
+    #[display("Also searched: {}.", groups(_0))]
+    AlsoSearched(Vec<Group>),
+    #[display("No {} happened in any run, so nothing is proved.", _0.join(" and no "))]
+    AbsentFaults(Vec<&'static str>),
+    #[display(
+        "The protocol declares no lies. Traitors sent {sent}. For a proof, list all lies in \
+            `{function}`."
+    )]
+    UndeclaredLies { sent: &'static str, function: &'static str },
+    #[display(
+        "After GST a search fires a timer only when no message is in flight. Let the protocol \
+        pause before it asks again, or take --timing asynchronous or `quorate sweep`."
+    )]
+    BlockedTimers,
+    #[display("No run reached the bound of --rounds. It applies to the result of Protocol::round.")]
+    RoundsUnreached,
+    #[display(
+        "Twins send only messages that a correct process could send. Another lie may still \
+        break a requirement: `--adversary messages` tries them all."
+    )]
+    Twins,
+    #[display(
+        "The multicasts of different senders do not affect each other, so each sender was \
+        searched alone. --no-reduction searches them together."
+    )]
+    PerSender,
+    #[display(
+        "The observations contain timestamps. A search models their order, but not durations."
+    )]
+    Timestamps,
+    #[display("The simulator agrees: no violation in {} within these bounds.", count(*_0,
+        "random run"))]
+    SimulatorAgrees(u64),
+    #[display("A random run has a violation that the search missed: {_0}.")]
+    Missed(&'static str),
+    #[display("The search was resumed from {}. The time is that of this part alone.", _0.display())]
+    Resumed(PathBuf),
+    #[display("The search is saved in {}. To continue it: {}", _0.display(), _1.command())]
+    Saved(PathBuf, Box<Question>),
+    #[display("The search could not be saved in {}: {_1}.", _0.display())]
+    SaveFailed(PathBuf, std::io::ErrorKind),
+    #[display("The search {_1}, so it was not saved in {}.", _0.display())]
+    Unsaved(PathBuf, &'static str),
+    #[display(
+        "No initial state was found from which both decisions are possible for so long. Give \
+        other inputs, or a larger f: a silent process, or the order of timers, must be able to \
+        change the decision."
+    )]
+    NotBivalent,
+    #[display(
+        "The run was kept undecided for {steps} steps. No pending event waited for more than \
+            {wait} of them."
+    )]
+    Bivalent { steps: usize, wait: usize },
+    #[display("From the {} of the run: {}.", if *after > 0 { "end" } else { "beginning" },
+        each(results, ", or ", |it| format!("{} in {} steps", it.0, it.1)))]
+    Reachable { after: usize, results: Vec<(String, usize)> },
+
+    // Random runs.
+    #[display("The failing run of seed {seed} was minimised: from {} faults and {} requests to {} \
+        and {}.", before.0, before.1, after.0, after.1)]
+    Minimised { seed: u64, before: (usize, usize), after: (usize, usize) },
+    #[display("The time was up after {done} of {all} runs.")]
+    RunsMade { done: u64, all: u64 },
+    #[display("Liveness was not judged in {} that had to be cut off.", count(*_0, "run"))]
+    Unsettled(u64),
+    #[display("Seeds {} to {} are missing: run part {} again, with the same --results FILE.",
+        seeds.start, seeds.end - 1, each(parts, ", ", |part| format!("{part}/{shards}")))]
+    SeedsMissing { seeds: std::ops::Range<u64>, parts: Vec<u64>, shards: u64 },
+    #[display("{} and {} have the same seeds: they count once.", _0.display(), _1.display())]
+    SameSeeds(PathBuf, PathBuf),
+    #[display("The protocol terminates only with probability 1. Share of the random runs in which \
+        all had decided, by round: {}.", each(_0, ", ", |it| format!("{}: {:.1} %", it.0, it.1)))]
+    DecidedByRound(Vec<(u64, f64)>),
+    #[display("The random runs include {} of the question, with n = {}, f = {}{}{}.",
+        plural(*count as u128, "variation"), span(n), span(f),
+        if keys.is_empty() { "" } else { ", and other values of " }, each(keys, ", ",
+            String::clone))]
+    Variations { count: usize, n: BTreeSet<u16>, f: BTreeSet<u16>, keys: BTreeSet<String> },
+    #[display("The run is of a variation of the question: {_0}.")]
+    Variation(Box<Question>),
+    #[display(
+        "The scheduler sees each common coin once a process has asked for it. In every round \
+        of the cycle it has an answer to either result. The run shows one sequence of coins."
+    )]
+    CoinGame,
+
+    // All sizes.
+    #[display("It is also proved for {sizes}{}: {}", except_for(except), question.command())]
+    AlsoProved { sizes: Sizes, except: Vec<&'static str>, question: Box<Question> },
+    #[display("Another size may break: there is no proof for {_0}. See {}", _1.command())]
+    OtherSizeMayBreak(Sizes, Box<Question>),
+    #[display(
+        "{_0} formulas of the form (an + bf + c)/d were tried. A process needs at least that many \
+            votes."
+    )]
+    Formulas(usize),
+    #[display(
+        "This is no proof of the protocol, whose ballots are unbounded. Check one size with -n \
+            and -f."
+    )]
+    OnlyQuorums,
+    #[display("A separate verifier has checked the {} of this proof.", count(*_0 as u64,
+        "refutation"))]
+    Verified(usize),
+    #[display(
+        "No bound n >= af + b with small a and b is proved, so the protocol's own was tried."
+    )]
+    NoWeakestBound,
+    #[display("No bound is weaker: a group needs n > f.")]
+    NoWeakerBound,
+    #[display("With one process fewer, n = {} and f = {}, {name} is violated: {because}.",
+        group.n, group.f)]
+    Tight { group: Group, name: &'static str, because: String },
+    #[display("The proof fails just outside this bound, but no run was found there.")]
+    NotShownTight,
+    #[display("Neither a proof nor a run was found for {}.", groups(_0))]
+    OpenSizes(Vec<Group>),
+    #[display("This is the smallest size that breaks{}.", each(_0, "",
+        |it| format!(": it is proved for {it}")))]
+    SmallestSize(Option<Sizes>),
+    #[display("A proof that fails is no violation: the method is not complete.")]
+    Incomplete,
+    #[display("Not written, since there is no proof: {}.", _0.display())]
+    NoCertificate(PathBuf),
+    #[display("wrote {}", _0.display())]
+    Wrote(PathBuf),
+}
+
+/// Where a requirement survives the flipped bits of some processes.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Display)]
+pub enum Survival {
+    #[display("Survives the flipped bit, even at {}, which was hit", and(_0))]
+    Everywhere(Vec<Process>),
+    #[display("Survives only if {}, which was hit, counts as faulty", and(_0))]
+    Elsewhere(Vec<Process>),
+    #[display("Does not survive the flipped bit")]
+    Nowhere,
+}
+
+impl Note {
+    /// Returns true if it tells how the engines worked, and not what the answer means.
+    pub fn is_detail(&self) -> bool {
+        matches!(
+            self,
+            Self::Shortest(_)
+                | Self::PerSender
+                | Self::SimulatorAgrees(_)
+                | Self::Minimised { .. }
+                | Self::Variations { .. }
+        )
+    }
+
+    /// Returns true if it says why the protocol may break, and so belongs beside the outcome.
+    pub fn is_cause(&self) -> bool {
+        matches!(
+            self,
+            Self::Mutant(_)
+                | Self::OutsideBound { .. }
+                | Self::WorseFaults { .. }
+                | Self::WeakerTiming { .. }
+                | Self::BreaksSynchrony
+                | Self::NoInput(_)
+                | Self::NothingFails
+        )
+    }
+
+    pub(crate) fn undeclared_lies(experiment: &Experiment) -> Self {
+        let sent = match experiment.descriptor.signed {
+            true => "only what they could sign as honest processes",
+            false => "what honest processes send in a sample of runs, with any value",
+        };
+        Self::UndeclaredLies {
+            sent,
+            function: if experiment.descriptor.in_rounds {
+                "Rounds::lies"
+            } else {
+                "Protocol::lies"
+            },
+        }
+    }
+}
+
+pub(super) fn count(count: impl Into<u128>, noun: &str) -> String {
+    plural(count.into(), noun).replace("crashs", "crashes")
+}
+
+pub(super) fn each<T>(
+    items: impl IntoIterator<Item = T>,
+    separator: &str,
+    text: impl Fn(T) -> String,
+) -> String {
+    items.into_iter().map(text).collect::<Vec<_>>().join(separator)
+}
+
+pub(super) fn except_for(names: &[&str]) -> String {
+    if names.is_empty() { String::new() } else { format!(", except for {}", names.join(", ")) }
+}
+
+fn and(processes: &[Process]) -> String {
+    each(processes, " and ", Process::to_string)
+}
+
+fn groups(all: &[Group]) -> String {
+    let more = if all.len() > 4 { format!("; and {} more", all.len() - 4) } else { String::new() };
+    each(all.iter().take(4), "; ", |it| format!("n = {}, f = {}", it.n, it.f)) + &more
+}
+
+fn span(all: &BTreeSet<u16>) -> String {
+    each(BTreeSet::from_iter(all.first().into_iter().chain(all.last())), " to ", u16::to_string)
+}

@@ -1,0 +1,89 @@
+//! Asks generated protocols through [`quorate::ask`], with options drawn at random, and compares
+//! each answer with the reference checker (`docs/verification.md`).
+//!
+//! `QUORATE_SEEDS=7..9` selects the cases.
+#![expect(clippy::print_stdout, reason = "a long run reports as it goes")]
+
+mod built_in;
+mod case;
+mod network;
+mod options;
+mod round_trip;
+mod rounds;
+
+use std::collections::BTreeMap;
+
+use quorate::prelude::*;
+use quorate::question::{KEYS, Keyword, Section};
+use quorate::{Catalogue, Method};
+
+use crate::case::Case;
+
+/// How often each key, method and outcome has occurred.
+type Tally = BTreeMap<&'static str, u64>;
+
+/// Asks the question of a case, and checks all of its answer.
+fn compare(catalogue: &Catalogue, case: &Case) -> Verdict {
+    let verdict = quorate::ask(catalogue, &case.question).expect("the question is valid");
+    case.assert_agrees(&verdict);
+    if let Some(trace) = verdict.trace() {
+        options::assert_kept(&case.question, trace);
+        round_trip::assert_repeatable(catalogue, &verdict);
+    }
+    verdict
+}
+
+fn assert_agreement(seeds: impl IntoIterator<Item = u64>) -> Tally {
+    let (mut catalogue, mut tally) = (Catalogue::known().clone(), Tally::new());
+    for seed in seeds {
+        let case = Case::draw(seed);
+        catalogue.add(case.entry.clone());
+        let mut seen = vec!["cases", case.question.method.word()];
+        seen.extend(case.question.entries().map(|(key, _)| key.name));
+        seen.extend(case.question.script.iter().map(|event| event.kind()));
+        seen.extend(case.is_decisive.then_some("decisive"));
+        match quorate::contain(|| compare(&catalogue, &case)) {
+            Ok(verdict) => {
+                seen.extend(verdict.requirements.iter().map(|it| it.outcome.word()));
+                seen.extend(verdict.cut_short.filter(|_| case.is_decisive).map(|_| "cut short"));
+            }
+            Err(why) => {
+                println!("seed {seed}: {}\n  {why}", case.question.command());
+                seen.push("disagreements");
+            }
+        }
+        seen.into_iter().for_each(|word| *tally.entry(word).or_default() += 1);
+        if tally["cases"].is_multiple_of(5_000) {
+            println!("{tally:?}");
+        }
+    }
+    assert_eq!(tally.get("disagreements"), None, "{tally:?}");
+    tally
+}
+
+#[test]
+fn generated_protocols_get_the_verdicts_of_the_reference() {
+    if let Ok(seeds) = std::env::var("QUORATE_SEEDS") {
+        let (first, end) = seeds.split_once("..").expect("it is a range");
+        assert_agreement(first.parse().expect(first)..end.parse().expect(end));
+        return;
+    }
+    let cases = if std::env::var_os("QUORATE_LONG").is_some() { 100_000 } else { 150 };
+    let tally = assert_agreement(0..cases);
+    // The comparison means something only while the questions and the answers are varied.
+    let keys = KEYS.iter().filter(|key| matches!(key.section, Section::Model | Section::Bounds));
+    for key in keys.map(|key| key.name).chain(["inputs", "traitor", Method::Sweep.word()]) {
+        assert!(tally.contains_key(key), "no question has {key}");
+    }
+    assert!(["proved", "violated", "decisive"].iter().all(|it| tally[it] > cases / 2), "{tally:?}");
+}
+
+#[test]
+fn a_process_that_stops_at_a_flipped_bit_does_not_count_as_omitting() {
+    assert_agreement([5_112]);
+}
+
+#[test]
+fn a_strongly_fair_lasso_takes_a_timer_that_is_renewed() {
+    assert_agreement([1_727]);
+}

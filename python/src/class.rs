@@ -1,0 +1,155 @@
+//! Asks the library about a Python class, and checks what the verdict rests on.
+
+use std::ops::ControlFlow;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, Once, Weak, mpsc};
+use std::time::Duration;
+
+use pyo3::prelude::*;
+use quorate::script::{Event, Lie, Strategy};
+use quorate::trace::Trace;
+use quorate::verdict::Note;
+use quorate::{Catalogue, CatalogueEntry, Error, Method, Progress, Question, Verdict};
+use quorate_simulator::watchdog::watch;
+
+use crate::entry::entry;
+use crate::failure::Failure;
+use crate::session::{Session, lock};
+
+/// How long to wait for Python's lock. A handler that is stuck in a built-in function keeps it.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The session of the latest question. The package asks one at a time.
+static LATEST: Mutex<Weak<Session>> = Mutex::new(Weak::new());
+
+fn on_progress(progress: Progress) -> ControlFlow<()> {
+    let Some(session) = lock(&LATEST).upgrade() else { return ControlFlow::Continue(()) };
+    *lock(&session.progress) = progress.to_string();
+    if session.is_stopped() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+}
+
+/// The handlers of a stopped session all fail, which can make an engine panic.
+fn hide_panics_of_stopped_sessions() {
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let hook = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |panic| {
+            if !lock(&LATEST).upgrade().is_some_and(|session| session.is_stopped()) {
+                hook(panic);
+            }
+        }));
+    });
+}
+
+/// Lets the engines work. If the session is stopped meanwhile, their result is discarded.
+pub(crate) fn in_session<T>(
+    session: &Arc<Session>,
+    work: impl FnOnce() -> quorate::Result<T>,
+) -> Result<T, Failure> {
+    *lock(&LATEST) = Arc::downgrade(session);
+    quorate::set_progress_handler(on_progress);
+    hide_panics_of_stopped_sessions();
+    let result = catch_unwind(AssertUnwindSafe(work));
+    match (session.take_error(), result) {
+        (Some(error), _) => Err(error.into()),
+        _ if session.is_stopped() => {
+            Err(Error::Unfinished("the question was stopped".into()).into())
+        }
+        (None, Ok(result)) => Ok(result?),
+        (None, Err(_)) => Err(Error::Defect("an engine has panicked".into()).into()),
+    }
+}
+
+/// A class under test, for one question. Its methods are called without Python's lock.
+pub(crate) struct Class {
+    pub(crate) session: Arc<Session>,
+    /// The `Subject` of `_subject.py`.
+    pub(crate) subject: Py<PyAny>,
+}
+
+impl Class {
+    pub(crate) fn entry(&self) -> PyResult<CatalogueEntry> {
+        Python::attach(|py| entry(&self.session, self.subject.bind(py)))
+    }
+
+    /// Returns the verdict, and the notes that only a class has.
+    pub(crate) fn ask(
+        &self,
+        catalogue: &Catalogue,
+        question: &Question,
+    ) -> Result<(Verdict, Vec<String>), Failure> {
+        let (catalogue, mut question) = (catalogue.clone(), question.clone());
+        if flips_bits(&question) {
+            let text = "a Python object has no layout in bits: leave out flips and protect";
+            return Err(Error::question(text).into());
+        }
+        self.session.must_be_finite.store(question.method == Method::Check, Ordering::Relaxed);
+        // Handlers take turns on Python's lock, so more threads seldom help.
+        question.budget.threads.get_or_insert(1);
+        self.answer(question.model.fifo, || {
+            let budget = question.budget.budget;
+            let ask = move || quorate::ask_unwatched(&catalogue, &question);
+            // Attaching once keeps the thread's state in Python. Otherwise each step makes one.
+            let watched = watch(budget, || Python::attach(|py| py.detach(ask)));
+            watched.map_err(|stuck| Error::Unfinished(stuck.to_string()))?
+        })
+    }
+
+    pub(crate) fn replay(
+        &self,
+        catalogue: &Catalogue,
+        trace: &Trace,
+    ) -> Result<(Verdict, Vec<String>), Failure> {
+        let is_fifo = trace.header.time.as_ref().is_some_and(|time| time.fifo);
+        self.answer(is_fifo, || quorate::replay(catalogue, trace))
+    }
+
+    fn answer(
+        &self,
+        is_fifo: bool,
+        work: impl FnOnce() -> quorate::Result<Verdict>,
+    ) -> Result<(Verdict, Vec<String>), Failure> {
+        if is_fifo {
+            Python::attach(|py| self.subject.setattr(py, "is_fifo", true))?;
+        }
+        let verdict = match in_session(&self.session, work) {
+            Err(Failure::Library(Error::Unfinished(why))) => return Err(self.give_up(why)),
+            result => result?,
+        };
+        let raised = verdict.requirements.iter().find(|it| it.required.name == "no-exception");
+        let because = raised.and_then(|it| Some(&it.witness.as_ref()?.because));
+        let facts = (verdict.outcome.word(), self.session.largest_counter(), because);
+        let own: Vec<String> =
+            Python::attach(|py| self.subject.call_method1(py, "conclude", facts)?.extract(py))?;
+        let translated = verdict.notes.iter().filter_map(|note| match note {
+            Note::GivenUp(_) => Some("Protocol::recovery_ticks is the class attribute recovery_ms"),
+            Note::RoundsUnreached => Some("Protocol::round is self.round"),
+            _ => None,
+        });
+        let notes = translated.map(|text| format!("In Python, {text}.")).chain(own).collect();
+        Ok((verdict, notes))
+    }
+
+    /// Cancels the handlers that still run. Python's error has the line at which one was.
+    fn give_up(&self, why: String) -> Failure {
+        self.session.stop();
+        let ((sender, raised), text) = (mpsc::channel(), why.clone());
+        let cancel = |py: Python<'_>| {
+            py.import("quorate._engine")?.call_method1("refuse_endless", (text,)).map(drop)
+        };
+        std::thread::spawn(move || sender.send(Python::attach(cancel)));
+        match raised.recv_timeout(LOCK_TIMEOUT) {
+            Ok(Err(error)) => error.into(),
+            _ => Error::Unfinished(why).into(),
+        }
+    }
+}
+
+fn flips_bits(Question { model, script, .. }: &Question) -> bool {
+    let is_flip = |event: &Event| match event {
+        Event::Traitor { strategy, .. } => *strategy == Strategy::Flip,
+        _ => matches!(event, Event::Flip { .. } | Event::Lie { content: Lie::Flip(_), .. }),
+    };
+    model.max_flips.is_some() || model.protect.is_some() || script.iter().any(is_flip)
+}

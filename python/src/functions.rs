@@ -1,0 +1,193 @@
+//! What the functions `check`, `sweep`, `run` and `replay` call: keywords in, and a verdict out.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use pyo3::prelude::*;
+use quorate::question::{KEYS, Key, Keyword};
+use quorate::trace::text::hint;
+use quorate::{Catalogue, Error, Method, Question, Verdict};
+use quorate_cli::report::Answer;
+use quorate_cli::trace_files::{check_files, read_trace, unfit, write_outputs};
+use quorate_terminal::file_io::check_outputs;
+use quorate_terminal::output::OutputArgs;
+use serde_json::{Map, Value as Json, json};
+
+use crate::class::{Class, in_session};
+use crate::failure::{Failure, exception};
+use crate::session::{Session, lock};
+
+/// How an answer is shown: `Output` of `_engine.py`.
+#[derive(FromPyObject)]
+struct Output {
+    svg: Option<PathBuf>,
+    html: Option<PathBuf>,
+    trace: Option<PathBuf>,
+    quiet: bool,
+    verbose: bool,
+    point_of_no_return: bool,
+    as_commands: bool,
+}
+
+impl Output {
+    fn args(&self) -> OutputArgs {
+        let [svg, html, trace] = [&self.svg, &self.html, &self.trace].map(Clone::clone);
+        OutputArgs {
+            svg,
+            html,
+            trace,
+            quiet: self.quiet,
+            verbose: self.verbose,
+            ..OutputArgs::default()
+        }
+    }
+}
+
+/// A verdict in each of its forms: the arguments of `Verdict` in `_verdict.py`.
+#[derive(IntoPyObject)]
+struct Forms {
+    text: String,
+    data: String,
+    svg: Option<String>,
+    page: Option<String>,
+    trace: Option<String>,
+}
+
+/// The engines for one question, which one thread answers while another watches.
+#[pyclass(frozen, module = "quorate._core")]
+pub(crate) struct Engine {
+    session: Arc<Session>,
+    class: Option<Class>,
+    catalogue: Catalogue,
+}
+
+#[pymethods]
+impl Engine {
+    #[new]
+    fn new(subject: Option<Py<PyAny>>) -> PyResult<Self> {
+        let (session, mut catalogue) = (Arc::default(), Catalogue::known().clone());
+        let class = subject.map(|subject| Class { session: Arc::clone(&session), subject });
+        if let Some(class) = &class {
+            catalogue.add(class.entry()?);
+        }
+        Ok(Self { session, class, catalogue })
+    }
+
+    /// Answers a question about a protocol or a scenario. `keywords` is a JSON object.
+    fn ask(
+        &self,
+        py: Python<'_>,
+        method: &str,
+        name: &str,
+        keywords: &str,
+        output: Output,
+    ) -> PyResult<Forms> {
+        let question = read(&self.catalogue, method, name, keywords).map_err(exception)?;
+        check_files(&question, &output.args()).map_err(exception)?;
+        py.detach(|| {
+            let (verdict, notes) = match &self.class {
+                Some(class) => class.ask(&self.catalogue, &question)?,
+                None => (
+                    in_session(&self.session, || quorate::ask(&self.catalogue, &question))?,
+                    Vec::new(),
+                ),
+            };
+            self.show(&verdict, notes, &output).map_err(exception)
+        })
+    }
+
+    /// Repeats the run of a trace.
+    fn replay(&self, py: Python<'_>, path: PathBuf, output: Output) -> PyResult<Forms> {
+        check_outputs(&output.args(), &[&path]).map_err(exception)?;
+        let trace = read_trace(&path).map_err(exception)?;
+        py.detach(|| {
+            let result = match &self.class {
+                Some(class) => class.replay(&self.catalogue, &trace),
+                None => in_session(&self.session, || {
+                    Ok((quorate::replay(&self.catalogue, &trace)?, Vec::new()))
+                }),
+            };
+            match result {
+                Ok((verdict, notes)) => self.show(&verdict, notes, &output).map_err(exception),
+                Err(Failure::Library(error)) => Err(exception(unfit(&path, error.into()))),
+                Err(Failure::Python(error)) => Err(error),
+            }
+        })
+    }
+
+    fn stop(&self) {
+        self.session.stop();
+    }
+
+    fn progress(&self) -> String {
+        lock(&self.session.progress).clone()
+    }
+}
+
+impl Engine {
+    /// Writes the files that are asked for, and makes every form now, since some run the protocol.
+    fn show(
+        &self,
+        verdict: &Verdict,
+        notes: Vec<String>,
+        output: &Output,
+    ) -> Result<Forms, quorate_cli::Failure> {
+        let (mut answer, trace) = (Answer::new(verdict), verdict.trace());
+        answer.notes = notes;
+        if output.point_of_no_return {
+            answer.find_point_of_no_return()?;
+        }
+        write_outputs(verdict, &output.args())?;
+        let data = answer.json().to_string();
+        match &self.class {
+            _ if output.as_commands => {}
+            Some(_) => answer.spell_with(|question| call(question, str::to_string)),
+            None => answer.spell_with(|question| call(question, |name| json!(name).to_string())),
+        }
+        Ok(Forms {
+            text: answer.text(&output.args(), false),
+            data,
+            svg: trace.map(quorate_diagram::svg),
+            page: trace.map(quorate_diagram::html),
+            trace: trace.map(quorate_diagram::json_lines),
+        })
+    }
+}
+
+fn keyword(key: &Key) -> String {
+    key.name.replace('-', "_")
+}
+
+fn read(
+    catalogue: &Catalogue,
+    method: &str,
+    name: &str,
+    keywords: &str,
+) -> Result<Question, Error> {
+    let keywords: Map<String, Json> = serde_json::from_str(keywords).map_err(Error::question)?;
+    let mut entries = Vec::new();
+    for (given, value) in keywords {
+        let key = given.replace('_', "-");
+        if key == "protocol" || key != "script" && Key::find(&key).is_err() {
+            let known: Vec<String> = KEYS.iter().map(keyword).filter(|it| *it != given).collect();
+            let near = hint(&given, known.iter().map(String::as_str));
+            return Err(Error::question(format!("{method} has no keyword {given:?}{near}")));
+        }
+        entries.push((key, value));
+    }
+    let method = Method::from_word(method).map_err(Error::question)?;
+    Question::open(catalogue, name)?.method(method).read(entries)
+}
+
+/// Writes a question as a call of the package, whose first argument is made by `protocol`.
+fn call(question: &Question, protocol: fn(&str) -> String) -> String {
+    let mut arguments = Vec::from_iter(question.subject.protocol.as_deref().map(protocol));
+    for (key, value) in question.entries().filter(|(key, _)| key.name != "protocol") {
+        let value = if value == true { "True".into() } else { value.to_string() };
+        arguments.push(format!("{}={value}", keyword(key)));
+    }
+    if !question.script.events.is_empty() {
+        arguments.push(format!("script={}", json!(question.script.to_string().trim_end())));
+    }
+    format!("q.{}({})", question.method.word(), arguments.join(", "))
+}
