@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
 use quorate_server::{Config, MemberAddresses, TraitorStrategy, make_certificates, make_keys};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use tempfile::TempDir;
 
 use crate::disk_images::DiskImage;
@@ -308,6 +308,12 @@ impl TestCluster {
     /// data.
     pub(crate) fn cut_power(&mut self, nodes: &[u16]) -> Result<(), String> {
         nodes.iter().for_each(|node| self.signal(*node, Signal::STOP));
+        // Threads run on for a while after the signal is sent. One could sync and acknowledge a
+        // write that the copy has already passed.
+        let halted = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        for child in nodes.iter().filter_map(|node| self.nodes[usize::from(*node)].child.as_ref()) {
+            waitid(WaitId::Pid(Pid::from_child(child)), halted).map_err(|it| it.to_string())?;
+        }
         let image =
             |group: &Self, node: u16, act: &dyn Fn(&DiskImage) -> Result<PathBuf, String>| {
                 group.nodes[usize::from(node)].image.as_ref().map_or(Err("no image".into()), act)
