@@ -6,11 +6,15 @@ import contextlib
 import os
 import signal
 import sys
+from collections.abc import Iterator
 
 from . import _core, _grading
-from ._errors import Error
+from ._errors import Error, UnfinishedError
 from ._loading import load
 from ._subject import Subject
+
+# The CPU time in which a file must be loaded, with all that it imports.
+LOADING_SECONDS = 10.0
 
 
 def _prepare_for_rust() -> None:
@@ -20,10 +24,29 @@ def _prepare_for_rust() -> None:
     os.environ["PATH"] = os.pathsep.join([scripts, os.environ.get("PATH", "")])
 
 
+@contextlib.contextmanager
+def _time_limit(file: str) -> Iterator[None]:
+    """Gives up a file whose own statements do not end. Windows has no timer for that."""
+    if sys.platform == "win32":
+        yield
+        return
+
+    def give_up(*_: object) -> None:
+        raise UnfinishedError(f"{file} does not finish loading: look for a loop outside its class.")
+
+    signal.signal(signal.SIGVTALRM, give_up)
+    signal.setitimer(signal.ITIMER_VIRTUAL, LOADING_SECONDS)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+
+
 def _load(reference: str, name: str) -> Subject:
     """Loads `FILE.py` or `FILE.py:CLASS`, once the program has read its question."""
     file, _, cls = (reference, "", "") if reference.endswith(".py") else reference.rpartition(":")
-    return Subject(load(file, cls or None), name)
+    with _time_limit(file):
+        return Subject(load(file, cls or None), name)
 
 
 def _run(arguments: list[str]) -> int:

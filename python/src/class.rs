@@ -88,10 +88,11 @@ impl Class {
         // Handlers take turns on Python's lock, so more threads seldom help.
         question.budget.threads.get_or_insert(1);
         self.answer(question.model.fifo, || {
-            let budget = question.budget.budget;
+            let budget = question.budget.clone();
             let ask = move || quorate::ask_unwatched(&catalogue, &question);
             // Attaching once keeps the thread's state in Python. Otherwise each step makes one.
-            let watched = watch(budget, || Python::attach(|py| py.detach(ask)));
+            let watched =
+                watch(|time| budget.is_spent(time), || Python::attach(|py| py.detach(ask)));
             watched.map_err(|stuck| Error::Unfinished(stuck.to_string()))?
         })
     }

@@ -4,6 +4,7 @@ import pytest
 from conftest import ROOT, quorate
 
 import quorate as q
+from quorate import _cli
 from quorate._loading import load
 
 CASES = ROOT / "python" / "tests" / "cases"
@@ -87,6 +88,12 @@ def test_an_endless_handler_ends_the_command_with_its_event(loop, write):
     result = quorate("check", path, "-n", 2, "-f", 0, "--budget", "1s")
     assert result.returncode == 20
     assert "on_message of p1 does not return" in result.stderr and "from p0" in result.stderr
+
+
+def test_a_file_that_never_finishes_loading_is_given_up(write, monkeypatch):
+    monkeypatch.setattr(_cli, "LOADING_SECONDS", 0.1)
+    with pytest.raises(q.ProtocolError, match="does not finish loading"):
+        _cli._load(str(write("while True: pass")), "endless")
 
 
 def test_a_trace_is_replayed_with_a_file_that_has_moved(write, tmp_path):

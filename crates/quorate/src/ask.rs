@@ -1,7 +1,5 @@
 //! From a question to its verdict: plan, run, judge.
 
-use std::time::Duration;
-
 use quorate_catalogue::Catalogue;
 use quorate_trace::Trace;
 
@@ -11,7 +9,7 @@ use crate::evidence::{Evidence, Source, Stop};
 use crate::experiment::Experiment;
 use crate::judge::{Verdict, judge};
 use crate::plan::plan;
-use crate::question::{Labels, Method, Question};
+use crate::question::{Budget, Labels, Method, Question};
 use crate::run::repeat;
 use crate::verdict::Note;
 
@@ -25,7 +23,7 @@ pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
         return ask_unwatched(catalogue, question);
     }
     let (catalogue, question) = (catalogue.clone(), question.clone());
-    watched(question.budget.budget, move || ask_unwatched(&catalogue, &question))
+    watched(&question.budget.clone(), move || ask_unwatched(&catalogue, &question))
 }
 
 /// Answers as [`ask`] does, but on this thread. It is for an interpreter, which prepares the thread
@@ -46,10 +44,11 @@ pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdi
 
 /// Does work that calls a user's protocol, and gives it up if a handler never returns.
 fn watched(
-    budget: Option<Duration>,
+    budget: &Budget,
     work: impl FnOnce() -> Result<Verdict> + Send + 'static,
 ) -> Result<Verdict> {
-    catch_panics::watch(budget, work).map_err(|stuck| Error::Unfinished(stuck.to_string()))?
+    catch_panics::watch(|time| budget.is_spent(time), work)
+        .map_err(|stuck| Error::Unfinished(stuck.to_string()))?
 }
 
 /// Carries out the plan of a question.
@@ -94,7 +93,7 @@ pub(crate) fn with_example(asked: Experiment) -> Result<(Experiment, Option<Note
 /// If any event differs from the trace.
 pub fn replay(catalogue: &Catalogue, trace: &Trace) -> Result<Verdict> {
     let (catalogue, trace) = (catalogue.clone(), trace.clone());
-    watched(None, move || {
+    watched(&Budget::default(), move || {
         let evidence = Evidence::of_run(repeat(&catalogue, &trace)?, &Source::Script);
         judge(&evidence.experiment.clone(), &[evidence])
     })

@@ -201,6 +201,9 @@ fn within_bounds(asked: &Experiment) -> Result<Job> {
         },
         // Rounds that are simulated with timers end by themselves.
         _ if has_counts || asked.descriptor.in_rounds => bounds.clone(),
+        _ if search.undecided.is_some() => {
+            Bounds { max_timeouts: None, max_lies: bounds.max_lies, ..usual_bounds(asked) }
+        }
         _ => Bounds { max_lies: bounds.max_lies, ..usual_bounds(asked) },
     };
     let question = Question { bounds, ..asked.question.clone() };
@@ -326,8 +329,9 @@ fn narrowed(asked: &Experiment, timing: Timing, timeouts: u8) -> Result<Experime
 /// Outside its bound, a protocol often breaks a requirement that it never claims. On a network
 /// those need far more states, so they come last, and get few.
 fn rest_of_problem(asked: &Experiment, jobs: &[Job]) -> Vec<Job> {
-    let Question { subject, files, .. } = &asked.question;
+    let Question { subject, bounds, files, .. } = &asked.question;
     if asked.network.is_none()
+        || asked.faults == Faults::Crash && bounds.max_crashes == Some(0)
         || !asked.is_outside_bound()
         || !subject.require.is_empty()
         || files.is_shared()

@@ -69,8 +69,7 @@ pub(crate) fn searching<T>(budget: &Budget, search: impl FnOnce(&SearchProgress)
         let _ = progress.on_poll.set(tell);
     }
     let poll = |tick: u64| {
-        let used = memory_stats::memory_stats().map_or(0, |usage| usage.physical_mem as u64);
-        progress.memory_full.fetch_or(used > budget.memory_bytes(), Relaxed);
+        progress.memory_full.fetch_or(budget.is_memory_full(), Relaxed);
         if tick.is_multiple_of(10) {
             tell(&progress);
         }

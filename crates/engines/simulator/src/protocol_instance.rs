@@ -67,6 +67,8 @@ pub struct ProtocolInstance<P: Protocol, D> {
     pub workload: D,
     /// The bug that is deliberately injected into the protocol for mutation testing, if any.
     pub mutation: Mutation,
+    /// The wall-clock time at which a long run is truncated.
+    pub until: Option<Instant>,
 }
 
 impl<P: Protocol, D: Workload<P>> ProtocolInstance<P, D> {
@@ -190,7 +192,7 @@ impl<P: Protocol, D: Workload<P>> ProtocolInstance<P, D> {
             deadline_ticks: self.deadline_ticks,
             events_max: EVENTS_MAX,
             requirements: &self.requirements,
-            until: None,
+            until: self.until,
             bounds: None,
             mutation: self.mutation,
         })
@@ -211,6 +213,7 @@ impl<D: Workload<AnyProtocol>> ProtocolInstance<AnyProtocol, D> {
             plan_generator: self.plan_generator.clone(),
             workload: &self.workload,
             mutation: self.mutation,
+            until: self.until,
         }
     }
 }
@@ -286,6 +289,7 @@ impl<'t> TypeErasedInstance<'t> {
             plan_generator: self.plan_generator,
             workload: TypedWorkload { workload: self.workload, config: self.config },
             mutation: self.mutation,
+            until: self.until,
         }
     }
 }

@@ -250,11 +250,15 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         // The present time, and the number of events before it.
         let mut instant = (0, 0);
         while let Some((at, slot)) = self.queue.next() {
-            let is_over = at > plan.end_time && (self.outcome.events >= events_min || at >= NEVER);
+            // A run ends between two instants, so that a script can give its end as a time.
+            let is_over = at > plan.end_time
+                && at > self.now
+                && (self.outcome.events >= events_min || at >= NEVER);
             if self.outcome.events >= next_check {
                 if at != instant.0 {
                     instant = (at, self.outcome.events);
                 }
+                self.recorder.take_if(|recorder| recorder.is_full());
                 cut = self.meets_limit(self.outcome.events - instant.1);
                 let step = if self.setup.bounds.is_some() { 0 } else { LIMIT_CHECK_INTERVAL };
                 next_check = self.setup.events_max.min(self.outcome.events + step);

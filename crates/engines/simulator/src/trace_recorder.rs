@@ -69,12 +69,16 @@ impl TraceRecorder {
 
     /// Returns the recorded trace events, or `None` if there were more than [`RECORDED_MAX`].
     pub fn into_events(self) -> Option<Vec<Event>> {
-        (self.events.len() <= RECORDED_MAX).then_some(self.events)
+        (!self.is_full()).then_some(self.events)
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.events.len() > RECORDED_MAX
     }
 
     fn push(&mut self, at: u64, who: Process, kind: EventKind) -> u32 {
         let i = self.events.len() as u32;
-        if self.events.len() > RECORDED_MAX {
+        if self.is_full() {
             return i;
         }
         let rules = self.fired();

@@ -144,13 +144,14 @@ pub fn announce(call: Call, work: &mut dyn FnMut()) {
 /// [`run_in_parallel`](crate::run_in_parallel). On WebAssembly it only does the work.
 ///
 /// # Errors
-/// A call that has taken 10 s, or 1.5 s if `budget` is spent. A thread cannot be killed, so that
-/// one runs until the program ends. The other threads of the work sleep from their next call on.
+/// A call that has taken 10 s, or 1.5 s if the work `is_overdue` after the time so far. A thread
+/// cannot be killed, so that one runs until the program ends. The other threads of the work sleep
+/// from their next call on.
 ///
 /// # Panics
 /// If `work` panics, or no thread can be started.
 pub fn watch<T: Send + 'static>(
-    budget: Option<Duration>,
+    is_overdue: impl Fn(Duration) -> bool,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Stuck> {
     if cfg!(target_family = "wasm") {
@@ -166,7 +167,7 @@ pub fn watch<T: Send + 'static>(
     let thread = thread::Builder::new().stack_size(STACK_BYTES).spawn(watched);
     let thread = thread.expect("a thread can be started");
     while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        let is_overdue = budget.is_some_and(|budget| start.elapsed() >= budget);
+        let is_overdue = is_overdue(start.elapsed());
         if let Some(stuck) = watchdog.poll(if is_overdue { OVERDUE_CALL_MAX } else { CALL_MAX }) {
             watchdog.has_given_up.store(true, Relaxed);
             return Err(stuck);

@@ -63,7 +63,9 @@ pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<Strin
             files.push((
                 path,
                 if is_scenario {
-                    run.question()?.to_toml().into_bytes()
+                    let mut question = run.question()?;
+                    question.labels.names.clone_from(&run.experiment.question.labels.names);
+                    question.to_toml().into_bytes()
                 } else {
                     encoded(path, trace()?)
                 },

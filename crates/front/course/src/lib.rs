@@ -10,5 +10,4 @@ pub mod explain;
 mod input;
 pub mod lab;
 pub mod scene;
-pub mod text;
 pub mod vocabulary;

@@ -13,5 +13,6 @@ pub mod help;
 #[cfg(feature = "processes")]
 pub mod local_cluster_processes;
 pub mod output;
-pub mod text;
+
+pub use quorate_trace::text;
 pub mod units;

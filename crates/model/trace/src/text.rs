@@ -2,7 +2,13 @@
 
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use core::time::Duration;
+
+use textwrap::{Options, WordSplitter};
+
+/// The columns of a paragraph.
+const WIDTH: usize = 96;
 
 /// Formats a number with thousands separators, or in scientific notation from 10^15 on. `u128::MAX`
 /// stands for a saturated count and gives "more than 3.4e38".
@@ -102,6 +108,22 @@ pub fn read_bytes(text: &str) -> Result<u64, String> {
     bytes.filter(|bytes| *bytes < u64::MAX as f64).map(|bytes| bytes as u64).ok_or_else(bad)
 }
 
+/// Wraps a paragraph to 96 columns, starting each line with `indent`.
+pub fn wrapped(text: &str, indent: &str) -> String {
+    hanging_with(indent, indent, text)
+}
+
+/// Wraps a paragraph after the label `first`, with a hanging indent of the label's width.
+pub fn hanging(first: &str, text: &str) -> String {
+    hanging_with(first, &" ".repeat(first.chars().count()), text)
+}
+
+fn hanging_with(first: &str, rest: &str, text: &str) -> String {
+    let options = Options::new(WIDTH).initial_indent(first).subsequent_indent(rest);
+    let options = options.break_words(false).word_splitter(WordSplitter::NoHyphenation);
+    textwrap::fill(&text.split_whitespace().collect::<Vec<_>>().join(" "), options)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -139,5 +161,12 @@ mod tests {
     #[test]
     fn long_times_are_formatted_in_seconds() {
         assert_eq!([ms_text(1_500), ms_text(12_000_000)], ["1.5 ms", "12.000 s"]);
+    }
+
+    #[test]
+    fn lines_break_only_between_words() {
+        let name = "phase-king-3f".repeat(8);
+        let text = hanging("  rule: ", &format!("see\n  {name} ⊥"));
+        assert_eq!(text, format!("  rule: see\n        {name}\n        ⊥"));
     }
 }

@@ -150,7 +150,7 @@ fn open_threshold(
     summary.threshold = Some((key.into(), proved));
     Ok(Evidence {
         stopped,
-        notes: vec![Note::Formulas(candidates.len())],
+        notes: Vec::from_iter(stopped.is_none().then_some(Note::Formulas(candidates.len()))),
         ..question.evidence(names, summary)
     })
 }
@@ -226,7 +226,9 @@ impl Attempt<'_> {
         if let Some(path) = &files.smtlib {
             notes.push(write(path, proof.smtlib.as_deref().unwrap_or_default().as_bytes())?);
         }
-        let mut evidence = Evidence { example, notes, ..question.evidence(names, summary) };
+        let stopped = (!is_proof && question.experiment.is_time_up()).then_some(Stop::TIME);
+        let mut evidence =
+            Evidence { stopped, example, notes, ..question.evidence(names, summary) };
         evidence.findings.splice(
             ..0,
             violations.into_iter().map(|(required, it)| (required, Finding::Violated(it))),

@@ -20,7 +20,7 @@ use crate::error::{Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Source};
 use crate::experiment::{Experiment, Network, Required, Selection};
 use crate::run::{Fault, ProcessSummary, Run, Status, Witness};
-use crate::script::{Event, Moment};
+use crate::script::{Event, Moment, Strategy};
 use crate::verdict::Note;
 
 /// The fewest events before a run is given up, if the protocol declares no time to recover.
@@ -86,7 +86,26 @@ impl<'e> NetworkRunner<'e> {
             instance.config =
                 instance.config.with(Instrumentation { lies, ..experiment.instrumentation() });
         }
-        Ok(Self { experiment, protocol, instance, required, network, declares_lies })
+        let new = Self { experiment, protocol, instance, required, network, declares_lies };
+        new.check_requests().map(|()| new)
+    }
+
+    /// Refuses the requests that the protocol's problem does not have.
+    fn check_requests(&self) -> Result<()> {
+        let (experiment, mut inputs) = (self.experiment, self.experiment.run_inputs());
+        for &(_, who, value) in &self.network.requests {
+            let why = if experiment.descriptor.in_rounds {
+                "begins with all its inputs: give them with --inputs".into()
+            } else if !experiment.proposes(who) {
+                format!("takes an input only at {}", experiment.distinguished)
+            } else if inputs[who.index()].replace(value).is_some() && self.decides_once() {
+                format!("decides once, and {who} has two proposals: give one, and - in --inputs")
+            } else {
+                continue;
+            };
+            refuse!("request" => "{} {why}", experiment.descriptor.name);
+        }
+        Ok(())
     }
 
     /// Returns the simulator, which draws and executes the plans of runs.
@@ -305,8 +324,15 @@ impl<'e> NetworkRunner<'e> {
     pub(super) fn minimised(&self, sampled: &RunPlan, requirement: usize) -> RunPlan {
         let (simulator, Required { name, class, .. }) =
             (self.simulator(), self.required[requirement]);
-        let keeps_order = |plan: &RunPlan| {
-            !self.experiment.is_user_defined || has_request_prefixes(plan, sampled)
+        let keeps_given = |plan: &RunPlan| {
+            let has = |&(who, how): &(Process, Strategy)| {
+                plan.traitors
+                    .iter()
+                    .any(|it| it.0 == who && (how == Strategy::Worst || it.1 == how.into()))
+            };
+            self.experiment.traitors.iter().all(has)
+                && self.instance.plan_generator.scripted.are_in(plan)
+                && (!self.experiment.is_user_defined || has_request_prefixes(plan, sampled))
         };
         let is_scripted = !self.network.scripted.fault_events.is_empty()
             || !self.network.scripted.message_outcomes.is_empty();
@@ -317,12 +343,12 @@ impl<'e> NetworkRunner<'e> {
             } else {
                 self.ending(plan, requirement)
             };
-            keeps_order(plan)
+            keeps_given(plan)
                 && run.violates(name)
                 && run.trace.is_none_or(|it| validate(&it, ending).is_ok())
         };
         let attempts =
-            [&keeps_order as &dyn Fn(&RunPlan) -> bool, &is_valid].into_iter().map(|admits| {
+            [&keeps_given as &dyn Fn(&RunPlan) -> bool, &is_valid].into_iter().map(|admits| {
                 CounterexampleMinimiser::new(&*simulator, (requirement, class), MINIMISE_EVENTS)
                     .within(admits)
                     .minimise(sampled)
@@ -398,6 +424,7 @@ fn instantiate(
             scripted_requests,
         },
         mutation: experiment.mutation(),
+        until: None,
     }
 }
 

@@ -1,5 +1,7 @@
 //! The one run on a network that a script gives.
 
+use std::time::{Duration, Instant};
+
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{Bits as _, Faults, Message as _, Protocol as _, Setup, Timing, humanise};
 use quorate_simulator::semantics::LieChoice;
@@ -13,6 +15,7 @@ use crate::ask::with_example;
 use crate::engine::scripted_adversary::{find_label, listed, with_flipped_bit};
 use crate::engine::{NetworkRunner, RoundsRunner};
 use crate::error::{Error, Result, refuse};
+use crate::evidence::Stop;
 use crate::experiment::Experiment;
 use crate::run::Run;
 use crate::script::{Event, Lie, Message, NEVER, after_any_end};
@@ -30,10 +33,11 @@ pub struct Pending {
 }
 
 pub(super) fn run(experiment: &Experiment) -> Result<Run> {
-    let (experiment, note) = NetworkRunner::new(experiment)?.with_late_request()?;
+    let (experiment, note) = NetworkRunner::new(experiment)?.within_budget().with_late_request()?;
     let runner = NetworkRunner::new(&experiment)?;
     runner.check_no_rounds()?;
     let (mut plan, mut notes) = runner.plan_with_lies()?;
+    let runner = runner.within_budget();
     let scripted = &runner.network.scripted.message_outcomes;
     if !scripted.is_empty() {
         let sent = runner.simulator().message_outcomes(&plan);
@@ -42,6 +46,9 @@ pub(super) fn run(experiment: &Experiment) -> Result<Run> {
     }
     runner.end_when_done(&mut plan);
     let mut run = runner.record(&plan);
+    if experiment.is_time_up() && run.notes.iter().any(|it| matches!(it, Note::Truncated(_))) {
+        return Err(Error::Unfinished(format!("the run has not ended: {}", Stop::TIME)));
+    }
     run.notes.splice(..0, notes.into_iter().chain(note));
     Ok(run)
 }
@@ -108,6 +115,14 @@ impl Experiment {
 }
 
 impl NetworkRunner<'_> {
+    /// Lets long runs end with the budget. A search for lies may have spent that, so they get a
+    /// moment in any case.
+    fn within_budget(mut self) -> Self {
+        let soonest = || Instant::now() + Duration::from_millis(500);
+        self.instance.until = self.experiment.deadline().map(|it| it.max(soonest()));
+        self
+    }
+
     /// Refuses a number of rounds for a protocol whose runs end at a time.
     pub(super) fn check_no_rounds(&self) -> Result<()> {
         let descriptor = &self.experiment.descriptor;
@@ -219,7 +234,9 @@ impl NetworkRunner<'_> {
             _ => 0,
         });
         let requests = plan.requests.iter().map(|request| request.at).filter(|at| *at < NEVER);
-        delays.chain([recovery]).fold(requests.fold(plan.gst, u64::max), u64::saturating_add)
+        delays
+            .chain([recovery])
+            .fold(requests.fold(plan.gst.max(plan.last_fault_end()), u64::max), u64::saturating_add)
     }
 
     /// Adds the lies in their order, since each may change the messages that follow.

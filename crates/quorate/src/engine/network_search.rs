@@ -97,9 +97,9 @@ impl NetworkRunner<'_> {
                 faults: leave out --max-crashes and --max-restarts, or take --faults crash"
             );
         }
-        if !model.restarts {
-            scope.crashes = model.faulty_max.min(scope.crashes.into()) as u8;
-        }
+        // Each crash beyond f needs a restart.
+        scope.crashes =
+            (model.faulty_max + u16::from(scope.restarts)).min(scope.crashes.into()) as u8;
         scope.lossy_disks &= scope.crashes > 0;
         scope.lies = max_lies;
         match max_losses {

@@ -6,7 +6,7 @@ use quorate_catalogue::ConfiguredRounds;
 use quorate_checker::{RoundsQuestion, ScriptedRun, SearchBudget};
 use quorate_kernel::any::{AnyData, AnyProblem, AnyRounds, AnyRoundsConfig, Instrumentation};
 use quorate_kernel::{
-    Observations as _, Process, ProcessSet, Requirement, Rounds as _, RunEnd, Value,
+    Faults, Observations as _, Process, ProcessSet, Requirement, Rounds as _, RunEnd, Value,
 };
 use quorate_simulator::semantics::{
     FaultModel, FinishedSynchronousRun, RoundAdversary, RoundSetup, RoundTraceRecorder,
@@ -74,6 +74,9 @@ impl<'e> RoundsRunner<'e> {
         if model.is_lossy() && (experiment.has_omissions() || model.flips_max > 0) {
             refuse!("links" => "lossy links in rounds go with crashes and traitors, and not with \
                 omissions or flipped bits: leave those out (--omit-receive loses one message)");
+        }
+        if model.faults == Faults::Crash && !script.faulty(model.is_lossy()).is_empty() {
+            refuse!("faulty" => "in rounds a process is faulty once it crashes: take --crash");
         }
         let own =
             experiment.set_up(|| Ok(AnyRounds::rounds(experiment.group, protocol.config())))?;

@@ -212,6 +212,13 @@ impl NetworkRunner<'_> {
                 match untested >> index & 1 {
                     _ if tally.violations.contains_key(required.name) => continue,
                     _ if is_incomplete || tally.runs == 0 => Finding::Open(Gap::Stopped),
+                    // Runs that end before liveness is due say nothing about it.
+                    _ if required.class.is_liveness()
+                        && self.network.scripted.end_time.is_some()
+                        && tally.unsettled > 0 =>
+                    {
+                        Finding::Open(Gap::Pending)
+                    }
                     0 => Finding::Sampled,
                     _ => Finding::Vacuous,
                 },

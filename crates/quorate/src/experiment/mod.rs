@@ -96,6 +96,9 @@ impl Experiment {
             _ => None,
         });
         let flips = script.iter().filter(|event| matches!(event, Event::Flip { .. })).count();
+        if let Some(max) = question.model.max_flips.filter(|max| flips > usize::from(*max)) {
+            refuse!("max-flips" => "the script has more flips than {max}: leave out --max-flips");
+        }
         let mut new = Self {
             group,
             domain: Domain { size: names.0.len() as u16 },
@@ -105,7 +108,7 @@ impl Experiment {
             mutant: subject::mutant(descriptor, question.subject.mutant.as_deref())?,
             faults: descriptor.faults,
             traitors: traitors.collect(),
-            flips: question.model.max_flips.unwrap_or(0).max(flips as u16),
+            flips: question.model.max_flips.unwrap_or(flips as u16),
             network: None,
             unclaimed: Unclaimed::Nothing,
             started,
@@ -379,6 +382,8 @@ fn check_keys(question: &Question) -> Result<()> {
     } else if is_special && (files.is_shared() || bounds.max_losses.is_some()) {
         "--undecided and --probabilities do not count losses, and cannot be saved or shared: leave \
          out --max-losses, --checkpoint, --resume and --hosts"
+    } else if search.undecided.and(bounds.max_timeouts).is_some() {
+        "an undecided run is fair, so all of its timers fire: leave out --max-timeouts"
     } else if search.undecided.and(search.probabilities).is_some() {
         "--undecided and --probabilities are two questions: leave out one"
     } else if !files.merge.is_empty() && (sweep.shard.is_some() || files.results.is_some()) {

@@ -1,7 +1,7 @@
 //! The network of an experiment: its model, and its script in the simulator's terms.
 
-use quorate_kernel::{Faults, Links, Process, Setup, Timing, Value};
-use quorate_simulator::semantics::SystemModel;
+use quorate_kernel::{Links, Process, Setup, Timing, Value};
+use quorate_simulator::semantics::{FaultEvent, SystemModel};
 use quorate_simulator::{ByzantineTwin, MessageOutcome, Probability, ScriptedFaults};
 
 use crate::error::{Result, refuse};
@@ -44,13 +44,26 @@ impl Network {
 
     /// Returns true if the network is called synchronous, and the script breaks its bounds on time.
     pub(crate) fn breaks_synchrony(&self) -> bool {
-        let is_late = |it: &MessageOutcome| {
-            matches!(*it,
-            MessageOutcome::Arrives(delay @ ..NEVER) if delay > self.model.delay_ticks)
+        let (
+            ScriptedFaults { message_outcomes, fault_events, timers, slow, delay_ticks, .. },
+            model,
+        ) = (&self.scripted, &self.model);
+        let is_late = |it: &MessageOutcome| match *it {
+            MessageOutcome::Arrives(delay @ ..NEVER)
+            | MessageOutcome::Duplicated(delay @ ..NEVER, _) => delay > model.delay_ticks,
+            _ => false,
         };
-        self.model.timing == Timing::Synchronous
-            && (self.scripted.message_outcomes.values().any(is_late)
-                || self.scripted.fault_events.iter().any(|(_, fault)| fault.is_clock_fault()))
+        // A partition delays the messages that its links may not lose.
+        let delays = |it: &FaultEvent| {
+            it.is_clock_fault()
+                || matches!(it, FaultEvent::Cut { .. }) && model.links != Links::Lossy
+        };
+        model.timing == Timing::Synchronous
+            && (message_outcomes.values().any(is_late)
+                || fault_events.iter().any(|(_, fault)| delays(fault))
+                || !timers.is_empty()
+                || *slow > Some(Probability::NEVER)
+                || delay_ticks.is_some_and(|(_, max)| max > model.delay_ticks))
     }
 
     /// Refuses an event that the model does not allow.
@@ -82,9 +95,15 @@ impl Network {
             Event::Deliver { message, delays }
                 if message.from == message.to
                     && delays.is_empty()
-                    && self.model.faults != Faults::Byzantine =>
+                    && experiment.given_links().is_none() =>
             {
                 "is about a message of a process to itself, which cannot fail"
+            }
+            Event::Gst(gst)
+                if self.model.timing == Timing::Partial
+                    && experiment.question.script.iter().any(|it| disturbs_until(it) > *gst) =>
+            {
+                "comes before a partition, a pause or a jump of a clock is over: take a later time"
             }
             Event::Loss(1..) if !is_lossy => "loses messages, and only lossy links do",
             _ => return Ok(()),
@@ -146,6 +165,16 @@ impl Network {
             _ => {}
         }
         Ok(())
+    }
+}
+
+/// Returns the time until which an event keeps links or clocks from being timely.
+fn disturbs_until(event: &Event) -> u64 {
+    match *event {
+        Event::Partition { until: Some(at), .. }
+        | Event::Pause { until: at, .. }
+        | Event::ClockStep { at, .. } => at.saturating_sub(1),
+        _ => 0,
     }
 }
 

@@ -9,7 +9,7 @@ use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Source};
 use crate::experiment::{Experiment, Required};
 use crate::question::{Bounds, Method, Size};
-use crate::run::Run;
+use crate::run::{Fault, Run};
 
 /// Returns true for a whole asynchronous run, if the network was asked to settle. A finite prefix
 /// needs no asynchrony: GST may come after it.
@@ -91,7 +91,10 @@ fn other_subject(asked: &Experiment, run: &Run) -> Option<&'static str> {
         ("inputs", asked.inputs.is_none() || given.inputs == asked.inputs),
         (
             "traitor",
-            asked.traitors.iter().all(|(who, _)| given.traitors.iter().any(|it| it.0 == *who)),
+            asked
+                .traitors
+                .iter()
+                .all(|(who, _)| run.processes[who.index()].fault == Some(Fault::Traitor)),
         ),
         (
             "requests-first",

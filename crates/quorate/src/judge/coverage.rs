@@ -116,7 +116,7 @@ fn covers_bounds(asked: &Experiment, scope: &SearchScope, searched: &RunBounds) 
         max_crashes.map_or(if asked.faults == Faults::Crash { faulty } else { 0 }, u16::from);
     // Under synchrony there is no time before GST, in which timeouts would be counted.
     (reaches(scope.timeouts_max, max_timeouts) || asked.timing() == Timing::Synchronous)
-        && searched.crashes >= if has_restarts { crashes } else { crashes.min(faulty) }.into()
+        && searched.crashes >= crashes.min(faulty + u16::from(scope.restarts)).into()
         && Some(scope.restarts) >= max_restarts
         && (asked.is_bounded() || !has_restarts)
         && scope.lies == max_lies

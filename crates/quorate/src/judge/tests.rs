@@ -52,14 +52,11 @@ fn a_proof_on_a_network_counts_only_for_its_question() {
         "max-losses = 1",
         "set.start = 'all'",
     ];
-    let wider = [
-        "max-crashes = 2",
-        "max-restarts = 2",
-        "lossy-disks = true",
-        "max-flips = 1",
-        "timing = 'asynchronous'",
-    ];
-    let pairs = [&narrower.map(|key| (key, ""))[..], &wider.map(|key| ("", key))].concat();
+    let wider =
+        ["max-restarts = 2", "lossy-disks = true", "max-flips = 1", "timing = 'asynchronous'"];
+    let crashes = [("max-restarts = 2", "max-restarts = 2; max-crashes = 2")];
+    let pairs =
+        [&narrower.map(|key| (key, ""))[..], &wider.map(|key| ("", key)), &crashes].concat();
     assert_only_for_its_question(Outcome::Proved, &format!("{base}; max-timeouts = 0"), &pairs);
     let pairs = [
         ("max-timeouts = 0; fifo = true", "max-timeouts = 0"),

@@ -151,9 +151,9 @@ impl Key {
     }
 }
 
-/// Orders keys so that those come first on which the names of processes depend.
+/// Orders keys so that those come first on which others depend.
 pub(super) fn precedence(key: &str) -> usize {
-    ["names", "commander"].iter().position(|first| *first == key).unwrap_or(usize::MAX)
+    ["names", "commander", "links"].iter().position(|first| *first == key).unwrap_or(usize::MAX)
 }
 
 impl Question {
@@ -200,6 +200,10 @@ impl Question {
             };
             refuse!(key.name => "{} takes {shape}, and not {value}", key.name);
         };
+        // Other links replace all that tcp stands for.
+        if key.name == "links" && self.model == self.clone().tcp().model {
+            (self.model.fifo, self.model.no_duplicates) = (false, false);
+        }
         for text in texts {
             match (key.name, &*text) {
                 ("links", "tcp") => *self = std::mem::take(self).tcp(),

@@ -171,7 +171,9 @@ sections! {
     /// The bounds of a check. If one is given, the others take their defaults, and the verdict
     /// states them all. If none is, the question is about every run.
     bounds: Bounds {
-        /// Largest number of timeouts before GST [default: 2]
+        /// Largest number of timeouts before GST
+        ///
+        /// The default is 2 beside --max-crashes or --max-restarts, and else the protocol's own.
         max_timeouts: Option<u8> = "K",
         /// Largest number of crashes [default: f; one more if processes restart]
         max_crashes: Option<u8> = "K",
@@ -413,6 +415,16 @@ impl Budget {
     /// Returns the memory that a search may take, in bytes.
     pub fn memory_bytes(&self) -> u64 {
         self.memory.map_or(4 << 30, |bytes| bytes.0)
+    }
+
+    /// Returns true if this process has more memory than that.
+    pub(crate) fn is_memory_full(&self) -> bool {
+        memory_stats::memory_stats().is_some_and(|it| it.physical_mem as u64 > self.memory_bytes())
+    }
+
+    /// Returns true if work that has taken `time` has no time or no memory left.
+    pub fn is_spent(&self, time: Duration) -> bool {
+        self.budget.is_some_and(|budget| time >= budget) || self.is_memory_full()
     }
 }
 

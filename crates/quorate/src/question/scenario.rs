@@ -123,7 +123,16 @@ impl Question {
                     "a scenario names no files and no method: its command does",
                 ));
             }
-            places.insert(key, place(text, offset));
+            let inner = value
+                .as_object()
+                .filter(|_| key == "search")
+                .map(|it| it.keys().cloned().collect());
+            for key in inner.unwrap_or_else(|| vec![key]) {
+                let name = Key::find(&key).map_or(&*key, |it| it.name);
+                if places.insert(name.to_owned(), place(text, offset)).is_some() {
+                    return Err(wrong(offset, &format!("{name} is given twice")));
+                }
+            }
         }
         Ok(Self {
             origin: Some(Origin { name: name.into(), places, is_changed: false }),

@@ -24,7 +24,7 @@ use crate::engine::{NetworkRunner, run_once};
 use crate::error::{Result, refuse};
 use crate::experiment::{Experiment, Required};
 use crate::question::{Method, Question};
-use crate::script::{Event, Moment, Script};
+use crate::script::{Event, Moment, NEVER, Script};
 use crate::verdict::Note;
 
 /// A run, with what its processes did.
@@ -363,7 +363,13 @@ impl Run {
         let ended = self.trace.as_ref().and_then(|trace| trace.header.time.as_ref());
         plan.end_time = plan.end_time.max(ended.map_or(0, |time| time.end_time));
         // More than f may be down when a run ends early. They are not faulty if they come back.
-        if plan.failing().len() > model.faulty_max.into() {
+        // And a FIFO link skips a message only where processes restart, which a script must show.
+        let may_skip = model.fifo
+            && model.restarts
+            && !experiment.descriptor.restarts
+            && plan.end_time < NEVER
+            && plan.cycle_start.is_none();
+        if may_skip || plan.failing().len() > model.faulty_max.into() {
             let (down, at) = (plan.failing(), ended.map_or(plan.end_time, |time| time.end_time));
             plan.end_time = at;
             plan.fault_events

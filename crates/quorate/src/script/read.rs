@@ -114,7 +114,7 @@ pub(crate) const KINDS: &[(&str, &str, &str)] = &[
     ("loss", "PERCENT", "Percentage of messages that are lost before GST"),
     ("duplicate", "PERCENT", "Percentage of messages that are duplicated before GST"),
     ("crash-loss", "PERCENT", "Percentage of its messages in flight that a crash loses"),
-    ("gst", "TIME", "Global stabilisation time: after it, nothing fails and delays are bounded"),
+    ("gst", "TIME", "Global stabilisation time: after it, links and clocks are timely"),
     ("cycle", "TIME", "Judge the run as infinite if it ends in the state that it had then"),
     ("until", "TIME", "Latest time at which the run ends"),
 ];

@@ -29,7 +29,7 @@ pub enum Note {
     WorseFaults { name: &'static str, tolerated: Faults },
     #[display("The timing that {name} is made for: {}.", assumed.name())]
     WeakerTiming { name: &'static str, assumed: Timing },
-    #[display("A scripted delay, pause or clock breaks the bounds of synchrony.")]
+    #[display("A scripted delay, partition, pause or clock breaks the bounds of synchrony.")]
     BreaksSynchrony,
     #[display("No input was given to {}.", and(_0))]
     NoInput(Vec<Process>),

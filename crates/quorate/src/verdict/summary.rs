@@ -103,7 +103,12 @@ impl Report {
         if has_no_crash || model.faulty_max == 0 && !model.restarts {
             (model.faults, model.lossy_disks) = (Faults::None, false);
         }
-        model.name()
+        let is_silent = model.faults == Faults::Byzantine && self.bounds.max_lies == Some(0);
+        if is_silent {
+            model.name().replace(model.faults.name(), "fail-silent")
+        } else {
+            model.name()
+        }
     }
 
     /// Returns the timing of its first line. A finite asynchronous run is also one before GST.
@@ -186,7 +191,7 @@ impl Report {
                 "no permanent faults".into()
             }
             "none" => if is_lossy { "no faulty process" } else { "no faults" }.into(),
-            faults => format!("{faults} faults"),
+            faults => format!("{} faults", faults.trim_start_matches("none+")),
         });
         if all_sizes.is_some_and(|it| it.is_of_quorums) {
             return model.join(", ");

@@ -1,7 +1,5 @@
 //! Tests that the engines stay within the model, and that an endless call is named.
 
-use std::time::Duration;
-
 use quorate_catalogue::{CatalogueEntry, ProposalSource, ProposalWorkload};
 use quorate_checker::network::SearchScope;
 use quorate_fuzzer::{Job, Method};
@@ -113,6 +111,7 @@ fn arrives_twice(plan_generator: FaultPlanGenerator, method: Method, hangs_in: &
         plan_generator,
         workload: &workload as _,
         mutation: Mutation::None,
+        until: None,
     };
     let job = |seed| Job {
         instance,
@@ -160,7 +159,7 @@ fn an_endless_call_is_named_to_its_own_question() {
         let search = |place| {
             arrives_twice(generator(Links::Reliable, Faults::Byzantine), Method::RandomRuns, place)
         };
-        let answer = watch(Some(Duration::ZERO), move || run_in_parallel(["", place], search));
+        let answer = watch(|_| true, move || run_in_parallel(["", place], search));
         assert_eq!(answer.err().map(|stuck| stuck.to_string()).as_deref(), expected);
     });
 }

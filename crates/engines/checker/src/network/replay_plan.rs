@@ -61,7 +61,15 @@ impl MessagePassingRun {
         }));
         if let Some(cycle) = self.cycle_start {
             builder.plan.cycle_start = Some((cycle as u64 + 1) * STEP_TICKS - STEP_TICKS / 4);
-            // In a fair run, even messages that will be ignored are delivered.
+        }
+        // Messages that will be ignored are delivered in a fair run, and where losses may be
+        // counted.
+        let model = &builder.plan.model;
+        let counts_losses = model.links == Links::Lossy
+            && !model.duplicates
+            && !model.fifo
+            && model.timing != Timing::Synchronous;
+        if self.cycle_start.is_some() || complete && counts_losses {
             for (message_id, moves) in &self.ignored {
                 let delay = *moves as u64 * STEP_TICKS + STEP_TICKS / 8 - builder.sent[message_id];
                 builder

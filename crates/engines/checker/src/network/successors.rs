@@ -278,6 +278,15 @@ impl<'s> SuccessorGenerator<'s> {
         self.stopped.is_some()
     }
 
+    /// Polls after the outcomes of a random step were computed, which are then the last in the
+    /// table. A step that tosses coins in a loop takes a second.
+    #[inline]
+    fn stops_after(&mut self, outcomes: std::ops::Range<u32>) -> bool {
+        outcomes.len() > 1
+            && outcomes.end as usize == self.tables.transitions.len()
+            && self.must_stop()
+    }
+
     /// Returns true if the search must stop, polling only once every `POLL_INTERVAL` calls.
     #[inline]
     pub(crate) fn is_stopped(&mut self) -> bool {
@@ -367,8 +376,14 @@ impl<'s> SuccessorGenerator<'s> {
         event: u32,
         sink: &mut impl SuccessorSink,
     ) {
+        if self.stopped.is_some() {
+            return;
+        }
         let local_state = state.local_states()[usize::from(process)];
         let (from, to) = self.tables.transition_range(local_state, event);
+        if self.stops_after(from..to) {
+            return;
+        }
         for at in from..to {
             let step = Step { kind, process, event, branch: at - from };
             self.apply_step(state, &Move::of(step), at as usize, sink);

@@ -93,6 +93,7 @@ pub(super) fn set_up<P: GeneratedProblem>(
         },
         workload: RequestListWorkload(case.question.requests.clone()),
         mutation: Mutation::None,
+        until: None,
     }
 }
 

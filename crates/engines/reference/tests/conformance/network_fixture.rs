@@ -65,6 +65,7 @@ pub(crate) fn instance(
             scripted_requests: Vec::new(),
         },
         mutation: Mutation::None,
+        until: None,
     };
     Ok(Fixture { entry, instance })
 }

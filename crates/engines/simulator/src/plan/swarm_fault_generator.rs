@@ -97,6 +97,20 @@ impl ScriptedFaults {
         self.any(kind)
     }
 
+    /// Returns true if a plan has all of them that come before its end.
+    pub fn are_in(&self, plan: &RunPlan) -> bool {
+        let links = &plan.link_model;
+        self.fault_events.iter().all(|it| it.0 > plan.end_time || plan.fault_events.contains(it))
+            && self
+                .message_outcomes
+                .iter()
+                .all(|(id, it)| plan.message_outcomes.get(id) == Some(it))
+            && self
+                .delay_ticks
+                .is_none_or(|(min, max)| min <= links.delay_ticks.0 && links.delay_ticks.1 <= max)
+            && self.gst.is_none_or(|gst| gst == plan.gst)
+    }
+
     fn apply_to(&self, plan: &mut RunPlan) {
         let link_model = &mut plan.link_model;
         link_model.delay_ticks = self.delay_ticks.unwrap_or(link_model.delay_ticks);
@@ -111,6 +125,17 @@ impl ScriptedFaults {
         plan.timers.clone_from(&self.timers);
         plan.events_min = self.events_min;
     }
+}
+
+/// Moves the faults that would come or last beyond `gst` to that time, in their order.
+fn end_faults_by(plan: &mut RunPlan, gst: u64) {
+    plan.sort();
+    plan.fault_events.retain_mut(|(at, fault)| {
+        *at = gst.min(*at);
+        let FaultEvent::Pause { ticks, .. } = fault else { return true };
+        *ticks = (gst - *at).min(*ticks);
+        *ticks > 0
+    });
 }
 
 /// Reassigns the times of requests so that each process receives its requests in list order.
@@ -186,6 +211,9 @@ impl FaultPlanGenerator {
         }
         self.add_failures(&mut plan, fault_window, &mut rng);
         self.add_transient_faults(&mut plan, fault_window, &mut rng);
+        if let Some(gst) = self.scripted.gst {
+            end_faults_by(&mut plan, gst);
+        }
         if !self.late_requests {
             // The requests of time 0 come before all faults.
             plan.fault_events.iter_mut().for_each(|(at, _)| *at = (*at).max(1));

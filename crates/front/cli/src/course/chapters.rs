@@ -7,12 +7,12 @@ use clap::Args;
 use quorate_catalogue::Catalogue;
 use quorate_course::chapter::Chapter;
 use quorate_course::exercise::Exercise;
-use quorate_course::text::{hanging, wrapped};
 use quorate_diagram::TextOptions;
 use quorate_terminal::command_error::exit;
 use quorate_terminal::file_io::write;
 use quorate_terminal::output::{OutputFormat, colour, print};
 use quorate_trace::Trace;
+use quorate_trace::text::{hanging, wrapped};
 use serde_json::json;
 
 use crate::failure::Failure;

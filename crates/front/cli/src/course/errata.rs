@@ -5,12 +5,12 @@ use std::time::Duration;
 use clap::{ArgGroup, Args};
 use quorate::{Catalogue, Outcome, Verdict};
 use quorate_course::errata::{Comparison, Erratum, errata};
-use quorate_course::text::{hanging, wrapped};
 use quorate_diagram::TextOptions;
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::file_io::check_outputs;
 use quorate_terminal::output::print;
 use quorate_terminal::output::{OutputArgs, OutputFormat, colour, coloured};
+use quorate_trace::text::{hanging, wrapped};
 use quorate_trace::text::{plural, read_time};
 use serde_json::{Value as Json, json};
 

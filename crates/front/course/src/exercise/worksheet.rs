@@ -12,7 +12,7 @@ use super::{Exercise, Goal, Task};
 use crate::exercise::traitors::{Received, received_by};
 use crate::input;
 use crate::scene::Scene;
-use crate::text::wrapped;
+use quorate_trace::text::wrapped;
 
 impl Exercise {
     /// Returns the story and the task as Markdown, with the solution if `solved`.

@@ -12,7 +12,7 @@ use quorate_protocols::{ProtocolDescriptor, SystemAssumptions, claim_applies};
 use quorate_trace::text::plural;
 use serde_json::{Value as Json, json};
 
-use crate::text::{hanging, wrapped};
+use quorate_trace::text::{hanging, wrapped};
 
 /// The impossibility theorem, if any, and the applicable protocols for one problem.
 struct ProblemAdvice {

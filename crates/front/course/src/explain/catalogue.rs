@@ -15,8 +15,8 @@ use super::glossary;
 use super::glossary::terms;
 use crate::chapter::Chapter;
 use crate::explain::scenarios;
-use crate::text::{hanging, wrapped};
 use crate::vocabulary::Name;
+use quorate_trace::text::{hanging, wrapped};
 
 /// Returns the kind of fault that a protocol tolerates, in a word or two.
 fn tolerated_faults(descriptor: &ProtocolDescriptor) -> String {

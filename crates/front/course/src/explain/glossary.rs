@@ -153,7 +153,7 @@ mod tests {
     fn the_book_has_the_same_glossary() {
         let mut page = String::from("# Glossary\n\n`quorate explain TERM` prints each of these.\n");
         for term in terms() {
-            let text = crate::text::wrapped(&term.text, "");
+            let text = quorate_trace::text::wrapped(&term.text, "");
             page += &format!("\n## {}\n\n{}\n", term.word, text.trim_end());
             if !term.aliases.is_empty() {
                 page += &format!("\nAlso: {}.\n", term.aliases.join(", "));

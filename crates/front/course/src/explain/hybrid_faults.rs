@@ -11,7 +11,7 @@ use quorate::{Error, Result};
 use quorate_trace::text::hint;
 use serde_json::{Value as Json, json};
 
-use crate::text::wrapped;
+use quorate_trace::text::wrapped;
 
 /// The number of faulty processes of each kind.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

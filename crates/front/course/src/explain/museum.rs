@@ -16,7 +16,7 @@ use quorate_protocols::{MutantInfo, ProtocolDescriptor};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::text::{hanging, wrapped};
+use quorate_trace::text::{hanging, wrapped};
 
 /// One model-checking or simulation job and its expected results for several mutants of a
 /// protocol. The header of `museum.toml` describes the keys.

@@ -5,8 +5,8 @@ use std::fmt::Write;
 use quorate::question::{Keyword, SCENARIOS};
 use serde_json::{Value as Json, json};
 
-use crate::text::wrapped;
 use quorate::Question;
+use quorate_trace::text::wrapped;
 
 /// Returns the name and parsed options of each built-in scenario file. A test checks that all
 /// parse.

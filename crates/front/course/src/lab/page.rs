@@ -11,7 +11,7 @@ use crate::exercise;
 use crate::exercise::Exercise;
 use crate::explain::catalogue::list_json;
 use crate::explain::{museum, scenarios};
-use crate::text::wrapped;
+use quorate_trace::text::wrapped;
 
 /// The lab's program as gzipped WebAssembly, built by `cargo xtask lab`.
 const PROGRAM: &[u8] = include_bytes!("quorate.wasm.gz");

@@ -308,9 +308,10 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         // Most steps have one outcome. The default capacity of four would take the allocator's slow
         // path.
         let mut all = Vec::with_capacity(1);
-        let mut prefix = Some(Vec::new());
+        let (mut prefix, mut calls) = (Some(Vec::new()), 0);
         while let Some(script) = prefix {
-            if all.len() == OUTCOMES_MAX {
+            // A step with messages to its own process counts once for each of its handlers.
+            if calls >= OUTCOMES_MAX {
                 self.is_truncated.set(true);
                 break;
             }
@@ -318,6 +319,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             let is_endless = execution.draws.len() > CHOICES_MAX;
             self.is_truncated.set(self.is_truncated.get() || is_endless);
             prefix = advance(&execution.draws).filter(|_| !is_endless);
+            calls += execution.handlers.len().max(1);
             all.push(execution);
         }
         all

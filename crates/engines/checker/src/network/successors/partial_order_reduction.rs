@@ -235,6 +235,9 @@ impl SuccessorGenerator<'_> {
             }
             all.visit(&nodes, next);
             self.add_moves_after(&mut all);
+            if self.stopped.is_some() {
+                return None;
+            }
             for (index, item) in all.items.iter().enumerate() {
                 let is_deferred = defer_messages || item.kind == StepKind::Lie;
                 if !is_deferred || !may_use(&all.items, node.used, index) {
@@ -445,11 +448,16 @@ impl SuccessorGenerator<'_> {
     fn add_moves_for(&mut self, all: &mut MoveEnumeration, last: FinalEvent) {
         let is_deferrable =
             last.kind == StepKind::Lie || all.defer_messages && last.kind == StepKind::Deliver;
-        if is_deferrable && self.silent_transition(all.node.local_state, last.event).is_some() {
+        if self.stopped.is_some()
+            || is_deferrable && self.silent_transition(all.node.local_state, last.event).is_some()
+        {
             return;
         }
         let (from, to) = self.tables.transition_range(all.node.local_state, last.event);
         for known in from..to {
+            if self.stops_after(from..to) {
+                return;
+            }
             // When computing probabilities, a delivery that one outcome depends on must precede all
             // outcomes.
             let outcomes = if self.is_probabilistic { from..to } else { known..known + 1 };

@@ -1,5 +1,6 @@
 //! Linearizable reads without log entries: ReadIndex and leader leases (thesis, 6.4).
 
+use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Process};
@@ -15,10 +16,11 @@ use super::{
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
 pub struct ClientReadState {
-    /// The number of reads requested since the last restart. `answered` counts those that are
-    /// complete.
+    /// The number of reads requested since the last restart.
     requested: u64,
-    answered: u64,
+    /// The numbers of the reads that wait for an answer. As a range they would become billions
+    /// by one flipped bit.
+    waiting: Vec<u64>,
     /// The id of the latest ReadIndex request. `covered` is the number of reads requested when it
     /// was sent.
     request_id: RequestId,
@@ -32,7 +34,11 @@ impl Debug for ClientReadState {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.requested {
             0 => out.write_str("-"),
-            requested => write!(out, "{} of {requested} answered", self.answered),
+            requested => write!(
+                out,
+                "{} of {requested} answered",
+                self.waiting.first().map_or(requested, |it| it.saturating_sub(1))
+            ),
         }
     }
 }
@@ -44,7 +50,7 @@ impl ClientReadState {
     }
 
     pub(super) fn has_outstanding(&self) -> bool {
-        self.answered < self.requested
+        !self.waiting.is_empty()
     }
 
     /// Returns the incarnation number used in request ids, or 0 before the first request.
@@ -71,6 +77,7 @@ impl<C: Payload> Raft<C> {
         self.ensure_incarnation(cx);
         let in_flight = self.reads.has_outstanding();
         self.reads.requested += 1;
+        self.reads.waiting.push(self.reads.requested);
         // Keep one request in flight. Otherwise a client that reads continually would never be
         // answered.
         if !in_flight {
@@ -155,7 +162,7 @@ impl<C: Payload> Raft<C> {
         let (ready, waiting) =
             core::mem::take(&mut leader_state.reads).into_iter().partition(is_ready);
         leader_state.reads = waiting;
-        let ready: alloc::vec::Vec<PendingRead> = ready;
+        let ready: Vec<PendingRead> = ready;
         for one in ready {
             cx.cite(CONFIRM);
             self.send_read_index((one.client, one.request_id), one.read_index, cx);
@@ -219,11 +226,10 @@ impl<C: Payload> Raft<C> {
         cx.cite(ANSWER);
         let open = self.reads.has_outstanding();
         self.reads.read_index = None;
-        for number in self.reads.answered + 1..=self.reads.covered {
+        for number in self.reads.waiting.extract_if(.., |number| *number <= self.reads.covered) {
             let (slot, value) = (self.applied_count, self.last_command.clone());
             cx.output(LogOutput::Answer { number, slot, value });
         }
-        self.reads.answered = self.reads.covered;
         self.cancel_retry_if_done(open, cx);
         self.request_read_index(cx);
     }
@@ -232,7 +238,6 @@ impl<C: Payload> Raft<C> {
 #[cfg(test)]
 mod tests {
     use alloc::vec;
-    use alloc::vec::Vec;
 
     use quorate_kernel::{
         Annotations, Domain, Effects, FirstChoice, Group, Protocol, Setup, Value, engine,
@@ -263,7 +268,7 @@ mod tests {
         let (who, mut random) = ((Process(0), group, &config), FirstChoice);
         let mut cx = engine::context(who, &mut stable, &mut effects, &mut random, &annotations);
         let mut leader = Raft::start(&mut cx);
-        (leader.reads.requested, leader.reads.answered) = (before, before);
+        leader.reads.requested = before;
         for _ in 0..10 {
             leader.on_input(LogRequest::Write(Value(1)), &mut cx);
             leader.on_input(LogRequest::Read, &mut cx);

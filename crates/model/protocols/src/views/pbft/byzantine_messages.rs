@@ -14,7 +14,8 @@ impl<F: PbftVariant> Pbft<F> {
     /// acceptance in an earlier view.
     fn possible_reports(&self, view: u32, domain: Domain) -> Vec<ViewChangeReport> {
         let some = |at: u32| domain.values().map(move |value| Some((at, value)));
-        let accepted = (1..view).filter(|_| F::FAST).flat_map(some);
+        // No search gets through so many views, but a flipped bit skips billions.
+        let accepted = (view.saturating_sub(256).max(1)..view).filter(|_| F::FAST).flat_map(some);
         let accepted: Vec<Option<ValueInView>> = [None].into_iter().chain(accepted).collect();
         let known = self.prepared.range(..view).map(|(at, value)| Some((*at, *value)));
         let prepared: Vec<Option<ValueInView>> = [None].into_iter().chain(known).collect();
