@@ -202,7 +202,7 @@ impl HistoryQuery {
             Err(InvariantFailure::Undecided(why)) => {
                 result.inconclusive = Some(InconclusiveReason::Undecided(why))
             }
-            Err(InvariantFailure::Violated(because, operations)) => {
+            Err(InvariantFailure::Violated { reason: because, operations, .. }) => {
                 let (first_failure, minimality, states) =
                     (operations.last().copied(), WitnessMinimality::RecentOnly, Vec::new());
                 let witness = ViolationWitness {

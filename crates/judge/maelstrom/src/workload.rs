@@ -239,9 +239,9 @@ fn check_invariant(history: &History, text: &str, nodes: usize) -> Verdict {
     match workloads::check(history, &InitialValue::Default, &node) {
         Ok(()) => Verdict::Holds,
         Err(InvariantFailure::Undecided(reason)) => Verdict::Inconclusive(reason),
-        Err(InvariantFailure::Violated(message, indices)) => {
+        Err(InvariantFailure::Violated { reason: message, operations, .. }) => {
             let suspects =
-                request_numbers(text, indices.iter().map(|at| history.operations[*at].line));
+                request_numbers(text, operations.iter().map(|at| history.operations[*at].line));
             Verdict::Violated(WorkloadViolation { suspects, ..WorkloadViolation::new(message) })
         }
     }

@@ -1,6 +1,6 @@
 //! Checks Jepsen's `bank` workload: transfers between accounts must conserve the total.
 
-use super::{InvariantFailure, WorkloadChecker, format_value, is_read, violated};
+use super::{InvariantFailure, Kind, WorkloadChecker, format_value, is_read, violated};
 use crate::object_type::{InitialValue, ObjectType};
 use crate::value::Value;
 
@@ -29,6 +29,7 @@ impl WorkloadChecker<'_> {
             let who = self.describe(read);
             let Some(balances) = balances(accounts) else {
                 return violated(
+                    Kind::WrongTotal,
                     format!(
                         "{who} reads {}, which has a non-integer balance",
                         format_value(accounts)
@@ -42,6 +43,7 @@ impl WorkloadChecker<'_> {
                 initial_total.filter(|initial_total| *initial_total != total)
             {
                 return violated(
+                    Kind::WrongTotal,
                     format!(
                         "{who} reads a total of {total}, but the initial total is {initial_total}"
                     ),
@@ -52,14 +54,14 @@ impl WorkloadChecker<'_> {
                     "{who} reads a total of {total}, but {} reads {expected}",
                     self.describe(other)
                 );
-                return violated(explanation, &[other, read]);
+                return violated(Kind::WrongTotal, explanation, &[other, read]);
             }
             let debt = balances.iter().find(|balance| **balance < 0);
             if let Some(debt) = debt.filter(|_| self.history.object == ObjectType::Bank) {
                 let explanation = format!(
                     "{who} reads a balance of {debt}; if that is allowed, add --model overdraft-bank"
                 );
-                return violated(explanation, &[read]);
+                return violated(Kind::NegativeBalance, explanation, &[read]);
             }
             reads += 1;
         }

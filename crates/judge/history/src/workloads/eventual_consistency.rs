@@ -4,7 +4,8 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{
-    IndexedOperation, InvariantFailure, WorkloadChecker, format_value, is_final, is_read, violated,
+    IndexedOperation, InvariantFailure, Kind, WorkloadChecker, format_value, is_final, is_read,
+    violated,
 };
 use crate::history::Operation;
 use crate::object_type::InitialValue;
@@ -53,7 +54,7 @@ impl<'h> WorkloadChecker<'h> {
         check_read(read, result)?;
         last.into_iter().try_for_each(|(read, result)| check_read(read, result)).map_err(
             |failure| {
-                let (InvariantFailure::Violated(explanation, _)
+                let (InvariantFailure::Violated { reason: explanation, .. }
                 | InvariantFailure::Undecided(explanation)) = failure;
                 InvariantFailure::Undecided(format!(
                     "{explanation}; it may be stale, unless it is marked with :final? true"
@@ -77,6 +78,7 @@ impl<'h> WorkloadChecker<'h> {
                     .any(|add| add.call.input == *unexpected && add.key == read.1.key);
                 let why = if is_refused { "was refused" } else { "nobody sent before" };
                 return violated(
+                    Kind::UnexpectedValue,
                     format!(
                         "{} has {}, which {why}",
                         self.describe(read),
@@ -95,6 +97,7 @@ impl<'h> WorkloadChecker<'h> {
             let (reader, lost, other) =
                 (self.describe(read), format_value(&add.1.call.input), self.describe(add));
             violated(
+                Kind::LostWrite,
                 format!("{reader} never got {lost}, which {other} had acknowledged"),
                 &[add, read],
             )
@@ -114,6 +117,7 @@ impl<'h> WorkloadChecker<'h> {
             let right =
                 if least == most { least.to_string() } else { format!("{least} to {most}") };
             violated(
+                Kind::ImpossibleSum,
                 format!(
                     "{} reads {}{when}, but the sum is {right}",
                     self.describe(read),

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{
-    IndexedOperation, InvariantFailure, WorkloadChecker, format_value, is_final, violated,
+    IndexedOperation, InvariantFailure, Kind, WorkloadChecker, format_value, is_final, violated,
 };
 use crate::object_type::normalise_name;
 use crate::value::Value;
@@ -125,6 +125,7 @@ impl<'h> WorkloadChecker<'h> {
                     known.filter(|known| Some(known.0) < one.1.returned)
                 else {
                     return violated(
+                        Kind::UnexpectedValue,
                         format!("key {key} has message {}, which no send put there", text()),
                         &[one],
                     )
@@ -138,7 +139,7 @@ impl<'h> WorkloadChecker<'h> {
                         text(),
                         offsets[0]
                     );
-                    violated(explanation, &[log[&offsets[0]].first, one])?;
+                    violated(Kind::Duplicate, explanation, &[log[&offsets[0]].first, one])?;
                 }
                 let entry = log.entry(offset).or_insert(ObservedKafkaEntry {
                     message,
@@ -152,7 +153,7 @@ impl<'h> WorkloadChecker<'h> {
                         format_value(entry.message),
                         text()
                     );
-                    violated(explanation, &[entry.first, one])?;
+                    violated(Kind::InconsistentOffset, explanation, &[entry.first, one])?;
                 }
             }
         }
@@ -199,7 +200,7 @@ impl<'h> WorkloadChecker<'h> {
                             from - 1
                         ),
                     };
-                    return violated(explanation, &[before, one]);
+                    return violated(Kind::Nonmonotonic, explanation, &[before, one]);
                 }
                 if let Some((at, entry)) =
                     logs[&key].range(from..offset).next().filter(|_| is_polled)
@@ -209,7 +210,7 @@ impl<'h> WorkloadChecker<'h> {
                         process_name(),
                         format_value(entry.message)
                     );
-                    return violated(explanation, &[entry.first, before, one]);
+                    return violated(Kind::Skip, explanation, &[entry.first, before, one]);
                 }
             }
         }
@@ -234,6 +235,7 @@ impl<'h> WorkloadChecker<'h> {
                 let open = logs.get(&key).and_then(|log| log.range(after..).next());
                 if let Some((open, _)) = open.filter(|(open, _)| listed.as_int() > Some(**open)) {
                     return violated(
+                        Kind::UncommittedOffset,
                         format!(
                             "offset {listed} of key {key} is listed as committed, but nobody \
                              committed {open}"
@@ -264,11 +266,16 @@ impl<'h> WorkloadChecker<'h> {
             );
             if let Some((at, later)) = log.range(offset..).find(|(_, later)| later.is_polled) {
                 return violated(
+                    Kind::LostWrite,
                     format!("{lost}, and polls return offset {at} but never that one"),
                     &[entry.first, later.first],
                 );
             } else if reached_end {
-                return violated(format!("{lost}, and no poll ever returns it"), &[entry.first]);
+                return violated(
+                    Kind::LostWrite,
+                    format!("{lost}, and no poll ever returns it"),
+                    &[entry.first],
+                );
             }
             unpolled.get_or_insert(lost);
         }

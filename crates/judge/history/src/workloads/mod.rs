@@ -21,12 +21,45 @@ use crate::value_shapes::UsesJepsenIndependentKeys;
 /// The reason why a workload's invariants could not be confirmed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum InvariantFailure {
-    /// An invariant is violated. Holds the explanation and the history indices of the operations
-    /// involved.
-    Violated(String, Vec<usize>),
+    /// An invariant is violated.
+    Violated {
+        /// The rule that is broken.
+        kind: Kind,
+        /// The explanation, as one sentence.
+        reason: String,
+        /// The indices in [`History::operations`] of the operations involved, in ascending order.
+        operations: Vec<usize>,
+    },
     /// The history has too little information to decide whether the workload's invariants hold.
     /// Holds the explanation.
     Undecided(String),
+}
+
+/// The ways in which a workload can be violated, one for each rule.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Kind {
+    /// A read or a poll has a value that nobody had sent.
+    UnexpectedValue,
+    /// An acknowledged element or message is missing in the end.
+    LostWrite,
+    /// A read of a counter is not a sum of the additions.
+    ImpossibleSum,
+    /// The total of the accounts changes.
+    WrongTotal,
+    /// An account is overdrawn.
+    NegativeBalance,
+    /// An id is generated twice, or a message has more offsets than sends.
+    Duplicate,
+    /// An offset has two messages.
+    InconsistentOffset,
+    /// The offsets of a process go back.
+    Nonmonotonic,
+    /// A poll passes over a message.
+    Skip,
+    /// An offset is listed as committed beyond a message that nobody committed.
+    UncommittedOffset,
+    /// An answer differs from its request.
+    WrongEcho,
 }
 
 /// An operation with its index in the history.
@@ -76,8 +109,8 @@ pub fn check(
             Err(InvariantFailure::Undecided(reason)) => {
                 verdict = verdict.and(Err(InvariantFailure::Undecided(on + &reason)));
             }
-            Err(InvariantFailure::Violated(reason, indices)) => {
-                return Err(InvariantFailure::Violated(on + &reason, indices));
+            Err(InvariantFailure::Violated { kind, reason, operations }) => {
+                return Err(InvariantFailure::Violated { kind, reason: on + &reason, operations });
             }
         }
     }
@@ -143,13 +176,14 @@ fn is_final(one: &Operation) -> bool {
 }
 
 fn violated(
-    explanation: String,
+    kind: Kind,
+    reason: String,
     operations: &[IndexedOperation<'_>],
 ) -> Result<(), InvariantFailure> {
     let mut indices: Vec<usize> = operations.iter().map(|(at, _)| *at).collect();
     indices.sort_unstable();
     indices.dedup();
-    Err(InvariantFailure::Violated(explanation, indices))
+    Err(InvariantFailure::Violated { kind, reason, operations: indices })
 }
 
 impl<'h> WorkloadChecker<'h> {
@@ -176,7 +210,7 @@ impl<'h> WorkloadChecker<'h> {
                     true => format!("{first_name} generated the id {id} twice"),
                     false => format!("{first_name} and {other} both generated the id {id}"),
                 };
-                return violated(explanation, &[first, one]);
+                return violated(Kind::Duplicate, explanation, &[first, one]);
             }
         }
         Ok(())
@@ -187,6 +221,7 @@ impl<'h> WorkloadChecker<'h> {
             let (request, echo) = (&one.1.call.input, result.field("echo").unwrap_or(result));
             if echo != request {
                 return violated(
+                    Kind::WrongEcho,
                     format!(
                         "{} answers {} to {}",
                         self.describe(one),
