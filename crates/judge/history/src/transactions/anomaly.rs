@@ -6,7 +6,9 @@ use std::fmt::{self, Display};
 
 use super::constraints;
 use super::versions::{DuplicateWritePolicy, InferredKeyVersions};
-use super::{InternedMicroOp, Isolation, IsolationLevel, NONE, Precedence, Transactions};
+use super::{
+    InternedMicroOp, Isolation, IsolationLevel, NONE, Precedence, Transaction, Transactions,
+};
 use crate::abbreviate::format_value;
 use crate::search::Limits;
 use crate::value::Value;
@@ -86,6 +88,9 @@ pub struct Anomaly {
     /// The history indices of a minimal set of transactions that exhibits the anomaly. Those on the
     /// cycle come first, in cycle order.
     pub transactions: Vec<u32>,
+    /// The same transactions with only the steps and list elements that the anomaly needs. They are
+    /// T1, T2 and so on in the explanation, and violate the level as a history of their own.
+    pub witness: Vec<Transaction>,
     /// The edges of the cycle, or none if the anomaly is not a cycle.
     pub edges: Vec<DependencyEdge>,
     /// An explanation of the anomaly in one or more sentences.
@@ -117,6 +122,7 @@ pub(super) fn explain(
         name: "no-order",
         violated_level,
         transactions,
+        witness: Vec::new(),
         edges,
         explanation,
         is_verified: false,
@@ -141,6 +147,7 @@ pub(super) fn explain(
     let others: Vec<u32> =
         subhistory.indices().filter(|at| !anomaly.transactions.contains(at)).collect();
     anomaly.transactions.extend(others);
+    anomaly.witness = anomaly.transactions.iter().map(|at| subhistory.get(*at)).collect();
     anomaly
 }
 

@@ -62,7 +62,7 @@ pub fn check(
     let checker = IsolationChecker { level, initial, limits: Limits { bytes, ..limits } };
     match checker.decide(all) {
         UnverifiedIsolationVerdict::Holds(certificate) => {
-            match verify::verify_certificate(all, level, &all.initial(initial), &certificate) {
+            match verify_certificate(all, level, initial, &certificate) {
                 Ok(()) => Verdict::Holds(certificate),
                 Err(reason) => Verdict::Defect(format!("in the order that was found, {reason}")),
             }
@@ -83,6 +83,20 @@ pub fn check(
             format_value(&all.key(key))
         )),
     }
+}
+
+/// Verifies that a certificate, which may come from anywhere, proves that `level` holds.
+///
+/// # Errors
+///
+/// Returns a clause that says what is wrong with the certificate.
+pub fn verify_certificate(
+    all: &Transactions,
+    level: IsolationLevel,
+    initial: &InitialValue,
+    certificate: &IsolationCertificate,
+) -> Result<(), String> {
+    verify::verify_certificate(all, level, &all.initial(initial), certificate)
 }
 
 /// Downgrades an anomaly to undecided if it involves a read of a register whose initial value was

@@ -29,6 +29,7 @@ mod from_events;
 mod initial_values;
 mod isolation_level;
 mod precedence_graph;
+mod ranking;
 mod strict_serializability;
 mod table;
 mod verify;
@@ -41,8 +42,9 @@ use std::fmt::{self, Display};
 use crate::value::Value;
 
 pub use anomaly::{Anomaly, DependencyEdge, DependencyKind};
-pub use check::{Verdict, check};
+pub use check::{Verdict, check, verify_certificate};
 pub use isolation_level::{Isolation, IsolationLevel, Precedence};
+pub use ranking::{Ranking, strongest};
 pub use table::Transactions;
 pub(crate) use table::{InternedMicroOp, NONE, TransactionsBuilder};
 

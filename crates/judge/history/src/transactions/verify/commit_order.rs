@@ -48,6 +48,7 @@ pub(crate) fn verify_certificate(
     let error = |at: u32, problem: &str| {
         format!("the transaction of line {} {problem}", all.invocation(at).1)
     };
+    check_shape(all, level, certificate)?;
     let mut commits = vec![NONE; all.len()];
     for (commit, &at) in (0..).zip(&certificate.order) {
         if std::mem::replace(&mut commits[at as usize], commit) != NONE
@@ -84,6 +85,31 @@ pub(crate) fn verify_certificate(
     {
         Some(at) => Err(error(at, "reads a state that never existed")),
         None => Ok(()),
+    }
+}
+
+/// Checks that the certificate is about these transactions, and of a kind that can prove `level`.
+fn check_shape(
+    all: &Transactions,
+    level: IsolationLevel,
+    certificate: &IsolationCertificate,
+) -> Result<(), &'static str> {
+    let needs_one_snapshot = level.isolation >= Isolation::Prefix
+        || level.isolation >= Isolation::ReadAtomic && level.precedence == Precedence::RealTime;
+    match &certificate.snapshots {
+        _ if certificate.order.iter().any(|at| *at as usize >= all.len()) => {
+            Err("a transaction commits that is not in the history")
+        }
+        VisibleCommits::Transactions(each) if each.len() != all.len() => {
+            Err("there is not one snapshot for each transaction")
+        }
+        VisibleCommits::Steps(_) if needs_one_snapshot => {
+            Err("each step has a snapshot of its own, which the level forbids")
+        }
+        VisibleCommits::Steps(each) if each.len() != all.accesses.len() => {
+            Err("there is not one snapshot for each step")
+        }
+        _ => Ok(()),
     }
 }
 
@@ -129,10 +155,7 @@ impl CommitReplay<'_> {
             VisibleCommits::Transactions(all) => (all[at as usize], None),
             VisibleCommits::Steps(all) => (commit, Some(all)),
         };
-        let is_too_weak = match isolation {
-            Isolation::Serializable => snapshot != commit || of_steps.is_some(),
-            _ => isolation >= Isolation::Prefix && of_steps.is_some(),
-        };
+        let is_too_weak = isolation == Isolation::Serializable && snapshot != commit;
         if is_too_weak || !(required..=commit).contains(&snapshot) {
             return Err("has a snapshot that the level forbids");
         }
