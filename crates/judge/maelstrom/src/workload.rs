@@ -123,6 +123,7 @@ impl Workload {
     /// value.
     fn reply_field(self, request: &str) -> Option<(&'static str, JsonTypePredicate)> {
         Some(match (self, request) {
+            (_, "list_committed_offsets") => ("offsets", kafka::is_offsets),
             (_, "generate") => ("id", |id| !id.is_null()),
             (_, "txn") => ("txn", Json::is_array),
             (_, "send") => ("offset", Json::is_i64),

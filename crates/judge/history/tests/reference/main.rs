@@ -10,6 +10,7 @@ mod client_interleaving;
 mod objects;
 mod stores;
 mod transactions;
+mod workloads;
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};

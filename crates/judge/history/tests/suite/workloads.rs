@@ -24,8 +24,10 @@ fn verdict(object: Option<ObjectType>, operations: &[&str]) -> String {
         };
         event("invoke", request) + &event(kind, result)
     };
-    let history =
-        read(&operations.iter().map(events).collect::<String>(), object).expect("it is a history");
+    let history = match read(&operations.iter().map(events).collect::<String>(), object) {
+        Ok(history) => history,
+        Err(error) => return format!("refused: {error}"),
+    };
     let (initial, consistency, limits) =
         (InitialValue::Default, ConsistencyModel::default(), Limits::NONE);
     let query = HistoryQuery { initial, consistency, is_object_given: object.is_some(), limits };
@@ -64,6 +66,8 @@ fn broadcast_may_be_delayed_but_not_lost() {
             (&["3 read nil => [1 3]"], "violated", "was refused"),
             (&["3 read nil => [1 4]"], "violated", "nobody sent"),
             (&["3 read nil => [1 1]"], "holds", "duplicates"),
+            (&["3 read nil => [2]", "3 read! nil => [1]"], "violated", "lacks 2 in the end"),
+            (&["0 broadcast 4 => false"], "refused", "the type fail"),
             (&["0 broadcast 4 => 4"], "inconclusive", "no read began after"),
         ],
     );
@@ -80,8 +84,23 @@ fn final_reads_make_sets_and_counters_eventually_consistent() {
         &["0 add 5 => 5", "1 add -2 => info", "2 read nil => 0"],
         &[
             (&["2 read! nil => 3", "0 read! nil => 5"], "holds", ""),
+            (&["2 read! nil => 4"], "violated", "sums are 3 and 5"),
+            (&["2 read nil => 1", "2 read! nil => info"], "violated", "sums are 0 and 3"),
+            (&["2 read! nil => 5.5"], "refused", "return an integer"),
             (&["2 read! nil => 0"], "violated", "the sum is 3 to 5"),
             (&["2 read nil => 6", "2 read! nil => 5"], "violated", "the sum is -2 to 5"),
+        ],
+    );
+}
+
+#[test]
+fn too_many_sums_are_undecided() {
+    let adds: Vec<_> = (0..39).map(|at| format!("{at} add {} => info", 3_i64.pow(at))).collect();
+    assert_verdicts(
+        &adds.iter().map(String::as_str).collect::<Vec<_>>(),
+        &[
+            (&["40 read! nil => 1000000000000000"], "inconclusive", "too many sums"),
+            (&["40 read! nil => -1"], "violated", "the sum is 0 to"),
         ],
     );
 }
@@ -94,7 +113,11 @@ fn bank_total_must_be_conserved() {
         &[
             (&["0 read nil => {0 7, 1 13}"], "holds", "which transfers"),
             (&["0 read nil => {0 7, 1 10}"], "violated", "a total of 17"),
-            (&["0 read nil => {0 20, 1 nil}"], "violated", "non-integer"),
+            (&["0 read nil => {0 20, 1 nil}"], "refused", "integer balances"),
+            (&["0 read nil => {0 7.5, 1 12.5}"], "refused", "integer balances"),
+            (&["0 read nil => [[0 10] [1 10]]"], "refused", "integer balances"),
+            (&["0 read nil => nil"], "refused", "integer balances"),
+            (&["0 transfer 5 => 5"], "refused", "integer amount"),
             (&["0 read nil => {0 -3, 1 23}"], "violated", "overdraft-bank"),
             (&[], "inconclusive", "--initial"),
         ],
@@ -109,6 +132,9 @@ fn kafka_logs_must_not_lose_skip_or_duplicate() {
         "1 poll [[:poll]] => [[:poll {7 [[0 :a]]}]]",
         "1 poll [[:poll]] => [[:poll {7 [[2 :b]]}]]",
     );
+    let third = "1 poll [[:poll]] => [[:poll {7 [[3 :c]]}]]";
+    let both = "2 txn [[:send 7 :c] [:send 7 :d]] => info";
+    let end = "1 poll! [[:poll]] => [[:poll {}]]";
     let assign = "1 assign [7] => [7]";
     assert_verdicts(
         &[
@@ -130,8 +156,26 @@ fn kafka_logs_must_not_lose_skip_or_duplicate() {
             (
                 &["2 send [[:send 7 :c]] => fail", "1 poll [[:poll]] => [[:poll {7 [[3 :c]]}]]"],
                 "violated",
-                "no send put",
+                "whose send failed",
             ),
+            (&["1 poll [[:poll]] => [[:poll {7 [[3 :c]]}]]"], "violated", "no send put"),
+            (
+                &["2 send [[:send 7 :c]] => [[:send 7 [1 :c]]]", first, assign, second],
+                "violated",
+                "skips message :c",
+            ),
+            (&[first, "1 assign [8] => [8]", end], "inconclusive", "assign that key"),
+            (&[first, second, both, third, end], "violated", "with message :d of key 7"),
+            (&[first, second, both, third], "inconclusive", "no poll has returned it"),
+            (&[both, both, third], "inconclusive", "make the messages unique"),
+            (&["2 send [[:send 7 :b]] => [[:send 7 [2 :b]]]"], "violated", "has messages"),
+            (&["1 poll [[:poll]] => [[:poll [[0 :a]]]]"], "refused", "list steps"),
+            (&["1 poll [[:poll]] => [[:poll {7 :a}]]"], "refused", "list steps"),
+            (&["1 poll [[:pol]] => info"], "refused", "list steps"),
+            (&["0 send [[:send 7 :c]] => [[:send 7 3]]"], "refused", "list steps"),
+            (&["0 send [[:send 7 :c]] => []"], "refused", "list steps"),
+            (&["1 assign 7 => 7"], "refused", "list keys"),
+            (&["1 list-committed-offsets [7] => {7 :a}"], "refused", "keys to offsets"),
         ],
     );
 }

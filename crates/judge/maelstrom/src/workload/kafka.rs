@@ -39,6 +39,11 @@ pub(super) fn is_poll_result(value: &Json) -> bool {
     value.as_object().is_some_and(|logs| logs.values().all(is_log))
 }
 
+/// Returns whether `value` maps each key to an offset. Go encodes an empty map as `null`.
+pub(super) fn is_offsets(value: &Json) -> bool {
+    value.is_null() || value.as_object().is_some_and(|all| all.values().all(Json::is_i64))
+}
+
 /// Returns the key, offset and message of each entry in the reply to a poll.
 fn messages(reply: &Json) -> impl Iterator<Item = (&str, i64, &Json)> {
     reply["msgs"].as_object().into_iter().flatten().flat_map(|(key, log)| {

@@ -223,6 +223,7 @@ fn each_kafka_anomaly_is_reported() {
         (1, "--twice", "at offsets"),
         (1, "--skips", "skips message"),
         (1, "--all", "goes back"),
+        (1, "--strings", "a valid `offsets`"),
         (1, "--commits", "nobody committed"),
     ] {
         let program = node(&format!("logs.py {bug}"));
