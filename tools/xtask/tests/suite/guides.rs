@@ -71,6 +71,7 @@ pages! {
     all_sizes: "docs/all-sizes.md",
     operators: "docs/operators.md",
     testers: "docs/testers.md",
+    databases: "docs/databases.md",
     implementers: "docs/implementers.md",
     embedded: "docs/embedded.md",
 }
