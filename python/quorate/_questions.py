@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -118,27 +117,14 @@ def judge(history: Iterable[Mapping[str, Any] | Sequence[Any]], **options: Any) 
             )
             raise QuestionError(message) from None
     if "initial" in options and options["initial"] != "unknown":
-        options["initial"] = json.dumps(options["initial"]).replace("null", "nil")
-    with tempfile.TemporaryDirectory() as folder:
-        (path := Path(folder, "history")).write_text("".join(lines), encoding="utf-8")
-        arguments = ["quorate", "judge", str(path), *_judge_options(options)]
-        prefix = os.path.join(folder, "")
-        try:
-            text, data, svg = supervise(lambda: _core.judge(arguments), _core.Engine(None))
-        except (QuestionError, FileError) as error:
-            raise QuestionError(str(error).replace(prefix, "")) from None
-    text = re.sub(r"^reproduce: .*\n", "", text.replace(prefix, ""), flags=re.M)
-    return Verdict(text, data.replace(json.dumps(prefix)[1:-1], ""), svg)
-
-
-def _judge_options(keywords: Mapping[str, Any]) -> Iterable[str]:
-    """Histories are judged by the program `quorate-test`, which takes only options."""
-    for key, value in keywords.items():
-        option = f"--{key.replace('_', '-')}"
-        unit = "s" if key == "budget" and isinstance(value, int | float) else ""
-        for one in value if isinstance(value, list | tuple) else [value]:
-            if one is not None and one is not False:
-                yield option if one is True else f"{option}={one}{unit}"
+        options["initial"] = json.dumps(options["initial"], default=_set_as_list)
+    if isinstance(options.get("budget"), int | float):
+        options["budget"] = f"{options['budget']}s"
+    text, given = "".join(lines), json.dumps(options, default=str)
+    try:
+        return Verdict(*supervise(lambda: _core.judge(text, given), _core.Engine(None)))
+    except FileError as error:
+        raise QuestionError(str(error)) from None
 
 
 def _set_as_list(value: Any) -> list[Any]:

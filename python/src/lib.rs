@@ -31,6 +31,7 @@ use pyo3::prelude::*;
 use quorate::trace::Trace;
 use quorate::{Catalogue, CatalogueEntry, Question};
 use quorate_cli::{Interpreter, Noted, Program};
+use quorate_terminal::command_error::CommandError;
 use quorate_terminal::command_error::exit;
 use quorate_terminal::executables::set_arguments;
 
@@ -94,8 +95,13 @@ fn run_quorate_test(py: Python<'_>, arguments: Vec<OsString>) -> u8 {
 
 /// Judges a history, and returns the report as text, JSON and SVG.
 #[pyfunction]
-fn judge(py: Python<'_>, arguments: Vec<String>) -> PyResult<(String, String, Option<String>)> {
-    let result = py.detach(|| quorate_test::judge(&arguments));
+fn judge(
+    py: Python<'_>,
+    history: &str,
+    options: &str,
+) -> PyResult<(String, String, Option<String>)> {
+    let options = serde_json::from_str(options).map_err(|why| CommandError::usage(why.to_string()));
+    let result = py.detach(|| quorate_test::judge(history, &options?));
     let report = result.map_err(exception)?;
     Ok((report.text, report.json.to_string(), report.svg))
 }

@@ -81,6 +81,12 @@ impl ConsistencyModel {
         }
     }
 
+    /// Returns the model with this name on the command line.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|it| it.as_str() == name)
+    }
+
     /// Returns a short definition of the consistency model or isolation level.
     #[must_use]
     pub fn description(self) -> &'static str {

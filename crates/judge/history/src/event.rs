@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::fmt::{self, Display};
 
+use crate::abbreviate::abbreviate;
 use crate::value::Value;
 
 /// The type of a history event, as in Jepsen: an invocation or one of three kinds of completion.
@@ -16,6 +17,20 @@ pub enum EventType {
     Fail,
     /// An indeterminate completion: the operation may take effect at any later time, or never.
     Info,
+}
+
+impl EventType {
+    /// Returns the word for it in a history.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        ["invoke", "ok", "fail", "info"][self as usize]
+    }
+
+    pub(crate) fn named(word: &Value) -> Option<Self> {
+        [Self::Invoke, Self::Ok, Self::Fail, Self::Info]
+            .into_iter()
+            .find(|it| word.as_name() == Some(it.as_str()))
+    }
 }
 
 /// The name of an operation, such as `read`. Common names are static strings and need no
@@ -44,47 +59,14 @@ pub struct HistoryEvent {
     pub process: Value,
     /// Whether the event is an invocation or an `ok`, `fail` or `info` completion.
     pub kind: EventType,
-    /// The name of the operation, without a colon: `read`. Transactions may have none.
-    pub name: Option<OperationName>,
+    /// The name of the operation, without a colon: `read`.
+    pub name: OperationName,
     /// The key that the operation accesses, if the format has a separate field for it.
     pub key: Option<Value>,
     /// The argument of an invocation, or the result of a completion.
     pub value: Value,
-    /// The error recorded with a failed or indeterminate completion.
-    pub error: Option<Value>,
     /// The 1-based line number of the event in the input.
     pub line: u32,
-}
-
-/// The events parsed from one or more history files, not yet paired into operations.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct ParsedEvents {
-    /// The client events, in real-time order.
-    pub events: Vec<HistoryEvent>,
-    /// The number of events that are not about clients, such as those of Jepsen's nemesis.
-    pub non_client_events: u32,
-    /// Warnings from the parser, such as ignored lines, one sentence each.
-    pub notes: Vec<String>,
-    /// The first line at which an ellipsis between two events marks omitted lines.
-    pub first_gap: Option<u32>,
-    /// Whether the input has sessions but no times, so that the order of events across processes is
-    /// arbitrary.
-    pub is_untimed: bool,
-    /// The events in an order that preserves every session order, if [`ParsedEvents::events`] does
-    /// not. That happens if several processes each complete an operation and invoke the next at the
-    /// same timestamp. Consistency models that ignore real time use this order.
-    pub session_order: Option<Vec<HistoryEvent>>,
-}
-
-impl ParsedEvents {
-    /// Replaces numeric operation codes with names: code `i` becomes `names[i]`.
-    pub fn name_operations(&mut self, names: &[String]) {
-        for name in self.events.iter_mut().filter_map(|event| event.name.as_mut()) {
-            if let Some(given) = name.parse::<usize>().ok().and_then(|number| names.get(number)) {
-                *name = intern_name(given);
-            }
-        }
-    }
 }
 
 /// An error in the input that prevents it from being read as a history, with its position.
@@ -109,3 +91,25 @@ impl Display for HistoryError {
 }
 
 impl std::error::Error for HistoryError {}
+
+impl HistoryError {
+    /// Creates an error. A message that quotes a long value is cut.
+    pub(crate) fn new(line: u32, message: impl AsRef<str>) -> Self {
+        Self { line, column: None, message: abbreviate(message.as_ref(), 300).into() }
+    }
+}
+
+/// Why a history was not read.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ReadError {
+    /// It is no history.
+    Invalid(HistoryError),
+    /// It needs more memory than it may have.
+    TooLarge,
+}
+
+impl From<HistoryError> for ReadError {
+    fn from(error: HistoryError) -> Self {
+        Self::Invalid(error)
+    }
+}

@@ -1,10 +1,9 @@
 //! Histories: operations with their processes, arguments, results and real-time intervals.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
 use std::fmt::{self, Display};
 
-use rustc_hash::FxBuildHasher;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::event::{EventType, HistoryError, HistoryEvent};
 use crate::object_type::ObjectType;
@@ -146,101 +145,108 @@ pub struct History {
     pub failed: Vec<Operation>,
 }
 
-/// Operations formed from paired events, before their values are normalised.
-pub(crate) struct PairedOperations {
-    pub(crate) operations: Vec<Operation>,
-    pub(crate) failed: Vec<Operation>,
-}
+impl History {
+    pub(crate) const EMPTY: Self =
+        Self { object: ObjectType::Register, operations: Vec::new(), failed: Vec::new() };
 
-/// An invocation that awaits its completion: its index in the list of operations, and its line.
-struct PendingInvocation {
-    at: usize,
-    line: u32,
+    /// Returns all operations, with those that failed last.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Operation> + Clone {
+        self.operations.iter().chain(&self.failed)
+    }
+
+    pub(crate) fn push(&mut self, operation: Operation, has_failed: bool) {
+        if has_failed { &mut self.failed } else { &mut self.operations }.push(operation);
+    }
 }
 
 /// Pairs each completion with the pending invocation of its process.
-pub(crate) fn pair_events(events: Vec<HistoryEvent>) -> Result<PairedOperations, HistoryError> {
-    let mut pending: HashMap<Value, PendingInvocation, FxBuildHasher> = HashMap::default();
-    let mut all: Vec<Operation> = Vec::with_capacity(events.len() / 2);
-    let mut did_fail: Vec<bool> = Vec::with_capacity(events.len() / 2);
-    for (position, event) in (0_u32..).zip(events) {
-        if event.kind == EventType::Invoke {
-            let invocation = PendingInvocation { at: all.len(), line: event.line };
-            if let Some(before) = pending.insert(event.process.clone(), invocation) {
-                if event.process == Value::Nil {
-                    let message = format!(
-                        "the event has no process, and the invocation in line {} is still pending: \
-                         give each event a process field",
-                        before.line
-                    );
-                    return Err(HistoryError { line: event.line, column: None, message });
-                }
-                let message = format!(
-                    "process {} invokes an operation while that of line {} is pending; if its \
-                     outcome is unknown, write an info event and continue as a new process",
-                    event.process, before.line
+#[derive(Default)]
+pub(crate) struct Pairing {
+    pending: FxHashMap<Value, Operation>,
+    /// The processes that had an `info`. Jepsen may log that twice.
+    crashed: FxHashSet<Value>,
+    events: u32,
+}
+
+impl Pairing {
+    /// Takes the next event. If that ends an operation, returns it and whether it has failed.
+    pub(crate) fn add(
+        &mut self,
+        event: HistoryEvent,
+    ) -> Result<Option<(Operation, bool)>, HistoryError> {
+        let HistoryEvent { process, kind, name, key, value, line } = event;
+        let (position, refuse) =
+            (self.events, |message: String| Err(HistoryError::new(line, message)));
+        self.events += 1;
+        let mut one = match (self.pending.remove(&process), kind) {
+            (None, EventType::Invoke) => {
+                let own = if process == Value::Nil {
+                    Value::Symbol(format!("?{}", position / 2))
+                } else {
+                    process.clone()
+                };
+                let call = OperationCall::new(name, value);
+                self.pending.insert(
+                    process,
+                    Operation { process: own, key, call, invoked: position, returned: None, line },
                 );
-                return Err(HistoryError { line: event.line, column: None, message });
+                return Ok(None);
             }
-            all.push(new_operation(event, position));
-            did_fail.push(false);
-            continue;
-        }
-        let Some(invocation) = pending.remove(&event.process) else {
-            // Jepsen clients may log a second `info` event for the same operation.
-            if event.kind == EventType::Info {
-                continue;
+            (None, EventType::Info) if self.crashed.contains(&process) => return Ok(None),
+            (None, _) => {
+                return refuse(format!("process {process} has a completion but no invocation"));
             }
-            let message = format!("process {} has a completion but no invocation", event.process);
-            return Err(HistoryError { line: event.line, column: None, message });
+            (Some(_), EventType::Invoke) if process == Value::Nil => {
+                return refuse(
+                    "operations overlap, so each event needs a field process: add it, \
+                    or name yours with --map NAME=process"
+                        .into(),
+                );
+            }
+            (Some(Operation { line, .. }), EventType::Invoke) => {
+                return refuse(format!(
+                    "process {process} invokes an operation while that of line {line} is pending; \
+                        if its outcome is unknown, write an info event and continue as a new \
+                            process"
+                ));
+            }
+            (Some(one), _) => one,
         };
-        did_fail[invocation.at] = event.kind == EventType::Fail;
-        complete_operation(&mut all[invocation.at], event, position)?;
+        if name.trim_start_matches("final-") != one.call.name.trim_start_matches("final-")
+            || key.is_some() && key != one.key
+        {
+            let key = key.map(|key| format!(" on key {key}")).unwrap_or_default();
+            return refuse(format!(
+                "process {process} completes {name}{key}, but invoked {} in line {}",
+                one.call, one.line
+            ));
+        } else if name.starts_with("final-") {
+            one.call.name = name;
+        }
+        match kind {
+            EventType::Ok => (one.returned, one.call.output) = (Some(position), Some(value)),
+            EventType::Info => _ = self.crashed.insert(process),
+            _ => {}
+        }
+        Ok(Some((one, kind == EventType::Fail)))
     }
-    let mut did_fail = did_fail.into_iter();
-    let failed = all.extract_if(.., |_| did_fail.next() == Some(true)).collect();
-    Ok(PairedOperations { operations: all, failed })
+
+    /// Adds the operations that never ended, and puts all in the order of their invocations.
+    pub(crate) fn finish(self, history: &mut History) {
+        history.operations.extend(self.pending.into_values());
+        history.operations.sort_by_cached_key(|one| one.invoked);
+        history.failed.sort_by_cached_key(|one| one.invoked);
+    }
 }
 
-fn new_operation(event: HistoryEvent, position: u32) -> Operation {
-    let name = event.name.unwrap_or(Cow::Borrowed("txn"));
-    Operation {
-        process: match event.process {
-            Value::Nil => Value::Symbol(format!("?{}", position / 2)),
-            process => process,
-        },
-        key: event.key,
-        call: OperationCall::new(name, event.value),
-        invoked: position,
-        returned: None,
-        line: event.line,
+/// Returns the operations of events, with their names and values as they were written.
+pub(crate) fn pair_events(events: Vec<HistoryEvent>) -> Result<History, HistoryError> {
+    let (mut pairing, mut history) = (Pairing::default(), History::EMPTY);
+    for event in events {
+        if let Some((operation, has_failed)) = pairing.add(event)? {
+            history.push(operation, has_failed);
+        }
     }
-}
-
-fn complete_operation(
-    operation: &mut Operation,
-    event: HistoryEvent,
-    position: u32,
-) -> Result<(), HistoryError> {
-    let invoked_name = operation.call.name.trim_start_matches("final-");
-    let names_match =
-        event.name.as_ref().is_none_or(|name| name.trim_start_matches("final-") == invoked_name);
-    let keys_match = event.key.is_none() || operation.key.is_none() || event.key == operation.key;
-    if !names_match || !keys_match {
-        let name = event.name.as_deref().unwrap_or_default();
-        let key = event.key.as_ref().map(|key| format!(" on key {key}")).unwrap_or_default();
-        let message = format!(
-            "process {} completes {name}{key}, but invoked {} in line {}",
-            event.process, operation.call, operation.line
-        );
-        return Err(HistoryError { line: event.line, column: None, message });
-    }
-    if operation.key.is_none() {
-        operation.key = event.key;
-    }
-    if event.kind == EventType::Ok {
-        operation.returned = Some(position);
-        operation.call.output = Some(event.value);
-    }
-    Ok(())
+    pairing.finish(&mut history);
+    Ok(history)
 }

@@ -13,19 +13,21 @@
 //! was found.
 //!
 //! ```
-//! use quorate_history::{History, Limits, Verdict, check_linearizability, parse_events};
+//! use quorate_history::{HistoryQuery, Outcome, Violation};
 //!
 //! let text = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read nil\n";
-//! let history = History::new(parse_events(text, None)?, None)?;
-//! let result = check_linearizability(&history, Limits::NONE);
-//! let Verdict::Violated(witness) = result.verdict else { panic!() };
+//! let query = HistoryQuery::default();
+//! let answer = query.check(&query.read(text.as_bytes())?)?;
+//! let Outcome::Violated(Violation::Operations(witness, _)) = answer.outcome else { panic!() };
 //! assert_eq!(witness.operations, [0, 1]);
-//! # Ok::<(), quorate_history::HistoryError>(())
+//! # Ok::<(), quorate_history::ReadError>(())
 //! ```
 
 #![forbid(unsafe_code)]
 
 mod abbreviate;
+mod answer;
+mod certificate;
 mod consistency_model;
 mod event;
 mod history;
@@ -37,6 +39,7 @@ mod normalise;
 mod object_type;
 mod parse;
 mod query;
+mod recording;
 mod search;
 mod sequential;
 mod subhistory;
@@ -48,11 +51,14 @@ mod value;
 mod value_shapes;
 mod verify;
 mod violation_explanation;
+mod witness;
 pub mod workloads;
 
 pub use abbreviate::abbreviate;
+pub use answer::{Answer, InconclusiveReason, Outcome, Proof, Violation, WeakerLevels};
+pub use certificate::Certificate;
 pub use consistency_model::{ConsistencyModel, OperationConsistency};
-pub use event::{EventType, HistoryError, HistoryEvent, OperationName, ParsedEvents};
+pub use event::{EventType, HistoryError, HistoryEvent, OperationName, ReadError};
 pub use history::{History, Operation, OperationCall, REFUSED_CAS};
 pub use linearizability::{
     ConsistencyCheckResult, Verdict, ViolationWitness, WitnessMinimality, WitnessOrder,
@@ -60,8 +66,9 @@ pub use linearizability::{
 };
 pub use model::Model;
 pub use object_type::{InitialValue, ObjectType};
-pub use parse::{HistoryFormat, StreamParseError, estimate_memory, parse_events};
-pub use query::{HistoryQuery, HistoryQueryResult, InconclusiveReason};
+pub use parse::{FieldMap, HistoryFormat, ParsedEvents, Source, parse_events};
+pub use query::HistoryQuery;
+pub use recording::{Content, Recording};
 pub use search::{
     Limits, LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval,
     SequentialSpecification, StopReason, search,

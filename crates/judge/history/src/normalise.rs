@@ -1,158 +1,116 @@
-//! Normalises the various ways in which test harnesses record the same operations.
+//! Checks that operations fit their object, and gives them the form that its model takes.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use crate::history::{History, Operation, OperationCall};
-use crate::object_type::ObjectType;
+use crate::event::HistoryError;
+use crate::history::{History, Operation, OperationCall, REFUSED_CAS, pair_events};
+use crate::object_type::{InitialValue, ObjectType};
+use crate::parse::{ParsedEvents, Source, has_no_argument};
 use crate::value::Value;
-use crate::value_shapes::{step, steps};
-
-/// The results that denote an empty container, unless they also occur as elements.
-const EMPTY_MARKERS: [&str; 3] = ["empty", "exhausted", "none"];
-
-fn is_read(call: &OperationCall) -> bool {
-    ObjectType::Register.canonical_name(&call.name) == Some("read")
-}
-
-/// Flattens a transaction under a `jepsen.independent` key, as in `[5 [[:w x 1]]]`, into steps
-/// whose keys are pairs such as `[5 x]`.
-fn independent_steps(value: &Value) -> Option<Value> {
-    let [outer, inner] = value.as_list()? else { return None };
-    let qualify = |step: &Value| {
-        let mut parts = step.as_list().unwrap_or_default().to_vec();
-        parts[1] = Value::List(vec![outer.clone(), parts[1].clone()]);
-        Value::List(parts)
-    };
-    Some(Value::List(steps(inner)?.iter().map(qualify).collect()))
-}
-
-/// Converts a map from keys to values into a list of read or write steps.
-fn map_steps(value: &Value, is_read: bool) -> Option<Value> {
-    let Value::Map(pairs) = value else { return None };
-    let name = Value::Keyword(if is_read { "r" } else { "w" }.into());
-    let step =
-        |(key, value): &(Value, Value)| Value::List(vec![name.clone(), key.clone(), value.clone()]);
-    Some(Value::List(pairs.iter().map(step).collect()))
-}
-
-/// Reconstructs the invocation of a transaction from its result, with nil as the value of each
-/// read.
-fn invocation_of(result: Option<&Value>) -> Value {
-    let blank_read = |one: &Value| match (step(one), one.as_list()) {
-        (Some((false, ..)), Some(parts)) => Value::List([&parts[..2], &[Value::Nil]].concat()),
-        _ => one.clone(),
-    };
-    Value::List(result.and_then(steps).unwrap_or_default().iter().map(blank_read).collect())
-}
+use crate::value_shapes::is_acknowledgement;
+use crate::{infer_object, workloads};
 
 impl History {
-    fn calls(&self) -> impl Iterator<Item = &OperationCall> {
-        self.operations.iter().chain(&self.failed).map(|one| &one.call)
+    /// Builds a history by pairing each completion with its invocation. If `object` is `None`, the
+    /// operations tell it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the events cannot be paired, or if an operation does not fit the object.
+    pub fn new(log: ParsedEvents, object: Option<ObjectType>) -> Result<Self, HistoryError> {
+        pair_events(log.events)?.normalised(object, &log.source, &InitialValue::Default)
     }
 
-    /// Converts multi-register operations to lists of steps. They may be recorded under an
-    /// independent key, as maps, or as reads whose invocations do not list their keys.
-    pub(crate) fn normalise_steps(&mut self) {
-        let names_keys = |call: &OperationCall| {
-            let is_open = |pairs: &[(Value, Value)]| pairs.iter().all(|one| one.1 == Value::Nil);
-            matches!(&call.input, Value::Map(all) if !all.is_empty() && is_open(all))
-                && is_read(call)
-        };
-        let has_maps = self.calls().any(names_keys);
-        let normalised = |call: &OperationCall, value: &Value| {
-            let of_map = has_maps.then(|| map_steps(value, is_read(call))).flatten();
-            of_map.or_else(|| independent_steps(value))
-        };
-        let has_steps = |call: &OperationCall, value: &Value| {
-            steps(value).is_some() || normalised(call, value).is_some()
-        };
-        let is_blank = |value: &Value| match value.as_list() {
-            Some([_, second]) => *second == Value::Nil,
-            list => list.map_or(*value == Value::Nil, <[Value]>::is_empty),
-        };
-        let is_open = |call: &OperationCall| {
-            let fits = |result| has_steps(call, result) || is_blank(result);
-            is_blank(&call.input) && call.output.as_ref().is_none_or(fits)
-        };
-        let invokes_steps = |call: &OperationCall| has_steps(call, &call.input);
-        if !self.calls().all(|call| invokes_steps(call) || is_open(call))
-            || !self.calls().any(invokes_steps)
-        {
-            return;
-        }
-        for Operation { call, .. } in self.operations.iter_mut().chain(&mut self.failed) {
-            let output = call.output.as_ref().and_then(|output| normalised(call, output));
-            call.output = output.or(call.output.take());
-            if let Some(input) = normalised(call, &call.input) {
-                call.input = input;
-            } else if steps(&call.input).is_none() {
-                call.input = invocation_of(call.output.as_ref());
-                call.output = call.output.take().map(|all| match steps(&all) {
-                    Some(_) => all,
-                    None => Value::Nil,
-                });
+    pub(crate) fn normalised(
+        mut self,
+        given: Option<ObjectType>,
+        source: &Source,
+        initial: &InitialValue,
+    ) -> Result<Self, HistoryError> {
+        let given = match given {
+            None | Some(ObjectType::Kv | ObjectType::Versioned) if source.has_versions => {
+                Some(ObjectType::Versioned)
             }
-        }
-    }
-
-    /// Treats the arguments of lock operations as the names of separate locks if they cannot be
-    /// client names or tokens: one client uses two of them, and two clients use one.
-    pub(crate) fn normalise_lock_names(&mut self) {
-        let is_named = |one: &Operation| one.key.is_none() && one.call.input.as_name().is_some();
-        if !self.operations.iter().chain(&self.failed).all(is_named) {
-            return;
-        }
-        let acquires = self.operations.iter().filter(|one| one.call.name == "acquire");
-        let pairs: BTreeSet<_> = acquires.map(|one| (&one.process, &one.call.input)).collect();
-        let by_client: BTreeMap<_, _> = pairs.iter().copied().collect();
-        let by_name: BTreeMap<_, _> = pairs.iter().map(|(client, name)| (name, client)).collect();
-        if by_client.len().max(by_name.len()) < pairs.len() {
-            for one in self.operations.iter_mut().chain(&mut self.failed) {
-                one.key = Some(std::mem::replace(&mut one.call.input, Value::Nil));
+            Some(_) if source.has_versions => {
+                return Err(HistoryError::new(
+                    1,
+                    "these operations have versions: leave out --model",
+                ));
             }
-        }
-    }
-
-    /// Marks as failed each compare-and-set, lock operation, enqueue or push that returned false,
-    /// since it may be refused for reasons outside the model.
-    /// [`unchecked_aspects`](crate::vacuity_and_coverage::unchecked_aspects) reports them.
-    pub(crate) fn normalise_refusals(&mut self) {
-        let refused = |Operation { call, .. }: &mut Operation| {
-            matches!(&*call.name, "cas" | "acquire" | "release" | "enqueue" | "push")
-                && call.output == Some(Value::Bool(false))
-                && call.input != Value::Bool(false)
+            _ => given.or_else(|| infer_object::without_keys(&self)),
         };
-        self.failed.extend(self.operations.extract_if(.., refused));
+        if let Some(object) = given.filter(|it| it.has_transactions()) {
+            return Ok(Self { object, ..self });
+        } else if given.is_none_or(workloads::has_keys) && self.has_keys_in_values() {
+            self.each(split_key)?;
+        }
+        let object = given.map_or_else(|| infer_object::with_keys(&self), Ok)?;
+        self.object = object;
+        self.each(|one| rename(object, &mut one.call))?;
+        if object.invariant().is_some() {
+            self.each(|one| workloads::validate_operation(object, one).map_or(Ok(()), Err))?;
+            return Ok(self);
+        }
+        if matches!(object, ObjectType::Counter | ObjectType::FetchAndAdd) && !source.has_results {
+            self.drop_echoes();
+        }
+        let has_texts = object == ObjectType::Kv && self.all().any(|one| one.call.name == "append");
+        self.each(|one| {
+            check_argument(object, &one.call)?;
+            check_result(object, &one.call)?;
+            let version = one.call.output.as_ref().and_then(|it| it.as_list()?.first());
+            if object == ObjectType::Versioned
+                && source.has_results
+                && !one.call.is_read()
+                && version == Some(&Value::Nil)
+            {
+                return Err("this write has no result with its version".into());
+            }
+            simplify(object, &mut one.call);
+            if has_texts { check_texts(&one.call) } else { Ok(()) }
+        })?;
+        self.expand_drains(initial.known().and_then(Value::as_list).map_or(0, <[Value]>::len));
+        Ok(self)
     }
 
-    /// Drops the results of additions to a counter if all merely echo their arguments, as in
-    /// Jepsen. Otherwise the results are values of the counter.
-    pub(crate) fn normalise_sums(&mut self) {
-        let returns_integer =
-            |call: &OperationCall| !is_read(call) && matches!(call.output, Some(Value::Int(_)));
-        if self
-            .calls()
-            .filter(|call| returns_integer(call))
-            .all(|call| call.output.as_ref() == Some(&call.input))
-        {
-            let additions = self.operations.iter_mut().filter(|one| returns_integer(&one.call));
+    fn each(
+        &mut self,
+        change: impl Fn(&mut Operation) -> Result<(), String>,
+    ) -> Result<(), HistoryError> {
+        let mut all = self.operations.iter_mut().chain(&mut self.failed);
+        all.try_for_each(|one| change(one).map_err(|message| HistoryError::new(one.line, message)))
+    }
+
+    /// Returns true if values are pairs `[key value]`, as `jepsen.independent` writes them. An
+    /// operation without an argument shows that, since it is then invoked with `[key nil]`.
+    fn has_keys_in_values(&self) -> bool {
+        let lacks_argument =
+            |one: &&Operation| has_no_argument(&one.call.name) || one.call.name == "acquire";
+        let has_such = self.all().any(|one| lacks_argument(&one));
+        self.all().filter(|one| !has_such || lacks_argument(one)).any(|one| {
+            match one.call.input.as_list().filter(|_| one.key.is_none()) {
+                Some([Value::Nil | Value::List(_), ..]) => false,
+                Some([_, Value::Nil]) => has_such,
+                Some([_, Value::List(_)] | [_, _, _]) if one.call.name == "cas" => true,
+                Some([_, Value::List(version)]) => matches!(version[..], [Value::Nil, _]),
+                _ => false,
+            }
+        })
+    }
+
+    /// Drops the results of additions if all repeat their arguments, as Jepsen's do.
+    fn drop_echoes(&mut self) {
+        let has_sum =
+            |call: &OperationCall| !call.is_read() && matches!(call.output, Some(Value::Int(_)));
+        if self.all().all(|Operation { call, .. }| {
+            !has_sum(call) || call.output.as_ref() == Some(&call.input)
+        }) {
+            let additions = self.operations.iter_mut().filter(|one| has_sum(&one.call));
             additions.for_each(|one| one.call.output = Some(Value::Nil));
-        }
-    }
-
-    /// Replaces results such as `:empty` from a container with nil.
-    pub(crate) fn normalise_empty_results(&mut self) {
-        let is_marker =
-            |value: &Value| value.as_name().is_some_and(|word| EMPTY_MARKERS.contains(&word));
-        if !self.calls().any(|call| is_marker(&call.input)) {
-            let results = self.operations.iter_mut().filter_map(|one| one.call.output.as_mut());
-            results.filter(|result| is_marker(result)).for_each(|result| *result = Value::Nil);
         }
     }
 
     /// Expands each drain into dequeues, the last of which finds the queue empty. They are ordered
     /// if no other event occurs during the drain; otherwise they are concurrent.
-    pub(crate) fn expand_drains(&mut self, initial_count: usize) {
+    fn expand_drains(&mut self, initial_count: usize) {
         let is_drain = |one: &Operation| one.call.name == "drain";
         let in_order = |one: &Operation| match &one.call.output {
             Some(Value::List(parts)) if is_drain(one) && one.returned == Some(one.invoked + 1) => {
@@ -203,5 +161,153 @@ impl History {
         self.failed = std::mem::take(&mut self.failed).into_iter().map(renumbered).collect();
         self.operations =
             std::mem::take(&mut self.operations).into_iter().flat_map(expand).collect();
+    }
+}
+
+/// Moves the key out of the argument and the result.
+fn split_key(Operation { key, call, .. }: &mut Operation) -> Result<(), String> {
+    let take = |whole: &mut Value| {
+        let (key, value) = match whole.as_list() {
+            Some([key, value]) => (key.clone(), value.clone()),
+            Some([key, two @ ..]) if call.name == "cas" => (key.clone(), Value::List(two.into())),
+            _ => {
+                return Err(format!("the other values are pairs [key value], and this is {whole}"));
+            }
+        };
+        *whole = value;
+        Ok(key)
+    };
+    let invoked = take(&mut call.input)?;
+    let output = call.output.as_mut().filter(|it| !matches!(it, Value::Nil | Value::Bool(_)));
+    if let Some(other) = output.map(take).transpose()?.filter(|it| *it != invoked) {
+        return Err(format!("key {invoked} is invoked, but key {other} completes"));
+    }
+    *key = Some(invoked);
+    Ok(())
+}
+
+fn rename(object: ObjectType, call: &mut OperationCall) -> Result<(), String> {
+    let name = match &*call.name {
+        "get" => "read",
+        "put" => "write",
+        "incr" => "increment",
+        "decr" => "decrement",
+        "final-read" if object.invariant().is_none() => "read",
+        name => name,
+    };
+    let all = object.operations();
+    let known = all.iter().find(|it| **it == name).ok_or_else(|| {
+        format!(
+            "the model {} has no operation {1}, only {2}: say which it is, as in --map \
+            f:{1}={3}, or take another --model",
+            object.name(),
+            call.name,
+            all.join(", "),
+            all[0]
+        )
+    })?;
+    call.name = (*known).into();
+    Ok(())
+}
+
+fn check_argument(
+    object: ObjectType,
+    OperationCall { name, input, output }: &OperationCall,
+) -> Result<(), String> {
+    let is_pair = |value: &Value| matches!(value.as_list(), Some([_, _]));
+    let is_nil = *input == Value::Nil;
+    let (fits, wanted) = match (object, &**name) {
+        (ObjectType::Versioned, "read") => (is_nil || is_pair(input), "nil"),
+        (ObjectType::Versioned, _) => {
+            (versioned(input).is_some_and(|it| name != "cas" || is_pair(it)), "[version value]")
+        }
+        (_, "cas") => (is_pair(input), "two values, the expected one and the new one, as in [1 2]"),
+        (_, "enqueue" | "push") => (!is_nil, "a value"),
+        (ObjectType::Counter | ObjectType::FetchAndAdd, "add" | "increment" | "decrement") => {
+            (input.as_int() > Some(i64::MIN) || is_nil && name != "add", "an integer")
+        }
+        (ObjectType::Semaphore, _) => (
+            is_nil || input.field("permits").unwrap_or(input).as_int() >= Some(0),
+            "a number of permits",
+        ),
+        (_, "acquire" | "release") => (
+            is_nil || input.field("client").is_some(),
+            "no value (for the name of a lock, add --map value=key)",
+        ),
+        _ if has_no_argument(name) || name == "delete" => (
+            is_nil
+                || input.as_name() == Some("")
+                || name == "read" && output.as_ref() == Some(input),
+            "no value (a key has the field key)",
+        ),
+        _ => return Ok(()),
+    };
+    if fits { Ok(()) } else { Err(format!("{name} takes {wanted}, and not {input}")) }
+}
+
+/// Returns the value of a pair `[version value]`.
+fn versioned(pair: &Value) -> Option<&Value> {
+    let [Value::Nil | Value::Int(0..0x4000_0000_0000_0000), value] = pair.as_list()? else {
+        return None;
+    };
+    Some(value)
+}
+
+/// Refuses a result of the wrong shape. It might say that the operation has failed.
+fn check_result(
+    object: ObjectType,
+    OperationCall { name, input, output }: &OperationCall,
+) -> Result<(), String> {
+    let Some(output) = output else { return Ok(()) };
+    let (is_done, is_bool) =
+        (is_acknowledgement(output) || output == input, matches!(output, Value::Bool(_)));
+    let fits = match (object, &**name) {
+        (ObjectType::Versioned, "read") => *output == Value::Nil || versioned(output).is_some(),
+        (ObjectType::Versioned, _) => versioned(output) == versioned(input),
+        (ObjectType::Log, "read") => matches!(output, Value::Nil | Value::List(_)),
+        (ObjectType::Set, "read") => matches!(output, Value::Nil | Value::List(_) | Value::Set(_)),
+        (ObjectType::Counter | ObjectType::FetchAndAdd, _) => {
+            output.as_int().is_some() || is_done && name != "read"
+        }
+        (_, "drain") => matches!(output, Value::List(_) | Value::Set(_)),
+        (_, "read" | "dequeue" | "pop") => true,
+        (_, "contains") => is_bool,
+        (_, "cas" | "add" | "remove") => is_done || is_bool,
+        (_, "write") | (ObjectType::Semaphore, _) => is_done,
+        // The verdict says so if the model does not check these.
+        (_, "delete") => is_done || is_bool || output.as_int().is_some(),
+        _ => is_done || matches!(output, Value::Int(1..) | Value::Map(_)),
+    };
+    fits.then_some(()).ok_or_else(|| {
+        format!(
+            "{name} {input} cannot return {output}: only the type or the status says that it \
+            has failed, and a rule such as --map result:0=false replaces a result"
+        )
+    })
+}
+
+fn check_texts(call: &OperationCall) -> Result<(), String> {
+    let operands = call.input.as_list().filter(|_| call.name.ends_with("cas"));
+    let all = operands.unwrap_or(std::slice::from_ref(&call.input)).iter();
+    let other = all
+        .chain(call.output.iter().filter(|_| call.is_read()))
+        .find(|it| !matches!(it, Value::Text(_) | Value::Nil));
+    other.map_or(Ok(()), |it| {
+        Err(format!("with appends, values must be strings, but {it} is not: a list is --model log"))
+    })
+}
+
+/// Writes an operation in terms of the fewer ones that the models have.
+fn simplify(object: ObjectType, call: &mut OperationCall) {
+    let by = call.input.as_int().unwrap_or(1);
+    match &*call.name {
+        _ if object == ObjectType::Versioned => {}
+        "read" | "dequeue" | "pop" => call.input = Value::Nil,
+        "delete" => (call.name, call.input) = ("write".into(), Value::Nil),
+        "cas" if call.output == Some(Value::Bool(false)) => call.name = REFUSED_CAS.into(),
+        "write" | "cas" => call.output = call.output.as_ref().map(|_| Value::Nil),
+        "increment" => (call.name, call.input) = ("add".into(), Value::Int(by)),
+        "decrement" => (call.name, call.input) = ("add".into(), Value::Int(-by)),
+        _ => {}
     }
 }

@@ -1,7 +1,5 @@
 //! The built-in object types that a history can be checked against, and their initial values.
 
-use std::borrow::Cow;
-
 use crate::value::Value;
 
 /// Defines [`ObjectType`] from one list of variants, each with its name and description.
@@ -14,7 +12,7 @@ macro_rules! objects {
         }
 
         impl ObjectType {
-            /// All object types. If several fit a history equally well, the first is chosen.
+            /// All object types.
             pub const ALL: [Self; 26] = [$(Self::$object),*];
 
             /// Returns the name of the object type, as given to `--model`.
@@ -89,28 +87,6 @@ objects! {
     Echo = "echo", "Responses that repeat their requests: echo";
 }
 
-/// The canonical name of an operation, and the aliases that test harnesses use for it.
-type OperationAliases = (&'static str, &'static [&'static str]);
-
-const READ: OperationAliases = ("read", &["r", "get", "load", "fetch", "value", "finalread"]);
-const WRITE: OperationAliases = ("write", &["w", "put", "set", "store", "update"]);
-const CAS: OperationAliases =
-    ("cas", &["compareandset", "compareandswap", "compareexchange", "casop"]);
-const DELETE: OperationAliases = ("delete", &["del", "remove", "unset"]);
-const APPEND: OperationAliases = ("append", &["rpush"]);
-const ACQUIRE: OperationAliases = ("acquire", &["lock", "trylock", "tryacquire"]);
-const RELEASE: OperationAliases = ("release", &["unlock"]);
-const ENQUEUE: OperationAliases = ("enqueue", &["enq", "offer", "send", "put", "produce"]);
-const DEQUEUE: OperationAliases =
-    ("dequeue", &["deq", "poll", "receive", "recv", "take", "consume"]);
-const DRAIN: OperationAliases = ("drain", &[]);
-const ADD: OperationAliases =
-    ("add", &["insert", "fetchadd", "fetchandadd", "getandadd", "addandget"]);
-const REMOVE: OperationAliases = ("remove", &["delete", "del"]);
-const CONTAINS: OperationAliases = ("contains", &["member", "has", "ismember"]);
-const INCREMENT: OperationAliases = ("increment", &["inc", "incr", "incrby"]);
-const DECREMENT: OperationAliases = ("decrement", &["dec", "decr", "decrby"]);
-
 impl ObjectType {
     /// Returns the name of the invariant that is checked for a workload, or `None` if the type is
     /// checked against a consistency model.
@@ -132,59 +108,42 @@ impl ObjectType {
         matches!(self, Self::Registers | Self::Lists)
     }
 
-    const fn operation_names(self) -> &'static [OperationAliases] {
+    /// Returns the names of its operations. Transactions may have any name.
+    pub(crate) const fn operations(self) -> &'static [&'static str] {
         match self {
-            Self::Register => &[READ, WRITE],
-            Self::Cas | Self::Versioned => &[READ, WRITE, CAS],
-            Self::Registers | Self::Lists => {
-                &[("txn", &["transaction", "read", "write", "r", "w"])]
-            }
-            Self::Kv => &[READ, WRITE, CAS, DELETE, APPEND],
-            Self::Log => &[READ, APPEND],
+            Self::Register => &["read", "write"],
+            Self::Cas | Self::Versioned => &["read", "write", "cas"],
+            Self::Registers | Self::Lists => &["txn"],
+            Self::Kv => &["read", "write", "cas", "delete", "append"],
+            Self::Log => &["read", "append"],
             Self::Lock
             | Self::OwnedLock
             | Self::ReentrantLock
             | Self::FencedLock
-            | Self::Semaphore => &[ACQUIRE, RELEASE],
-            Self::Queue | Self::Bag => &[ENQUEUE, DEQUEUE, DRAIN],
-            Self::Stack => &[("push", &[]), ("pop", &[])],
-            Self::Set => &[ADD, REMOVE, CONTAINS, READ],
-            Self::Counter | Self::FetchAndAdd => &[ADD, INCREMENT, DECREMENT, READ],
-            Self::Broadcast => &[("broadcast", &[]), ("read", &["finalread"])],
-            Self::GSet | Self::PnCounter => &[("add", &[]), ("read", &["finalread"])],
-            Self::Bank | Self::OverdraftBank => &[("transfer", &[]), ("read", &["finalread"])],
+            | Self::Semaphore => &["acquire", "release"],
+            Self::Queue | Self::Bag => &["enqueue", "dequeue", "drain"],
+            Self::Stack => &["push", "pop"],
+            Self::Set => &["add", "remove", "contains", "read"],
+            Self::Counter | Self::FetchAndAdd => &["add", "increment", "decrement", "read"],
+            Self::Broadcast => &["broadcast", "read", "final-read"],
+            Self::GSet | Self::PnCounter => &["add", "read", "final-read"],
+            Self::Bank | Self::OverdraftBank => &["transfer", "read", "final-read"],
             Self::Kafka => &[
-                ("send", &["txn"]),
-                ("poll", &["finalpoll"]),
-                ("assign", &["subscribe", "crash", "debugtopicpartitions"]),
-                ("commitoffsets", &["listcommittedoffsets"]),
+                "send",
+                "poll",
+                "final-poll",
+                "txn",
+                "assign",
+                "subscribe",
+                "crash",
+                "commit-offsets",
+                "list-committed-offsets",
+                "debug-topic-partitions",
             ],
-            Self::UniqueIds => &[("generate", &[])],
-            Self::Echo => &[("echo", &[])],
+            Self::UniqueIds => &["generate"],
+            Self::Echo => &["echo"],
         }
     }
-
-    /// Returns the canonical name of the operation `name`, or `None` if this type has no such
-    /// operation.
-    pub(crate) fn canonical_name(self, name: &str) -> Option<&'static str> {
-        let normalised = normalise_name(name);
-        let named = |(own, others): &&OperationAliases| {
-            *own == normalised || others.contains(&&*normalised)
-        };
-        // A canonical name takes precedence over an alias of another operation.
-        let own = self.operation_names().iter().find(|(own, _)| *own == normalised);
-        own.or_else(|| self.operation_names().iter().find(named)).map(|(own, _)| *own)
-    }
-}
-
-/// Normalises an operation name for comparison: removes its namespace and punctuation, and converts
-/// it to lower case.
-pub(crate) fn normalise_name(name: &str) -> Cow<'_, str> {
-    if name.bytes().all(|byte| byte.is_ascii_lowercase()) {
-        return Cow::Borrowed(name);
-    }
-    let name = name.rsplit('/').next().unwrap_or(name);
-    name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
 /// The value of an object before the first operation of a history.
@@ -200,6 +159,29 @@ pub enum InitialValue {
 }
 
 impl InitialValue {
+    /// Returns what it would have to be, unless an object of this type can begin with it.
+    pub(crate) fn misfit(&self, object: ObjectType) -> Option<&'static str> {
+        use ObjectType::*;
+        let is_empty =
+            self.known().is_some_and(|it| *it == Value::Nil || it.as_list() == Some(&[]));
+        let is = |is: fn(&Value) -> bool| self.known().is_some_and(is);
+        let (fits, wanted) = match object {
+            Semaphore => (is(|it| it.as_int() >= Some(0)), "the number of permits"),
+            Register | Cas | Kv | Versioned | Registers => return None,
+            Counter | FetchAndAdd | Log | Lock | Bank | OverdraftBank if *self == Self::Unknown => {
+                return None;
+            }
+            _ if is_empty => return None,
+            Queue | Bag | Stack | Set | Log => (is(|it| it.as_list().is_some()), "a list"),
+            Counter | FetchAndAdd | PnCounter | Bank | OverdraftBank => {
+                (is(|it| it.as_int().is_some()), "an integer")
+            }
+            Lock => (is(|it| it.as_name() == Some("held")), "held or nil"),
+            _ => (false, "left out, since it begins empty"),
+        };
+        (!fits).then_some(wanted)
+    }
+
     /// Returns the initial value of a register, if it is known.
     pub(crate) fn known(&self) -> Option<&Value> {
         match self {

@@ -11,15 +11,19 @@ use crate::value::Value;
 use crate::verify::verify_sequential_order;
 
 /// Returns the value that stands for `value`. In a key-value store, the empty string is nil.
-pub(crate) fn canonical(object: ObjectType, value: &Value) -> &Value {
+fn canonical(object: ObjectType, value: &Value) -> &Value {
     match value {
         Value::Text(text) if object == ObjectType::Kv && text.is_empty() => &Value::Nil,
         _ => value,
     }
 }
 
-/// Returns one transaction for each operation, or an error unless all read or write registers.
-pub(crate) fn transactions(history: &History) -> Result<Transactions, HistoryError> {
+/// Returns one transaction for each operation, and the initial value in their terms. Fails unless
+/// all read or write registers.
+pub(crate) fn transactions(
+    history: &History,
+    initial: &InitialValue,
+) -> Result<(Transactions, InitialValue), HistoryError> {
     let object = history.object;
     let is_register = matches!(object, ObjectType::Register | ObjectType::Cas | ObjectType::Kv);
     let only_key = Value::Symbol("(register)".into());
@@ -47,7 +51,9 @@ pub(crate) fn transactions(history: &History) -> Result<Transactions, HistoryErr
             }
         }
     }
-    builder.finish(false)
+    let initial =
+        initial.known().map(|value| InitialValue::Value(canonical(object, value).clone()));
+    Ok((builder.finish(false)?, initial.unwrap_or(InitialValue::Unknown)))
 }
 
 /// Turns a commit order into an order of the operations, and verifies that on the history itself.

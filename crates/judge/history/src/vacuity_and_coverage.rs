@@ -1,77 +1,51 @@
-//! Measures how much a history can reveal: detects vacuous histories and unchecked results, and
-//! infers initial values.
+//! Measures how much a history can reveal: whether it is vacuous, and what is left unchecked.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{History, Operation};
-use crate::object_type::{ObjectType, normalise_name};
-use crate::transactions::{TransactionOutcome, Transactions};
+use crate::object_type::ObjectType;
+use crate::parse::HistoryFormat;
+use crate::recording::{Content, Recording};
+use crate::transactions::{NONE, TransactionOutcome, Transactions};
 use crate::value::Value;
 use crate::value_shapes::{fencing_token, is_acknowledgement, observed_values, written_values};
 
-/// Returns, by key, the value that a completed operation observed before any write of that value
-/// was invoked, with the operation's line. Keys without such a value are omitted. Returns `None` if
-/// no key has one, or if a key has two, which cannot both be its initial value.
-pub(crate) fn inferred_initial_values(
-    history: &History,
-) -> Option<BTreeMap<Option<&Value>, (&Value, u32)>> {
-    let mut first: BTreeMap<(Option<&Value>, &Value), u32> = BTreeMap::new();
-    for one in history.operations.iter().chain(&history.failed) {
+/// Returns the first value that a register was found to hold before anybody tried to write it.
+pub(crate) fn unwritten_value(content: &Content) -> Option<Value> {
+    let history = match content {
+        Content::Transactions(all) => {
+            let values = all.first_unwritten(false).into_iter().filter(|it| *it != NONE);
+            return values.map(|it| all.value(it)).find(|it| *it != Value::Nil);
+        }
+        Content::Operations(history) => history,
+    };
+    let mut first = BTreeMap::new();
+    for one in history.all() {
         for written in written_values(one) {
-            let invoked = first.entry(written).or_insert(one.invoked);
-            *invoked = one.invoked.min(*invoked);
+            first.entry(written).and_modify(|at| *at = one.invoked.min(*at)).or_insert(one.invoked);
         }
     }
-    let mut inferred: BTreeMap<Option<&Value>, (&Value, u32)> = BTreeMap::new();
-    for one in &history.operations {
-        for (key, value) in observed_values(history.object, one) {
-            let written = first.get(&(key, value));
-            if written
-                .is_some_and(|invoked| one.returned.is_some_and(|position| *invoked < position))
-            {
-                continue;
-            }
-            if inferred.entry(key).or_insert((value, one.line)).0 != value {
-                return None;
-            }
-        }
-    }
-    (!inferred.is_empty()).then_some(inferred)
-}
-
-/// Returns the first non-nil value that an indeterminate compare-and-set expects and no operation
-/// writes, with the line of the compare-and-set. The value may be the initial one.
-pub(crate) fn unwritten_cas_expectation(history: &History) -> Option<(&Value, u32)> {
-    let all = history.operations.iter().chain(&history.failed);
-    let written: BTreeSet<&Value> = all.filter_map(|one| one.call.written()).collect();
-    let open = history.operations.iter().filter(|one| one.returned.is_none());
-    let mut unwritten_cas_expectation =
-        open.filter_map(|one| Some((one.call.cas_operands()?.0, one.line)));
-    unwritten_cas_expectation.find(|(value, _)| **value != Value::Nil && !written.contains(value))
-}
-
-/// Returns whether a read of a versioned register returned a value that only failed operations
-/// wrote.
-pub(crate) fn reads_failed_write(history: &History) -> bool {
-    fn written(one: &Operation) -> Option<(Option<&Value>, &Value)> {
-        let value = one.call.input.as_list()?.get(1).filter(|_| !one.call.is_read())?;
-        let new = value.as_list().filter(|_| one.call.name == "cas").and_then(<[Value]>::last);
-        Some((one.key.as_ref(), new.unwrap_or(value)))
-    }
-    let mut failed: BTreeSet<_> = history.failed.iter().filter_map(written).collect();
-    history.operations.iter().filter_map(written).for_each(|value| _ = failed.remove(&value));
-    history.operations.iter().filter(|one| one.call.is_read()).any(|one| {
-        let value = one.call.output.as_ref().and_then(|output| output.as_list()?.get(1));
-        value.is_some_and(|value| failed.contains(&(one.key.as_ref(), value)))
+    // A string may be made of several appends.
+    let mut early = history
+        .operations
+        .iter()
+        .take_while(|one| !matches!(&*one.call.name, "append" | "dequeue" | "pop"));
+    early.find_map(|one| {
+        let is_unwritten = |seen: &_| first.get(seen).is_none_or(|at| Some(*at) > one.returned);
+        observed_values(history.object, one).into_iter().find(is_unwritten).map(|it| it.1.clone())
     })
 }
 
 /// Returns the reason why the history passes vacuously, if none of its results could have been a
 /// violation.
-pub(crate) fn vacuity_reason(history: &History) -> Option<String> {
-    if let Some(reason) = OperationCounts::of(history).no_completions_reason() {
-        return Some(reason);
-    }
+pub(crate) fn vacuity_reason(content: &Content) -> Option<String> {
+    let history = match (OperationCounts::of(content).no_completions_reason(), content) {
+        (Some(reason), _) => return Some(reason),
+        (_, Content::Transactions(all)) => {
+            return (!all.committed_read_kinds().0).then(|| NO_READS.into());
+        }
+        (_, Content::Operations(history)) => history,
+    };
     let mut completed = history.operations.iter().filter(|one| one.returned.is_some());
     let writes = |one: &Operation| {
         matches!(&*one.call.name, "write" | "append" | "enqueue" | "push" | "add")
@@ -82,8 +56,7 @@ pub(crate) fn vacuity_reason(history: &History) -> Option<String> {
 }
 
 /// The message for a history that is vacuous because only writes completed.
-pub(crate) const NO_READS: &str =
-    "only writes completed, so no read could have revealed a violation";
+const NO_READS: &str = "only writes completed, so no read could have revealed a violation";
 
 /// Returns whether the model checks the result of this mutating operation.
 fn is_checked(object: ObjectType, one: &Operation) -> bool {
@@ -99,12 +72,29 @@ fn is_checked(object: ObjectType, one: &Operation) -> bool {
 }
 
 /// Returns short descriptions of the information in the history that its model does not check.
-pub(crate) fn unchecked_aspects(history: &History) -> Vec<String> {
+pub(crate) fn unchecked_aspects(recording: &Recording) -> Vec<String> {
+    let mut all = match &recording.content {
+        Content::Operations(history) => unchecked_results(history),
+        Content::Transactions(all) => Vec::from_iter(
+            all.committed_read_kinds().1.then(|| "reads without a recorded result".into()),
+        ),
+    };
+    all.extend(
+        recording
+            .source
+            .has_split_sessions
+            .then(|| "the order of a client's operations whose times touch".into()),
+    );
+    all
+}
+
+fn unchecked_results(history: &History) -> Vec<String> {
     let (object, all) = (history.object, &history.operations);
     match object {
         ObjectType::Bank | ObjectType::OverdraftBank => {
             return vec!["which transfers a read reflects".into()];
         }
+        ObjectType::PnCounter => return vec!["whether two reads fit each other".into()],
         ObjectType::Versioned => {
             let lacks_value = |one: &Operation| {
                 let pair = one.call.output.as_ref().and_then(Value::as_list);
@@ -115,9 +105,7 @@ pub(crate) fn unchecked_aspects(history: &History) -> Vec<String> {
             }
         }
         ObjectType::Kafka => {
-            let has = |name: &str| {
-                all.iter().any(|one| normalise_name(&one.call.name) == normalise_name(name))
-            };
+            let has = |name: &str| all.iter().any(|one| one.call.name == name);
             let topics = [
                 ("txn", "isolation of transactions"),
                 ("list-committed-offsets", "how recent committed offsets are"),
@@ -155,9 +143,7 @@ pub(crate) fn unchecked_aspects(history: &History) -> Vec<String> {
         }
     };
     let answers = all.iter().filter(is_unchecked).map(|one| format!("results of {}", name(one)));
-    let refused = history.failed.iter().filter(|one| one.call.output == Some(Value::Bool(false)));
-    let refusals = refused.map(|one| format!("refusals of {}", one.call.name));
-    answers.chain(refusals).collect::<BTreeSet<String>>().into_iter().collect()
+    answers.collect::<BTreeSet<String>>().into_iter().collect()
 }
 
 /// The numbers of operations in a history, by outcome.
@@ -169,38 +155,43 @@ pub struct OperationCounts {
     pub indeterminate: usize,
     /// The number of operations that certainly did not take effect.
     pub failed: usize,
-    has_one_process: bool,
+    /// The number of clients.
+    pub processes: usize,
+    /// The number of keys that are checked apart. Transactions are checked together.
+    pub keys: usize,
     has_overlaps: bool,
 }
 
 impl OperationCounts {
     /// Counts the operations of a history.
     #[must_use]
-    pub fn of(history: &History) -> Self {
+    pub fn of(content: &Content) -> Self {
+        let history = match content {
+            Content::Operations(history) => history,
+            Content::Transactions(all) => return Self::of_transactions(all),
+        };
         let (all, failed) = (&history.operations, &history.failed);
-        let mut processes = all.iter().chain(failed).map(|one| &one.process);
-        let first = processes.next();
         Self {
             operations: all.len(),
             indeterminate: all.iter().filter(|one| one.returned.is_none()).count(),
             failed: failed.len(),
-            has_one_process: processes.all(|other| Some(other) == first),
+            processes: BTreeSet::from_iter(history.all().map(|one| &one.process)).len(),
+            keys: BTreeSet::from_iter(all.iter().map(|one| &one.key)).len(),
             has_overlaps: overlaps(
                 all.iter().map(|one| (one.invoked, one.returned.unwrap_or(u32::MAX))),
             ),
         }
     }
 
-    /// Counts the transactions of a history by outcome.
-    #[must_use]
-    pub fn of_transactions(all: &Transactions) -> Self {
+    fn of_transactions(all: &Transactions) -> Self {
         let (failed, records) = (all.count(TransactionOutcome::Aborted), &all.records);
         let possible = records.iter().filter(|one| one.outcome != TransactionOutcome::Aborted);
         Self {
             operations: all.len() - failed,
             indeterminate: all.count(TransactionOutcome::Indeterminate),
             failed,
-            has_one_process: records.windows(2).all(|two| two[0].process == two[1].process),
+            processes: all.processes(),
+            keys: 1,
             has_overlaps: overlaps(possible.map(|one| (one.invoked, one.returned))),
         }
     }
@@ -217,7 +208,7 @@ impl OperationCounts {
 
     /// Returns warnings that the history is a weak test: most operations are indeterminate or
     /// failed, or none are concurrent.
-    pub(crate) fn notes(self) -> Vec<String> {
+    pub(crate) fn notes(self, format: HistoryFormat) -> Vec<String> {
         let Self { operations, indeterminate, failed, .. } = self;
         let mut notes = Vec::new();
         if 2 * indeterminate > operations {
@@ -226,9 +217,9 @@ impl OperationCounts {
         if failed > operations {
             notes.push(format!("{failed} of {} operations failed", failed + operations));
         }
-        if self.has_one_process {
+        if self.processes == 1 && !self.has_overlaps {
             notes.push("one client: nothing was concurrent".into());
-        } else if !self.has_overlaps {
+        } else if !self.has_overlaps && format.has_real_time() {
             notes.push("no two operations overlap: nothing was concurrent".into());
         }
         notes

@@ -55,6 +55,42 @@ impl Value {
         }
     }
 
+    /// Returns about how many bytes of memory it takes.
+    pub(crate) fn bytes(&self) -> usize {
+        size_of::<Self>()
+            + match self {
+                Self::Symbol(text) | Self::Text(text) => text.len(),
+                Self::List(parts) | Self::Set(parts) => parts.iter().map(Self::bytes).sum(),
+                Self::Map(pairs) => {
+                    pairs.iter().map(|(key, value)| key.bytes() + value.bytes()).sum()
+                }
+                Self::Tagged(_, element) => element.bytes(),
+                _ => 0,
+            }
+    }
+
+    /// Writes it as JSON. A keyword becomes a string, and a set a list.
+    #[must_use]
+    pub fn to_json(&self) -> String {
+        let string = |it: &Self| {
+            Self::Text(it.as_name().map_or_else(|| it.to_string(), String::from)).to_string()
+        };
+        match self {
+            Self::Nil => "null".into(),
+            Self::Bool(_) | Self::Int(_) => self.to_string(),
+            Self::Symbol(number) if number.parse::<serde_json::Number>().is_ok() => number.clone(),
+            Self::List(parts) | Self::Set(parts) => {
+                format!("[{}]", Vec::from_iter(parts.iter().map(Self::to_json)).join(","))
+            }
+            Self::Map(pairs) => {
+                let fields =
+                    pairs.iter().map(|(key, value)| format!("{}:{}", string(key), value.to_json()));
+                format!("{{{}}}", Vec::from_iter(fields).join(","))
+            }
+            _ => string(self),
+        }
+    }
+
     /// Returns the value for the key `name`, if this value is a map that has it.
     #[must_use]
     pub fn field(&self, name: &str) -> Option<&Self> {
@@ -70,7 +106,7 @@ impl Display for Value {
             Self::Bool(is) => write!(out, "{is}"),
             Self::Int(number) => write!(out, "{number}"),
             Self::Symbol(word) => out.write_str(word),
-            Self::Text(text) => write!(out, "{text:?}"),
+            Self::Text(text) => write!(out, "{}", serde_json::Value::from(&**text)),
             Self::Keyword(word) => write!(out, ":{word}"),
             Self::List(parts) => write_sequence(out, "[", parts, "]"),
             Self::Set(parts) => write_sequence(out, "#{", parts, "}"),

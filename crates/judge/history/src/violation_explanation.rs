@@ -5,18 +5,26 @@ use std::fmt::Display;
 use crate::abbreviate::abbreviate;
 use crate::history::{History, Operation};
 use crate::linearizability::{ViolationWitness, WitnessMinimality};
-use crate::object_type::ObjectType;
+use crate::object_type::{InitialValue, ObjectType};
 use crate::value::Value;
 use crate::value_shapes::{observed_values, written_values};
+
+const NO_ORDER: &str = "no linearization explains all results";
 
 impl ViolationWitness {
     /// Returns a sentence, without a final full stop, that explains why the history is not
     /// linearizable.
     #[must_use]
-    pub fn reason(&self, history: &History) -> String {
+    pub fn reason(&self, history: &History, initial: &InitialValue) -> String {
         let explainer = ViolationExplainer { witness: self, history };
         let first_failure = self.first_failure.and_then(|at| history.operations.get(at));
         let shown = self.operations.iter().filter_map(|at| history.operations.get(*at));
+        // The sentences about single values hold only of an object that begins empty.
+        if initial.known() != Some(&Value::Nil) {
+            return first_failure
+                .and_then(|one| explainer.explain_possible_states(one))
+                .unwrap_or_else(|| NO_ORDER.into());
+        }
         shown
             .chain(first_failure)
             .find_map(|one| {
@@ -25,7 +33,7 @@ impl ViolationWitness {
             .or_else(|| explainer.explain_lock_counts(first_failure?))
             .or_else(|| explainer.explain_misplaced_element())
             .or_else(|| explainer.explain_possible_states(first_failure?))
-            .unwrap_or_else(|| "no linearization explains all results".into())
+            .unwrap_or_else(|| NO_ORDER.into())
     }
 
     /// Returns a sentence that states whether the reported operations are a violation on their own,

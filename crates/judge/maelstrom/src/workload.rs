@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use quorate_history::workloads::{self, InvariantFailure};
 use quorate_history::{
-    ConsistencyModel, History, HistoryError, HistoryQuery, InconclusiveReason, InitialValue,
-    Limits, ObjectType, Operation, draw_timeline, parse_events,
+    ConsistencyModel, Content, History, HistoryError, HistoryQuery, InconclusiveReason,
+    InitialValue, Limits, ObjectType, Operation, Outcome, ReadError, Violation, draw_timeline,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -254,10 +254,6 @@ fn check_consistency(
     text: &str,
     nodes: usize,
 ) -> Result<Verdict, HistoryError> {
-    let history = History::new(parse_events(text, None)?, Some(workload.object()))?;
-    if history.object.invariant().is_some() {
-        return Ok(check_invariant(&history, text, nodes));
-    }
     let question = HistoryQuery {
         // Maelstrom accepts registers whose initial value is 0.
         initial: if workload == Workload::TxnRwRegister {
@@ -265,51 +261,51 @@ fn check_consistency(
         } else {
             InitialValue::Default
         },
-        consistency: model,
-        is_object_given: true,
+        consistency: Some(model),
+        object: Some(workload.object()),
         limits: Limits {
             deadline: Some(Instant::now() + Duration::from_secs(60)),
             bytes: 1 << 31,
             ..Limits::NONE
         },
+        ..HistoryQuery::default()
     };
-    let answer = question.check(&history)?;
-    if let Some(defect) = &answer.check_result.defect {
-        return Ok(Verdict::Inconclusive(format!("Quorate has a defect: {defect}")));
+    let too_hard =
+        || Ok(Verdict::Inconclusive("the history is too hard; use fewer requests".into()));
+    let recording = match question.read(text.as_bytes()) {
+        Ok(recording) => recording,
+        Err(ReadError::Invalid(error)) => return Err(error),
+        Err(ReadError::TooLarge) => return too_hard(),
+    };
+    if let Content::Operations(history) = &recording.content
+        && history.object.invariant().is_some()
+    {
+        return Ok(check_invariant(history, text, nodes));
     }
-    match answer.inconclusive {
-        None => {}
-        Some(InconclusiveReason::Vacuous(reason) | InconclusiveReason::Undecided(reason)) => {
-            return Ok(Verdict::Inconclusive(reason));
-        }
-        // The data type is known and starts empty, so any other doubt means a read of an unwritten
-        // value.
-        Some(_) => {
-            return Ok(Verdict::Violated(WorkloadViolation::new(
-                "a value was read that nobody wrote".into(),
-            )));
-        }
-    }
-    if let Some((anomaly, transactions)) = &answer.anomaly {
-        let lines = transactions.iter().map(|one| {
-            let steps: Vec<String> = one.steps.iter().map(ToString::to_string).collect();
-            format!("  line {}: process {}, {}\n", one.line, one.process, steps.join("; "))
-        });
-        let suspects = request_numbers(text, transactions.iter().map(|one| one.line));
-        let (message, diagram) = (anomaly.to_string(), lines.collect());
-        return Ok(Verdict::Violated(WorkloadViolation { message, diagram, suspects }));
-    }
-    let witness = match &answer.check_result.verdict {
-        quorate_history::Verdict::Violated(witness) => witness,
-        quorate_history::Verdict::Holds => return Ok(Verdict::Holds),
-        _ => {
-            return Ok(Verdict::Inconclusive("the history is too hard; use fewer requests".into()));
+    let (witness, mut message) = match question.check(&recording)?.outcome {
+        Outcome::Holds(_) => return Ok(Verdict::Holds),
+        Outcome::Inconclusive(InconclusiveReason::Stopped(_)) => return too_hard(),
+        open @ Outcome::Inconclusive(_) => return Ok(Verdict::Inconclusive(open.to_string())),
+        Outcome::Violated(Violation::Operations(witness, reason)) => (witness, reason),
+        Outcome::Violated(Violation::Anomaly(anomaly)) => {
+            let lines = (1..).zip(&anomaly.witness).map(|(at, one)| {
+                let steps: Vec<String> = one.steps.iter().map(ToString::to_string).collect();
+                format!(
+                    "  T{at}, line {}: process {}, {}\n",
+                    one.line,
+                    one.process,
+                    steps.join("; ")
+                )
+            });
+            let suspects = request_numbers(text, anomaly.witness.iter().map(|one| one.line));
+            let (message, diagram) = (anomaly.to_string(), lines.collect());
+            return Ok(Verdict::Violated(WorkloadViolation { message, diagram, suspects }));
         }
     };
     // The message names the first reply that cannot be explained, so the diagram includes it too.
     let shown: BTreeSet<&usize> = witness.operations.iter().chain(&witness.first_failure).collect();
-    let shown: Vec<_> = shown.into_iter().filter_map(|at| history.operations.get(*at)).collect();
-    let mut message = witness.reason(&history);
+    let shown: Vec<_> =
+        shown.into_iter().filter_map(|at| recording.operations().get(*at)).collect();
     // That advice is for authors of histories. Here the node itself reported the failure.
     if let Some(advice) = message.find("is marked as failed") {
         message.replace_range(advice.., "was answered with an error that says it had no effect");

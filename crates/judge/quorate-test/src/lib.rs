@@ -12,6 +12,8 @@ use quorate_terminal::command_error::CommandError;
 use quorate_terminal::executables::{TEST, arguments};
 use quorate_terminal::help::{CommandExamples, DocsCommand, with_examples};
 
+pub use self::judge::args::JudgeOptions;
+
 /// Test your own distributed system: its histories or its Maelstrom nodes
 #[derive(Parser, Debug)]
 #[command(name = "quorate-test", version, max_term_width = 100)]
@@ -44,7 +46,7 @@ const EXAMPLES: &[CommandExamples] = &[
         "judge",
         [
             ("Is a history linearizable?", "$0 judge history.edn --model register"),
-            ("Are transactions serializable?", "$0 judge history.edn --consistency serializable"),
+            ("Which isolation level holds?", "$0 judge history.jsonl --witness small.jsonl"),
         ],
     ),
     (
@@ -66,8 +68,15 @@ const EXAMPLES: &[CommandExamples] = &[
     ),
 ];
 
-/// The options that `drive -h` shows.
+/// The options that `-h` shows.
 const SHORT_HELP_OPTIONS: &[&str] = &[
+    "files",
+    "consistency",
+    "model",
+    "initial",
+    "map",
+    "witness",
+    "quiet",
     "command",
     "workload",
     "nodes",
@@ -98,17 +107,13 @@ pub struct Judgement {
     pub svg: Option<String>,
 }
 
-/// Judges histories without printing. `arguments` is a command line that begins with the program's
-/// name and `judge`.
+/// Judges the text of a history without printing.
 ///
 /// # Errors
-/// If the arguments are invalid, or a history cannot be read.
-pub fn judge(arguments: &[String]) -> Result<Judgement, CommandError> {
-    let cli = Cli::try_parse_from(arguments).map_err(|why| CommandError::usage(why.to_string()))?;
-    let Command::Judge(args) = cli.command else {
-        return Err(CommandError::usage("the command must be judge"));
-    };
-    let report = judge::check_files(&args)?;
+/// If an option is invalid, or the text is no history.
+pub fn judge(history: &str, options: &JudgeOptions) -> Result<Judgement, CommandError> {
+    let files = vec![judge::check(options, "history", history.as_bytes(), true)?];
+    let report = judge::report::HistoryReport { files, reproduce: None };
     Ok(Judgement { text: report.text(false, false), json: report.json(), svg: report.svg() })
 }
 

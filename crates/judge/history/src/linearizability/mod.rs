@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use rustc_hash::FxBuildHasher;
 
-use crate::event::{HistoryError, ParsedEvents};
+use crate::event::HistoryError;
 use crate::history::{History, Operation, pair_events};
 use crate::model::Model;
 use crate::models::{
@@ -17,6 +17,7 @@ use crate::models::{
     SemaphoreModel, VersionedRegisterModel,
 };
 use crate::object_type::{InitialValue, ObjectType};
+use crate::parse::ParsedEvents;
 use crate::search::{Limits, LinearizationOutcome, StopReason, search};
 use crate::subhistory::{FastLinearizabilityResult, KeySubhistory, LinearizationProblem};
 use crate::token_lists::TokenListSubhistory;

@@ -1,177 +1,170 @@
-//! Parses histories that consist of sessions of transactions without timestamps: dbcop's JSON and
-//! Plume's text format.
-//!
-//! In both, a read of version 0 denotes the initial value, unless some transaction writes 0 to that
-//! key.
+//! Reads sessions of transactions without times: dbcop's JSON and Plume's text.
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashSet;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
-use super::edn_events::excerpt;
-use super::json;
-use super::line_counter::LineCounter;
-use crate::event::{EventType, HistoryError, HistoryEvent, ParsedEvents};
+use super::{HistoryFormat, Sink, json};
+use crate::event::{EventType, HistoryError, HistoryEvent, ReadError};
+use crate::object_type::InitialValue;
+use crate::query::HistoryQuery;
 use crate::value::Value;
 
-struct SessionTransaction {
-    /// For each read or write of the transaction: whether it is a write, its key and its value.
-    steps: Vec<(bool, Value, Value)>,
-    is_committed: bool,
+/// The transactions of each session, in their order.
+type Sessions = BTreeMap<i64, Vec<Transaction>>;
+
+/// dbcop's file, if it has more than the sessions.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+#[expect(dead_code, reason = "the other fields only describe the test")]
+struct File<'t> {
+    params: Option<IgnoredAny>,
+    info: Option<IgnoredAny>,
+    start: Option<IgnoredAny>,
+    end: Option<IgnoredAny>,
+    #[serde(borrow)]
+    data: Vec<Vec<&'t RawValue>>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Transaction {
+    events: Vec<Step>,
+    committed: bool,
+    #[serde(skip)]
     line: u32,
 }
 
-fn error_at(line: u32, message: String) -> HistoryError {
-    HistoryError { line, column: None, message }
+#[derive(Clone, Copy, Deserialize)]
+#[serde(deny_unknown_fields)]
+enum Step {
+    Write {
+        variable: i64,
+        version: i64,
+    },
+    Read {
+        variable: i64,
+        /// It may be null, but not absent.
+        #[serde(deserialize_with = "Option::deserialize")]
+        version: Option<i64>,
+    },
 }
 
-/// Parses dbcop's sessions: a list of lists of transactions, at the top level or in the field
-/// `data`.
-fn sessions_of_dbcop(text: &str) -> Option<Vec<Vec<&RawValue>>> {
-    let mut reader = serde_json::Deserializer::from_str(text);
-    let sessions = match json::RawJsonObject::deserialize(&mut reader) {
-        Ok(json::RawJsonObject(fields)) => {
-            fields.into_iter().find(|(name, _)| name == "data")?.1.get()
+fn dbcop(text: &str) -> Result<Sessions, HistoryError> {
+    let invalid = |line: u32, error: serde_json::Error| {
+        let message = format!("this is not dbcop's format: {}", json::message(&error));
+        HistoryError::new(line + (error.line() as u32).saturating_sub(1), message)
+    };
+    let data = match text.trim_start().starts_with('[') {
+        true => serde_json::from_str(text),
+        false => serde_json::from_str(text).map(|file: File<'_>| file.data),
+    };
+    let (mut sessions, mut line, mut counted) = (Sessions::new(), 1, 0);
+    for (session, all) in (0..).zip(data.map_err(|error| invalid(1, error))?) {
+        for raw in all.into_iter().map(RawValue::get) {
+            let at = raw.as_ptr() as usize - text.as_ptr() as usize;
+            (line, counted) = (line + text[counted..at].matches('\n').count() as u32, at);
+            let one = serde_json::from_str(raw).map_err(|error| invalid(line, error))?;
+            sessions.entry(session).or_default().push(Transaction { line, ..one });
         }
-        Err(_) => text,
-    };
-    serde_json::from_str(sessions).ok()
-}
-
-/// Returns whether `text` looks like dbcop's JSON.
-pub(super) fn is_dbcop(text: &str) -> bool {
-    let head = &text.as_bytes()[..text.len().min(2048)];
-    let has = |word: &str| memchr::memmem::find(head, word.as_bytes()).is_some();
-    has("\"events\"") && has("\"variable\"") && sessions_of_dbcop(text).is_some()
-}
-
-pub(super) fn dbcop(text: &str) -> Result<ParsedEvents, HistoryError> {
-    let message = "dbcop's history is a list of sessions, each a list of transactions";
-    let sessions = sessions_of_dbcop(text).ok_or_else(|| error_at(1, message.into()))?;
-    let mut lines = LineCounter::new(text, 1);
-    let mut transaction = |raw: &RawValue| {
-        let line = lines.locate(raw.get().as_ptr() as usize - text.as_ptr() as usize).0;
-        let value = json::value(raw, 0).map_err(|message| error_at(line, message))?;
-        let step = |event: &Value| {
-            // Older versions of dbcop have a flag `write`, and call the version `value`.
-            let inner = event.field("Write").or(event.field("Read")).unwrap_or(event);
-            let is_write =
-                event.field("Write").is_some() || event.field("write") == Some(&Value::Bool(true));
-            Some((
-                is_write,
-                inner.field("variable")?.clone(),
-                inner.field("version").or(inner.field("value"))?.clone(),
-            ))
-        };
-        let succeeded = |value: &Value| {
-            value.field("committed").or(value.field("success")) != Some(&Value::Bool(false))
-        };
-        let events = value.field("events").and_then(Value::as_list);
-        let steps =
-            events.and_then(|all| all.iter().filter(|event| succeeded(event)).map(step).collect());
-        let message = || {
-            format!(
-                "a transaction must have events with a variable and a version, but this is {}",
-                excerpt(raw.get())
-            )
-        };
-        Ok(SessionTransaction {
-            steps: steps.ok_or_else(|| error_at(line, message()))?,
-            is_committed: succeeded(&value),
-            line,
-        })
-    };
-    let mut all = Vec::new();
-    for (number, session) in (0..).zip(sessions) {
-        all.push((number, session.into_iter().map(&mut transaction).collect::<Result<_, _>>()?));
     }
-    Ok(sessions_to_events(all))
+    Ok(sessions)
 }
 
-/// Parses a Plume line, `r(key,value,session,transaction)`, into whether it is a write and its four
-/// numbers.
-fn line_of_plume(line: &str) -> Option<(bool, [i64; 4])> {
+/// Returns the step, the session and the transaction of a line.
+fn line_of_plume(line: &str) -> Option<(Step, i64, i64)> {
     let (kind, rest) = line.trim().strip_suffix(')')?.split_once('(')?;
-    let numbers: Option<Vec<i64>> =
-        rest.split(',').map(|number| number.trim().parse().ok()).collect();
-    matches!(kind, "r" | "w").then_some((kind == "w", numbers?.try_into().ok()?))
+    let numbers: Option<Vec<i64>> = rest.split(',').map(|it| it.trim().parse().ok()).collect();
+    let [variable, version, session, transaction @ (-1..)] = numbers?[..] else { return None };
+    match kind {
+        "w" => Some((Step::Write { variable, version }, session, transaction)),
+        "r" => Some((Step::Read { variable, version: Some(version) }, session, transaction)),
+        _ => None,
+    }
 }
 
-/// Returns whether the first non-blank line of `text` is in Plume's format.
-pub(super) fn is_plume(text: &str) -> bool {
-    text.trim_start().lines().next().and_then(line_of_plume).is_some()
-}
-
-pub(super) fn plume(text: &str) -> Result<ParsedEvents, HistoryError> {
+fn plume(text: &str) -> Result<Sessions, HistoryError> {
     const ABORTED: i64 = -1;
-    let mut sessions: Vec<(i64, Vec<SessionTransaction>)> = Vec::new();
-    let (mut numbers, mut indices) = (FxHashMap::default(), FxHashMap::default());
+    let (mut sessions, mut begun, mut open) =
+        (Sessions::new(), FxHashSet::default(), BTreeMap::new());
     for (line, text) in (1..).zip(text.lines()).filter(|(_, text)| !text.trim().is_empty()) {
-        let message = || {
-            format!(
-                "a line must be r(key,value,session,transaction) or w(...), not {}",
-                excerpt(text)
-            )
-        };
-        let (is_write, [key, value, session, transaction]) =
-            line_of_plume(text).ok_or_else(|| error_at(line, message()))?;
-        let number = *numbers.entry(session).or_insert_with(|| {
-            sessions.push((session, Vec::new()));
-            sessions.len() - 1
-        });
-        let all = &mut sessions[number].1;
-        let index = *indices.entry((session, transaction)).or_insert_with(|| {
-            all.push(SessionTransaction {
-                steps: Vec::new(),
-                is_committed: transaction != ABORTED,
-                line,
-            });
-            all.len() - 1
-        });
-        all[index].steps.push((is_write, Value::Int(key), Value::Int(value)));
+        let message =
+            || format!("a line is r(key,value,session,transaction) or w(...), not {text}");
+        let (step, session, number) =
+            line_of_plume(text).ok_or_else(|| HistoryError::new(line, message()))?;
+        let (all, committed) = (sessions.entry(session).or_default(), number != ABORTED);
+        if let Some(&(_, at)) = open.get(&session).filter(|(open, _)| *open == number) {
+            let one: &mut Transaction = &mut all[at];
+            one.events.push(step);
+        } else if committed && !begun.insert((session, number)) {
+            let message =
+                format!("transaction {number} goes on after a later one of its session has begun");
+            return Err(HistoryError::new(line, message));
+        } else {
+            open.extend(committed.then_some((session, (number, all.len()))));
+            all.push(Transaction { events: vec![step], committed, line });
+        }
     }
-    Ok(sessions_to_events(sessions))
+    Ok(sessions)
 }
 
-/// Converts sessions to events. The sessions are interleaved in proportion to their lengths, as the
-/// best guess at their timing.
-fn sessions_to_events(sessions: Vec<(i64, Vec<SessionTransaction>)>) -> ParsedEvents {
-    let zero = Value::Int(0);
-    let steps = sessions.iter().flat_map(|(_, all)| all).flat_map(|one| &one.steps);
-    let zeroed: FxHashSet<Value> =
-        steps.filter(|step| step.0 && step.2 == zero).map(|step| step.1.clone()).collect();
-    let mut all = Vec::new();
-    for (session, transactions) in sessions {
-        let count = transactions.len() as u64;
-        all.extend((0_u64..).zip(transactions).map(|(at, one)| ((at << 32) / count, session, one)));
+/// Passes on the events. Without `--initial`, 0 stands for the initial value of each key to which
+/// nobody writes 0.
+pub(super) fn read(
+    text: &str,
+    format: HistoryFormat,
+    query: &HistoryQuery,
+    sink: Sink<'_>,
+) -> Result<(), ReadError> {
+    if !query.map.is_empty() {
+        return Err(HistoryError::new(
+            1,
+            "this format has fixed names: leave out --map and --operations",
+        )
+        .into());
     }
+    let sessions = if format == HistoryFormat::Plume { plume(text)? } else { dbcop(text)? };
+    let (mut all, mut zeroed) = (Vec::new(), FxHashSet::default());
+    for (session, transactions) in &sessions {
+        for (at, one) in transactions.iter().enumerate() {
+            all.push((((at as u64) << 32) / transactions.len() as u64, *session, one));
+            zeroed.extend(one.events.iter().filter_map(|step| match step {
+                Step::Write { variable, version: 0 } => Some(*variable),
+                _ => None,
+            }));
+        }
+    }
+    // No verdict depends on this interleaving. It is only where the search for an order begins.
     all.sort_by_key(|(progress, ..)| *progress);
-    let mut log = ParsedEvents { is_untimed: true, ..ParsedEvents::default() };
-    for (_, session, SessionTransaction { steps, is_committed, line }) in all {
-        for kind in [EventType::Invoke, if is_committed { EventType::Ok } else { EventType::Fail }]
-        {
-            let step = |(is_write, key, value): &(bool, Value, Value)| {
-                let is_known =
-                    *is_write || kind == EventType::Ok && (*value != zero || zeroed.contains(key));
-                let name = Value::Keyword(if *is_write { "w" } else { "r" }.into());
-                Value::List(vec![
-                    name,
-                    key.clone(),
-                    if is_known { value.clone() } else { Value::Nil },
-                ])
-            };
+    let step = |step: &Step| {
+        let (name, key, value) = match *step {
+            Step::Write { variable, version } => ("w", variable, Some(version)),
+            Step::Read { variable, version: Some(0) }
+                if query.initial == InitialValue::Default && !zeroed.contains(&variable) =>
+            {
+                ("r", variable, None)
+            }
+            Step::Read { variable, version } => ("r", variable, version),
+        };
+        let value = value.map(Value::Int).or_else(|| query.initial.known().cloned());
+        Value::List(vec![Value::Keyword(name.into()), Value::Int(key), value.unwrap_or(Value::Nil)])
+    };
+    for (_, session, Transaction { events, committed, line }) in all {
+        for kind in [EventType::Invoke, if *committed { EventType::Ok } else { EventType::Fail }] {
             let (process, value) =
-                (Value::Int(session), Value::List(steps.iter().map(step).collect()));
-            log.events.push(HistoryEvent {
+                (Value::Int(session), Value::List(events.iter().map(step).collect()));
+            sink(HistoryEvent {
                 process,
                 kind,
-                name: None,
+                name: "txn".into(),
                 key: None,
                 value,
-                error: None,
-                line,
-            });
+                line: *line,
+            })?;
         }
     }
-    log
+    Ok(())
 }

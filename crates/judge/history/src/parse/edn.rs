@@ -4,6 +4,7 @@
 
 use std::str::FromStr;
 
+use super::maps::Fields;
 use crate::event::{HistoryError, intern_name};
 use crate::value::Value;
 
@@ -80,37 +81,24 @@ impl<'t> EdnReader<'t> {
         if self.peek().is_none() { Ok(None) } else { self.parse_value(0).map(Some) }
     }
 
-    /// Parses a map and appends its entries to `fields`. Keyword keys lose their colon and
-    /// namespace. A key that is neither a keyword nor a string becomes the empty name.
-    pub(super) fn fields(&mut self, fields: &mut Vec<(&'t str, Value)>) -> Result<(), SyntaxError> {
+    /// Parses a map whose keys are keywords, and appends its fields. Returns the offset of its end.
+    pub(super) fn fields(&mut self, fields: &mut Fields<'t>) -> Result<usize, SyntaxError> {
+        // A record of Clojure has a tag, such as `#jepsen.history.Op`.
+        if self.peek() == Some(b'#') {
+            self.next_token();
+        }
         let open = self.skip()?;
-        self.consume(b'{');
+        if !self.consume(b'{') {
+            return Err(SyntaxError::new(open, "this is no EDN map: a file has one format"));
+        }
         loop {
             let at = self.skip()?;
             if self.consume(b'}') {
-                return Ok(());
+                return Ok(self.at);
+            } else if !self.consume(b':') {
+                return Err(SyntaxError::new(at, "a keyword or } must come here"));
             }
-            let name = match self.peek() {
-                None => return Err(SyntaxError::new(open, "{ is never closed")),
-                Some(b':') => self.next_token().trim_start_matches(':'),
-                Some(b'"') => {
-                    self.string()?;
-                    self.text[at..self.at].trim_matches('"')
-                }
-                Some(_) => {
-                    self.parse_value(1)?;
-                    ""
-                }
-            };
-            self.skip()?;
-            if self.peek() == Some(b'}') {
-                let message =
-                    format!("the map has no value for its key {}", &self.text[at..self.at]);
-                return Err(SyntaxError::new(open, message.trim_end()));
-            }
-            let value = self.parse_value(1)?;
-            let slash = name.bytes().rposition(|byte| byte == b'/');
-            fields.push((&name[slash.map_or(0, |slash| slash + 1)..], value));
+            fields.push((self.next_token().into(), self.parse_value(1)?));
         }
     }
 

@@ -2,10 +2,8 @@
 
 use rustc_hash::FxHashMap;
 
-use super::table::NIL;
 use super::{InternedMicroOp, NONE, TransactionOutcome, Transactions};
 use crate::object_type::InitialValue;
-use crate::value::Value;
 
 impl Transactions {
     /// Returns the interned initial value of each register. An unknown one is the first value read
@@ -57,27 +55,5 @@ impl Transactions {
             }
         }
         first
-    }
-
-    /// Returns, for each register, a non-nil value that was read before any write of it was
-    /// invoked, with the line of the read. Returns nothing if a register has two such values, which
-    /// cannot both be initial.
-    pub(crate) fn inferred_initial_values(&self) -> Vec<(Value, u32)> {
-        let written = if self.has_lists() { FxHashMap::default() } else { self.first_writes() };
-        let (mut by_key, mut early) = (FxHashMap::default(), Vec::new());
-        for (at, one) in self.indices().zip(&self.records) {
-            for access in self.accesses_of(at) {
-                let InternedMicroOp::Read { key, value } = *access else { continue };
-                if value == NIL || written.get(&(key, value)).is_some_and(|at| *at < one.returned) {
-                    continue;
-                }
-                match by_key.insert(key, value) {
-                    None => early.push((self.value(value), one.line)),
-                    Some(other) if other != value => return Vec::new(),
-                    Some(_) => {}
-                }
-            }
-        }
-        early
     }
 }

@@ -16,9 +16,8 @@ use rustc_hash::FxHashMap;
 
 use crate::abbreviate::format_value;
 use crate::history::{History, Operation, OperationCall};
-use crate::object_type::{InitialValue, ObjectType, normalise_name};
+use crate::object_type::{InitialValue, ObjectType};
 use crate::value::Value;
-use crate::value_shapes::UsesJepsenIndependentKeys;
 
 /// The reason why a workload's invariants could not be confirmed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -215,30 +214,6 @@ fn check_shape(object: ObjectType, one: &Operation) -> Result<(), &'static str> 
 pub(crate) fn is_kafka(one: &Operation) -> bool {
     let mut steps = one.call.input.as_list().unwrap_or_default().iter().filter_map(Value::as_list);
     steps.any(|step| matches!(step.first().and_then(Value::as_name), Some("send" | "poll")))
-}
-
-/// Infers the workload of a history from its operation names, if they match one.
-pub(crate) fn infer_workload(history: &History, names: &[&str]) -> Option<ObjectType> {
-    let has = |name: &str| names.iter().any(|one| normalise_name(one) == name);
-    let all = || history.operations.iter().chain(&history.failed);
-    let reads_numbers = || {
-        let keyed = UsesJepsenIndependentKeys::recognise(history);
-        let mut reads = all().filter(|one| is_read(one)).filter_map(|one| one.call.output.as_ref());
-        reads.any(|result| matches!(keyed.value(result), Value::Int(_)))
-    };
-    let object = match () {
-        () if has("broadcast") => ObjectType::Broadcast,
-        () if has("transfer") => ObjectType::Bank,
-        () if has("generate") => ObjectType::UniqueIds,
-        () if has("echo") => ObjectType::Echo,
-        () if has("finalread") && has("add") && reads_numbers() => ObjectType::PnCounter,
-        () if has("finalread") && has("add") => ObjectType::GSet,
-        () if (has("send") || has("poll") || has("txn")) && all().any(is_kafka) => {
-            ObjectType::Kafka
-        }
-        () => return None,
-    };
-    names.iter().all(|name| object.canonical_name(name).is_some()).then_some(object)
 }
 
 fn is_read(one: &Operation) -> bool {

@@ -7,25 +7,26 @@
 //! text of the history.
 
 mod client_interleaving;
+mod formats;
 mod objects;
 mod stores;
 mod transactions;
 mod workloads;
 
 use std::collections::BTreeMap;
-use std::fmt::{self, Display};
-use std::ops::Range;
+use std::fs::{self, File};
+use std::path::Path;
 
 use fastrand::Rng;
-use quorate_history::transactions::{
-    IsolationLevel, Transactions, Verdict as IsolationVerdict, check,
-};
+use quorate_history::transactions::{IsolationLevel, Verdict as IsolationVerdict, check};
 use quorate_history::{
-    ConsistencyModel, History, HistoryQuery, HistoryQueryResult, InitialValue, Limits, ObjectType,
-    Verdict, parse_events,
+    Answer, Certificate, ConsistencyModel, Content, EventType, HistoryEvent, HistoryQuery,
+    InconclusiveReason, InitialValue, Limits, ObjectType, Outcome, Recording, Value, parse_events,
 };
 
 use stores::{StoreConcurrencyControl, TransactionWorkload};
+
+use crate::formats::{Format, damage};
 
 /// A generated history, the consistency model to check, and the reference verdict.
 struct GeneratedHistoryCase {
@@ -37,166 +38,141 @@ struct GeneratedHistoryCase {
     holds: bool,
 }
 
-/// The numbers of the checker's verdicts on the histories of one object type.
-#[derive(Clone, Copy, Default, Debug)]
-struct VerdictCounts {
-    /// The number of histories that the checker found to satisfy their consistency model.
-    holds: u64,
-    /// The number of histories that the checker found to violate their consistency model.
-    violated: u64,
-    /// The number of violations that the history checker reported but its independent verifier
-    /// could not confirm.
-    unverified: u64,
-    /// The number of histories on which the checker was inconclusive.
-    inconclusive: u64,
+/// How often each thing has happened, for each object and each format.
+type Tally = BTreeMap<(String, &'static str), u64>;
+
+/// A history, what is asked of it, and whether it holds. A workload may be undecided.
+struct Case {
+    events: Vec<HistoryEvent>,
+    query: HistoryQuery,
+    holds: Option<bool>,
 }
 
-/// The result of comparing the history checker with the brute-force reference checker on the
-/// histories generated from a range of seeds.
-#[derive(Default, Debug)]
-struct DifferentialTestReport {
-    /// The history checker's verdict counts, by the name of the object type under test.
-    rows: BTreeMap<&'static str, VerdictCounts>,
-    /// The seeds of the generated histories on which the checker failed or disagreed with the
-    /// brute-force reference, each with a description.
-    disagreements: Vec<(u64, String)>,
-    /// The seeds of the generated histories on which the checker was inconclusive.
-    inconclusive_seeds: Vec<u64>,
-}
-
-impl DifferentialTestReport {
-    /// Adds to this report the verdict counts, disagreements and inconclusive seeds from another
-    /// range of seeds.
-    fn merge(&mut self, other: Self) {
-        for (model, more) in other.rows {
-            self.rows.entry(model).or_default().add(more);
-        }
-        self.disagreements.extend(other.disagreements);
-        self.inconclusive_seeds.extend(other.inconclusive_seeds);
-    }
-
-    /// Returns the verdict counts summed over all object types.
-    fn total(&self) -> VerdictCounts {
-        let mut total = VerdictCounts::default();
-        self.rows.values().for_each(|row| total.add(*row));
-        total
-    }
-}
-
-impl VerdictCounts {
-    fn add(&mut self, other: Self) {
-        self.holds += other.holds;
-        self.violated += other.violated;
-        self.unverified += other.unverified;
-        self.inconclusive += other.inconclusive;
-    }
-}
-
-impl Display for DifferentialTestReport {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(out, "{:20}     holds  violated  not verified  inconclusive", "model")?;
-        for (model, row) in self.rows.iter().chain([(&"all", &self.total())]) {
-            let VerdictCounts { holds, violated, unverified, inconclusive } = row;
-            writeln!(out, "{model:20} {holds:9} {violated:9} {unverified:13} {inconclusive:13}")?;
-        }
-        write!(out, "{} wrong verdicts", self.disagreements.len())
-    }
-}
-
-impl GeneratedHistoryCase {
-    fn generate(seed: u64) -> Self {
-        let random = &mut Rng::with_seed(seed);
-        if random.bool() {
-            transactions::generate_case(random)
-        } else {
-            objects::generate_case(random)
-        }
-    }
-
-    fn run_checker(&self) -> Result<HistoryQueryResult, String> {
-        let (initial, consistency) = (self.initial.clone(), self.consistency);
-        // Each of the two searches for a linearization also gets a third of the histories alone.
-        let depth_first_budget =
-            [Limits::NONE.depth_first_budget, 0, u64::MAX][self.text.len() % 3];
-        let limits = Limits { depth_first_budget, ..Limits::NONE };
-        let query = HistoryQuery { initial, consistency, is_object_given: true, limits };
-        let has_lists = self.object == ObjectType::Lists;
-        let streamed = self
-            .object
-            .has_transactions()
-            .then(|| Transactions::stream(self.text.as_bytes(), None, has_lists, usize::MAX));
-        // Parse about half of the transaction histories as a stream, to cover both parsers.
-        let result = match streamed.filter(|_| self.text.len().is_multiple_of(2)) {
-            Some(streamed) => {
-                query.check_transactions(&streamed.map_err(|why| format!("{why:?}"))?.0)
-            }
-            None => parse_events(&self.text, None)
-                .and_then(|all| query.check(&History::new(all, Some(self.object))?)),
-        };
-        result.map_err(|error| error.to_string())
-    }
-}
-
-/// Generates one history per seed and compares the history checker's verdict with that of the
-/// brute-force reference checker.
-fn compare(seeds: Range<u64>) -> DifferentialTestReport {
-    let mut report = DifferentialTestReport::default();
-    for seed in seeds {
-        let case = GeneratedHistoryCase::generate(seed);
-        let row = report.rows.entry(case.object.name()).or_default();
-        let result =
-            std::panic::catch_unwind(|| case.run_checker()).unwrap_or(Err("a panic".into()));
-        let verdict = result.and_then(|result| {
-            match (&result.check_result.defect, &result.check_result.verdict) {
-                (Some(defect), _) => Err(defect.clone()),
-                _ if result.is_violated() => {
-                    row.violated += 1;
-                    row.unverified += u64::from(!result.is_verified());
-                    Ok(Some(false))
-                }
-                (_, Verdict::Holds) if result.inconclusive.is_none() => {
-                    row.holds += 1;
-                    Ok(Some(true))
-                }
+impl Case {
+    fn generate(random: &mut Rng) -> Self {
+        let GeneratedHistoryCase { text, object, initial, consistency, holds } =
+            match random.u32(..9) {
+                0..4 => transactions::generate_case(random),
+                4..8 => objects::generate_case(random),
                 _ => {
-                    row.inconclusive += 1;
-                    Ok(None)
+                    let (object, events, holds) = workloads::case(random.u64(..));
+                    return Self {
+                        events,
+                        holds,
+                        query: HistoryQuery { object: Some(object), ..HistoryQuery::default() },
+                    };
                 }
-            }
-        });
-        let about = || format!("{}, {}", case.object.name(), case.consistency.as_str());
-        match verdict {
-            Ok(None) => report.inconclusive_seeds.push(seed),
-            Ok(Some(holds)) if holds == case.holds => {}
-            Ok(Some(holds)) => report
-                .disagreements
-                .push((seed, format!("{}: the checker has holds = {holds}", about()))),
-            Err(why) => report.disagreements.push((seed, format!("{}: {why}", about()))),
+            };
+        // Each of the two searches for a linearization also gets a third of the histories alone.
+        let depth_first_budget = [Limits::NONE.depth_first_budget, 0, u64::MAX][random.usize(..3)];
+        let query = HistoryQuery {
+            object: Some(object),
+            initial: if initial == InitialValue::Value(Value::Nil) {
+                InitialValue::Default
+            } else {
+                initial
+            },
+            consistency: Some(consistency),
+            limits: Limits { depth_first_budget, ..Limits::NONE },
+            ..HistoryQuery::default()
+        };
+        Self {
+            events: parse_events(&text, None).expect("it is EDN").events,
+            query,
+            holds: Some(holds),
         }
     }
-    report
-}
 
-/// Returns a text with the history generated from `seed`, its consistency model, and the verdicts
-/// of the history checker and the brute-force reference.
-fn describe_case(seed: u64) -> String {
-    let case = GeneratedHistoryCase::generate(seed);
-    let GeneratedHistoryCase { text, object, initial, consistency, holds } = &case;
-    let (model, level, result) = (object.name(), consistency.as_str(), case.run_checker());
-    format!("{text}{model}, {level}, initial {initial:?}\nreference: holds = {holds}\n{result:?}")
-}
-
-fn compare_on_all_cores(cases: u64) -> DifferentialTestReport {
-    let cores = std::thread::available_parallelism().map_or(1, usize::from) as u64;
-    let bound = |part: u64| cases * part / cores;
-    let mut report = DifferentialTestReport::default();
-    std::thread::scope(|scope| {
-        let start = |part| scope.spawn(move || compare(bound(part)..bound(part + 1)));
-        for worker in (0..cores).map(start).collect::<Vec<_>>() {
-            report.merge(worker.join().expect("panics are caught case by case"));
+    /// Returns the formats that can say all that the history says.
+    fn formats(&self) -> Vec<Format> {
+        let mut all = vec![Format::Edn, Format::Json, Format::Records, Format::Porcupine];
+        all.extend(self.events.iter().all(|it| it.key.is_none()).then_some(Format::Log));
+        let has_sessions = self.query.consistency.is_some_and(|it| it == it.for_sessions());
+        let is_known = self.events.iter().all(|it| it.kind != EventType::Info);
+        if has_sessions && is_known && self.query.object == Some(ObjectType::Registers) {
+            all.extend([Format::Dbcop, Format::Plume].repeat(4));
         }
+        all
+    }
+
+    /// Judges a text through a file. Returns the refusal, or the answer if that is the right one.
+    fn judge(&self, text: &str, path: &Path) -> Result<(Recording, Answer), String> {
+        fs::write(path, text).expect("it can be written");
+        let file = File::open(path).expect("it is there");
+        fs::remove_file(path).expect("it is there");
+        let recording = self.query.read(file).map_err(|why| format!("{why:?}"))?;
+        let answer = self.query.check(&recording).expect("the query fits");
+        let is_right = match answer.outcome {
+            Outcome::Holds(_) => self.holds == Some(true),
+            Outcome::Violated(_) => self.holds == Some(false),
+            Outcome::Inconclusive(ref why) => !matches!(why, InconclusiveReason::Defect(_)),
+        };
+        assert!(is_right, "{text}{:?}\n{answer:?}", self.query);
+        Ok((recording, answer))
+    }
+
+    /// Checks that a saved certificate is accepted, and is refused for the other verdict.
+    fn assert_certified(&self, recording: &Recording, answer: &Answer) {
+        let Some(made) = Certificate::of(recording, answer) else { return };
+        let saved = serde_json::to_string(&made).and_then(|it| serde_json::from_str(&it));
+        let mut saved: Certificate = saved.expect("it is read back");
+        assert_eq!(saved.verify(&self.query, recording), Ok(()), "{answer:?}");
+        saved.verdict = if saved.verdict == "holds" { "violated" } else { "holds" }.into();
+        assert!(saved.verify(&self.query, recording).is_err(), "{saved:?}");
+    }
+}
+
+/// Judges one history in a format, whole and with one field damaged. Returns what has happened.
+fn compare(seed: u64, path: &Path) -> Vec<(String, &'static str)> {
+    let random = &mut Rng::with_seed(seed);
+    let case = Case::generate(random);
+    let format = random.choice(case.formats()).expect("there are some");
+    let mut lines = format.lines(&case.events, random);
+    let text = format.text(&lines);
+    let (recording, answer) = case.judge(&text, path).unwrap_or_else(|why| panic!("{text}{why}"));
+    case.assert_certified(&recording, &answer);
+    if let Outcome::Violated(_) = answer.outcome {
+        let witness = case
+            .query
+            .witness(&recording, &answer)
+            .unwrap_or_else(|| panic!("{text}no witness: {answer:?}"));
+        assert_eq!(
+            case.judge(&witness, path).map(|it| it.1.outcome.word()),
+            Ok("violated"),
+            "{witness}"
+        );
+    }
+    damage(&mut lines, random);
+    let damaged =
+        case.judge(&format.text(&lines), path).map_or("damaged and refused", |(_, again)| {
+            assert_eq!(again.outcome.word(), answer.outcome.word(), "{}", format.text(&lines));
+            "damaged and right"
+        });
+    let word = if case.holds.is_none() { "undecidable" } else { answer.outcome.word() };
+    let rows = [recording.object().name().into(), format!("{format:?}"), "all".into()];
+    rows.into_iter().flat_map(|row| [(row.clone(), word), (row, damaged)]).collect()
+}
+
+fn compare_on_all_cores(cases: u64) -> Tally {
+    let (cores, tally) = (
+        std::thread::available_parallelism().map_or(1, usize::from),
+        std::sync::Mutex::new(Tally::new()),
+    );
+    let work = |first: u64| {
+        let path = Path::new(env!("CARGO_TARGET_TMPDIR"))
+            .join(format!("history-{}-{first}", std::process::id()));
+        for seed in (first..cases).step_by(cores) {
+            // `plant-faults.py` looks for a line that begins with "seed".
+            let seen = std::panic::catch_unwind(|| compare(seed, &path))
+                .unwrap_or_else(|_| panic!("seed {seed}: see above"));
+            let mut tally = tally.lock().expect("counting does not fail");
+            seen.into_iter().for_each(|it| *tally.entry(it).or_default() += 1);
+        }
+    };
+    std::thread::scope(|scope| {
+        (0..cores as u64).for_each(|first| _ = scope.spawn(move || work(first)))
     });
-    report
+    tally.into_inner().expect("counting does not fail")
 }
 
 /// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
@@ -205,22 +181,21 @@ fn size<T>(short: T, full: T) -> T {
 }
 
 #[test]
+#[expect(clippy::print_stdout, reason = "--nocapture shows the figures")]
 fn the_checker_agrees_with_the_reference() {
-    let cases = size(3_000, 1_000_000);
-    let report = compare_on_all_cores(cases);
-    if let Some((seed, why)) = report.disagreements.first() {
-        // `plant-faults.py` looks for a line that begins with "seed".
-        panic!("{report}\nseed {seed}: {why}\n{}", describe_case(*seed));
+    let cases = size(3_400, 1_000_000);
+    let tally = compare_on_all_cores(cases);
+    tally.iter().for_each(|((row, word), count)| println!("{row:20} {word:20} {count:7}"));
+    let count = |row: &str, word| tally.get(&(row.into(), word)).copied().unwrap_or(0);
+    assert!(count("all", "inconclusive") < cases / 1_000);
+    let formats = ["Edn", "Json", "Records", "Porcupine", "Log", "Dbcop", "Plume"];
+    for row in tally.keys().map(|(row, _)| &**row).chain(formats) {
+        let (holds, violated) = (count(row, "holds"), count(row, "violated"));
+        assert!(
+            holds.min(violated) > (holds + violated) / 13 && holds + violated > cases / 200,
+            "{row}"
+        );
     }
-    assert!(
-        report.total().inconclusive < cases / 1_000,
-        "{report}\nwithout a verdict: seeds {:?}",
-        report.inconclusive_seeds
-    );
-    assert!(
-        report.rows.values().all(|row| row.holds > cases / 400 && row.violated > cases / 400),
-        "{report}"
-    );
 }
 
 /// Checks that long histories from each simulated store satisfy its isolation level but not a
@@ -263,8 +238,8 @@ fn long_histories_satisfy_their_stores_level_but_no_stronger_one() {
             writes_per_key: 40,
         };
         workload.write(seed, &mut text).expect("memory takes it");
-        let (all, _) =
-            Transactions::stream(&text[..], None, has_lists, usize::MAX).expect("it is in order");
+        let read = HistoryQuery::default().read(&text[..]).expect("it is a history");
+        let Content::Transactions(all) = read.content else { panic!("seed {seed}") };
         let verdict = |level| check(&all, level, &InitialValue::Default, Limits::NONE);
         for level in IsolationLevel::ALL.into_iter().filter(|level| satisfied.implies(*level)) {
             let found = verdict(level);

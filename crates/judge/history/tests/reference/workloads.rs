@@ -230,10 +230,9 @@ pub(crate) fn case(seed: u64) -> (ObjectType, Vec<HistoryEvent>, Option<bool>) {
     let events = (1..).zip(timed).map(|(line, (_, call, kind, value))| HistoryEvent {
         process: Int(call.process as i64),
         kind,
-        name: Some(call.name.into()),
+        name: call.name.into(),
         key: None,
         value: value.clone(),
-        error: None,
         line,
     });
     (object, events.collect(), holds)

@@ -1,10 +1,7 @@
 //! Integration tests of the history checker.
 
 mod formats;
-mod invalid_histories;
 mod long_stacks;
-mod operation_notations;
-mod queries;
 mod recorded;
 mod resource_limits;
 mod search;

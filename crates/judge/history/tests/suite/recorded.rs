@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use quorate_history::{
-    ConsistencyModel, HistoryQuery, InconclusiveReason, InitialValue, Limits, ObjectType, Value,
-    Verdict, WitnessMinimality,
+    HistoryQuery, InconclusiveReason, InitialValue, ObjectType, Outcome, Value, Verdict,
+    WitnessMinimality,
 };
 
 use crate::{check_text, history, witness};
@@ -75,19 +75,12 @@ fn key_value_histories_get_the_verdict_in_their_file_name() {
 
 /// Checks a history and returns a short label for the outcome.
 fn verdict_label(text: &str, initial: InitialValue) -> &'static str {
-    let query = HistoryQuery {
-        initial,
-        consistency: ConsistencyModel::default(),
-        is_object_given: false,
-        limits: Limits::NONE,
-    };
-    let result = query.check(&history(text)).expect("it is a history");
-    match (&result.inconclusive, result.is_violated()) {
-        (Some(InconclusiveReason::Vacuous(_)), _) => "no evidence",
-        (Some(InconclusiveReason::UnwrittenInitial(..)), _) => "begins unknown",
-        (Some(doubt), _) => panic!("{doubt:?}"),
-        (None, true) => "violated",
-        (None, false) => "holds",
+    let query = HistoryQuery { initial, ..HistoryQuery::default() };
+    let answer =
+        query.check(&query.read(text.as_bytes()).expect("it is a history")).expect("it fits");
+    match answer.outcome {
+        Outcome::Inconclusive(InconclusiveReason::Vacuous(_)) => "no evidence",
+        outcome => outcome.word(),
     }
 }
 
@@ -96,7 +89,7 @@ fn verdict_label(text: &str, initial: InitialValue) -> &'static str {
 fn user_reported_histories_get_their_known_verdicts() {
     let files = folder("reports");
     let known = [
-        ("01-canonical-raft-begins-at-0.edn", "begins unknown"),
+        ("01-canonical-raft-begins-at-0.edn", "violated"),
         ("03-jepsen-log-of-2018-form.log", "holds"),
         ("05-read-of-a-failed-write.edn", "violated"),
         ("07-knossos-13.log", "violated"),
@@ -106,7 +99,7 @@ fn user_reported_histories_get_their_known_verdicts() {
         ("10-omnipaxos-kv-triples.edn", "holds"),
         ("13-list-append-no-f.edn", "violated"),
         ("13-set-no-model.edn", "holds"),
-        ("13-several-registers-in-one-txn.edn", "begins unknown"),
+        ("13-several-registers-in-one-txn.edn", "violated"),
         ("14-only-nemesis.edn", "no evidence"),
         ("16-long-fork-read-as-one-register.log", "holds"),
         ("17-everything-failed.log", "no evidence"),

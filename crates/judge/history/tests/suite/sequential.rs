@@ -1,26 +1,18 @@
 //! Tests of sequential consistency, on histories that separate it from linearizability.
 
-use quorate_history::{
-    ConsistencyModel, HistoryError, HistoryQuery, InitialValue, Limits, ObjectType,
-    OperationConsistency, Value, Verdict,
-};
+use quorate_history::{ConsistencyModel, HistoryError, HistoryQuery, ObjectType, Outcome};
 
-use crate::{is_linearizable, read};
+use crate::is_linearizable;
 
 fn check(text: &str, object: Option<ObjectType>) -> Result<bool, HistoryError> {
     let query = HistoryQuery {
-        initial: InitialValue::Value(Value::Nil),
-        consistency: ConsistencyModel::Operations(OperationConsistency::Sequential),
-        is_object_given: true,
-        limits: Limits::NONE,
+        consistency: ConsistencyModel::named("sequential"),
+        object,
+        ..HistoryQuery::default()
     };
-    let result = query.check(&read(text, object)?)?;
-    assert!(
-        result.inconclusive.is_none()
-            && !matches!(result.check_result.verdict, Verdict::Inconclusive(_)),
-        "{result:?}"
-    );
-    Ok(!result.is_violated())
+    let outcome = query.check(&query.read(text.as_bytes()).expect("it is a history"))?.outcome;
+    assert!(!matches!(outcome, Outcome::Inconclusive(_)), "{outcome}");
+    Ok(matches!(outcome, Outcome::Holds(_)))
 }
 
 fn is_sequential(text: &str) -> bool {

@@ -1,9 +1,7 @@
 //! Tests of workloads with invariants and of object-specific results, on valid histories and small
 //! invalid variants.
 
-use quorate_history::{ConsistencyModel, HistoryQuery, InitialValue, Limits, ObjectType};
-
-use crate::read;
+use quorate_history::{HistoryQuery, ObjectType, Outcome, ReadError};
 
 /// Checks a serial history of operations written `process name argument => result`. Returns the
 /// verdict with its reason, or with the unchecked aspects. A result of `fail` or `info` sets the
@@ -19,23 +17,23 @@ fn verdict(object: Option<ObjectType>, operations: &[&str]) -> String {
         let (name, is_final) = name.strip_suffix('!').map_or((name, false), |name| (name, true));
         let event = |kind, value| {
             format!(
-                "{{:process {process} :type :{kind} :f :{name} :value {value} :final? {is_final}}}\n"
+                "{{:process {process} :type :{kind} :f :{name} :value {value} :final? \
+                    {is_final}}}\n"
             )
         };
         event("invoke", request) + &event(kind, result)
     };
-    let history = match read(&operations.iter().map(events).collect::<String>(), object) {
+    let query = HistoryQuery { object, ..HistoryQuery::default() };
+    let text = &operations.iter().map(events).collect::<String>();
+    let history = match query.read(text.as_bytes()) {
+        Err(ReadError::TooLarge) => panic!("there is no limit"),
         Ok(history) => history,
-        Err(error) => return format!("refused: {error}"),
+        Err(ReadError::Invalid(error)) => return format!("refused: {error}"),
     };
-    let (initial, consistency, limits) =
-        (InitialValue::Default, ConsistencyModel::default(), Limits::NONE);
-    let query = HistoryQuery { initial, consistency, is_object_given: object.is_some(), limits };
-    let result = query.check(&history).expect("the question fits");
-    match (&result.inconclusive, result.is_violated()) {
-        (Some(doubt), _) => format!("inconclusive: {doubt:?}"),
-        (None, true) => format!("violated: {}", result.reason.unwrap_or_default()),
-        (None, false) => format!("holds: {}", result.unchecked.join(", ")),
+    let answer = query.check(&history).expect("the question fits");
+    match answer.outcome {
+        Outcome::Holds(_) => format!("holds: {}", answer.unchecked.join(", ")),
+        outcome => format!("{}: {outcome}", outcome.word()),
     }
 }
 
@@ -186,20 +184,20 @@ fn ambiguous_results_cause_no_false_violations() {
         &[],
         &[
             (&["0 incr nil => 1", "1 incr nil => 2"], "holds", ""),
-            (&["0 incr nil => 0", "1 incr nil => 1"], "inconclusive", "FetchAndAdd"),
+            (&["0 incr nil => 0", "1 incr nil => 1"], "inconclusive", "fetch-and-add"),
             (&["0 add 2 => 2", "1 add 2 => 2", "0 read nil => 4"], "holds", ""),
-            (&["0 add 1 => true", "1 add 1 => true"], "inconclusive", "only means done"),
+            (&["0 add 1 => true", "1 add 1 => true"], "inconclusive", "element was new"),
             (&["0 add 1 => true", "1 add 1 => false"], "holds", ""),
             (&["0 add 1 => false", "1 contains 1 => true"], "violated", ""),
             (
                 &["0 send 1 => 0", "0 send 2 => 1", "1 poll nil => [[0 1] [1 2]]"],
-                "inconclusive",
-                "kafka",
+                "refused",
+                "no operation send",
             ),
             (
                 &["0 enqueue 1 => 1", "0 enqueue 2 => false", "1 dequeue nil => 1"],
-                "holds",
-                "refusals of enqueue",
+                "refused",
+                "cannot return false",
             ),
             (&["0 append 1 => 7", "1 read nil => [1]"], "holds", "results of append"),
         ],

@@ -4,11 +4,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use quorate_history::ConsistencyModel;
 use quorate_maelstrom::Workload;
 
-use crate::judge::args::one_of;
 use quorate_terminal::output::{OutputArgs, OutputFormat};
 
 fn workloads() -> impl TypedValueParser<Value = Workload> {
@@ -120,4 +119,19 @@ pub(crate) struct ReplayArgs {
     pub(crate) command: Vec<String>,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
+}
+
+/// Returns a command-line parser that accepts the name of any element of `all`.
+fn one_of<T: Copy + Send + Sync + 'static>(
+    all: &'static [T],
+    name: fn(T) -> &'static str,
+    description: fn(T) -> &'static str,
+) -> impl TypedValueParser<Value = T> {
+    let possible = all.iter().map(move |one| {
+        let value = PossibleValue::new(name(*one));
+        if description(*one).is_empty() { value } else { value.help(description(*one)) }
+    });
+    PossibleValuesParser::new(possible.collect::<Vec<_>>()).try_map(move |given| {
+        all.iter().copied().find(|one| name(*one) == given).ok_or("unknown value")
+    })
 }

@@ -2,27 +2,19 @@
 //! model.
 
 use std::path::PathBuf;
+use std::time::Instant;
 
 use clap::Args;
-use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use quorate_history::{ConsistencyModel, HistoryFormat, ObjectType};
-
+use quorate_history::{
+    ConsistencyModel, FieldMap, HistoryFormat, HistoryQuery, InitialValue, Limits, ObjectType,
+    Value,
+};
+use quorate_terminal::command_error::CommandError;
+use quorate_terminal::executables;
 use quorate_terminal::output::OutputFormat;
-
-/// Returns a command-line parser that accepts the name of any element of `all`.
-pub(crate) fn one_of<T: Copy + Send + Sync + 'static>(
-    all: &'static [T],
-    name: fn(T) -> &'static str,
-    description: fn(T) -> &'static str,
-) -> impl TypedValueParser<Value = T> {
-    let possible = all.iter().map(move |one| {
-        let value = PossibleValue::new(name(*one));
-        if description(*one).is_empty() { value } else { value.help(description(*one)) }
-    });
-    PossibleValuesParser::new(possible.collect::<Vec<_>>()).try_map(move |given| {
-        all.iter().copied().find(|one| name(*one) == given).ok_or("unknown value")
-    })
-}
+use quorate_terminal::text::{hint, quoted};
+use quorate_terminal::units::{read_bytes, read_time};
+use serde::Deserialize;
 
 /// The command-line options of `judge`, which checks recorded histories against a consistency
 /// model.
@@ -30,49 +22,22 @@ pub(crate) fn one_of<T: Copy + Send + Sync + 'static>(
 pub(crate) struct JudgeArgs {
     /// Recorded histories
     ///
-    /// A history can be a Jepsen log, EDN or JSON with one event per line or one list of events,
-    /// or the sessions of dbcop or Plume. For a folder, the history that a test wrote into it is
-    /// used.
+    /// A history has Jepsen's events, records with two times, porcupine's operations, or the
+    /// sessions of dbcop or Plume. For a folder, the history that a test wrote into it is used.
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
-    /// Type of the object that the clients used [default: inferred from the operations]
-    #[arg(long, value_name = "OBJECT",
-        value_parser = one_of(&ObjectType::ALL, ObjectType::name, ObjectType::description))]
-    pub(crate) model: Option<ObjectType>,
-    /// Format of the histories [default: detected from the content]
-    #[arg(long, value_name = "FORMAT",
-        value_parser = one_of(&HistoryFormat::ALL, HistoryFormat::as_str, |_| ""))]
-    pub(crate) format_in: Option<HistoryFormat>,
-    /// Names for numeric operation codes, starting at 0: get,put,append
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
-    pub(crate) operations: Vec<String>,
-    /// Initial value of the object, written as in the history, or `unknown`
-    ///
-    /// For a semaphore it is the number of permits, and for a bank the total of its accounts.
-    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
-    pub(crate) initial: Option<String>,
-    /// Consistency model or isolation level to check [default: linearizable]
-    ///
-    /// The first two are for single operations. For transactions they mean strict-serializable and
-    /// strong-session-serializable. The others are for transactions only.
-    #[arg(long, value_name = "LEVEL",
-        value_parser = one_of(
-            &ConsistencyModel::ALL, ConsistencyModel::as_str, ConsistencyModel::description,
-        ),
-    )]
-    pub(crate) consistency: Option<ConsistencyModel>,
-    /// Print a linearization or other legal order, if there is one
-    #[arg(long)]
-    pub(crate) explain: bool,
+    #[command(flatten)]
+    pub(crate) options: JudgeOptions,
+    /// Save a small history that is violated by itself
+    #[arg(long, value_name = "FILE")]
+    pub(crate) witness: Option<PathBuf>,
     /// Save the verified evidence as JSON: a legal order, or a set of operations without one
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate: Option<PathBuf>,
-    /// Time limit for each history
-    #[arg(long, value_name = "TIME", default_value = "60s")]
-    pub(crate) budget: String,
-    /// Memory limit for each history
-    #[arg(long, value_name = "SIZE", default_value = "2G")]
-    pub(crate) memory: String,
+    /// Check what --certificate has saved against the histories, instead of judging them
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["witness", "certificate", "svg",
+        "explain", "format"])]
+    pub(crate) verify: Option<PathBuf>,
     /// Draw a minimal set of operations that shows the violation, as SVG
     #[arg(long, value_name = "FILE")]
     pub(crate) svg: Option<PathBuf>,
@@ -82,4 +47,177 @@ pub(crate) struct JudgeArgs {
     /// Print only the verdict
     #[arg(short, long)]
     pub(crate) quiet: bool,
+}
+
+/// What is asked about a history, as a user writes it: in options, or in Python's keywords.
+#[derive(Args, Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct JudgeOptions {
+    /// Level to check [default: the strongest that holds]
+    ///
+    /// Single operations are linearizable or sequential. Transactions are strict-serializable,
+    /// serializable, snapshot-isolation, prefix, causal, read-atomic, read-committed or
+    /// read-uncommitted; docs/histories.md has the levels with sessions. The names of SQL work too.
+    #[arg(long, value_name = "LEVEL")]
+    pub(crate) consistency: Option<String>,
+    /// Type of the object [default: the one that has these operations]
+    #[arg(long, value_name = "OBJECT", long_help = models())]
+    pub(crate) model: Option<String>,
+    /// Value at the beginning, as in the history, or unknown [default: empty]
+    ///
+    /// For a semaphore it is the number of permits, and for a bank the total of its accounts.
+    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
+    initial: Option<String>,
+    /// Read other names: path=key,status:aborted=fail
+    ///
+    /// NAME=FIELD says which field NAME is, and NAME= that the verdict does not depend on it.
+    /// FIELD:WORD=WORD says what a word in a field stands for. a.b is the field b within a.
+    #[arg(long, value_name = "RULE,...", value_delimiter = ',')]
+    map: Vec<String>,
+    /// Names for the operations 0, 1, ...: get,put,append
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
+    operations: Vec<String>,
+    /// Format of the histories: jepsen-log, edn, json, dbcop or plume [default: by the first
+    /// tokens]
+    #[arg(long, value_name = "FORMAT")]
+    format_in: Option<String>,
+    /// Time limit for each history [default: 60s]
+    #[arg(long, value_name = "TIME")]
+    budget: Option<String>,
+    /// Memory limit for each history [default: 2G]
+    #[arg(long, value_name = "SIZE")]
+    memory: Option<String>,
+    /// Print a linearization or other legal order, if there is one
+    #[arg(long)]
+    pub(crate) explain: bool,
+}
+
+fn models() -> String {
+    let lines = ObjectType::ALL.map(|it| format!("{}: {}", it.name(), it.description()));
+    format!(
+        "Type of the object [default: the one that has these operations]\n\n{}",
+        lines.join("\n")
+    )
+}
+
+/// Returns the element of `all` that has the given name.
+fn named<T: Copy>(
+    option: &str,
+    given: Option<&str>,
+    all: &[T],
+    name: fn(T) -> &'static str,
+) -> Result<Option<T>, CommandError> {
+    let names: Vec<&str> = all.iter().copied().map(name).collect();
+    given
+        .map(|given| {
+            let unknown = || {
+                format!(
+                    "--{option} is one of {}, and not {given:?}{}",
+                    names.join(", "),
+                    hint(given, names.clone())
+                )
+            };
+            all.iter()
+                .copied()
+                .find(|it| name(*it) == given)
+                .ok_or_else(|| CommandError::usage(unknown()))
+        })
+        .transpose()
+}
+
+impl JudgeOptions {
+    /// Returns the level in our spelling. SQL has capitals and blanks.
+    fn level(&self) -> Option<String> {
+        Some(self.consistency.as_ref()?.to_lowercase().replace([' ', '_'], "-"))
+    }
+
+    /// Says what the level means, if databases differ in that.
+    pub(crate) fn note(&self) -> Option<String> {
+        let text = "repeatable read is checked as snapshot isolation, which is what PostgreSQL \
+            means by it. MySQL lets writes ignore the snapshot: ask for read-committed. SQL Server \
+            locks the rows that it reads: if all exist beforehand, ask for serializable";
+        (self.level()? == "repeatable-read").then(|| text.into())
+    }
+
+    /// Returns the query for one history. Its time counts from now.
+    pub(crate) fn query(&self) -> Result<HistoryQuery, CommandError> {
+        let (mut map, level) = (FieldMap::default(), self.level());
+        let numbers =
+            (0..).zip(&self.operations).map(|(number, name)| format!("f:{number}={name}"));
+        for rule in self.map.iter().cloned().chain(numbers) {
+            map.add(&rule).map_err(|why| CommandError::usage(format!("--map {rule}: {why}")))?;
+        }
+        let level = level.as_deref().map(|it| {
+            if matches!(it, "repeatable-read" | "snapshot") { "snapshot-isolation" } else { it }
+        });
+        let initial = match self.initial.as_deref() {
+            None => InitialValue::Default,
+            Some("unknown") => InitialValue::Unknown,
+            Some(text) => InitialValue::Value(Value::from_option(text).map_err(|why| {
+                CommandError::usage(format!("--initial {text}: {why}; write it as in the history"))
+            })?),
+        };
+        let limits = Limits {
+            deadline: Instant::now()
+                .checked_add(read_time(self.budget.as_deref().unwrap_or("60s"))?),
+            bytes: usize::try_from(read_bytes(self.memory.as_deref().unwrap_or("2G"))?)
+                .unwrap_or(usize::MAX),
+            ..Limits::NONE
+        };
+        Ok(HistoryQuery {
+            format: named(
+                "format-in",
+                self.format_in.as_deref(),
+                &HistoryFormat::ALL,
+                HistoryFormat::as_str,
+            )?,
+            object: named("model", self.model.as_deref(), &ObjectType::ALL, ObjectType::name)?,
+            consistency: named(
+                "consistency",
+                level,
+                &ConsistencyModel::ALL,
+                ConsistencyModel::as_str,
+            )?,
+            map,
+            initial,
+            limits,
+        })
+    }
+
+    /// Returns the options for a witness, which has our own names for everything.
+    pub(crate) fn for_witness(&self, object: ObjectType) -> Self {
+        let Self { consistency, initial, .. } = self.clone();
+        Self { model: Some(object.name().into()), consistency, initial, ..Self::default() }
+    }
+
+    /// Returns the command that asks this of some files.
+    pub(crate) fn command(&self, files: &[PathBuf]) -> String {
+        let Self {
+            consistency,
+            model,
+            initial,
+            map,
+            operations,
+            format_in,
+            budget,
+            memory,
+            explain: _,
+        } = self.clone();
+        let list = |all: Vec<String>| (!all.is_empty()).then(|| all.join(","));
+        let options = [
+            ("model", model),
+            ("format-in", format_in),
+            ("map", list(map)),
+            ("operations", list(operations)),
+            ("initial", initial),
+            ("consistency", consistency),
+            ("budget", budget),
+            ("memory", memory),
+        ];
+        let options = options
+            .into_iter()
+            .filter_map(|(name, value)| Some(format!("--{name} {}", quoted(&value?))));
+        let words = files.iter().map(|file| quoted(&file.display().to_string())).chain(options);
+        format!("{} judge {}", executables::name(), Vec::from_iter(words).join(" "))
+    }
 }

@@ -1,78 +1,90 @@
 //! Formats the verdict on one history as JSON.
 
-use quorate_history::transactions::{DependencyEdge, Transaction};
-use quorate_history::{Operation, WitnessMinimality, WitnessOrder};
+use quorate_history::transactions::{DependencyEdge, IsolationLevel, Transaction};
+use quorate_history::{
+    Answer, Content, Operation, Outcome, Proof, Violation, WeakerLevels, WitnessMinimality,
+};
 use serde_json::{Value as Json, json};
 
-use super::{CheckedHistory, OperationsOrTransactions};
-use quorate_terminal::output::Verdict;
+use super::report::CheckedHistory;
 
 impl CheckedHistory {
     pub(super) fn json(&self) -> Json {
-        let witness = self.witness().map(|(witness, operations)| {
-            let operations: Vec<Json> = operations.into_iter().map(operation_json).collect();
-            json!({
-                "key": witness.key.as_ref().map(ToString::to_string),
-                "operations": operations,
-                "minimal": matches!(
-                    witness.minimality,
-                    WitnessMinimality::Minimal | WitnessMinimality::SufficientSince(_)
-                ),
-                "because": self.explanation(),
-                "broke": witness.first_failure.and_then(|at| self.operations().get(at))
-                    .map(operation_json),
-                "states": witness.states,
-            })
-        });
-        let order = |order: &WitnessOrder| {
-            let operations = order.operations.iter().map(|at| &self.operations()[*at]);
-            json!({
-                "key": order.key.as_ref().map(ToString::to_string),
-                "order": operations.map(operation_json).collect::<Vec<Json>>(),
-            })
-        };
+        let Answer { outcome, weaker, unchecked, notes, configurations, .. } = &self.answer;
         let mut json = json!({
             "file": self.file,
-            "object": self.object.name(),
-            "verdict": self.verdict().word(),
+            "object": self.recording.object().name(),
+            "verdict": outcome.word(),
             "operations": self.counts.operations,
             "failed": self.counts.failed,
-            "keys": self.result.check_result.keys,
-            "processes": self.processes(),
-            "states": self.result.check_result.configurations,
+            "keys": self.counts.keys,
+            "processes": self.counts.processes,
+            "states": configurations,
             "seconds": self.seconds,
-            "because": self.explanation(),
-            "notes": self.result.notes,
-            "unchecked": self.result.unchecked,
-            "verified": self.verdict() != Verdict::Inconclusive && self.result.is_verified(),
-            "witness": witness.or_else(|| self.anomaly_json()),
+            "because": outcome.to_string(),
+            "notes": notes,
+            "unread": self.recording.source.unread,
+            "unchecked": unchecked,
+            "verified": outcome.is_verified(),
+            "witness": null,
         });
-        if self.show_order && self.verdict() == Verdict::Holds {
-            json["explained"] = self.result.check_result.orders.iter().map(order).collect();
-            if let (OperationsOrTransactions::Transactions(all), Some(found)) =
-                (&self.data, &self.result.certificate)
-            {
-                let order = found.order.iter().map(|at| transaction_json(&all.get(*at)));
-                json["explained"] = json!([{"key": null, "order": order.collect::<Vec<Json>>()}]);
+        if let Some(WeakerLevels { holding, next, undecided }) = weaker {
+            json["strongest"] = holding.iter().map(|it| it.as_str()).collect();
+            json["next"] = next.map(IsolationLevel::as_str).into();
+            json["undecided"] = undecided.iter().map(|it| it.as_str()).collect();
+        }
+        match (outcome, &self.recording.content) {
+            (Outcome::Violated(violation), _) => json["witness"] = self.violation_json(violation),
+            _ if !self.show_order => {}
+            (Outcome::Holds(Proof::Orders(orders)), Content::Operations(history)) => {
+                json["explained"] = orders
+                    .iter()
+                    .map(|it| {
+                        let order: Json = it
+                            .operations
+                            .iter()
+                            .map(|at| operation_json(&history.operations[*at]))
+                            .collect();
+                        json!({"key": it.key.as_ref().map(ToString::to_string), "order": order})
+                    })
+                    .collect();
             }
+            (Outcome::Holds(Proof::Commits(commits)), Content::Transactions(all)) => {
+                let order: Json =
+                    commits.order.iter().map(|at| transaction_json(&all.get(*at))).collect();
+                json["explained"] = json!([{"key": null, "order": order}]);
+            }
+            _ => {}
         }
         json
     }
 
-    /// Returns the transaction anomaly as JSON, if there is one.
-    fn anomaly_json(&self) -> Option<Json> {
-        let (anomaly, transactions) = self.result.anomaly.as_ref()?;
+    fn violation_json(&self, violation: &Violation) -> Json {
         let edge = |edge: &DependencyEdge| {
             let DependencyEdge { from, to, is_assumed, .. } = edge;
             json!({"from": from, "to": to, "is": edge.label(), "assumed": is_assumed})
         };
-        Some(json!({
-            "anomaly": anomaly.name,
-            "breaks": anomaly.violated_level.as_str(),
-            "transactions": transactions.iter().map(transaction_json).collect::<Vec<Json>>(),
-            "cycle": anomaly.edges.iter().map(edge).collect::<Vec<Json>>(),
-            "because": anomaly.explanation,
-        }))
+        let operation = |at: &usize| operation_json(&self.recording.operations()[*at]);
+        match violation {
+            Violation::Operations(witness, reason) => json!({
+                "key": witness.key.as_ref().map(ToString::to_string),
+                "operations": witness.operations.iter().map(operation).collect::<Json>(),
+                "minimal": matches!(
+                    witness.minimality,
+                    WitnessMinimality::Minimal | WitnessMinimality::SufficientSince(_)
+                ),
+                "because": reason,
+                "broke": witness.first_failure.as_ref().map(operation),
+                "states": witness.states,
+            }),
+            Violation::Anomaly(anomaly) => json!({
+                "anomaly": anomaly.name,
+                "breaks": anomaly.violated_level.as_str(),
+                "transactions": anomaly.witness.iter().map(transaction_json).collect::<Json>(),
+                "cycle": anomaly.edges.iter().map(edge).collect::<Json>(),
+                "because": anomaly.explanation,
+            }),
+        }
     }
 }
 

@@ -78,41 +78,90 @@ fn regression_file(name: &str) -> String {
 fn regression_histories_get_the_expected_verdicts() {
     let table =
         std::fs::read_to_string(regression_file("answers.tsv")).expect("the table is there");
+    let mut wrong = String::new();
     for row in table.lines().skip(1) {
         let [name, options, code, phrase] = row.split('\t').collect::<Vec<_>>()[..] else {
             panic!("{row}")
         };
-        let file = regression_file(name);
-        let output = run_args(
-            &["judge", &file].into_iter().chain(options.split_whitespace()).collect::<Vec<_>>(),
+        wrong.extend(
+            difference(&regression_file(name), options, code, phrase)
+                .map(|it| format!("{row}\n{it}\n")),
         );
-        assert_eq!(output.code.to_string(), code, "{row}: {output:#?}");
-        assert!((output.out + &output.err).contains(phrase), "{row}");
+    }
+    assert!(wrong.is_empty(), "{wrong}");
+}
+
+/// Writes out the short form `0 write 1 -> 1; 1 read nil -> info` of a line.
+fn expanded(line: &str) -> String {
+    let events = |operation: &str| {
+        let (invocation, result) = operation.split_once(" -> ")?;
+        let (process, call) = invocation.split_once(' ')?;
+        Some(match (result, call.split_once(' ')?.0) {
+            ("info" | "fail", _) => {
+                format!("{process} :invoke :{call}\n{process} :{result} :{call}\n")
+            }
+            (_, name) => format!("{process} :invoke :{call}\n{process} :ok :{name} {result}\n"),
+        })
+    };
+    line.split("; ")
+        .map(events)
+        .collect::<Option<_>>()
+        .unwrap_or_else(|| format!("{line}\n").replace("$\n", ""))
+}
+
+#[test]
+fn small_histories_get_their_answers() {
+    let (folder, mut wrong) = (temp_folder("small-histories"), String::new());
+    for case in include_str!("../small-histories.txt").split("\n\n").skip(1) {
+        let mut lines = case.lines().filter(|line| !line.starts_with("# "));
+        let row: Vec<&str> = lines.next().expect(case).split('|').map(str::trim).collect();
+        let file = write_file(&folder, "history", String::from_iter(lines.map(expanded)));
+        wrong.extend(difference(&file, row[1], row[0], row[2]).map(|it| format!("{case}\n{it}\n")));
+    }
+    assert!(wrong.is_empty(), "{wrong}");
+}
+
+/// Returns the answer about a file, unless it has this exit code and this phrase.
+fn difference(file: &str, options: &str, code: &str, phrase: &str) -> Option<String> {
+    let output =
+        run_args(&Vec::from_iter(["judge", file].into_iter().chain(options.split_whitespace())));
+    let text = output.out + &output.err;
+    (output.code.to_string() != code || !text.contains(phrase)).then_some(text)
+}
+
+#[test]
+fn a_witness_is_violated_by_itself() {
+    let path = temp_folder("histories-witness").join("small").display().to_string();
+    for name in ["job-state-failed.jsonl", "plume-lost-update.txt", "18-bank-loses-money.edn"] {
+        assert_eq!(
+            difference(&regression_file(name), &format!("--witness {path}"), "10", "the witness: "),
+            None
+        );
+        assert_eq!(difference(&path, "", "10", "violated"), None);
     }
 }
 
 #[test]
-fn certificate_holds_the_verified_evidence() {
+fn a_certificate_fits_only_its_history_and_its_level() {
     let path = temp_folder("histories-certificate").join("certificate.json").display().to_string();
+    let (stale, verify) =
+        (regression_file("17-session-misses-its-own-append.edn"), format!("--verify {path}"));
     let certificate = |file: &str, level: &str| {
-        run_args(&["judge", file, "-q", "--consistency", level, "--certificate", &path]);
+        run_args(&["judge", file, "--consistency", level, "--certificate", &path]);
+        assert_eq!(difference(file, &verify, "0", &format!("verified: {level}")), None);
         let text = std::fs::read_to_string(&path).expect("it is written");
         serde_json::from_str::<serde_json::Value>(&text).expect("it is JSON")
     };
-    let stale = regression_file("17-session-misses-its-own-append.edn");
-    let commits = certificate(&stale, "serializable")["commits"].take();
     assert_eq!(
-        commits,
-        json!([{"invoked": 2, "line": 3, "snapshot": 0}, {"invoked": 0, "line": 1, "snapshot": 1}])
+        certificate(&stale, "serializable")["operations"],
+        json!([{"index": 1, "line": 3}, {"index": 0, "line": 1}])
     );
-    assert_eq!(certificate(&stale, "read-committed")["commits"][1]["snapshots"], json!([0]));
-    let violated = certificate(&stale, "strict-serializable");
     assert_eq!(
-        (&violated["verified"], &violated["witness"]["anomaly"]),
-        (&json!(true), &json!("G-single-process"))
+        difference(&stale, &format!("{verify} --consistency causal"), "3", "it is about"),
+        None
     );
-    let sequential = certificate(STALE, "sequential");
-    let lines = sequential["orders"][0]["order"].as_array().expect("it has an order");
-    assert_eq!(lines.iter().map(|one| one["line"].clone()).collect::<Vec<_>>(), [1, 5, 3]);
+    assert_eq!(certificate(&stale, "strict-serializable")["verdict"], "violated");
+    assert_eq!(certificate(STALE, "sequential")["operations"][1]["line"], 5);
+    assert_eq!(difference("tests/commands.in/backwards", &verify, "3", "does not fit"), None);
     assert_eq!(run_args(&["judge", &stale, "--certificate", &stale]).code, 2);
 }

@@ -1,0 +1,487 @@
+//! Gives the fields of an event, of a record, or of one of porcupine's operations their meaning.
+
+use std::collections::BTreeMap;
+
+use super::intervals::{self, Interval, Time, time};
+use super::maps::Fields;
+use super::{Sink, Source};
+use crate::abbreviate::format_value;
+use crate::event::{EventType, HistoryError, HistoryEvent, OperationName, ReadError, intern_name};
+use crate::query::HistoryQuery;
+use crate::value::Value;
+
+/// A field that has a meaning.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Field {
+    Process,
+    Operation,
+    Key,
+    Value,
+    Expected,
+    Result,
+    Error,
+    Final,
+    // Only an event has these.
+    Type,
+    Time,
+    Index,
+    // Only a record has these.
+    Start,
+    End,
+    Status,
+    Version,
+    VersionRead,
+}
+
+impl Field {
+    /// Returns the field that has this name in an event, in a record, or in porcupine.
+    pub(super) fn named(name: &str) -> Option<Self> {
+        Some(match name {
+            "process" | "client" | "ClientId" => Self::Process,
+            "f" | "op" | "Input.Op" => Self::Operation,
+            "key" | "Input.Key" => Self::Key,
+            "value" | "Input.Value" => Self::Value,
+            "expected" => Self::Expected,
+            "result" | "Output.Value" => Self::Result,
+            "error" => Self::Error,
+            "final?" => Self::Final,
+            "type" => Self::Type,
+            "time" => Self::Time,
+            "index" => Self::Index,
+            "start" | "Call" => Self::Start,
+            "end" | "Return" => Self::End,
+            "status" | "Output.Err" => Self::Status,
+            "Input.Version" => Self::Version,
+            "Output.Version" => Self::VersionRead,
+            _ => return None,
+        })
+    }
+}
+
+/// The fields by which Jepsen, `drive` and porcupine only annotate an operation.
+const ANNOTATIONS: [&str; 3] = ["node", "number", "Metadata"];
+
+/// Returns true for an operation that only has a result.
+pub(crate) fn has_no_argument(name: &str) -> bool {
+    matches!(name, "read" | "final-read" | "get" | "dequeue" | "pop" | "drain" | "generate")
+}
+
+fn is_plain_write(name: &str) -> bool {
+    matches!(name, "write" | "put" | "append" | "enqueue" | "push" | "broadcast" | "transfer")
+}
+
+/// Returns true for an operation that has both an argument and a result.
+fn has_both(name: &str) -> bool {
+    matches!(
+        name,
+        "cas" | "add" | "remove" | "contains" | "txn" | "echo" | "send" | "poll" | "final-poll"
+    )
+}
+
+fn missing(what: &str, field: &str) -> String {
+    format!("{what} has no field {field}: add it, or name yours with --map NAME={field}")
+}
+
+/// Turns the maps of a file into events.
+pub(super) struct Interpreter<'a> {
+    pub(super) source: Source,
+    query: &'a HistoryQuery,
+    sink: Sink<'a>,
+    /// The present line, its fields with a meaning, and its other fields.
+    line: u32,
+    known: [Option<Value>; Field::VersionRead as usize + 1],
+    unknown: Vec<(String, Value)>,
+    is_porcupine: bool,
+    /// For each field that all lines have or none: whether the first has it, and that line.
+    presence: [Option<(bool, u32)>; Field::VersionRead as usize + 1],
+    /// The first value of each unknown field of an invocation.
+    first_values: BTreeMap<String, Value>,
+    /// The largest time and the largest index: of the invocations, and of the completions.
+    latest: [[Option<Time>; 2]; 2],
+    /// The first line that lacks the field `result`, and would need it if any line had it.
+    without_result: Option<u32>,
+    records: Vec<Interval>,
+    record_bytes: usize,
+}
+
+impl<'a> Interpreter<'a> {
+    pub(super) fn new(query: &'a HistoryQuery, source: Source, sink: Sink<'a>) -> Self {
+        let (line, known, unknown, is_porcupine, presence) = Default::default();
+        let (first_values, latest, without_result, records, record_bytes) = Default::default();
+        Self {
+            source,
+            query,
+            sink,
+            line,
+            known,
+            unknown,
+            is_porcupine,
+            presence,
+            first_values,
+            latest,
+            without_result,
+            records,
+            record_bytes,
+        }
+    }
+
+    /// Takes the fields of one map.
+    pub(super) fn add(&mut self, fields: &mut Fields<'_>, line: u32) -> Result<(), ReadError> {
+        let invalid = |message| HistoryError::new(line, message);
+        self.line = line;
+        self.known.fill_with(|| None);
+        self.unknown.clear();
+        fields.drain(..).try_for_each(|(name, value)| self.set(&name, value)).map_err(invalid)?;
+        if self.known[Field::Process as usize].as_ref().and_then(Value::as_name) == Some("nemesis")
+        {
+            return Ok(());
+        }
+        self.check_uniform(Field::Start, "start").map_err(invalid)?;
+        if !self.has(Field::Start) {
+            let event = self.event().map_err(invalid)?;
+            return (self.sink)(event);
+        }
+        let record = self.record().map_err(invalid)?;
+        self.record_bytes +=
+            2 * size_of::<Interval>() + record.argument.bytes() + record.completion.value.bytes();
+        self.records.push(record);
+        if self.record_bytes > self.query.limits.bytes { Err(ReadError::TooLarge) } else { Ok(()) }
+    }
+
+    /// Names a last line that a killed test has left unfinished. Returns false if it is the first.
+    pub(super) fn leave_out_last(&mut self, line: u32) -> bool {
+        self.source.unread.insert(format!("line {line} (cut off)"));
+        self.line > 0
+    }
+
+    pub(super) fn finish(mut self) -> Result<Source, ReadError> {
+        if self.line == 0 {
+            let message = "there are no events: write lines such as 0 :invoke :read nil, or maps \
+                in EDN or JSON (docs/history-formats.md)";
+            return Err(HistoryError::new(1, message).into());
+        } else if let Some(line) = self.without_result.filter(|_| self.source.has_results) {
+            return Err(
+                HistoryError::new(line, missing("unlike others, this line", "result")).into()
+            );
+        }
+        let needs_real_time = self.query.consistency.unwrap_or_default().has_real_time();
+        let rules = intervals::Rules { needs_real_time, may_overlap: self.is_porcupine };
+        self.source.has_split_sessions = intervals::emit(self.records, rules, self.sink)?;
+        Ok(self.source)
+    }
+
+    fn set(&mut self, name: &str, value: Value) -> Result<(), String> {
+        let (map, is_part) = (&self.query.map, matches!(name, "Input" | "Output"));
+        self.is_porcupine |= is_part;
+        let field = match (map.names.get(name), &value) {
+            (Some(Some(field)), _) => Some(*field),
+            (Some(None), _) => {
+                self.source.unread.insert(name.into());
+                return Ok(());
+            }
+            (None, Value::Map(pairs)) if is_part || map.looks_into(name) => {
+                return pairs.iter().try_for_each(|(inner, value)| {
+                    self.set(&format!("{name}.{}", inner.as_name().unwrap_or("?")), value.clone())
+                });
+            }
+            (None, _) => Field::named(name),
+        };
+        let Some(field) = field else {
+            self.unknown.extend((!is_part || value != Value::Nil).then(|| (name.into(), value)));
+            return Ok(());
+        };
+        let value = map.word(field, &value).cloned().unwrap_or(value);
+        match self.known[field as usize].replace(value) {
+            None => Ok(()),
+            Some(_) => Err(format!("{name} is given twice: leave one out with --map NAME=")),
+        }
+    }
+
+    fn has(&self, field: Field) -> bool {
+        self.known[field as usize]
+            .as_ref()
+            .is_some_and(|it| field == Field::Value || *it != Value::Nil)
+    }
+
+    fn take(&mut self, field: Field) -> Option<Value> {
+        self.known[field as usize].take()
+    }
+
+    /// Refuses a field that some lines have, and others lack.
+    fn check_uniform(&mut self, field: Field, name: &str) -> Result<(), String> {
+        let has = self.has(field);
+        match *self.presence[field as usize].get_or_insert((has, self.line)) {
+            (true, line) if !has => Err(missing(&format!("unlike line {line}, this one"), name)),
+            (false, line) if has => Err(missing(&format!("unlike this one, line {line}"), name)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Refuses the fields of the other form.
+    fn check_absent(&self, form: &str, fields: &[(Field, &str)]) -> Result<(), String> {
+        fields.iter().find(|it| self.has(it.0)).map_or(Ok(()), |(_, name)| {
+            Err(format!(
+                "{form} has no field {name}: say what it is with --map {name}=FIELD, or \
+                leave it out with --map {name}="
+            ))
+        })
+    }
+
+    /// Names the unknown fields, and refuses those that could be a missing one, or an outcome.
+    /// `kind` is the type of an event. In a record, any field could.
+    fn check_unknown(&mut self, kind: Option<EventType>) -> Result<(), String> {
+        while let Some((name, value)) = self.unknown.pop() {
+            let has_key = self.has(Field::Key)
+                || self.known[Field::Value as usize]
+                    .as_ref()
+                    .is_some_and(crate::transactions::has_steps);
+            let may_matter = match kind {
+                _ if ANNOTATIONS.contains(&&*name) => false,
+                Some(EventType::Fail | EventType::Info) => false,
+                _ if matches!(value, Value::Bool(_)) || !self.has(Field::Process) => true,
+                _ if !self.has(Field::Value) && !self.has(Field::Result) => true,
+                Some(EventType::Invoke) => {
+                    let varies =
+                        *self.first_values.entry(name.clone()).or_insert_with(|| value.clone())
+                            != value;
+                    varies && !has_key
+                }
+                Some(EventType::Ok) => {
+                    matches!(value, Value::Text(_) | Value::Keyword(_))
+                        && !self.first_values.contains_key(&name)
+                }
+                None => true,
+            };
+            if may_matter {
+                return Err(format!(
+                    "the field {name} is not read, and the verdict could depend on it: say what \
+                        it is, as in --map {name}=key, or leave it out with --map {name}="
+                ));
+            }
+            self.source.unread.insert(name);
+        }
+        Ok(())
+    }
+
+    /// Takes the fields that events and records share. The result has no value yet.
+    fn common(&mut self, kind: EventType) -> Result<HistoryEvent, String> {
+        self.check_uniform(Field::Process, "process")?;
+        self.check_uniform(Field::Operation, "f")?;
+        let mut name: OperationName = match self.take(Field::Operation).unwrap_or(Value::Nil) {
+            Value::Nil => "txn".into(),
+            Value::Keyword(name) => name,
+            Value::Text(name) => intern_name(&name),
+            other => {
+                return Err(format!(
+                    "the operation {0} is no word: name it with --map f:{0}=read, or name the \
+                        numbers from 0 on with --operations get,put,append",
+                    format_value(&other)
+                ));
+            }
+        };
+        match self.take(Field::Final) {
+            Some(Value::Bool(true)) if name == "read" || name == "poll" => {
+                name = format!("final-{name}").into()
+            }
+            None | Some(Value::Nil | Value::Bool(_)) => {}
+            Some(other) => return Err(format!("final? is true or false, not {other}")),
+        }
+        match (self.take(Field::Expected), &mut self.known[Field::Value as usize]) {
+            (Some(old), Some(new)) if name == "cas" => *new = Value::List(vec![old, new.clone()]),
+            (None | Some(Value::Nil), _) => {}
+            _ => return Err(
+                "only a cas with a value has the field expected: leave it out with --map expected="
+                    .into(),
+            ),
+        }
+        let process = self.take(Field::Process).unwrap_or(Value::Nil);
+        let key = self.take(Field::Key).filter(|key| *key != Value::Nil);
+        Ok(HistoryEvent { process, kind, name, key, value: Value::Nil, line: self.line })
+    }
+
+    /// Returns the argument of an operation.
+    fn argument(&mut self, name: &str) -> Result<Value, String> {
+        if matches!(name, "acquire" | "release") {
+            self.check_uniform(Field::Value, "value")?;
+        }
+        let default = (!is_plain_write(name) && !has_both(name)).then_some(Value::Nil);
+        self.take(Field::Value).or(default).ok_or_else(|| missing(&format!("this {name}"), "value"))
+    }
+
+    /// Returns the result of an operation that is `ok`. Without a field of its own it is the value.
+    fn result(&mut self, name: &str) -> Result<Value, String> {
+        if let Some(result) = self.take(Field::Result) {
+            return Ok(result);
+        } else if is_plain_write(name) || name == "delete" {
+            return Ok(self.take(Field::Value).unwrap_or(Value::Nil));
+        }
+        self.without_result.get_or_insert(self.line);
+        if has_no_argument(name) && !self.has(Field::Value) {
+            return Err(missing(&format!("this {name}"), "value"));
+        }
+        self.argument(name)
+    }
+
+    fn event(&mut self) -> Result<HistoryEvent, String> {
+        let kind = self.take(Field::Type).ok_or(
+            "an event has a field type, and a record has \
+            start and end: add them, or name yours with --map NAME=type",
+        )?;
+        let kind = EventType::named(&kind)
+            .ok_or_else(|| unknown_word(&kind, "type", "invoke, ok, fail or info"))?;
+        self.check_absent(
+            "an event",
+            &[
+                (Field::Status, "status"),
+                (Field::End, "end"),
+                (Field::Version, "Input.Version"),
+                (Field::VersionRead, "Output.Version"),
+            ],
+        )?;
+        self.check_unknown(Some(kind))?;
+        for (at, (field, name)) in
+            [(Field::Time, "time"), (Field::Index, "index")].into_iter().enumerate()
+        {
+            let Some(now) = self.take(field).filter(|it| *it != Value::Nil) else { continue };
+            // Two invocations may change places, and so may two completions: no precedence changes.
+            let (now, side) = (Some(time(&now, name)?), usize::from(kind != EventType::Invoke));
+            self.latest[side][at] = now.max(self.latest[side][at]);
+            if self.latest[1 - side][at] > now {
+                return Err(format!(
+                    "the {name} goes back, so it contradicts the order of the lines: sort them, \
+                        or trust their order with --map {name}="
+                ));
+            }
+        }
+        if kind == EventType::Invoke {
+            self.check_uniform(Field::Key, "key")?;
+            self.check_absent("an invocation", &[(Field::Result, "result")])?;
+        } else if kind == EventType::Ok && self.has(Field::Error) {
+            self.source.unread.insert("the error of an event that is ok".into());
+        }
+        self.source.has_results |= self.known[Field::Result as usize].is_some();
+        let mut event = self.common(kind)?;
+        event.value = match kind {
+            EventType::Invoke => self.argument(&event.name)?,
+            EventType::Ok if has_no_argument(&event.name) && self.has_two_results() => {
+                return Err("value and result differ: leave out one of them".into());
+            }
+            EventType::Ok => self.result(&event.name)?,
+            EventType::Fail | EventType::Info => Value::Nil,
+        };
+        Ok(event)
+    }
+
+    fn has_two_results(&self) -> bool {
+        let (value, result) =
+            (&self.known[Field::Value as usize], &self.known[Field::Result as usize]);
+        result.is_some() && value != result && value.as_ref().is_some_and(|it| *it != Value::Nil)
+    }
+
+    fn record(&mut self) -> Result<Interval, String> {
+        self.check_absent(
+            "a record",
+            &[(Field::Type, "type"), (Field::Time, "time"), (Field::Index, "index")],
+        )?;
+        self.check_unknown(None)?;
+        for (field, name) in
+            [(Field::Key, "key"), (Field::Status, "status"), (Field::Version, "Input.Version")]
+        {
+            self.check_uniform(field, name)?;
+        }
+        let start = time(&self.take(Field::Start).unwrap_or(Value::Nil), "start")?;
+        let end = self.take(Field::End).ok_or_else(|| missing("the record", "end"))?;
+        let end = (end != Value::Nil).then(|| time(&end, "end")).transpose()?;
+        if end.is_some_and(|end| end < start) {
+            return Err("the operation ends before it starts: if it never ended, write null, or \
+                add a rule such as --map end:0=null"
+                .into());
+        }
+        let has_result = self.is_porcupine || self.known[Field::Result as usize].is_some();
+        self.source.has_results |= has_result;
+        let mut completion = self.common(EventType::Ok)?;
+        let (name, value) = (completion.name.clone(), self.known[Field::Value as usize].clone());
+        completion.kind = self.status(&name, end.is_some())?;
+        if completion.kind == EventType::Ok {
+            completion.value = self.result(&name)?;
+        }
+        // Go has no absent fields, so porcupine's reads have an empty argument.
+        let is_argument = !has_no_argument(&name) || has_result && !self.is_porcupine;
+        self.known[Field::Value as usize] = value.filter(|_| is_argument);
+        let end = end.filter(|_| completion.kind != EventType::Info).unwrap_or(start);
+        let mut record = Interval { start, end, argument: self.argument(&name)?, completion };
+        if self.has(Field::Version) || self.has(Field::VersionRead) {
+            self.add_versions(&mut record)?;
+        }
+        Ok(record)
+    }
+
+    /// Returns how a record has ended. The words of porcupine are those of MIT's course 6.5840.
+    fn status(&mut self, name: &str, has_ended: bool) -> Result<EventType, String> {
+        let status = self.take(Field::Status).unwrap_or(Value::Nil);
+        let kind = match status.as_name().filter(|_| self.is_porcupine) {
+            _ if status == Value::Nil => {
+                if has_ended {
+                    EventType::Ok
+                } else {
+                    EventType::Info
+                }
+            }
+            Some("OK" | "") => EventType::Ok,
+            Some("ErrMaybe") => EventType::Info,
+            Some("ErrNoKey") if name == "get" => {
+                self.known[Field::Result as usize] = Some(Value::Nil);
+                self.known[Field::VersionRead as usize]
+                    .iter_mut()
+                    .for_each(|it| *it = Value::Int(0));
+                EventType::Ok
+            }
+            Some("ErrNoKey" | "ErrVersion") if name == "put" => {
+                self.source.unread.insert("why a put was refused".into());
+                EventType::Fail
+            }
+            _ => EventType::named(&status)
+                .filter(|kind| *kind != EventType::Invoke)
+                .ok_or_else(|| unknown_word(&status, "status", "ok, fail or info"))?,
+        };
+        let has_error =
+            self.take(Field::Error).is_some_and(|it| it != Value::Nil && it.as_name() != Some(""));
+        if kind == EventType::Ok && (has_error || !has_ended) {
+            return Err(
+                "a record with an error, or without an end, needs the status fail or info: \
+                add it, or name yours with --map NAME=status"
+                    .into(),
+            );
+        }
+        Ok(kind)
+    }
+
+    /// Turns a put that expects a version, or a get, into an operation of a versioned register.
+    fn add_versions(
+        &mut self,
+        Interval { argument, completion, .. }: &mut Interval,
+    ) -> Result<(), String> {
+        self.source.has_versions = true;
+        let is_put = completion.name == "put";
+        let version = self.take(if is_put { Field::Version } else { Field::VersionRead });
+        let version = version.and_then(|it| it.as_int()?.checked_add(is_put.into()));
+        let version =
+            Value::Int(version.ok_or("Input.Version and Output.Version must be integers")?);
+        completion.value = Value::List(vec![
+            version,
+            if is_put { argument.clone() } else { completion.value.clone() },
+        ]);
+        if is_put {
+            argument.clone_from(&completion.value);
+        }
+        Ok(())
+    }
+}
+
+fn unknown_word(word: &Value, field: &str, known: &str) -> String {
+    let word = word.as_name().map_or_else(|| format_value(word), String::from);
+    format!(
+        "the {field} {word} is unknown: write {known}, or say which it means, as in --map \
+            {field}:{word}=info"
+    )
+}
