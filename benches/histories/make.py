@@ -241,6 +241,9 @@ def files():
     yield "open-30-ok.log", make, None, 0, log_line
     yield "open-30-stale-late-bad.log", make, old_value, 0.95, log_line
     yield "open-30-stale-early-bad.log", make, old_value, 0.3, log_line
+    for values in (3, 5, 10):
+        make = lambda rng, values=values: register(rng, 30, 1000, values, all_kinds)
+        yield f"cas-30-clients-{values:02}-values-ok.log", make, None, 0, log_line
     for clients in (5, 10):
         for domain, values in (("small", 6), ("large", 1_000_000)):
             make = lambda rng, clients=clients, values=values: register(

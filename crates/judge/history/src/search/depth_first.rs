@@ -5,6 +5,9 @@
 //! The linearized set is stored as its complement among the operations invoked before the earliest
 //! completion not yet linearized. A cache entry therefore grows with the concurrency, not with the
 //! length of the history.
+//!
+//! The search does not guess which writes were overwritten unseen. A write is pending until it is
+//! observed or due, and may then be hidden just before a write that was linearized in the meantime.
 
 use super::specification::{
     IndeterminateOperationClass, Limits, LinearizationFailurePoint, LinearizationOutcome,
@@ -17,6 +20,8 @@ const LIMIT_CHECK_INTERVAL: u64 = 64;
 /// The number of concurrent operations above which the search checks its time and memory limits at
 /// every step.
 const HIGH_CONCURRENCY: usize = 1000;
+/// The number of more urgent operations among which an interchangeable one is looked for.
+const MAX_TWINS: usize = 64;
 
 /// Searches depth-first for a linearization, and adds the number of configurations explored to
 /// `configurations`.
@@ -32,16 +37,24 @@ pub(crate) fn search_depth_first(
     outcome
 }
 
-#[derive(Clone, Copy)]
-enum LinearizationChoice {
+#[derive(Clone, Copy, PartialEq)]
+enum Choice {
     Completed(u32),
     Indeterminate(u32),
+    /// The write took effect just before the latest completed write that was linearized.
+    Hidden(u32),
 }
 
-struct SearchStackFrame {
-    choice: LinearizationChoice,
+struct Frame {
+    choice: Choice,
     state: u32,
     base: usize,
+    /// Whether the choice is a write that was not yet due.
+    is_early_write: bool,
+    /// After the choice, the writes that were invoked before this event can be hidden.
+    hides_until: u32,
+    /// The earliest completion that was pending before the choice: its operation and its event.
+    due: (u32, u32),
 }
 
 struct DepthFirstSearch<'s> {
@@ -51,8 +64,8 @@ struct DepthFirstSearch<'s> {
     visited: VisitedConfigurations,
     /// The untried choices of the operation to linearize next, each with its resulting state, for
     /// all configurations on the search stack. Those of the current one start at `base`.
-    choices: Vec<(LinearizationChoice, u32)>,
-    frames: Vec<SearchStackFrame>,
+    choices: Vec<(Choice, u32)>,
+    frames: Vec<Frame>,
     base: usize,
     explored: u64,
     failure: LinearizationFailurePoint,
@@ -94,14 +107,13 @@ impl<'s> DepthFirstSearch<'s> {
             {
                 return LinearizationOutcome::Stopped(limit_reached);
             }
-            self.expand(state);
+            let mut due = self.pending.candidates(&mut self.candidates);
+            self.expand(state, due);
             loop {
                 if self.choices.len() > self.base
                     && let Some((choice, next)) = self.choices.pop()
                 {
-                    self.frames.push(SearchStackFrame { choice, state, base: self.base });
-                    self.base = self.choices.len();
-                    self.linearize(choice);
+                    self.linearize(choice, state, due);
                     state = next;
                     break;
                 }
@@ -111,30 +123,37 @@ impl<'s> DepthFirstSearch<'s> {
                     ));
                 };
                 self.undo(frame.choice);
-                (state, self.base) = (frame.state, frame.base);
+                (state, self.base, due) = (frame.state, frame.base, frame.due);
             }
         }
     }
 
     fn limit_reached(&self, limits: Limits) -> Option<StopReason> {
-        let stack = self.choices.capacity() * size_of::<(LinearizationChoice, u32)>()
-            + self.frames.capacity() * size_of::<SearchStackFrame>();
+        let stack = self.choices.capacity() * size_of::<(Choice, u32)>()
+            + self.frames.capacity() * size_of::<Frame>();
         let held = stack + self.visited.bytes() + self.pending.bytes() + self.object.bytes();
         limits.exceeded(self.explored, held)
     }
 
     /// Pushes each operation that can be linearized next from `state` as a choice, unless this
     /// search configuration has been visited before.
-    fn expand(&mut self, state: u32) {
-        let (first, limit) = self.pending.candidates(&mut self.candidates);
+    fn expand(&mut self, state: u32, (first, limit): (u32, u32)) {
         // An indeterminate operation takes effect only just before it is observed, so the next
         // operation must not overwrite it.
-        let must_observe = matches!(
-            self.frames.last(),
-            Some(SearchStackFrame { choice: LinearizationChoice::Indeterminate(_), .. })
-        );
+        let must_observe =
+            matches!(self.frames.last(), Some(Frame { choice: Choice::Indeterminate(_), .. }));
+        let (is_early_write, hides_until) =
+            self.frames.last().map_or((false, 0), |last| (last.is_early_write, last.hides_until));
+        let can_hide =
+            |at: &&u32| self.pending.invoked(**at) < hides_until && self.object.overwrites(**at);
+        let hidden = self.candidates.iter().filter(can_hide).count() as u32;
+        let may_overwrite = !must_observe && !is_early_write;
+        let hides_first = may_overwrite && can_hide(&&first);
         self.key.clear();
-        self.key.extend([state, first << 1 | u32::from(must_observe)]);
+        self.key.extend([
+            state,
+            hidden << 2 | u32::from(is_early_write) << 1 | u32::from(must_observe),
+        ]);
         self.key.extend(&self.candidates);
         if !self.visited.insert(&self.key, &self.classes, limit) {
             return;
@@ -151,12 +170,12 @@ impl<'s> DepthFirstSearch<'s> {
             self.next.clear();
             self.object.step(state, operation, &mut self.next);
             let fresh = self.next.iter().filter(|next| **next != state);
-            self.choices.extend(
-                fresh.map(|next| (LinearizationChoice::Indeterminate(number as u32), *next)),
-            );
+            self.choices.extend(fresh.map(|next| (Choice::Indeterminate(number as u32), *next)));
         }
-        for operation in self.candidates.iter().rev() {
-            if must_observe && self.object.overwrites(*operation) {
+        // The most urgent operation goes first, which keeps the others for when they are needed.
+        self.candidates.sort_unstable_by_key(|at| self.pending.event_nodes[*at as usize].1);
+        for (rank, operation) in self.candidates.iter().enumerate().rev() {
+            if !may_overwrite && self.object.overwrites(*operation) {
                 continue;
             }
             self.next.clear();
@@ -164,43 +183,68 @@ impl<'s> DepthFirstSearch<'s> {
             if self.next == [state] && self.object.is_read_only(*operation) {
                 // A legal read-only operation can be linearized at once without losing solutions.
                 self.choices.truncate(self.base);
-                self.choices.push((LinearizationChoice::Completed(*operation), state));
+                self.choices.push((Choice::Completed(*operation), state));
                 return;
             }
-            self.choices.extend(
-                self.next.iter().map(|next| (LinearizationChoice::Completed(*operation), *next)),
-            );
+            let is_twin = |other: &u32| self.object.are_interchangeable(*other, *operation);
+            if self.next.is_empty() || self.candidates[..rank].iter().take(MAX_TWINS).any(is_twin) {
+                continue;
+            }
+            self.choices
+                .extend(self.next.iter().map(|next| (Choice::Completed(*operation), *next)));
         }
+        self.choices.extend(hides_first.then_some((Choice::Hidden(first), state)));
         // Choices are popped from the end, so those that lead to an unobservable state are tried
         // last.
         self.choices[self.base..].sort_by_key(|(_, next)| *next != UNOBSERVED_STATE);
     }
 
-    fn linearize(&mut self, choice: LinearizationChoice) {
+    fn is_completed_write(&self, choice: Choice) -> bool {
+        matches!(choice, Choice::Completed(at) if self.object.overwrites(at))
+    }
+
+    fn linearize(&mut self, choice: Choice, state: u32, due: (u32, u32)) {
+        let is_write = self.is_completed_write(choice);
+        let is_early_write = is_write && choice != Choice::Completed(due.0);
+        let hides_until =
+            if is_write { due.1 } else { self.frames.last().map_or(0, |last| last.hides_until) };
+        let base = std::mem::replace(&mut self.base, self.choices.len());
+        self.frames.push(Frame { choice, state, base, is_early_write, hides_until, due });
         match choice {
-            LinearizationChoice::Completed(operation) => self.pending.linearize(operation),
-            LinearizationChoice::Indeterminate(class) => self.classes[class as usize].used += 1,
+            Choice::Completed(operation) | Choice::Hidden(operation) => {
+                self.pending.linearize(operation)
+            }
+            Choice::Indeterminate(class) => self.classes[class as usize].used += 1,
         }
     }
 
-    fn undo(&mut self, choice: LinearizationChoice) {
+    fn undo(&mut self, choice: Choice) {
         match choice {
-            LinearizationChoice::Completed(operation) => self.pending.undo(operation),
-            LinearizationChoice::Indeterminate(class) => self.classes[class as usize].used -= 1,
+            Choice::Completed(operation) | Choice::Hidden(operation) => {
+                self.pending.undo(operation)
+            }
+            Choice::Indeterminate(class) => self.classes[class as usize].used -= 1,
         }
     }
 
     fn order(&self) -> Vec<u32> {
         let mut used = vec![0; self.classes.len()];
-        let one = |frame: &SearchStackFrame| match frame.choice {
-            LinearizationChoice::Completed(operation) => operation,
-            LinearizationChoice::Indeterminate(class) => {
-                let class = class as usize;
-                used[class] += 1;
-                self.classes[class].operations[used[class] - 1]
+        let (mut order, mut latest_write) = (Vec::new(), 0);
+        for Frame { choice, .. } in &self.frames {
+            if self.is_completed_write(*choice) {
+                latest_write = order.len();
             }
-        };
-        self.frames.iter().map(one).collect()
+            match *choice {
+                Choice::Completed(operation) => order.push(operation),
+                Choice::Hidden(operation) => order.insert(latest_write, operation),
+                Choice::Indeterminate(class) => {
+                    let class = class as usize;
+                    order.push(self.classes[class].operations[used[class]]);
+                    used[class] += 1;
+                }
+            }
+        }
+        order
     }
 }
 
@@ -235,6 +279,10 @@ impl UnlinearizedEventList {
         let after = (0..count).map(|at| (at + 1) % count).collect();
         let before = (0..count).map(|at| (at + count - 1) % count).collect();
         Self { events, after, before, event_nodes: of }
+    }
+
+    fn invoked(&self, operation: u32) -> u32 {
+        self.events[self.event_nodes[operation as usize].0 as usize].1
     }
 
     fn is_done(&self) -> bool {

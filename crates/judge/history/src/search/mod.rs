@@ -29,14 +29,25 @@ pub fn search(
     configurations: &mut u64,
 ) -> LinearizationOutcome {
     // Try a bounded depth-first search first: it usually finds an existing linearization at once.
-    let probe = Limits {
-        configurations: limits.depth_first_budget.saturating_mul(intervals.len() as u64),
-        ..limits
-    };
+    let least = limits.depth_first_budget.saturating_mul(intervals.len() as u64);
+    let most = least.saturating_mul(concurrency_factor(intervals)).min(limits.configurations);
+    let probe = Limits { configurations: least.max(most), ..limits };
     let mut outcome = search_depth_first(object, intervals, probe, configurations);
-    if outcome == LinearizationOutcome::Stopped(StopReason::Configurations) {
+    if let LinearizationOutcome::Stopped(StopReason::Configurations | StopReason::Memory) = outcome
+    {
         outcome = search_just_in_time(object, intervals, limits, configurations)
             .unwrap_or_else(|| search_depth_first(object, intervals, limits, configurations));
     }
     outcome
+}
+
+/// Returns the factor, from 1 to 256, by which the depth-first search may run longer. The cost
+/// of the other search is exponential in the concurrency, so the factor doubles with every two
+/// operations beyond eight that are in flight on average.
+fn concurrency_factor(intervals: &[RealTimeInterval]) -> u64 {
+    let completed = || intervals.iter().filter_map(|one| Some((one.invoked, one.returned?)));
+    let busy: u64 = completed().map(|(from, to)| u64::from(to.abs_diff(from))).sum();
+    let span = completed().reduce(|all, one| (all.0.min(one.0), all.1.max(one.1)));
+    let in_flight = busy / span.map_or(1, |(from, to)| u64::from(to.abs_diff(from)) + 1);
+    1 << (in_flight.saturating_sub(8) / 2).min(8)
 }

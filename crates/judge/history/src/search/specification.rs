@@ -31,6 +31,12 @@ pub trait SequentialSpecification {
         self.overwrites(operation)
     }
 
+    /// Returns whether two completed operations are known to be legal in the same states, with the
+    /// same effect. Of two such operations, the search takes the one that completes earlier first.
+    fn are_interchangeable(&self, one: u32, other: u32) -> bool {
+        one == other
+    }
+
     /// Returns the equivalence class of an indeterminate operation. Operations in one class have
     /// the same effect in every state.
     fn class(&self, operation: u32) -> u64;
@@ -75,7 +81,7 @@ pub struct Limits {
     /// The maximum number of configurations that a search may explore.
     pub configurations: u64,
     /// The number of configurations per operation that the depth-first search may explore before
-    /// just-in-time linearization takes over.
+    /// just-in-time linearization takes over. It is multiplied if many operations are concurrent.
     pub depth_first_budget: u64,
     /// Whether a violation is shrunk to a minimal witness. If not, the witness may contain only the
     /// first failing operation.

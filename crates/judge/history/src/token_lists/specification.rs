@@ -109,7 +109,7 @@ const MAX_DISPLAYED_ELEMENTS: usize = 6;
 /// A read, write, compare-and-set or append on an object whose state is an interned list of values.
 /// A true flag means that the expected list may be observed at any time, because of a write left
 /// out of the checked subset.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 enum InternedListOperation {
     Read(u32, bool),
     Set(u32),
@@ -274,6 +274,10 @@ impl SequentialSpecification for TokenListSpecification<'_> {
             self.steps[operation as usize],
             InternedListOperation::Set(_) | InternedListOperation::Push(..)
         )
+    }
+
+    fn are_interchangeable(&self, one: u32, other: u32) -> bool {
+        self.steps[one as usize] == self.steps[other as usize]
     }
 
     fn class(&self, operation: u32) -> u64 {

@@ -1,9 +1,11 @@
-//! Tests the linearizability search on a custom non-deterministic specification: a bag that may
-//! return any item.
+//! Tests the linearizability search, on a non-deterministic bag and on busy registers.
 
 use quorate_history::{
-    Limits, LinearizationOutcome, RealTimeInterval, SequentialSpecification, search,
+    Limits, LinearizationOutcome, RealTimeInterval, SequentialSpecification, Verdict,
+    check_linearizability, search,
 };
+
+use crate::{history, size};
 
 /// A bag of up to 32 items. `Ok` inserts an item, and `Err` removes any item and reports only
 /// whether it is even, so a step can have several outcomes.
@@ -66,4 +68,64 @@ fn non_deterministic_specifications_are_searched() {
     let mut spans = serial_intervals(8);
     spans[0].returned = None;
     assert!(matches!(run(&with_put, &spans), LinearizationOutcome::Linearizable(_)));
+}
+
+/// Returns a history of a register with five values. Of 100 operations, `faults` time out, and as
+/// many change the register behind the clients' backs.
+fn busy_register(seed: u64, clients: usize, mut count: usize, faults: u32) -> String {
+    let mut random = fastrand::Rng::with_seed(seed);
+    let (mut text, mut held) = (String::from("0 :invoke :write 0\n0 :ok :write 0\n"), 0);
+    let (mut running, mut answers) = (vec![None; clients], vec![None::<String>; clients]);
+    while count > 0 || running.iter().any(Option::is_some) {
+        let client = random.usize(..clients);
+        if let Some(answer) = answers[client].take() {
+            text += &answer;
+            running[client] = None;
+        } else if let Some((process, call, expected, new)) = &running[client] {
+            let fits = Option::is_none_or(*expected, |old| old == held);
+            let outcome = if fits { "ok" } else { "fail" };
+            let outcome = if random.u32(..100) < faults { "info" } else { outcome };
+            held = Option::filter(*new, |_| fits).unwrap_or(held);
+            answers[client] = Some(match new {
+                Some(_) => format!("{process} :{outcome} {call}\n"),
+                None => format!("{process} :ok :read {held}\n"),
+            });
+            held = if random.u32(..100) < faults { random.u32(..5) } else { held };
+        } else if count > 0 {
+            let (old, new) = (random.u32(..5), random.u32(..5));
+            let (call, expected, new) = match random.u32(..3) {
+                0 => (":read nil".to_string(), None, None),
+                1 => (format!(":write {new}"), None, Some(new)),
+                _ => (format!(":cas [{old} {new}]"), Some(old), Some(new)),
+            };
+            text += &format!("{count} :invoke {call}\n");
+            running[client] = Some((count, call, expected, new));
+            count -= 1;
+        }
+    }
+    text
+}
+
+#[test]
+fn thirty_clients_of_one_register_take_little_search() {
+    for seed in 0..5 {
+        let limits = Limits { configurations: 100_000, ..Limits::NONE };
+        let result = check_linearizability(&history(&busy_register(seed, 30, 1_000, 0)), limits);
+        assert_eq!(result.verdict, Verdict::Holds, "seed {seed}");
+    }
+}
+
+#[test]
+fn both_searches_agree_on_histories_that_are_too_long_for_brute_force() {
+    let mut counts = [0; 2];
+    for seed in 0..size(100, 3_000) {
+        let history = history(&busy_register(seed, 2 + seed as usize % 6, 40, 10));
+        let [one, other] = [0, u64::MAX].map(|depth_first_budget| {
+            let limits = Limits { depth_first_budget, shrinks: false, ..Limits::NONE };
+            check_linearizability(&history, limits).verdict == Verdict::Holds
+        });
+        assert_eq!(one, other, "seed {seed}");
+        counts[usize::from(one)] += 1;
+    }
+    assert!(counts.iter().all(|count| *count > 10), "{counts:?}");
 }
