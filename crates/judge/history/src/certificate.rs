@@ -71,6 +71,9 @@ impl Certificate {
             (Outcome::Violated(Violation::Operations(witness, _)), _) => {
                 witness.operations.iter().map(operation).collect()
             }
+            (Outcome::Violated(Violation::Anomaly(anomaly)), Content::Transactions(all)) => {
+                anomaly.transactions.iter().map(|at| entry(*at, all.invocation(*at).1)).collect()
+            }
             (Outcome::Violated(Violation::Anomaly(anomaly)), _) => anomaly
                 .transactions
                 .iter()
@@ -130,7 +133,12 @@ impl Certificate {
             return transactions::verify_certificate(all, level.level(), initial, &commits);
         }
         indices.sort_unstable();
-        match transactions::check(&all.restricted(&indices), level.level(), initial, query.limits) {
+        match transactions::check(
+            &all.restricted(&indices, |_| true),
+            level.level(),
+            initial,
+            query.limits,
+        ) {
             transactions::Verdict::Violated(anomaly) if anomaly.is_verified => Ok(()),
             _ => Err("its transactions are no violation".into()),
         }

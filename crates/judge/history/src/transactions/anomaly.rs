@@ -1,16 +1,13 @@
 //! Explains an isolation violation as a shortest forbidden cycle in the dependency graph, named as
 //! by Adya and Elle.
 
-use std::collections::VecDeque;
 use std::fmt::{self, Display};
 
-use super::constraints;
+use self::DependencyKind::{Process, Realtime, Rw, Wr, Ww};
+use super::dependency_graph::{DependencyGraph, Edge, WriteOrder};
 use super::versions::{DuplicateWritePolicy, InferredKeyVersions};
-use super::{
-    InternedMicroOp, Isolation, IsolationLevel, NONE, Precedence, Transaction, Transactions,
-};
+use super::{InternedMicroOp, Isolation, IsolationLevel, NONE, Transaction, Transactions};
 use crate::abbreviate::format_value;
-use crate::search::Limits;
 use crate::value::Value;
 
 /// The kind of a dependency edge between two transactions (Adya).
@@ -81,12 +78,13 @@ impl DependencyEdge {
 /// An isolation anomaly: a dependency cycle, or another phenomenon that a level forbids.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Anomaly {
-    /// The name of the anomaly in Elle, such as `G-single-realtime`.
+    /// The name of the anomaly in Elle, such as `G-single-realtime`, or else `lost-append`.
     pub name: &'static str,
     /// A weakest isolation level that forbids the anomaly.
     pub violated_level: IsolationLevel,
     /// The history indices of a minimal set of transactions that exhibits the anomaly. Those on the
-    /// cycle come first, in cycle order.
+    /// cycle come first, in cycle order. Last come any that only append again an element which is
+    /// cut from the lists: those are not in the witness.
     pub transactions: Vec<u32>,
     /// The same transactions with only the steps and list elements that the anomaly needs. They are
     /// T1, T2 and so on in the explanation, and violate the level as a history of their own.
@@ -110,231 +108,57 @@ impl Display for Anomaly {
 /// cubic time.
 const MAX_CYCLE_SEARCH: usize = 150;
 
-/// Describes the anomaly in a small set of transactions that violates `violated_level`.
+/// Describes the anomaly in a minimal history that violates `violated_level`.
 pub(super) fn explain(
-    subhistory: &Transactions,
+    all: &Transactions,
     violated_level: IsolationLevel,
     initial: &[u32],
 ) -> Anomaly {
-    let explanation = "no order of these transactions explains what they read".to_string();
-    let (transactions, edges) = Default::default();
-    let mut anomaly = Anomaly {
-        name: "no-order",
-        violated_level,
-        transactions,
-        witness: Vec::new(),
-        edges,
-        explanation,
-        is_verified: false,
-    };
-    match InferredKeyVersions::new(
-        subhistory,
-        violated_level.isolation,
-        initial,
-        DuplicateWritePolicy::Ignore,
-    ) {
+    let mut narrator = Narrator { all, named: Vec::new(), sentences: Vec::new() };
+    let (mut name, mut edges) = ("no-order", Vec::new());
+    let isolation = violated_level.isolation;
+    match InferredKeyVersions::new(all, isolation, initial, DuplicateWritePolicy::Ignore) {
         Err(local) => {
-            (anomaly.name, anomaly.explanation) = (local.name, local.explanation);
-            anomaly.transactions = local.transactions;
+            (name, narrator.named) = (local.name, local.transactions);
+            narrator.sentences.push(local.explanation);
         }
-        Ok(versions) if versions.ignored.is_none() && subhistory.len() <= MAX_CYCLE_SEARCH => {
-            let graph = DependencyGraph::new(subhistory, &versions, violated_level);
-            let cycle = graph.cycle(false).or_else(|| graph.cycle(true));
-            cycle.inspect(|cycle| describe(&mut anomaly, subhistory, cycle));
-        }
-        Ok(_) => {}
-    }
-    let others: Vec<u32> =
-        subhistory.indices().filter(|at| !anomaly.transactions.contains(at)).collect();
-    anomaly.transactions.extend(others);
-    anomaly.witness = anomaly.transactions.iter().map(|at| subhistory.get(*at)).collect();
-    anomaly
-}
-
-/// A dependency between two transactions, by history index, with its interned key and values or
-/// [`NONE`].
-#[derive(Clone, Copy)]
-struct InternedDependencyEdge {
-    from: u32,
-    to: u32,
-    kind: DependencyKind,
-    key: u32,
-    values: [u32; 2],
-    is_assumed: bool,
-}
-
-/// The direct serialization graph (Adya, section 3.1.4) under a likely version order.
-struct DependencyGraph {
-    level: IsolationLevel,
-    /// The outgoing edges of each transaction.
-    arcs: Vec<Vec<InternedDependencyEdge>>,
-}
-
-impl DependencyGraph {
-    fn new(
-        subhistory: &Transactions,
-        versions: &InferredKeyVersions,
-        level: IsolationLevel,
-    ) -> Self {
-        let mut graph = Self { level, arcs: vec![Vec::new(); subhistory.len()] };
-        let committed = IsolationLevel { isolation: Isolation::ReadCommitted, ..level };
-        let likely = constraints::find_commit_order(subhistory, versions, committed, Limits::NONE);
-        let likely = likely.map_or_else(|_| subhistory.indices().collect(), |found| found.order);
-        for key in 0..subhistory.keys.len() as u32 {
-            graph.add_key(subhistory, versions, key, &likely);
-        }
-        for (from, to) in likely.iter().flat_map(|from| likely.iter().map(move |to| (*from, *to))) {
-            let (one, other) =
-                (&subhistory.records[from as usize], &subhistory.records[to as usize]);
-            let is_session = one.process == other.process && one.process != NONE;
-            let (kind, least) = match is_session {
-                true => (DependencyKind::Process, Precedence::Session),
-                false => (DependencyKind::Realtime, Precedence::RealTime),
-            };
-            if level.precedence >= least
-                && one.returned < other.invoked
-                && versions.took_effect[to as usize]
-            {
-                graph.add(InternedDependencyEdge {
-                    from,
-                    to,
-                    kind,
-                    key: NONE,
-                    values: [NONE; 2],
-                    is_assumed: false,
-                });
-            }
-        }
-        graph
-    }
-
-    fn add(&mut self, arc: InternedDependencyEdge) {
-        if arc.from != arc.to {
-            self.arcs[arc.from as usize].push(arc);
-        }
-    }
-
-    fn add_key(
-        &mut self,
-        subhistory: &Transactions,
-        versions: &InferredKeyVersions,
-        key: u32,
-        likely: &[u32],
-    ) {
-        let (writers, ordered) =
-            (versions.writers.of(key), versions.ordered[key as usize] as usize);
-        let is_open =
-            |at: &&u32| writers[ordered..].contains(at) && versions.took_effect[**at as usize];
-        let order: Vec<u32> =
-            writers[..ordered].iter().chain(likely.iter().filter(is_open)).copied().collect();
-        let value = |at: u32| {
-            let mut written =
-                subhistory.accesses_of(at).iter().filter_map(|access| match *access {
-                    InternedMicroOp::Write { key: on, value } if on == key => Some(value),
-                    _ => None,
-                });
-            written.next_back().unwrap_or(NONE)
-        };
-        let mut add = |kind, [from, to]: [u32; 2], values, is_assumed| {
-            self.add(InternedDependencyEdge { from, to, kind, key, values, is_assumed });
-        };
-        for (index, &first) in order.iter().enumerate() {
-            for &second in &order[index + 1..] {
-                add(
-                    DependencyKind::Ww,
-                    [first, second],
-                    [value(first), value(second)],
-                    index >= ordered,
-                );
-            }
-        }
-        for (reader, version) in versions.reads(subhistory, key) {
-            let source = versions.writer(key, version);
-            let seen = order.iter().position(|at| Some(*at) == source).map_or(0, |index| index + 1);
-            for &writer in
-                &order[if subhistory.has_lists() { 0 } else { seen.saturating_sub(1) }..seen]
-            {
-                add(DependencyKind::Wr, [writer, reader], [value(writer), NONE], false);
-            }
-            for &writer in &order[seen..] {
-                let values = [source.map_or(NONE, value), value(writer)];
-                add(
-                    DependencyKind::Rw,
-                    [reader, writer],
-                    values,
-                    source.is_some() && !subhistory.has_lists(),
-                );
-            }
-        }
-    }
-
-    /// Returns whether a dependency edge of kind `next` may directly follow one of kind `before` in
-    /// a cycle that the isolation level forbids.
-    fn may_follow(&self, before: DependencyKind, next: DependencyKind) -> bool {
-        match (self.level.isolation, next) {
-            (Isolation::ReadUncommitted, _) => next == DependencyKind::Ww,
-            (Isolation::Serializable, _) => true,
-            (Isolation::Snapshot, DependencyKind::Rw) => before != DependencyKind::Rw,
-            (Isolation::ReadCommitted, DependencyKind::Rw) => false,
-            (_, DependencyKind::Rw) => !matches!(before, DependencyKind::Rw | DependencyKind::Ww),
-            _ => true,
-        }
-    }
-
-    /// Returns a shortest dependency cycle that the isolation level forbids, rotated to start at
-    /// its earliest transaction. It uses edges from a guessed version order only if
-    /// `allow_assumed`.
-    fn cycle(&self, allow_assumed: bool) -> Option<Vec<InternedDependencyEdge>> {
-        let arcs = self.arcs.iter().flatten().filter(|arc| allow_assumed || !arc.is_assumed);
-        let cycles = arcs.filter_map(|first| self.cycle_from(*first, allow_assumed));
-        let assumed_count =
-            |cycle: &[InternedDependencyEdge]| cycle.iter().filter(|arc| arc.is_assumed).count();
-        let mut cycle = cycles.min_by_key(|cycle| (cycle.len(), assumed_count(cycle)))?;
-        let first = (0..cycle.len()).min_by_key(|at| cycle[*at].from)?;
-        cycle.rotate_left(first);
-        Some(cycle)
-    }
-
-    fn cycle_from(
-        &self,
-        first: InternedDependencyEdge,
-        allow_assumed: bool,
-    ) -> Option<Vec<InternedDependencyEdge>> {
-        let isolation = self.level.isolation;
-        // Below prefix consistency, a forbidden cycle has at most one anti-dependency, and its
-        // target must be visible to the reader.
-        let is_allowed = |path: &[InternedDependencyEdge], next: &InternedDependencyEdge| match (
-            isolation, first.kind, next.kind,
-        ) {
-            _ if isolation >= Isolation::Prefix => true,
-            (_, _, DependencyKind::Rw) | (_, DependencyKind::Rw, DependencyKind::Ww) => false,
-            (Isolation::ReadAtomic, DependencyKind::Rw, _) => path.len() == 1,
-            _ => true,
-        };
-        let mut seen = vec![[false; 5]; self.arcs.len()];
-        let mut queue = VecDeque::from([vec![first]]);
-        while let Some(path) = queue.pop_front() {
-            let last = path[path.len() - 1];
-            if last.to == first.from && self.may_follow(last.kind, first.kind) {
-                return Some(path);
-            }
-            for next in
-                self.arcs[last.to as usize].iter().filter(|arc| allow_assumed || !arc.is_assumed)
-            {
-                if self.may_follow(last.kind, next.kind)
-                    && is_allowed(&path, next)
-                    && !std::mem::replace(&mut seen[next.to as usize][next.kind as usize], true)
+        Ok(versions) if versions.ignored.is_none() && all.len() <= MAX_CYCLE_SEARCH => {
+            let mut graph = DependencyGraph::new(all, &versions, violated_level);
+            if let Some(cycle) = graph.find_cycle() {
+                let premises = graph.premises_of(&cycle);
+                name = anomaly_name(&cycle, &premises, isolation);
+                edges = narrator.tell_cycle(&cycle, &premises);
+                let has = |kind| cycle.iter().any(|one| one.kind == kind);
+                if violated_level == IsolationLevel::SNAPSHOT_ISOLATION
+                    && all.keys.len() == 1
+                    && has(Rw)
+                    && has(Ww)
                 {
-                    queue.push_back([&path[..], &[*next]].concat());
+                    narrator.sentences.push("This is a lost update".into());
                 }
             }
         }
-        None
+        Ok(_) => {}
+    }
+    if narrator.named.is_empty() {
+        narrator.sentences.push("no order that the level allows explains these reads".into());
+    }
+    narrator.tell_others();
+    let unnamed = all.indices().filter(|at| !narrator.named.contains(at));
+    Anomaly {
+        name,
+        violated_level,
+        witness: narrator.named.iter().map(|at| all.get(*at)).collect(),
+        transactions: narrator.named.iter().copied().chain(unnamed).collect(),
+        edges,
+        explanation: narrator.sentences.join(". "),
+        is_verified: false,
     }
 }
 
 /// Returns Adya's name for a cycle, with Elle's suffix if it uses process or real-time edges.
-fn anomaly_name(cycle: &[InternedDependencyEdge]) -> &'static str {
+/// The cycles that its premises avoid count too: the history shows only that it has one of them.
+fn anomaly_name(cycle: &[Edge], premises: &[&WriteOrder], weakest: Isolation) -> &'static str {
     const NAMES: [[&str; 3]; 5] = [
         ["G0", "G0-process", "G0-realtime"],
         ["G1c", "G1c-process", "G1c-realtime"],
@@ -342,71 +166,134 @@ fn anomaly_name(cycle: &[InternedDependencyEdge]) -> &'static str {
         ["G-nonadjacent", "G-nonadjacent-process", "G-nonadjacent-realtime"],
         ["G2-item", "G2-item-process", "G2-item-realtime"],
     ];
-    let count = |kind| cycle.iter().filter(|arc| arc.kind == kind).count();
-    let is_rw = |at: usize| cycle[at % cycle.len()].kind == DependencyKind::Rw;
-    let shape = match count(DependencyKind::Rw) {
-        0 => count(DependencyKind::Wr).min(1),
-        1 => 2,
-        _ => 3 + usize::from((0..cycle.len()).any(|at| is_rw(at) && is_rw(at + 1))),
+    let cycles = premises.iter().filter_map(|order| order.refutation.as_deref()).chain([cycle]);
+    let most = |kind| {
+        let count = |cycle: &[Edge]| cycle.iter().filter(|edge| edge.kind == kind).count();
+        cycles.clone().map(count).max().unwrap_or(0)
     };
-    NAMES[shape][if count(DependencyKind::Realtime) > 0 {
-        2
-    } else {
-        count(DependencyKind::Process).min(1)
-    }]
+    let shape = match most(Rw) {
+        _ if weakest == Isolation::Serializable => 4,
+        0 => most(Wr).min(1),
+        1 => 2,
+        _ => 3,
+    };
+    NAMES[shape][if most(Realtime) > 0 { 2 } else { most(Process).min(1) }]
 }
 
-fn describe(anomaly: &mut Anomaly, subhistory: &Transactions, cycle: &[InternedDependencyEdge]) {
-    let edge = |(from, arc): (usize, &InternedDependencyEdge)| {
-        let to = (from + 1) % cycle.len();
-        let (one, other) = (format!("T{}", from + 1), format!("T{}", to + 1));
-        let key = (arc.key != NONE).then(|| subhistory.key(arc.key));
-        let [before, after] =
-            arc.values.map(|value| (value != NONE).then(|| subhistory.value(value)));
-        let [on, old, new] = [&key, &before, &after]
-            .map(|value| value.as_ref().map_or("the initial value".into(), format_value));
-        let explanation = match (arc.kind, subhistory.has_lists()) {
-            (DependencyKind::Process | DependencyKind::Realtime, _) => {
-                format!("{one} completed before {other} was invoked")
+/// Writes an explanation. What it says of a list is also true with more elements in that list.
+struct Narrator<'a> {
+    all: &'a Transactions,
+    /// The transactions that are called T1, T2 and so on.
+    named: Vec<u32>,
+    sentences: Vec<String>,
+}
+
+impl Narrator<'_> {
+    fn name(&mut self, at: u32) -> String {
+        let known = self.named.iter().position(|one| *one == at);
+        self.named.extend(known.is_none().then_some(at));
+        format!("T{}", known.map_or(self.named.len(), |index| index + 1))
+    }
+
+    /// Returns the key of an edge and its two values.
+    fn operands(&self, edge: &Edge) -> [Option<Value>; 3] {
+        let [old, new] = edge.values.map(|value| (value != NONE).then(|| self.all.value(value)));
+        [(edge.key != NONE).then(|| self.all.key(edge.key)), old, new]
+    }
+
+    fn texts(&self, edge: &Edge) -> [String; 3] {
+        self.operands(edge).map(|one| one.as_ref().map_or("the initial value".into(), format_value))
+    }
+
+    /// Returns a clause that justifies an edge.
+    fn clause(&mut self, edge: &Edge) -> String {
+        let (all, one, other) = (self.all, self.name(edge.from), self.name(edge.to));
+        let [key, old, new] = self.texts(edge);
+        match (edge.kind, all.has_lists()) {
+            (Process, _) => format!("{one} completed before the same process invoked {other}"),
+            (Realtime, _) => format!("{one} completed before {other} was invoked"),
+            (Wr, true) => format!("{other} read key {key} with {old}, which {one} appended"),
+            (Wr, false) => format!("{other} read {old} from key {key}, which {one} wrote"),
+            (Rw, true) => format!("{one} read key {key} without {new}, which {other} appended"),
+            (Rw, false) => format!("{one} read {old} from key {key}, not {other}'s newer {new}"),
+            (Ww, _) => {
+                let shows = |access: &InternedMicroOp| {
+                    access.key() == edge.key && all.read_result(access).contains(&edge.values[0])
+                };
+                let reader = all.indices().find(|at| all.accesses_of(*at).iter().any(shows));
+                match reader.filter(|_| edge.premise.is_none()).map(|at| self.name(at)) {
+                    Some(reader) => format!(
+                        "{reader} found {one}'s {old} in key {key} without {other}'s {new} \
+                         before it"
+                    ),
+                    None => {
+                        format!("{one}'s {old} must be older than {other}'s {new} in key {key}")
+                    }
+                }
             }
-            (DependencyKind::Wr, true) => {
-                format!("{other} read key {on} with {old}, which {one} appended")
-            }
-            (DependencyKind::Wr, false) => {
-                format!("{other} read {old} from key {on}, which {one} wrote")
-            }
-            (DependencyKind::Ww, true) => {
-                format!("{one} appended {old} to key {on}, and {other} appended {new} later")
-            }
-            (DependencyKind::Ww, false) => {
-                format!("{one} wrote {old} to key {on}, and {other} wrote {new} later")
-            }
-            (DependencyKind::Rw, true) => {
-                format!("{one} read key {on} without {new}, which {other} appended")
-            }
-            (DependencyKind::Rw, false) => {
-                format!("{one} read {old} from key {on}, and {other} wrote {new} later")
+        }
+    }
+
+    /// Proves an order of two writes, or says that it is supposed.
+    fn tell_premise(&mut self, order: &WriteOrder) {
+        let Some(cycle) = &order.refutation else {
+            let [key, old, new] = self.texts(&order.edge);
+            let [one, other] = [order.edge.from, order.edge.to].map(|at| self.name(at));
+            let claim = format!("{one}'s {old} is older than {other}'s {new} in key {key}");
+            return self.sentences.push(format!("Suppose that {claim}"));
+        };
+        let claim = self.clause(&order.edge);
+        let mut reasons: Vec<String> = cycle[1..].iter().map(|edge| self.clause(edge)).collect();
+        if cycle[0].kind == Rw {
+            let [key, value, _] = self.texts(&cycle[0]);
+            reasons.push(format!("{} read {value} from key {key}", self.name(cycle[0].from)));
+        }
+        self.sentences.push(format!("{claim}, because {}", reasons.join(", and ")));
+    }
+
+    /// Tells the premises that a cycle needs, and then the cycle. Returns its edges.
+    fn tell_cycle(&mut self, cycle: &[Edge], premises: &[&WriteOrder]) -> Vec<DependencyEdge> {
+        self.named = cycle.iter().map(|edge| edge.from).collect();
+        premises.iter().for_each(|order| self.tell_premise(order));
+        let edge = |(from, edge): (usize, &Edge)| {
+            let (to, dependency) = ((from + 1) % cycle.len(), edge.kind);
+            let [key, before, after] = self.operands(edge);
+            let (is_assumed, explanation) = (edge.premise.is_some(), self.clause(edge));
+            DependencyEdge { from, to, dependency, key, before, after, is_assumed, explanation }
+        };
+        let edges: Vec<DependencyEdge> = cycle.iter().enumerate().map(edge).collect();
+        let reasons: Vec<&str> = edges.iter().map(|edge| edge.explanation.as_str()).collect();
+        let order: Vec<String> = (1..=cycle.len()).chain([1]).map(|at| format!("T{at}")).collect();
+        self.sentences.push(reasons.join("; "));
+        self.sentences.push(format!("So each comes before the next: {}", order.join(", ")));
+        if premises.iter().any(|order| order.refutation.is_none()) {
+            self.sentences.push("Every other supposition leads to a cycle too".into());
+        }
+        edges
+    }
+
+    /// Tells the steps of the transactions that have not been named yet.
+    fn tell_others(&mut self) {
+        let all = self.all;
+        let step = |access: &InternedMicroOp| {
+            let key = format_value(&all.key(access.key()));
+            let text = |value: &u32| format_value(&all.value(*value));
+            let found: Vec<String> = all.read_result(access).iter().map(text).collect();
+            match access {
+                InternedMicroOp::Write { value, .. } => {
+                    let verb = if all.has_lists() { "appended" } else { "wrote" };
+                    format!("{verb} {} to key {key}", text(value))
+                }
+                _ if found.is_empty() => format!("found none of these elements in key {key}"),
+                _ => format!("found {} in key {key}", found.join(", ")),
             }
         };
-        DependencyEdge {
-            from,
-            to,
-            dependency: arc.kind,
-            key,
-            before,
-            after,
-            is_assumed: arc.is_assumed,
-            explanation,
+        for at in all.indices() {
+            if !self.named.contains(&at) && !all.steps(at).is_empty() {
+                let steps: Vec<String> = all.accesses_of(at).iter().map(step).collect();
+                let name = self.name(at);
+                self.sentences.push(format!("{name} {}", steps.join(", then ")));
+            }
         }
-    };
-    anomaly.name = anomaly_name(cycle);
-    anomaly.transactions = cycle.iter().map(|arc| arc.from).collect();
-    anomaly.edges = cycle.iter().enumerate().map(edge).collect();
-    let reasons: Vec<&str> = anomaly.edges.iter().map(|edge| edge.explanation.as_str()).collect();
-    let order: Vec<String> = (1..=cycle.len()).chain([1]).map(|at| format!("T{at}")).collect();
-    anomaly.explanation =
-        format!("{}. So each comes before the next: {}", reasons.join("; "), order.join(", "));
-    if cycle.iter().any(|arc| arc.is_assumed) {
-        anomaly.explanation += ". Every other order of the writes has a forbidden cycle too";
     }
 }

@@ -3,13 +3,16 @@
 
 use std::time::{Duration, Instant};
 
+use rustc_hash::FxHashSet;
+
 use super::anomaly::{Anomaly, explain};
 use super::constraints::{self, CommitOrderFailure};
+use super::lost_append::name_lost_append;
 use super::verify::{self, CommitOrderSearchOutcome};
 use super::versions::{DuplicateWritePolicy, InferredKeyVersions};
 use super::{
-    InternedMicroOp, Isolation, IsolationCertificate, IsolationLevel, NONE, Transactions,
-    strict_serializability,
+    InternedMicroOp, Isolation, IsolationCertificate, IsolationLevel, NONE, Precedence,
+    Transaction, Transactions, strict_serializability,
 };
 use crate::abbreviate::format_value;
 use crate::linearizability::{halve_time, quick_xplain};
@@ -39,6 +42,9 @@ const MEMORY_OVERHEAD_FACTOR: usize = 2;
 /// transactions, and the number of orders and prefixes tried.
 const BRUTE_FORCE_LIMITS: (usize, u64) = (64, 3_000_000);
 
+/// The rounds of the solver, for each transaction, in a brief attempt at a level.
+const BRIEF_ROUNDS: u64 = 100;
+
 /// The time allowed for shrinking a violation even if the time budget is exhausted.
 const MIN_SHRINK_TIME: Duration = Duration::from_secs(3);
 
@@ -46,11 +52,29 @@ const MIN_SHRINK_TIME: Duration = Duration::from_secs(3);
 /// registers.
 ///
 /// List histories, and all levels up to causal consistency, take roughly linear time. For registers
-/// the stronger levels are NP-complete, but roughly linear on histories of real stores. If a value
-/// that was read has been written twice, only strict serializability can be decided for a long
-/// history.
+/// the stronger levels are NP-complete, so the levels above `level` are tried briefly first: they
+/// leave fewer choices. If a value that was read has been written twice, only strict
+/// serializability can be decided for a long history.
 #[must_use]
 pub fn check(
+    all: &Transactions,
+    level: IsolationLevel,
+    initial: &InitialValue,
+    limits: Limits,
+) -> Verdict {
+    check_with(Effort::Full, all, level, initial, limits)
+}
+
+/// How hard the checker tries to decide a level.
+#[derive(Clone, Copy)]
+pub(super) enum Effort {
+    /// Only the solver runs, for a number of rounds that is linear in the history.
+    Brief,
+    Full,
+}
+
+pub(super) fn check_with(
+    effort: Effort,
     all: &Transactions,
     level: IsolationLevel,
     initial: &InitialValue,
@@ -60,23 +84,25 @@ pub fn check(
         return Verdict::Stopped(StopReason::Memory);
     };
     let checker = IsolationChecker { level, initial, limits: Limits { bytes, ..limits } };
-    match checker.decide(all) {
-        UnverifiedIsolationVerdict::Holds(certificate) => {
+    let decision = match effort {
+        Effort::Brief => checker.decide_briefly(all),
+        Effort::Full => checker.decide(all),
+    };
+    match decision {
+        Decision::Holds(certificate) => {
             match verify_certificate(all, level, initial, &certificate) {
                 Ok(()) => Verdict::Holds(certificate),
                 Err(reason) => Verdict::Defect(format!("in the order that was found, {reason}")),
             }
         }
-        UnverifiedIsolationVerdict::Violated(seeds) => {
-            match checker.shrink_and_explain(all, &seeds) {
-                Verdict::Violated(anomaly) if initial.known().is_none() => {
-                    discard_if_initial_guessed(all, anomaly)
-                }
-                verdict => verdict,
+        Decision::Violated(seeds) => match checker.shrink_and_explain(all, &seeds) {
+            Verdict::Violated(anomaly) if initial.known().is_none() => {
+                discard_if_initial_guessed(all, anomaly)
             }
-        }
-        UnverifiedIsolationVerdict::Stopped(stop_reason) => Verdict::Stopped(stop_reason),
-        UnverifiedIsolationVerdict::DuplicateWrite(key, value) => Verdict::Undecided(format!(
+            verdict => verdict,
+        },
+        Decision::Stopped(stop_reason) => Verdict::Stopped(stop_reason),
+        Decision::DuplicateWrite(key, value) => Verdict::Undecided(format!(
             "{} was written to key {} more than once, so it is ambiguous which write was read; \
              write a unique value each time",
             format_value(&all.value(value)),
@@ -119,7 +145,8 @@ fn discard_if_initial_guessed(all: &Transactions, anomaly: Anomaly) -> Verdict {
     }
 }
 
-enum UnverifiedIsolationVerdict {
+/// A verdict that is not yet verified.
+enum Decision {
     Holds(IsolationCertificate),
     /// The isolation level is violated, and the transactions with these indices are involved.
     Violated(Vec<u32>),
@@ -129,7 +156,7 @@ enum UnverifiedIsolationVerdict {
     DuplicateWrite(u32, u32),
 }
 
-impl From<Result<IsolationCertificate, CommitOrderFailure>> for UnverifiedIsolationVerdict {
+impl From<Result<IsolationCertificate, CommitOrderFailure>> for Decision {
     fn from(result: Result<IsolationCertificate, CommitOrderFailure>) -> Self {
         match result {
             Ok(certificate) => Self::Holds(certificate),
@@ -147,40 +174,56 @@ struct IsolationChecker<'a> {
 }
 
 impl IsolationChecker<'_> {
-    fn decide(self, all: &Transactions) -> UnverifiedIsolationVerdict {
+    fn decide(self, all: &Transactions) -> Decision {
         let (level, initial) = (self.level, &all.initial(self.initial));
-        // Try the stronger real-time levels first: they leave only concurrent transactions to
-        // order, and most stores satisfy them.
         let is_hard = !all.has_lists() && level.isolation >= Isolation::Prefix;
-        if all.len() > BRUTE_FORCE_LIMITS.0 && (is_hard || level.isolation == Isolation::Causal) {
-            let stronger =
-                [IsolationLevel::STRICT_SERIALIZABLE, IsolationLevel::STRONG_SNAPSHOT_ISOLATION];
-            for level in stronger.into_iter().filter(|one| *one != level && one.implies(level)) {
-                let configurations = self.limits.configurations.min(100 * all.len() as u64);
-                let limits = Limits { configurations, ..halve_time(self.limits) };
-                if let holds @ UnverifiedIsolationVerdict::Holds(_) =
-                    solve(all, level, initial, DuplicateWritePolicy::Ignore, limits)
-                {
-                    return holds;
-                }
-            }
+        // Causal consistency needs no search, so only levels with real time are cheaper.
+        let least = if is_hard { Precedence::None } else { Precedence::RealTime };
+        if all.len() > BRUTE_FORCE_LIMITS.0
+            && (is_hard || level.isolation == Isolation::Causal)
+            && let Some(decision) = self.try_stronger(all, least)
+        {
+            return decision;
         }
         let decision = solve(all, level, initial, DuplicateWritePolicy::Ignore, self.limits);
-        if matches!(decision, UnverifiedIsolationVerdict::DuplicateWrite(..)) {
-            return self.decide_with_repeats(all, initial).unwrap_or(decision);
+        match decision {
+            Decision::DuplicateWrite(..) => self.decide_with_repeats(all, initial),
+            Decision::Stopped(StopReason::Memory) if !is_hard => {
+                self.try_stronger(all, Precedence::None)
+            }
+            _ => None,
         }
-        decision
+        .unwrap_or(decision)
+    }
+
+    fn decide_briefly(self, all: &Transactions) -> Decision {
+        let configurations = self.limits.configurations.min(BRIEF_ROUNDS * all.len() as u64);
+        let limits = Limits { configurations, ..halve_time(self.limits) };
+        solve(all, self.level, &all.initial(self.initial), DuplicateWritePolicy::Ignore, limits)
+    }
+
+    /// Tries briefly, in half of the time, this level and the stronger ones, as far as they keep
+    /// the precedence `least`. One that holds settles this one.
+    fn try_stronger(self, all: &Transactions, least: Precedence) -> Option<Decision> {
+        let mut levels = IsolationLevel::ALL.to_vec();
+        levels.retain(|one| one.implies(self.level) && one.precedence >= least);
+        // Real time leaves only concurrent transactions to order, and most stores keep it.
+        levels.sort_by_key(|one| (one.precedence != Precedence::RealTime, *one != self.level));
+        let limits = halve_time(self.limits);
+        levels.into_iter().find_map(|level| {
+            match (Self { level, limits, ..self }).decide_briefly(all) {
+                holds @ Decision::Holds(_) => Some(holds),
+                violated @ Decision::Violated(_) if level == self.level => Some(violated),
+                _ => None,
+            }
+        })
     }
 
     /// Tries to decide the isolation level with the algorithms that do not require written values
     /// to be unique.
-    fn decide_with_repeats(
-        self,
-        all: &Transactions,
-        initial: &[u32],
-    ) -> Option<UnverifiedIsolationVerdict> {
+    fn decide_with_repeats(self, all: &Transactions, initial: &[u32]) -> Option<Decision> {
         let Self { level, limits, .. } = self;
-        if let holds @ UnverifiedIsolationVerdict::Holds(_) =
+        if let holds @ Decision::Holds(_) =
             solve(all, level, initial, DuplicateWritePolicy::Guess, halve_time(limits))
         {
             return Some(holds);
@@ -191,26 +234,31 @@ impl IsolationChecker<'_> {
         if let Ok(certificate) =
             strict_serializability::find_serial_order(all, initial, halve_time(limits))
         {
-            return Some(UnverifiedIsolationVerdict::Holds(certificate));
+            return Some(Decision::Holds(certificate));
         }
         let configurations = limits.configurations.min(BRUTE_FORCE_LIMITS.1);
-        match verify::try_every_order(all, level, initial, Limits { configurations, ..limits }) {
-            CommitOrderSearchOutcome::Found(certificate) => {
-                Some(UnverifiedIsolationVerdict::Holds(certificate))
-            }
-            CommitOrderSearchOutcome::None => {
-                Some(UnverifiedIsolationVerdict::Violated(all.indices().collect()))
-            }
+        let limits = Limits { configurations, ..limits };
+        // Serial orders that keep sessions are far fewer, and one settles the weaker levels.
+        let serial = IsolationLevel::SESSION_SERIALIZABLE;
+        if level != serial
+            && serial.implies(level)
+            && let CommitOrderSearchOutcome::Found(certificate) =
+                verify::try_every_order(all, serial, initial, halve_time(limits))
+        {
+            return Some(Decision::Holds(certificate));
+        }
+        match verify::try_every_order(all, level, initial, limits) {
+            CommitOrderSearchOutcome::Found(certificate) => Some(Decision::Holds(certificate)),
+            CommitOrderSearchOutcome::None => Some(Decision::Violated(all.indices().collect())),
             CommitOrderSearchOutcome::Stopped => None,
         }
     }
 
     fn is_violated(self, all: &Transactions) -> bool {
-        !self.limits.is_past_deadline()
-            && matches!(self.decide(all), UnverifiedIsolationVerdict::Violated(_))
+        !self.limits.is_past_deadline() && matches!(self.decide(all), Decision::Violated(_))
     }
 
-    /// Shrinks a violation to a minimal set of transactions, explains it and verifies it.
+    /// Shrinks a violation to a minimal set of transactions and steps, explains it and verifies it.
     fn shrink_and_explain(self, all: &Transactions, seeds: &[u32]) -> Verdict {
         let deadline = self.limits.deadline.map(|end| end.max(Instant::now() + MIN_SHRINK_TIME));
         let checker = Self { limits: Limits { deadline, ..self.limits }, ..self };
@@ -218,7 +266,7 @@ impl IsolationChecker<'_> {
         let mut radius = 0;
         let (near, history) = loop {
             let near = neighbourhood(all, seeds, radius);
-            let history = all.restricted(&near);
+            let history = all.restricted(&near, |_| true);
             if near.len() == all.len() || checker.is_violated(&history) {
                 break (near, history);
             }
@@ -230,7 +278,7 @@ impl IsolationChecker<'_> {
         let restricted = |kept: &[u32]| {
             let mut kept = kept.to_vec();
             kept.sort_unstable();
-            (history.restricted(&kept), kept)
+            (history.restricted(&kept, |_| true), kept)
         };
         let mut weakest = |kept: &[u32]| checker.is_violated(&restricted(kept).0);
         let indices: Vec<u32> = history.indices().collect();
@@ -239,12 +287,13 @@ impl IsolationChecker<'_> {
         if checker.limits.is_past_deadline() {
             return Verdict::Stopped(StopReason::Time);
         }
-        let initial = minimal.initial(self.initial);
         let violates =
             |level: &IsolationLevel| Self { level: *level, ..checker }.is_violated(&minimal);
         let weaker =
             IsolationLevel::ALL.into_iter().rev().filter(|weaker| self.level.implies(*weaker));
         let weakest = weaker.into_iter().find(violates).unwrap_or(self.level);
+        let minimal = Self { level: weakest, ..checker }.shrink_steps(&minimal);
+        let initial = minimal.initial(self.initial);
         let mut anomaly = explain(&minimal, weakest, &initial);
         match verify::verify_anomaly(&minimal, &anomaly, &initial) {
             Ok(is_verified) => anomaly.is_verified = is_verified,
@@ -256,7 +305,41 @@ impl IsolationChecker<'_> {
             }
         }
         anomaly.transactions.iter_mut().for_each(|at| *at = near[kept[*at as usize] as usize]);
+        name_lost_append(all, &mut anomaly);
+        let is_cut = |(shown, at): (&Transaction, &u32)| {
+            let mut steps = all.get(*at).steps.into_iter();
+            !shown.steps.iter().all(|step| steps.any(|whole| whole == *step))
+        };
+        if anomaly.witness.iter().zip(&anomaly.transactions).any(is_cut) {
+            anomaly.explanation += ". The lists are cut down to the elements that matter";
+        }
         Verdict::Violated(anomaly)
+    }
+
+    /// Leaves out every step that the violation does not need.
+    fn shrink_steps(self, all: &Transactions) -> Transactions {
+        let transactions: Vec<u32> = all.indices().collect();
+        let with = |steps: &[u32]| {
+            let steps: FxHashSet<u32> = steps.iter().copied().collect();
+            all.restricted(&transactions, |step| steps.contains(&(step as u32)))
+        };
+        let steps: Vec<u32> = (0..all.accesses.len() as u32).collect();
+        let mut is_violated = |steps: &[u32]| self.is_violated(&with(steps));
+        let mut kept = quick_xplain(&mut is_violated, &mut Vec::new(), false, &steps);
+        // A list is not cut between two appends of one element, so QuickXplain can miss that equal
+        // steps may go together, and others after them.
+        let access = |step: u32| all.accesses[step as usize];
+        while all.has_lists() && kept.len() <= BRUTE_FORCE_LIMITS.0 {
+            let but = |goes: &dyn Fn(u32) -> bool| -> Vec<u32> {
+                kept.iter().copied().filter(|step| !goes(*step)).collect()
+            };
+            let mut smaller = kept.iter().flat_map(|one| {
+                [but(&|step| access(step) == access(*one)), but(&|step| step == *one)]
+            });
+            let Some(smaller) = smaller.find(|steps| is_violated(steps)) else { break };
+            kept = smaller;
+        }
+        with(&kept)
     }
 }
 
@@ -266,15 +349,13 @@ fn solve(
     initial: &[u32],
     repeats: DuplicateWritePolicy,
     limits: Limits,
-) -> UnverifiedIsolationVerdict {
+) -> Decision {
     match InferredKeyVersions::new(all, level.isolation, initial, repeats) {
-        Err(local) => UnverifiedIsolationVerdict::Violated(local.transactions),
+        Err(local) => Decision::Violated(local.transactions),
         Ok(versions) => {
             match (constraints::find_commit_order(all, &versions, level, limits), versions.ignored)
             {
-                (Ok(_), Some((key, value))) => {
-                    UnverifiedIsolationVerdict::DuplicateWrite(key, value)
-                }
+                (Ok(_), Some((key, value))) => Decision::DuplicateWrite(key, value),
                 (result, _) => result.into(),
             }
         }
@@ -286,7 +367,7 @@ fn solve(
 /// that they access.
 fn neighbourhood(all: &Transactions, seeds: &[u32], radius: usize) -> Vec<u32> {
     let mut is_near = vec![seeds.is_empty(); all.len()];
-    let mut wanted = rustc_hash::FxHashSet::default();
+    let mut wanted = FxHashSet::default();
     let mut longest = vec![None; all.keys.len()];
     for seed in seeds.iter().map(|seed| *seed as usize) {
         is_near[seed.saturating_sub(radius)..all.len().min(seed + radius + 1)].fill(true);

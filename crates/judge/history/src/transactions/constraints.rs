@@ -111,6 +111,11 @@ impl<'a> CommitOrderConstraints<'a> {
         for (time, one) in graph.times.iter_mut().zip(&all.records).filter(|one| *one.0 == NONE) {
             *time = one.invoked;
         }
+        // A reader that comes as early as it can keeps no version alive for longer than it must.
+        for at in all.indices().filter(|at| !all.accesses_of(*at).iter().any(|one| one.is_write()))
+        {
+            graph.times[at as usize] = 0;
+        }
         let is_split = matches!(level.isolation, Isolation::Prefix | Isolation::Snapshot);
         for at in all.indices().filter(|_| is_split) {
             let snapshot = graph.add_node(at, graph.times[at as usize]);

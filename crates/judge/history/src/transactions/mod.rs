@@ -25,9 +25,11 @@
 mod anomaly;
 mod check;
 mod constraints;
+mod dependency_graph;
 mod from_events;
 mod initial_values;
 mod isolation_level;
+mod lost_append;
 mod precedence_graph;
 mod ranking;
 mod strict_serializability;

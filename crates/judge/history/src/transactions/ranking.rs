@@ -1,6 +1,7 @@
 //! Finds the strongest isolation levels that a history satisfies.
 
-use super::{Anomaly, Isolation, IsolationLevel, Precedence, Transactions, Verdict, check};
+use super::check::{Effort, check_with};
+use super::{Anomaly, Isolation, IsolationLevel, Precedence, Transactions, Verdict};
 use crate::linearizability::halve_time;
 use crate::object_type::InitialValue;
 use crate::search::Limits;
@@ -39,11 +40,15 @@ pub fn strongest(
     });
     let mut verdict = Verdict::Undecided("the level has no name".into());
     let mut known = Findings::default();
-    for &level in &levels {
+    // A hard level is often settled by an easy one, so all are tried briefly first.
+    let pass = |effort| levels.iter().map(move |level| (effort, *level));
+    for (effort, level) in pass(Effort::Brief).chain(pass(Effort::Full)) {
         if known.settles(level) {
             continue;
         }
-        let found = check(all, level, initial, halve_time(limits));
+        let is_last = levels.iter().all(|other| *other == level || known.settles(*other));
+        let limits = if is_last { limits } else { halve_time(limits) };
+        let found = check_with(effort, all, level, initial, limits);
         match &found {
             Verdict::Holds(_) => {
                 known.holding.retain(|weaker| !level.implies(*weaker));

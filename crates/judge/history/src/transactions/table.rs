@@ -287,12 +287,13 @@ impl Transactions {
         (has_value, any(|one| matches!(one, InternedMicroOp::UnknownRead { .. })))
     }
 
-    /// Returns the subhistory of the transactions `kept`, which must be sorted.
+    /// Returns the subhistory of the transactions `kept`, which must be sorted, with the steps that
+    /// `keeps_step` accepts.
     ///
-    /// Elements appended by other transactions are removed from lists, and a register read that may
-    /// have observed another transaction becomes unknown. The subhistory therefore satisfies every
-    /// level that the whole history does.
-    pub(crate) fn restricted(&self, kept: &[u32]) -> Self {
+    /// Elements whose append is left out are removed from lists, and a register read that may have
+    /// observed a write that is left out goes too. The subhistory therefore satisfies every level
+    /// that the whole history does.
+    pub(crate) fn restricted(&self, kept: &[u32], keeps_step: impl Fn(usize) -> bool) -> Self {
         const INSIDE: u8 = 1;
         const OUTSIDE: u8 = 2;
         let mut writers: FxHashMap<(u32, u32), u8> = FxHashMap::default();
@@ -304,20 +305,21 @@ impl Transactions {
         }
         let mut inside = kept.iter().peekable();
         for at in self.indices() {
-            let side = if inside.next_if_eq(&&at).is_some() { INSIDE } else { OUTSIDE };
-            for access in self.accesses_of(at) {
-                if let InternedMicroOp::Write { key, value } = *access
+            let is_kept = inside.next_if_eq(&&at).is_some();
+            for step in self.steps(at) {
+                if let InternedMicroOp::Write { key, value } = self.accesses[step]
                     && is_read[key as usize]
                     && let Some(sides) = writers.get_mut(&(key, value))
                 {
-                    *sides |= side;
+                    *sides |= if is_kept && keeps_step(step) { INSIDE } else { OUTSIDE };
                 }
             }
         }
         let mut builder = TransactionsBuilder::default();
         for at in kept {
             builder.open(self.records[*at as usize].clone());
-            for access in self.accesses_of(*at) {
+            for step in self.steps(*at).filter(|step| keeps_step(*step)) {
+                let access = &self.accesses[step];
                 let key = builder.key(self.keys[access.key() as usize]);
                 let sides = |value: &u32| writers[&(access.key(), *value)];
                 let is_unclear = |value: &u32| sides(value) == INSIDE | OUTSIDE;
@@ -329,10 +331,13 @@ impl Transactions {
                     }
                     InternedMicroOp::ListRead { .. } if !result.iter().any(is_unclear) => {
                         builder.elements.clear();
-                        builder.elements.extend(result.iter().filter(|one| sides(one) != OUTSIDE));
+                        // One element that nobody appended shows as much as many.
+                        let garbage = result.iter().find(|one| sides(one) == 0);
+                        let stays = |one: &&u32| sides(one) == INSIDE || Some(*one) == garbage;
+                        builder.elements.extend(result.iter().filter(stays));
                         builder.list(key)
                     }
-                    _ => InternedMicroOp::UnknownRead { key },
+                    _ => continue,
                 };
                 builder.push(access);
             }

@@ -156,12 +156,9 @@ impl<'a> KeyVersionAnalyser<'a> {
             if self.isolation >= Isolation::Snapshot && self.version_of[at as usize] != NONE {
                 let other = std::mem::replace(&mut updaters[version as usize], at);
                 if other != NONE {
-                    let what = "both read the same version of key {key}, and both changed it";
-                    return Err(self.anomaly(
-                        "lost-update",
-                        &[other, at],
-                        &format!("T1 and T2 {what}"),
-                    ));
+                    let explanation = "T1 and T2 both read key {key} and both changed it, and \
+                                       neither saw the other's change: a lost update";
+                    return Err(self.anomaly("lost-update", &[other, at], explanation));
                 }
             }
         }
@@ -242,7 +239,7 @@ impl<'a> KeyVersionAnalyser<'a> {
                 &format!("{read}, but it was never written"),
             ),
             Some(write) => {
-                let explanation = format!("{read}. Only T2 wrote it, and T2 failed");
+                let explanation = format!("{read}. T2 wrote it, but T2 failed");
                 self.anomaly("G1a", &[reader, write.transaction], &explanation)
             }
         }
@@ -258,7 +255,7 @@ impl<'a> KeyVersionAnalyser<'a> {
         }
         if !write.is_last {
             let explanation =
-                format!("{}, an intermediate value that T2 itself later replaced", read());
+                format!("{}, which T2 wrote, but not what T2 wrote there next", read());
             return Err(self.anomaly("G1b", &[reader, write.transaction], &explanation));
         }
         Ok(())
@@ -427,12 +424,13 @@ impl<'a> KeyVersionAnalyser<'a> {
                 Some(&(known, other)) => {
                     let [here, there] = [value, known.value].map(|value| self.text(value));
                     let (readers, second) = match other == reader {
-                        true => (&[reader][..], "in another read"),
-                        false => (&[reader, other][..], "T2 found"),
+                        true => (&[reader][..], "in another read it"),
+                        false => (&[reader, other][..], "T2"),
                     };
                     let explanation = format!(
-                        "T1 found {here} in key {{key}} where {second} {there}, so that neither \
-                         list is a prefix of the other"
+                        "T1 found {here} in key {{key}} with no {there} before it, and {second} \
+                         found {there} with no {here} before it, so neither list is a prefix of \
+                         the other"
                     );
                     return Err(self.anomaly("incompatible-order", readers, &explanation));
                 }
@@ -448,10 +446,8 @@ impl<'a> KeyVersionAnalyser<'a> {
         let unfinished = self.order.last().map(|one| one.0).filter(|before| !before.is_last);
         let (name, writer, what) = match unfinished {
             Some(before) if before.transaction != write.transaction => {
-                let what = format!(
-                    "directly after {}, before the next append of",
-                    self.text(before.value)
-                );
+                let what =
+                    format!("after {}, in the midst of the appends of", self.text(before.value));
                 ("G0", before.transaction, what)
             }
             _ if write.rank != unfinished.map_or(0, |before| before.rank + 1) => {

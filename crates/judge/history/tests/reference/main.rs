@@ -11,6 +11,7 @@ mod formats;
 mod objects;
 mod stores;
 mod transactions;
+mod witnesses;
 mod workloads;
 
 use std::collections::BTreeMap;

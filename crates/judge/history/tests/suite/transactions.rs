@@ -5,7 +5,8 @@ mod recorded;
 
 use quorate_history::InitialValue;
 use quorate_history::transactions::{
-    IsolationLevel, Transaction, TransactionOutcome, TransactionStep, Transactions, Verdict, check,
+    IsolationCertificate, IsolationLevel, Transaction, TransactionOutcome, TransactionStep,
+    Transactions, Verdict, VisibleCommits, check, strongest, verify_certificate,
 };
 use quorate_history::{Limits, Value};
 
@@ -314,6 +315,103 @@ fn a_long_history_whose_elements_repeat_is_not_decided_below_strict_serializabil
         verdict_of(&serial(&texts), IsolationLevel::STRICT_SERIALIZABLE),
         Verdict::Violated(_)
     ));
+}
+
+#[test]
+fn an_append_is_called_lost_only_if_the_list_goes_on_without_it() {
+    let told = |reads: &[&str]| {
+        let all = serial(&[&["[:append 1 4]"], reads].concat());
+        let Verdict::Violated(anomaly) = verdict_of(&all, IsolationLevel::STRICT_SERIALIZABLE)
+        else {
+            panic!("{reads:?}")
+        };
+        anomaly.to_string()
+    };
+    assert!(told(&["[:append 1 5]", "[:r 1 [5]]"]).starts_with("lost-append"));
+    assert!(told(&["[:r 1 [4]]", "[:append 1 5]", "[:r 1 [5]]"]).starts_with("lost-append"));
+    assert!(told(&["[:r 1 []]"]).ends_with("a lost append or a stale read"));
+    assert!(!told(&["[:r 1 []]", "[:r 1 [4]]"]).contains("lost"));
+    assert!(!told(&["[:append 1 5]", "[:r 1 [5]]", "[:r 1 [5 4]]"]).contains("lost"));
+}
+
+#[test]
+fn an_order_of_writes_that_no_read_shows_comes_with_its_reason() {
+    let all = serial(&["[:w 1 1] [:w 2 1]", "[:w 1 2]", "[:r 2 1] [:r 1 1]"]);
+    let Verdict::Violated(anomaly) = verdict_of(&all, IsolationLevel::STRICT_SERIALIZABLE) else {
+        panic!()
+    };
+    assert_eq!(
+        anomaly.explanation,
+        "T3's 1 must be older than T1's 2 in key 1, because T3 completed before T1 was invoked. \
+         T1 completed before T2 was invoked; T2 read 1 from key 1, not T1's newer 2. So each comes \
+         before the next: T1, T2, T1"
+    );
+}
+
+#[test]
+fn an_order_of_writes_without_a_reason_is_only_supposed() {
+    // The readers of key 1 follow both writers of key 2, and the other way round.
+    let all = concurrent(&[
+        "[:w 1 1] [:w 3 1]",
+        "[:w 1 2] [:w 4 1]",
+        "[:w 2 1] [:w 5 1]",
+        "[:w 2 2] [:w 6 1]",
+        "[:r 1 1] [:r 5 1] [:r 6 1]",
+        "[:r 1 2] [:r 5 1] [:r 6 1]",
+        "[:r 2 1] [:r 3 1] [:r 4 1]",
+        "[:r 2 2] [:r 3 1] [:r 4 1]",
+    ]);
+    let Verdict::Violated(anomaly) = verdict_of(&all, IsolationLevel::SERIALIZABLE) else {
+        panic!()
+    };
+    assert!(anomaly.explanation.starts_with("Suppose that"), "{anomaly}");
+    assert!(anomaly.explanation.contains("T8") && anomaly.is_verified, "{anomaly}");
+}
+
+#[test]
+fn without_times_only_levels_that_keep_sessions_are_ranked() {
+    let mut all = serial(&["[:w 1 1]", "[:r 1 nil]"]);
+    all[1].process = Value::Int(0);
+    let all = Transactions::new(&all, false).expect("it is a history");
+    let top = IsolationLevel::SESSION_SERIALIZABLE;
+    let ranking = strongest(&all, top, &InitialValue::Default, Limits::NONE);
+    assert_eq!(ranking.holding, [IsolationLevel::SESSION_READ_COMMITTED]);
+    assert_eq!(ranking.next.map(|next| next.0), Some(IsolationLevel::SESSION_READ_ATOMIC));
+}
+
+#[test]
+fn no_certificate_proves_a_level_that_is_violated() {
+    let fractured = concurrent(&["[:w 1 1] [:w 2 1]", "[:r 1 1] [:r 2 nil]"]);
+    let all = Transactions::new(&fractured, false).expect("it is a history");
+    let (mut random, mut accepted) = (fastrand::Rng::with_seed(1), 0);
+    let mut numbers = || -> Vec<u32> {
+        (0..random.usize(..6)).map(|_| [0, 0, 1, 1, 2, u32::MAX][random.usize(..6)]).collect()
+    };
+    for _ in 0..3_000 {
+        use VisibleCommits::{Latest, Steps, Transactions};
+        for snapshots in [Latest, Transactions(numbers()), Steps(numbers())] {
+            let certificate = IsolationCertificate { order: numbers(), snapshots };
+            for level in IsolationLevel::ALL {
+                if verify_certificate(&all, level, &InitialValue::Default, &certificate).is_ok() {
+                    assert!(!level.implies(IsolationLevel::READ_ATOMIC), "{certificate:?}");
+                    accepted += 1;
+                }
+            }
+        }
+    }
+    assert!(accepted > 0);
+}
+
+#[test]
+fn twenty_operations_with_repeated_values_are_decided_for_sessions() {
+    // Process 0 reads 1 more often after its own 2 than 1 is written.
+    let mut texts = ["[:w 1 2]", "[:r 1 1]"].repeat(3);
+    texts.extend(["[:w 1 1]"; 2].into_iter().chain(["[:w 1 2]"; 12]));
+    let mut all = serial(&texts);
+    for (at, one) in (0..).zip(&mut all) {
+        one.process = Value::Int(if at < 6 { 0 } else { 1 + at % 4 });
+    }
+    assert!(matches!(verdict_of(&all, IsolationLevel::SESSION_SERIALIZABLE), Verdict::Violated(_)));
 }
 
 #[test]

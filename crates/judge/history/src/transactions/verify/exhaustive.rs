@@ -5,6 +5,8 @@
 //! Clement, "Seeing is believing", PODC 2017), so an order is abandoned at its first illegal
 //! commit.
 
+use rustc_hash::FxHashSet;
+
 use super::commit_order::verify_certificate;
 use crate::search::Limits;
 use crate::transactions::{
@@ -38,6 +40,9 @@ struct BruteForceCommitOrderSearch<'a> {
     /// reads from. `of_steps` holds that of each step.
     snapshots: Vec<u32>,
     of_steps: Vec<u32>,
+    /// The values of the registers, followed by the remaining transactions, after each serial order
+    /// that was tried.
+    visited: FxHashSet<Vec<u32>>,
 }
 
 /// `Ok` to continue the search, or `Err` to end it with the given outcome.
@@ -66,6 +71,7 @@ pub(crate) fn try_every_order(
         visible,
         snapshots,
         of_steps,
+        visited: FxHashSet::default(),
     };
     search.extend().err().unwrap_or(CommitOrderSearchOutcome::None)
 }
@@ -85,6 +91,21 @@ impl BruteForceCommitOrderSearch<'_> {
                 || verify_certificate(all, self.level, self.initial, &found).is_ok()
             {
                 return Err(CommitOrderSearchOutcome::Found(found));
+            }
+        }
+        if self.level.isolation == Isolation::Serializable && !all.has_lists() {
+            // What can follow a serial order depends only on the values that it leaves.
+            let mut state = [self.initial, &remaining].concat();
+            for access in self.order.iter().flat_map(|at| all.accesses_of(*at)) {
+                if let InternedMicroOp::Write { key, value } = *access {
+                    state[key as usize] = value;
+                }
+            }
+            if self.visited.len() * (4 * state.len() + 64) > self.limits.bytes {
+                self.visited.clear();
+            }
+            if !self.visited.insert(state) {
+                return Ok(());
             }
         }
         for &at in remaining.iter().filter(|at| all.outcome(**at) != TransactionOutcome::Aborted) {
