@@ -82,9 +82,9 @@ impl<'s> DepthFirstSearch<'s> {
             object,
             pending: UnlinearizedEventList::new(intervals),
             classes,
-            visited: VisitedConfigurations::default(),
+            visited: VisitedConfigurations::with_capacity(intervals.len().min(1024)),
             choices: Vec::new(),
-            frames: Vec::new(),
+            frames: Vec::with_capacity(intervals.len()),
             base: 0,
             explored: 0,
             failure: LinearizationFailurePoint::default(),
@@ -262,7 +262,8 @@ struct UnlinearizedEventList {
 
 impl UnlinearizedEventList {
     fn new(intervals: &[RealTimeInterval]) -> Self {
-        let mut events = vec![(0, 0, false)];
+        let mut events = Vec::with_capacity(2 * intervals.len() + 1);
+        events.push((0, 0, false));
         for (operation, span) in intervals.iter().enumerate() {
             if let Some(returned) = span.returned {
                 events.push((operation as u32, span.invoked, false));

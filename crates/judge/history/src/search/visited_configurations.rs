@@ -10,7 +10,6 @@ use super::specification::IndeterminateOperationClass;
 /// The set of visited configurations, each a key with the usage counts of the classes of
 /// indeterminate operations. A configuration is pruned if a visited one has the same key and no
 /// higher count.
-#[derive(Default)]
 pub(crate) struct VisitedConfigurations {
     arena: Vec<u32>,
     table: HashTable<VisitedConfigurationEntry>,
@@ -31,6 +30,12 @@ struct VisitedConfigurationEntry {
 const NONE: u32 = u32::MAX;
 
 impl VisitedConfigurations {
+    /// Makes room for `count` configurations. Shrinking runs many short searches.
+    pub(crate) fn with_capacity(count: usize) -> Self {
+        let (arena, used) = (Vec::with_capacity(8 * count), Vec::with_capacity(count));
+        Self { arena, table: HashTable::with_capacity(count), used }
+    }
+
     /// Records a search configuration as visited. Returns false if an earlier one with the same key
     /// had used no more indeterminate operations, so that this one can be pruned.
     pub(crate) fn insert(
