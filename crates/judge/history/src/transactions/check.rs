@@ -95,12 +95,18 @@ pub(super) fn check_with(
                 Err(reason) => Verdict::Defect(format!("in the order that was found, {reason}")),
             }
         }
-        Decision::Violated(seeds) => match checker.shrink_and_explain(all, &seeds) {
-            Verdict::Violated(anomaly) if initial.known().is_none() => {
-                discard_if_initial_guessed(all, anomaly)
+        Decision::Violated(seeds) => {
+            let is_guess = checker.guessed_reads(all);
+            let mut steps = seeds.iter().flat_map(|at| all.steps(*at)).chain(0..all.accesses.len());
+            match steps.find(|step| is_guess(*step)).filter(|_| !checker.is_violated(all)) {
+                None => checker.shrink_and_explain(all, &seeds),
+                Some(step) => Verdict::Undecided(format!(
+                    "there is an anomaly, unless key {} initially had a value that is written \
+                     later; give the initial value with --initial",
+                    format_value(&all.key(all.accesses[step].key()))
+                )),
             }
-            verdict => verdict,
-        },
+        }
         Decision::Stopped(stop_reason) => Verdict::Stopped(stop_reason),
         Decision::DuplicateWrite(key, value) => Verdict::Undecided(format!(
             "{} was written to key {} more than once, so it is ambiguous which write was read; \
@@ -123,26 +129,6 @@ pub fn verify_certificate(
     certificate: &IsolationCertificate,
 ) -> Result<(), String> {
     verify::verify_certificate(all, level, &all.initial(initial), certificate)
-}
-
-/// Downgrades an anomaly to undecided if it involves a read of a register whose initial value was
-/// guessed.
-fn discard_if_initial_guessed(all: &Transactions, anomaly: Anomaly) -> Verdict {
-    let certain = all.first_unwritten(false);
-    let mut accesses = anomaly.transactions.iter().flat_map(|at| all.accesses_of(*at));
-    let is_guessed = |one: &&InternedMicroOp| match one {
-        InternedMicroOp::Read { key, .. } => certain[*key as usize] == NONE,
-        _ => false,
-    };
-    match accesses.find(is_guessed) {
-        None => Verdict::Violated(anomaly),
-        Some(read) => Verdict::Undecided(format!(
-            "there is an anomaly ({}), unless key {} initially had a value that is written later; \
-             give the initial value with --initial",
-            anomaly.name,
-            format_value(&all.key(read.key()))
-        )),
-    }
 }
 
 /// A verdict that is not yet verified.
@@ -254,8 +240,24 @@ impl IsolationChecker<'_> {
         }
     }
 
+    /// Returns a test for the steps that read a register whose initial value can only be guessed.
+    fn guessed_reads(self, all: &Transactions) -> impl Fn(usize) -> bool {
+        let certain = self.initial.known().is_none().then(|| all.first_unwritten(false));
+        move |step| match (all.accesses[step], &certain) {
+            (InternedMicroOp::Read { key, .. }, Some(certain)) => certain[key as usize] == NONE,
+            _ => false,
+        }
+    }
+
+    /// Returns whether the level is violated, whatever the unknown initial values are.
     fn is_violated(self, all: &Transactions) -> bool {
-        !self.limits.is_past_deadline() && matches!(self.decide(all), Decision::Violated(_))
+        let is_guess = self.guessed_reads(all);
+        let certain =
+            self.initial.known().is_none().then(|| {
+                all.restricted(&all.indices().collect::<Vec<_>>(), |step| !is_guess(step))
+            });
+        !self.limits.is_past_deadline()
+            && matches!(self.decide(certain.as_ref().unwrap_or(all)), Decision::Violated(_))
     }
 
     /// Shrinks a violation to a minimal set of transactions and steps, explains it and verifies it.

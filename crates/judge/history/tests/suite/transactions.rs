@@ -369,6 +369,19 @@ fn an_order_of_writes_without_a_reason_is_only_supposed() {
 }
 
 #[test]
+fn a_witness_keeps_the_read_that_shows_an_unknown_initial_value() {
+    let all = serial(&["[:r 1 7]", "[:w 1 1]", "[:w 1 2]", "[:r 1 1]"]);
+    let verdict =
+        |all| verdict_from(all, IsolationLevel::STRICT_SERIALIZABLE, &InitialValue::Unknown);
+    let Verdict::Violated(anomaly) = verdict(&all) else { panic!() };
+    assert!(matches!(
+        verdict_from(&anomaly.witness, anomaly.violated_level, &InitialValue::Unknown),
+        Verdict::Violated(_)
+    ));
+    assert!(matches!(verdict(&all[1..]), Verdict::Undecided(_)));
+}
+
+#[test]
 fn without_times_only_levels_that_keep_sessions_are_ranked() {
     let mut all = serial(&["[:w 1 1]", "[:r 1 nil]"]);
     all[1].process = Value::Int(0);
