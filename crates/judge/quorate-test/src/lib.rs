@@ -68,15 +68,8 @@ const EXAMPLES: &[CommandExamples] = &[
     ),
 ];
 
-/// The options that `-h` shows.
+/// The options that `drive -h` shows.
 const SHORT_HELP_OPTIONS: &[&str] = &[
-    "files",
-    "consistency",
-    "model",
-    "initial",
-    "map",
-    "witness",
-    "quiet",
     "command",
     "workload",
     "nodes",
