@@ -9,6 +9,7 @@ use crate::linearizability::operations_by_key;
 use crate::query::HistoryQuery;
 use crate::recording::{Content, Recording};
 use crate::transactions::{self, IsolationCertificate, Transactions, VisibleCommits};
+use crate::vacuity_and_coverage::vacuity_reason;
 use crate::{sequential, verify};
 
 const SCHEMA: &str = "quorate/certificate";
@@ -110,6 +111,16 @@ impl Certificate {
                 != Some(level.level())
         {
             return Err(format!("it is about the model {} at {}", self.object, self.level));
+        }
+        // The evidence must not say more than the whole history does.
+        if let Some(why) = vacuity_reason(&recording.content) {
+            return Err(why);
+        }
+        if !holds
+            && !recording.source.ties.is_empty()
+            && query.check(recording).is_ok_and(|it| it.outcome.word() != self.verdict)
+        {
+            return Err("equal times leave its order open".into());
         }
         let reduced;
         let (all, initial) = match &recording.content {

@@ -225,6 +225,12 @@ impl Pairing {
         }
         match kind {
             EventType::Ok => (one.returned, one.call.output) = (Some(position), Some(value)),
+            EventType::Info if value != Value::Nil && value != one.call.input => {
+                return refuse(format!(
+                    "this has {value}, but line {} has {}",
+                    one.line, one.call.input
+                ));
+            }
             EventType::Info => _ = self.crashed.insert(process),
             _ => {}
         }

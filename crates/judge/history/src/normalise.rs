@@ -1,5 +1,7 @@
 //! Checks that operations fit their object, and gives them the form that its model takes.
 
+use std::collections::BTreeMap;
+
 use crate::event::HistoryError;
 use crate::history::{History, Operation, OperationCall, REFUSED_CAS, pair_events};
 use crate::object_type::{InitialValue, ObjectType};
@@ -67,6 +69,20 @@ impl History {
             simplify(object, &mut one.call);
             if has_texts { check_texts(&one.call) } else { Ok(()) }
         })?;
+        let sizes = self.all().filter_map(|one| one.call.input.as_int()).map(i64::saturating_abs);
+        let start = initial.known().and_then(Value::as_int).map_or(0, i64::saturating_abs);
+        let total = sizes.fold(start, i64::saturating_add);
+        match object {
+            ObjectType::Counter | ObjectType::FetchAndAdd | ObjectType::Semaphore
+                if total == i64::MAX =>
+            {
+                return Err(HistoryError::new(1, "these sums may not fit into 64 bits: add less"));
+            }
+            ObjectType::OwnedLock | ObjectType::ReentrantLock if source.lacks_sessions => {
+                return Err(HistoryError::new(1, "a lock with an owner needs the field process"));
+            }
+            _ => {}
+        }
         self.expand_drains(initial.known().and_then(Value::as_list).map_or(0, <[Value]>::len));
         Ok(self)
     }
@@ -135,7 +151,12 @@ impl History {
             returned: one.returned.map(moved),
             ..one
         };
-        let puts = self.operations.iter().filter(|one| one.call.name == "enqueue").count();
+        // The first drain of a key that never returns can do all that later ones can.
+        let mut puts = BTreeMap::new();
+        for one in &self.operations {
+            *puts.entry(one.key.clone()).or_insert(initial_count) +=
+                usize::from(one.call.name == "enqueue");
+        }
         let expand = |mut one: Operation| {
             let is_ordered = in_order(&one).is_some();
             one = renumbered(one);
@@ -147,7 +168,7 @@ impl History {
                     all.into_iter().chain([Value::Nil]).map(Some).collect()
                 }
                 // The drain's result is unknown, so it may have removed any number of elements.
-                _ => vec![None; initial_count + puts],
+                _ => vec![None; puts.remove(&one.key).unwrap_or(0)],
             };
             let take = |(at, output): (u32, Option<Value>)| {
                 let invoked = if is_ordered { one.invoked + 2 * at } else { one.invoked };

@@ -13,7 +13,7 @@ use crate::parse::{FieldMap, HistoryFormat};
 use crate::recording::{Content, Recording};
 use crate::search::Limits;
 use crate::sequential;
-use crate::transactions::{self, IsolationLevel, Ranking, Transactions};
+use crate::transactions::{self, Anomaly, IsolationLevel, Precedence, Ranking, Transactions};
 use crate::vacuity_and_coverage::{
     OperationCounts, unchecked_aspects, unwritten_value, vacuity_reason,
 };
@@ -45,6 +45,32 @@ impl Default for HistoryQuery {
 }
 
 impl Answer {
+    /// Returns true if its violation may need a precedence that equal times do not give.
+    fn rests_on_tie(&self, recording: &Recording) -> bool {
+        let (Outcome::Violated(violation), source) = (&self.outcome, &recording.source) else {
+            return false;
+        };
+        self.consistency.has_real_time()
+            && match violation {
+                Violation::Anomaly(Anomaly { violated_level, witness, .. }) => {
+                    violated_level.precedence == Precedence::RealTime
+                        && source.has_tie(
+                            witness.iter().map(|it| (&it.process, it.invoked, it.returned)),
+                        )
+                }
+                Violation::Operations(witness, _) => {
+                    let is_enough = matches!(
+                        witness.minimality,
+                        WitnessMinimality::Minimal | WitnessMinimality::Sufficient
+                    );
+                    let used = recording.operations().iter().enumerate().filter(|(at, _)| {
+                        !is_enough || witness.operations.binary_search(at).is_ok()
+                    });
+                    source.has_tie(used.map(|(_, it)| (&it.process, it.invoked, it.returned)))
+                }
+            }
+    }
+
     fn new(consistency: ConsistencyModel, outcome: Outcome) -> Self {
         Self {
             outcome,
@@ -89,6 +115,11 @@ impl HistoryQuery {
             }
             (_, Content::Operations(history)) => self.check_linearizable(history, recording),
         };
+        if answer.rests_on_tie(recording) {
+            let why = "it depends on the order of operations with equal times: record finer ones, \
+                or let all that touch be concurrent with --map client=";
+            (answer.outcome, answer.weaker) = (Outcome::Inconclusive(Undecided(why.into())), None);
+        }
         answer.unchecked = unchecked_aspects(recording);
         match answer.outcome {
             Outcome::Violated(_) if self.initial == InitialValue::Default => {
@@ -212,15 +243,17 @@ impl HistoryQuery {
 
     fn check_linearizable(&self, history: &History, recording: &Recording) -> Answer {
         // A growing vector briefly has both its old and its new memory.
-        let limits =
-            Limits { bytes: self.limits.bytes.saturating_sub(recording.bytes) / 2, ..self.limits };
+        let limits = Limits {
+            bytes: self.limits.bytes.saturating_sub(recording.bytes) / 2,
+            shrinks: self.limits.shrinks || !recording.source.ties.is_empty(),
+            ..self.limits
+        };
         let result = check_with_initial_values(history, |_| self.initial.clone(), limits);
         let outcome = match (result.defect, result.verdict) {
             (Some(why), _) => Outcome::Inconclusive(Defect(why)),
             (_, Verdict::Holds) => Outcome::Holds(Proof::Orders(result.orders)),
             (_, Verdict::Inconclusive(why)) => Outcome::Inconclusive(Stopped(why)),
-            (_, Verdict::Violated(witness)) => match self.other_reading(history, recording, limits)
-            {
+            (_, Verdict::Violated(witness)) => match self.other_reading(history, limits) {
                 Some(why) => Outcome::Inconclusive(Undecided(why.into())),
                 None => {
                     let reason = witness.reason(history, &self.initial);
@@ -235,23 +268,13 @@ impl HistoryQuery {
     }
 
     /// Says why a violation does not count, if it rests on what nobody has said.
-    fn other_reading(
-        &self,
-        history: &History,
-        recording: &Recording,
-        limits: Limits,
-    ) -> Option<&'static str> {
+    fn other_reading(&self, history: &History, limits: Limits) -> Option<&'static str> {
         let adds = |is: fn(&Value) -> bool| {
             history
                 .all()
                 .any(|one| one.call.name == "add" && one.call.output.as_ref().is_some_and(is))
         };
         let (object, why) = match history.object {
-            ObjectType::OwnedLock | ObjectType::ReentrantLock
-                if recording.source.has_split_sessions =>
-            {
-                return Some("equal times hide who owns the lock: record events, or finer times");
-            }
             _ if self.object.is_some() => return None,
             ObjectType::Lock | ObjectType::FencedLock => (
                 ObjectType::ReentrantLock,

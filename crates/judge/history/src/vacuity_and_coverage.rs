@@ -79,12 +79,7 @@ pub(crate) fn unchecked_aspects(recording: &Recording) -> Vec<String> {
             all.committed_read_kinds().1.then(|| "reads without a recorded result".into()),
         ),
     };
-    all.extend(
-        recording
-            .source
-            .has_split_sessions
-            .then(|| "the order of a client's operations whose times touch".into()),
-    );
+    all.extend(recording.source.lacks_sessions.then(|| "sessions (no process is named)".into()));
     all
 }
 
@@ -125,8 +120,10 @@ fn unchecked_results(history: &History) -> Vec<String> {
         _ => {}
     }
     let is_unchecked = |one: &&Operation| {
-        let is_informative =
-            |answer: &Value| !is_acknowledgement(answer) && *answer != one.call.input;
+        let is_informative = |answer: &Value| {
+            !is_acknowledgement(answer) && *answer != one.call.input
+                || one.call.name == "write" && *answer == Value::Bool(true)
+        };
         matches!(
             &*one.call.name,
             "write" | "append" | "enqueue" | "push" | "add" | "remove" | "acquire" | "release"
@@ -143,7 +140,10 @@ fn unchecked_results(history: &History) -> Vec<String> {
         }
     };
     let answers = all.iter().filter(is_unchecked).map(|one| format!("results of {}", name(one)));
-    answers.collect::<BTreeSet<String>>().into_iter().collect()
+    let is_empty = |one: &Operation| one.call.written().and_then(Value::as_name) == Some("");
+    let empty = (object == ObjectType::Kv && all.iter().any(is_empty))
+        .then(|| "whether an empty key is missing".into());
+    answers.chain(empty).collect::<BTreeSet<String>>().into_iter().collect()
 }
 
 /// The numbers of operations in a history, by outcome.

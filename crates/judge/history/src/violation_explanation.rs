@@ -69,7 +69,9 @@ impl ViolationExplainer<'_> {
     /// Explains a read of a value whose write had not been invoked when the read completed.
     fn explain_unwritten_value(&self, one: &Operation) -> Option<String> {
         let object = self.history.object;
-        let returned = one.returned?;
+        // A string may be made of several appends.
+        let returned =
+            one.returned.filter(|_| self.history.all().all(|it| it.call.name != "append"))?;
         for (key, value) in observed_values(object, one) {
             let text = short(value);
             let wrote = |other: &&Operation| written_values(other).contains(&(key, value));
@@ -169,7 +171,9 @@ impl ViolationExplainer<'_> {
                 (ObjectType::Queue, _) if is(one, "dequeue") => {
                     let mut others = all.iter().filter(|other| is_other(other));
                     others.all(|other| before(put, other)).then(|| {
-                        format!("{value} of line {line} was enqueued earlier and not dequeued")
+                        format!(
+                            "{value} of line {line} was enqueued earlier and not dequeued first"
+                        )
                     })
                 }
                 _ => None,

@@ -1,11 +1,11 @@
 //! Writes a violation as a small history that is violated by itself.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::answer::{Answer, Outcome, Violation};
 use crate::history::{History, Operation, OperationCall, REFUSED_CAS};
-use crate::linearizability::{ViolationWitness, WitnessMinimality, quick_xplain};
+use crate::linearizability::{ViolationWitness, WitnessMinimality};
 use crate::object_type::ObjectType;
 use crate::parse::{FieldMap, HistoryFormat};
 use crate::query::HistoryQuery;
@@ -15,7 +15,7 @@ use crate::transactions::{Transaction, TransactionOutcome, TransactionStep};
 use crate::value::Value;
 use crate::value_shapes::{observed_values, written_values};
 
-/// The time for leaving out the operations of a workload that its violation does not need.
+/// The time for leaving out the operations that a violation does not need.
 const SHRINK_TIME: Duration = Duration::from_secs(3);
 
 impl HistoryQuery {
@@ -29,88 +29,145 @@ impl HistoryQuery {
         else {
             return None;
         };
-        let texts = match (violation, &recording.content) {
-            (Violation::Anomaly(anomaly), _) if !format.has_real_time() => {
-                vec![dbcop(&anomaly.witness)]
-            }
+        let text = match (violation, &recording.content) {
+            (Violation::Anomaly(anomaly), _) if !format.has_real_time() => dbcop(&anomaly.witness),
             (Violation::Anomaly(anomaly), Content::Transactions(_)) => {
-                vec![events(&operations(&anomaly.witness), format)]
+                events(&operations(&anomaly.witness), format)
             }
-            (Violation::Anomaly(anomaly), Content::Operations(history)) => {
-                vec![events(
-                    &history.only(|one| anomaly.witness.iter().any(|it| it.invoked == one.invoked)),
-                    format,
-                )]
-            }
+            (Violation::Anomaly(anomaly), Content::Operations(history)) => events(
+                &history.only(|one| anomaly.witness.iter().any(|it| it.invoked == one.invoked)),
+                format,
+            ),
             (Violation::Operations(_, reason), Content::Operations(history))
                 if history.object.invariant().is_some() =>
             {
-                vec![events(&self.shrunk(history, reason), format)]
+                let is_same = |part: &History| {
+                    self.check_workload(part).to_string() == *reason
+                        && self.is_violated(&events(part, format), self.object)
+                };
+                events(&history.shrunk(|_| false, is_same), format)
             }
             (Violation::Operations(witness, _), Content::Operations(history)) => {
-                candidates(history, witness).iter().map(|it| events(it, format)).collect()
+                events(&self.with_causes(history, witness, format), format)
             }
             (Violation::Operations(..), Content::Transactions(_)) => return None,
         };
-        let (object, limits) = (Some(recording.object()), Limits { shrinks: false, ..self.limits });
-        let again = Self { format: None, map: FieldMap::default(), object, limits, ..self.clone() };
-        texts.into_iter().find(|text| {
-            let answer = again.read(text.as_bytes()).ok().and_then(|it| again.check(&it).ok());
-            answer.is_some_and(|it| matches!(it.outcome, Outcome::Violated(_)))
-        })
+        self.is_violated(&text, Some(recording.object())).then_some(text)
     }
 
-    /// Returns few operations of a workload that are violated for the very same reason. Where that
-    /// says what did not happen, leaving out operations keeps it true.
-    fn shrunk(&self, history: &History, reason: &str) -> History {
-        let only = |kept: &[u32]| {
-            let kept: rustc_hash::FxHashSet<_> = kept.iter().collect();
-            history.only(|one| kept.contains(&one.invoked))
-        };
-        let (started, all) = (Instant::now(), Vec::from_iter(history.all().map(|one| one.invoked)));
-        let mut smallest = all.clone();
-        let mut is_same = |kept: &[u32]| {
-            let is_same = started.elapsed() < SHRINK_TIME
-                && self.check_workload(&only(kept)).to_string() == reason;
-            if is_same && kept.len() < smallest.len() {
-                smallest = kept.into();
-            }
-            is_same
-        };
-        let found = quick_xplain(&mut is_same, &mut Vec::new(), false, &all);
-        is_same(&found);
-        only(&smallest)
+    fn is_violated(&self, text: &str, object: Option<ObjectType>) -> bool {
+        let limits = Limits { shrinks: false, ..self.limits };
+        let again = Self { format: None, map: FieldMap::default(), object, limits, ..self.clone() };
+        let answer = again.read(text.as_bytes()).ok().and_then(|it| again.check(&it).ok());
+        answer.is_some_and(|it| matches!(it.outcome, Outcome::Violated(_)))
     }
+
+    /// Returns the operations that were shown, and as many others as make all but the last legal.
+    fn with_causes(
+        &self,
+        history: &History,
+        witness: &ViolationWitness,
+        format: HistoryFormat,
+    ) -> History {
+        let shown = Vec::from_iter(witness.operations.iter().map(|at| &history.operations[*at]));
+        let is_enough = witness.minimality != WitnessMinimality::RecentOnly;
+        let last = shown.iter().filter_map(|one| one.returned).max();
+        let whole = history.only(|one| {
+            one.key == witness.key
+                && (last.is_none_or(|last| one.invoked < last)
+                    || element(history.object, one).is_some())
+        });
+        // A value without its writer would look as if it came from nowhere.
+        let writers =
+            shown.iter().flat_map(|one| observed_values(history.object, one)).filter_map(|seen| {
+                let writes = |one: &&Operation| written_values(one).contains(&seen);
+                shown
+                    .iter()
+                    .copied()
+                    .chain(whole.operations.iter().rev())
+                    .chain(&whole.failed)
+                    .find(writes)
+            });
+        let needed: BTreeSet<u32> =
+            writers.chain(shown.iter().copied()).map(|one| one.invoked).collect();
+        let is_needed = |one: &Operation| {
+            if is_enough {
+                needed.contains(&one.invoked)
+            } else {
+                element(history.object, one).is_none() && !one.call.is_read()
+            }
+        };
+        let is_violated = |part: &History| self.is_violated(&events(part, format), self.object);
+        let fails_earlier = |part: &History| {
+            let mut earlier = part.clone();
+            for one in earlier.operations.iter_mut().filter(|one| one.returned >= last) {
+                (one.returned, one.call.output) = (None, None);
+            }
+            self.is_violated(&events(&earlier, format), Some(history.object))
+        };
+        let is_first = !fails_earlier(&whole);
+        whole.shrunk(is_needed, |part| is_violated(part) && !(is_first && fails_earlier(part)))
+    }
+}
+
+/// Returns the element of a container that an operation is about.
+fn element(object: ObjectType, one: &Operation) -> Option<&Value> {
+    use ObjectType::{Bag, Broadcast, GSet, Queue, Set, Stack};
+    let is_of_one = matches!(object, Bag | Broadcast | GSet | Queue | Set | Stack)
+        && !one.call.name.ends_with("read");
+    [&one.call.input].into_iter().chain(&one.call.output).find(|it| is_of_one && **it != Value::Nil)
 }
 
 impl History {
+    /// Returns some operations. A set that is read loses the elements that only others are about.
     fn only(&self, is_kept: impl Fn(&Operation) -> bool) -> Self {
-        let kept = |all: &[Operation]| all.iter().filter(|one| is_kept(one)).cloned().collect();
+        let elements = |side: bool| {
+            BTreeSet::from_iter(
+                self.all()
+                    .filter(|one| is_kept(one) == side)
+                    .filter_map(|one| Some((&one.key, element(self.object, one)?))),
+            )
+        };
+        let gone = &elements(false) - &elements(true);
+        let cut = |one: &Operation| {
+            let mut call = one.call.clone();
+            if let (true, Some(Value::List(all) | Value::Set(all))) =
+                (one.call.name.ends_with("read"), &mut call.output)
+            {
+                all.retain(|value| !gone.contains(&(&one.key, value)));
+            }
+            Operation { call, ..one.clone() }
+        };
+        let kept = |all: &[Operation]| all.iter().filter(|one| is_kept(one)).map(cut).collect();
         Self { object: self.object, operations: kept(&self.operations), failed: kept(&self.failed) }
     }
-}
 
-/// Returns the operations that were shown with a writer of each value that they saw, if they are
-/// enough. Then returns all of their key up to the violation.
-fn candidates(history: &History, witness: &ViolationWitness) -> Vec<History> {
-    let mut shown: Vec<&Operation> =
-        witness.operations.iter().map(|at| &history.operations[*at]).collect();
-    let last =
-        witness.first_failure.and_then(|at| history.operations[at].returned).unwrap_or(u32::MAX);
-    for reader in shown.clone() {
-        for seen in observed_values(history.object, reader) {
-            let writes = |one: &&Operation| {
-                Some(one.invoked) < reader.returned && written_values(one).contains(&seen)
-            };
-            let writer = history.failed.iter().chain(&history.operations).rfind(writes);
-            shown.extend(writer.filter(|_| !shown.iter().any(writes)));
+    /// Leaves out operations for as long as the rest `is_same`, by delta debugging (Zeller and
+    /// Hildebrandt 2002). Those about one element go together.
+    fn shrunk(
+        &self,
+        is_needed: impl Fn(&Operation) -> bool,
+        is_same: impl Fn(&Self) -> bool,
+    ) -> Self {
+        let unit = |one: &Operation| element(self.object, one).cloned().ok_or(one.invoked);
+        let part = |units: &[_]| {
+            self.only(|one| is_needed(one) || units.binary_search(&unit(one)).is_ok())
+        };
+        let mut units = Vec::from_iter(BTreeSet::from_iter(self.all().map(unit)));
+        let (started, mut width, mut at) = (Instant::now(), units.len(), 0);
+        while width > 0 && started.elapsed() < SHRINK_TIME {
+            let fewer = [&units[..at], &units[units.len().min(at + width)..]].concat();
+            if is_same(&part(&fewer)) {
+                units = fewer
+            } else {
+                at += width
+            }
+            if at >= units.len() {
+                (width, at) = (width / 2, 0);
+            }
         }
+        part(&units)
     }
-    let few = history.only(|one| shown.iter().any(|it| std::ptr::eq(*it, one)));
-    let few = (witness.minimality != WitnessMinimality::RecentOnly).then_some(few);
-    few.into_iter()
-        .chain([history.only(|one| one.key == witness.key && one.invoked < last)])
-        .collect()
 }
 
 /// Returns the name, the key and the value of each step whose value is known.
@@ -161,7 +218,7 @@ fn events(history: &History, format: HistoryFormat) -> String {
     let has_sums = matches!(history.object, ObjectType::Counter | ObjectType::FetchAndAdd);
     let (mut lines, mut invoked) = (Vec::new(), None);
     for (at, one @ Operation { call, .. }) in history.all().enumerate() {
-        // The dequeues of one drain may overlap, and a session that was split has a made-up name.
+        // The dequeues of one drain may overlap, and a name that was made up is no EDN.
         let process = match &one.process {
             name if invoked.replace(one.invoked) == Some(one.invoked) => {
                 Value::Text(format!("{name}/{at}"))
@@ -170,7 +227,11 @@ fn events(history: &History, format: HistoryFormat) -> String {
             name => name.clone(),
         };
         let mut add = |position: u32, kind: &str, field: &str, value: &Value| {
-            let name = word(if call.name == REFUSED_CAS { "cas" } else { &call.name });
+            let name = word(match &*call.name {
+                REFUSED_CAS => "cas",
+                "add" if has_sums => "increment",
+                name => name,
+            });
             let fields = [
                 ("process", Some(&process)),
                 ("type", Some(&word(kind))),

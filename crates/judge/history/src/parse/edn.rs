@@ -360,13 +360,30 @@ fn atom(word: &str, at: usize) -> Result<Value, SyntaxError> {
         ":" => return Err(SyntaxError::new(at, "a keyword needs a name after its colon")),
         _ => match word.strip_prefix(':') {
             Some(name) => Value::Keyword(intern_name(name)),
-            None => integer(word).map_or_else(|| Value::Symbol(word.into()), Value::Int),
+            None => number(word).unwrap_or_else(|| Value::Symbol(word.into())),
         },
     })
 }
 
-fn integer(word: &str) -> Option<i64> {
-    word.strip_suffix('N').unwrap_or(word).parse().ok()
+/// Parses a decimal number exactly. Equal numbers get equal values, however they are written.
+pub(super) fn number(word: &str) -> Option<Value> {
+    if let Ok(number) = word.parse() {
+        return Some(Value::Int(number));
+    }
+    let word = word.trim_end_matches(['N', 'M']);
+    let (mantissa, exponent) = word.split_once(['e', 'E']).unwrap_or((word, "0"));
+    let (sign, mantissa) = mantissa.strip_prefix('-').map_or(("", mantissa), |rest| ("-", rest));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let exponent = exponent.parse::<i8>().ok().filter(|_| !whole.is_empty())?;
+    let zeros = "0".repeat(exponent.unsigned_abs().into());
+    let digits = Some([&zeros, whole, fraction, &zeros].concat())
+        .filter(|it| it.bytes().all(|byte| byte.is_ascii_digit()))?;
+    let (whole, fraction) =
+        digits.split_at((zeros.len() + whole.len()).checked_add_signed(exponent.into())?);
+    let text =
+        format!("{sign}{:0>1}.{}", whole.trim_start_matches('0'), fraction.trim_end_matches('0'));
+    let text = text.trim_end_matches('.');
+    Some(text.parse().map_or_else(|_| Value::Symbol(text.into()), Value::Int))
 }
 
 impl FromStr for Value {

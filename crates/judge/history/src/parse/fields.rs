@@ -75,7 +75,7 @@ fn has_both(name: &str) -> bool {
     matches!(
         name,
         "cas" | "add" | "remove" | "contains" | "txn" | "echo" | "send" | "poll" | "final-poll"
-    )
+    ) || matches!(name, "assign" | "subscribe" | "commit-offsets" | "list-committed-offsets")
 }
 
 fn missing(what: &str, field: &str) -> String {
@@ -92,6 +92,7 @@ pub(super) struct Interpreter<'a> {
     known: [Option<Value>; Field::VersionRead as usize + 1],
     unknown: Vec<(String, Value)>,
     is_porcupine: bool,
+    has_dates: Option<bool>,
     /// For each field that all lines have or none: whether the first has it, and that line.
     presence: [Option<(bool, u32)>; Field::VersionRead as usize + 1],
     /// The first value of each unknown field of an invocation.
@@ -116,6 +117,7 @@ impl<'a> Interpreter<'a> {
             known,
             unknown,
             is_porcupine,
+            has_dates: None,
             presence,
             first_values,
             latest,
@@ -164,9 +166,9 @@ impl<'a> Interpreter<'a> {
                 HistoryError::new(line, missing("unlike others, this line", "result")).into()
             );
         }
-        let needs_real_time = self.query.consistency.unwrap_or_default().has_real_time();
-        let rules = intervals::Rules { needs_real_time, may_overlap: self.is_porcupine };
-        self.source.has_split_sessions = intervals::emit(self.records, rules, self.sink)?;
+        self.source.lacks_sessions =
+            matches!(self.presence[Field::Process as usize], Some((false, _)));
+        intervals::emit(self.records, self.is_porcupine, &mut self.source, self.sink)?;
         Ok(self.source)
     }
 
@@ -190,10 +192,11 @@ impl<'a> Interpreter<'a> {
             self.unknown.extend((!is_part || value != Value::Nil).then(|| (name.into(), value)));
             return Ok(());
         };
-        let value = map.word(field, &value).cloned().unwrap_or(value);
+        let value =
+            map.word(field, &value).filter(|_| field != Field::Result).cloned().unwrap_or(value);
         match self.known[field as usize].replace(value) {
             None => Ok(()),
-            Some(_) => Err(format!("{name} is given twice: leave one out with --map NAME=")),
+            Some(_) => Err(format!("{name} gives a field again: leave one out with --map NAME=")),
         }
     }
 
@@ -215,6 +218,12 @@ impl<'a> Interpreter<'a> {
             (false, line) if has => Err(missing(&format!("unlike this one, line {line}"), name)),
             _ => Ok(()),
         }
+    }
+
+    fn time(&mut self, value: &Value, name: &str) -> Result<Time, String> {
+        let (time, is_date) = (time(value, name)?, matches!(value, Value::Text(_)));
+        let is_alike = name == "index" || *self.has_dates.get_or_insert(is_date) == is_date;
+        is_alike.then_some(time).ok_or_else(|| "dates and numbers are mixed: take one kind".into())
     }
 
     /// Refuses the fields of the other form.
@@ -310,6 +319,18 @@ impl<'a> Interpreter<'a> {
 
     /// Returns the result of an operation that is `ok`. Without a field of its own it is the value.
     fn result(&mut self, name: &str) -> Result<Value, String> {
+        let result = self.written_result(name)?;
+        // A rule for the answers of cas must not change a value that is read or written.
+        let is_data = has_no_argument(name) || is_plain_write(name);
+        let word = self
+            .query
+            .map
+            .word(Field::Result, &result)
+            .filter(|it| !is_data || !matches!(it, Value::Bool(_)));
+        Ok(word.cloned().unwrap_or(result))
+    }
+
+    fn written_result(&mut self, name: &str) -> Result<Value, String> {
         if let Some(result) = self.take(Field::Result) {
             return Ok(result);
         } else if is_plain_write(name) || name == "delete" {
@@ -344,7 +365,8 @@ impl<'a> Interpreter<'a> {
         {
             let Some(now) = self.take(field).filter(|it| *it != Value::Nil) else { continue };
             // Two invocations may change places, and so may two completions: no precedence changes.
-            let (now, side) = (Some(time(&now, name)?), usize::from(kind != EventType::Invoke));
+            let (now, side) =
+                (Some(self.time(&now, name)?), usize::from(kind != EventType::Invoke));
             self.latest[side][at] = now.max(self.latest[side][at]);
             if self.latest[1 - side][at] > now {
                 return Err(format!(
@@ -367,6 +389,11 @@ impl<'a> Interpreter<'a> {
                 return Err("value and result differ: leave out one of them".into());
             }
             EventType::Ok => self.result(&event.name)?,
+            // Jepsen may write a keyword such as :timed-out here.
+            EventType::Info if is_plain_write(&event.name) => self
+                .take(Field::Value)
+                .filter(|it| !matches!(it, Value::Keyword(_)))
+                .unwrap_or(Value::Nil),
             EventType::Fail | EventType::Info => Value::Nil,
         };
         Ok(event)
@@ -389,9 +416,10 @@ impl<'a> Interpreter<'a> {
         {
             self.check_uniform(field, name)?;
         }
-        let start = time(&self.take(Field::Start).unwrap_or(Value::Nil), "start")?;
+        let start = self.take(Field::Start).unwrap_or(Value::Nil);
+        let start = self.time(&start, "start")?;
         let end = self.take(Field::End).ok_or_else(|| missing("the record", "end"))?;
-        let end = (end != Value::Nil).then(|| time(&end, "end")).transpose()?;
+        let end = (end != Value::Nil).then(|| self.time(&end, "end")).transpose()?;
         if end.is_some_and(|end| end < start) {
             return Err("the operation ends before it starts: if it never ended, write null, or \
                 add a rule such as --map end:0=null"
@@ -403,6 +431,9 @@ impl<'a> Interpreter<'a> {
         let (name, value) = (completion.name.clone(), self.known[Field::Value as usize].clone());
         completion.kind = self.status(&name, end.is_some())?;
         if completion.kind == EventType::Ok {
+            if !has_result && matches!(&*name, "echo" | "send" | "poll" | "final-poll") {
+                return Err(missing(&format!("this {name}"), "result"));
+            }
             completion.value = self.result(&name)?;
         }
         // Go has no absent fields, so porcupine's reads have an empty argument.
@@ -464,6 +495,9 @@ impl<'a> Interpreter<'a> {
         self.source.has_versions = true;
         let is_put = completion.name == "put";
         let version = self.take(if is_put { Field::Version } else { Field::VersionRead });
+        if is_put && self.take(Field::VersionRead) > Some(Value::Int(0)) {
+            self.source.unread.insert("Output.Version of a put".into());
+        }
         let version = version.and_then(|it| it.as_int()?.checked_add(is_put.into()));
         let version =
             Value::Int(version.ok_or("Input.Version and Output.Version must be integers")?);
@@ -473,6 +507,8 @@ impl<'a> Interpreter<'a> {
         ]);
         if is_put {
             argument.clone_from(&completion.value);
+        } else if completion.kind != EventType::Ok {
+            completion.value = Value::Nil;
         }
         Ok(())
     }

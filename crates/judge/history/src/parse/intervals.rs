@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::Sink;
+use super::{Sink, Source};
 use crate::event::{EventType, HistoryError, HistoryEvent, ReadError};
 use crate::value::Value;
 
 /// A time in units of 10⁻¹⁸ of the file's own unit. A float would make close times equal.
 pub(super) type Time = i128;
 
-const DECIMALS: i32 = 18;
+const DECIMALS: usize = 18;
 
 /// Reads a number, or a date of RFC 3339, from the field `name`.
 pub(super) fn time(value: &Value, name: &str) -> Result<Time, String> {
@@ -32,12 +32,8 @@ pub(super) fn time(value: &Value, name: &str) -> Result<Time, String> {
 }
 
 fn decimal(text: &str) -> Option<Time> {
-    let (digits, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
-    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
-    let digits: Time = format!("{whole}{fraction}").parse().ok()?;
-    let shift = DECIMALS + i32::from(exponent.parse::<i16>().ok()?) - fraction.len() as i32;
-    let scale = Time::checked_pow(10, shift.unsigned_abs())?;
-    if shift < 0 { Some(digits / scale) } else { digits.checked_mul(scale) }
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    format!("{whole}{fraction:0<DECIMALS$.DECIMALS$}").parse().ok()
 }
 
 /// A whole operation. One whose outcome is unknown frees its client as soon as it starts.
@@ -48,71 +44,55 @@ pub(super) struct Interval {
     pub(super) completion: HistoryEvent,
 }
 
-#[derive(Clone, Copy)]
-pub(super) struct Rules {
-    /// Whether the order of the events must claim no precedence that the times do not have.
-    pub(super) needs_real_time: bool,
-    /// Whether one client may have several operations at once.
-    pub(super) may_overlap: bool,
-}
-
-/// Passes on the events of all records. Returns true if it had to split a session.
+/// Passes on the events of all records. Unless a client `may_overlap`, it does one thing at a time.
 ///
 /// At equal times invocations come first, since the operations may have been concurrent. But a
 /// client's completion comes before its next invocation. If two clients have such a pair at one
-/// instant, no order of events says just that, and their sessions are split there.
+/// instant, no order of events says just that, and `source` gets the instant as a tie.
 pub(super) fn emit(
     mut all: Vec<Interval>,
-    rules: Rules,
+    may_overlap: bool,
+    source: &mut Source,
     sink: Sink<'_>,
-) -> Result<bool, ReadError> {
-    for (number, one) in
-        all.iter_mut().enumerate().filter(|(_, it)| it.completion.process == Value::Nil)
-    {
-        one.completion.process = Value::Symbol(format!("?{number}"));
-    }
+) -> Result<(), ReadError> {
     all.sort_by(|a, b| {
         (&a.completion.process, a.start, a.end).cmp(&(&b.completion.process, b.start, b.end))
     });
-    let pairs = || {
-        (1..all.len()).filter(|at| all[at - 1].completion.process == all[*at].completion.process)
-    };
-    // For each instant with such a pair: its first client, and whether there is another.
-    let mut instants = BTreeMap::new();
-    for one in pairs().filter(|at| all[at - 1].end == all[*at].start).map(|at| &all[at]) {
-        let (first, is_shared) =
-            instants.entry(one.start).or_insert((&one.completion.process, false));
-        *is_shared |= **first != one.completion.process && rules.needs_real_time;
-    }
-    // The ranks order the start and the end of an operation among events of equal time.
-    let (mut ranks, mut splits) = (vec![[0, usize::MAX]; all.len()], vec![0; all.len()]);
-    for at in pairs() {
-        let (before, one) = (&all[at - 1], &all[at]);
-        splits[at] = splits[at - 1];
-        if before.end > one.start && !rules.may_overlap {
+    let pairs = Vec::from_iter(
+        (1..all.len()).filter(|at| all[at - 1].completion.process == all[*at].completion.process),
+    );
+    if let Some(&at) =
+        pairs.iter().find(|at| !source.lacks_sessions && all[*at - 1].end > all[**at].start)
+    {
+        let (HistoryEvent { process, line, .. }, before) =
+            (&all[at].completion, all[at - 1].completion.line);
+        if !may_overlap {
             let message = format!(
-                "client {} starts this operation before that of line {} has ended: give each \
-                    thread a name, or leave out sessions with --map client=",
-                one.completion.process, before.completion.line
+                "client {process} starts this operation before that of line {before} has ended: \
+                    give each thread a name, or leave out sessions with --map client="
             );
-            return Err(HistoryError::new(one.completion.line, message).into());
-        } else if before.end > one.start || before.end == one.start && instants[&one.start].1 {
-            splits[at] += 1;
-        } else if before.end == one.start {
-            (ranks[at - 1][1], ranks[at][0]) = (2 * at - 1, 2 * at);
+            return Err(HistoryError::new(*line, message).into());
         }
+        source.lacks_sessions = true;
+        source.unread.insert("ClientId".into());
     }
-    let mut events = Vec::with_capacity(2 * all.len());
-    for (at, one) in all.iter_mut().enumerate() {
-        if splits[at] > 0 {
-            one.completion.process =
-                Value::Symbol(format!("{}/{}", one.completion.process, splits[at] + 1));
-        }
-        events.extend([(one.start, ranks[at][0], at, true), (one.end, ranks[at][1], at, false)]);
+    // The second field orders the events of one instant.
+    let ends = |(at, one): (usize, &Interval)| {
+        [(one.start, 0, at, true), (one.end, usize::MAX, at, false)]
+    };
+    let mut events: Vec<_> = all.iter().enumerate().flat_map(ends).collect();
+    for at in
+        pairs.into_iter().filter(|at| !source.lacks_sessions && all[at - 1].end == all[*at].start)
+    {
+        (events[2 * at - 1].1, events[2 * at].1) = (2 * at - 1, 2 * at);
     }
     events.sort_unstable();
-    for (.., at, is_start) in events {
+    for (position, (time, rank, at, is_start)) in (0..).zip(events) {
+        source.ties.extend((1..usize::MAX).contains(&rank).then_some((position, time)));
         let Interval { argument, completion, .. } = &mut all[at];
+        if source.lacks_sessions {
+            completion.process = Value::Symbol(format!("?{at}"));
+        }
         let (kind, value) = if is_start {
             (EventType::Invoke, argument)
         } else {
@@ -121,5 +101,28 @@ pub(super) fn emit(
         let value = std::mem::replace(value, Value::Nil);
         sink(HistoryEvent { kind, value, ..completion.clone() })?;
     }
-    Ok(splits.iter().any(|count| *count > 0))
+    Ok(())
+}
+
+impl Source {
+    /// Returns true if one of these operations seems to precede that of another client, although
+    /// their times are equal. Each has its process, its invocation and its completion.
+    pub(crate) fn has_tie<'v>(
+        &self,
+        all: impl Iterator<Item = (&'v Value, u32, Option<u32>)>,
+    ) -> bool {
+        let events = all.flat_map(|(process, invoked, returned)| {
+            [(Some(invoked), true, process), (returned, false, process)]
+        });
+        let tied = events.filter_map(|(at, is_start, process)| {
+            Some((at?, (self.ties.get(&at?)?, is_start, process)))
+        });
+        let mut first_to_end = BTreeMap::new();
+        BTreeMap::from_iter(tied).into_values().any(|(time, is_start, process)| {
+            if !is_start {
+                first_to_end.entry(time).or_insert(process);
+            }
+            is_start && first_to_end.get(time).is_some_and(|other| *other != process)
+        })
+    }
 }

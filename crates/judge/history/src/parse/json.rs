@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::edn::{DEPTH_MAX, SyntaxError};
+use super::edn::{DEPTH_MAX, SyntaxError, number};
 use super::maps::Fields;
 use crate::value::Value;
 
@@ -91,7 +91,7 @@ fn next_value(text: &mut &str, depth: usize) -> Result<Value, String> {
     Ok(match word {
         "null" => Value::Nil,
         "true" | "false" => Value::Bool(word == "true"),
-        _ => number(word),
+        _ => number(word).unwrap_or_else(|| Value::Symbol(word.into())),
     })
 }
 
@@ -104,19 +104,6 @@ fn object(parts: Vec<Value>) -> Result<Value, String> {
     match pairs.windows(2).find(|two| two[0].0 == two[1].0) {
         Some(two) => Err(format!("an object has its field {} twice", two[0].0)),
         None => Ok(Value::Map(pairs)),
-    }
-}
-
-/// Parses an integer, even if it is written as `1.0`. Any other number is kept as text.
-fn number(text: &str) -> Value {
-    if let Ok(number) = text.parse() {
-        return Value::Int(number);
-    }
-    // An `f64` represents integers exactly below this bound.
-    let exact = 1_i64 << f64::MANTISSA_DIGITS;
-    match text.parse::<f64>() {
-        Ok(real) if real.fract() == 0.0 && real.abs() < exact as f64 => Value::Int(real as i64),
-        _ => Value::Symbol(text.into()),
     }
 }
 

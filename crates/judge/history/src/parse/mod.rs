@@ -9,7 +9,7 @@ mod jepsen_log;
 mod json;
 mod maps;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
 pub use self::field_map::FieldMap;
@@ -79,8 +79,10 @@ pub struct Source {
     pub format: HistoryFormat,
     /// The fields and lines that were not read. A verdict names them.
     pub unread: BTreeSet<String>,
-    /// Whether equal or overlapping times have split the session of a client into several.
-    pub(crate) has_split_sessions: bool,
+    /// Whether no operation has a process.
+    pub(crate) lacks_sessions: bool,
+    /// The index and the time of each event at which two operations of one client touch.
+    pub(crate) ties: BTreeMap<u32, i128>,
     /// Whether results have a field of their own, so that none is the echo of an argument.
     pub(crate) has_results: bool,
     /// Whether operations have a field with a version.

@@ -96,12 +96,12 @@ pub(crate) fn has_no_legal_order(
     let (object, all) = (history.object, &history.operations);
     let kept: Vec<&Operation> = kept.iter().map(|at| &all[*at]).collect();
     let key = |one: &Operation| kept.iter().position(|first| first.key == one.key);
+    // Removing an initial element matters although no operation mentions it.
+    let is_filled = initial.known().and_then(Value::as_list).is_some();
     let mut optional: FxHashMap<_, (Operation, usize)> = FxHashMap::default();
-    for one in others
-        .iter()
-        .map(|at| &all[*at])
-        .filter(|one| key(one).is_some() && may_matter(object, one, &kept))
-    {
+    for one in others.iter().map(|at| &all[*at]).filter(|one| {
+        key(one).is_some() && (may_matter(object, one, &kept) || is_filled && !one.call.is_read())
+    }) {
         let has_owner = matches!(object, ObjectType::OwnedLock | ObjectType::ReentrantLock);
         optional
             .entry((has_owner.then_some(&one.process), &one.key, &one.call))

@@ -142,6 +142,47 @@ fn a_witness_is_violated_by_itself() {
 }
 
 #[test]
+fn a_witness_has_its_causes_and_no_more() {
+    let folder = temp_folder("histories-causes");
+    let path = folder.join("small").display().to_string();
+    for (history, operations, reason) in [
+        (
+            "0 write 7 -> 7; 0 write 0 -> 0; 0 cas [0 1] -> true; 0 cas [1 2] -> true; 0 read nil \
+                -> 1",
+            4,
+            "only hold 2",
+        ),
+        ("0 add 1 -> 1; 0 add 2 -> 2; 0 add 3 -> 3; 0 final-read nil -> [1 3]", 2, "g-set"),
+        ("0 add 1 -> 1; 0 add 2 -> 2; 0 add 3 -> 3; 0 read nil -> [1 3]", 2, "2 is missing"),
+        ("0 write [1 2] -> [1 2]; 0 read nil -> [3]", 2, "no operation wrote [3]"),
+    ] {
+        run_args(&[
+            "judge",
+            &write_file(&folder, "history", expanded(history)),
+            "--witness",
+            &path,
+        ]);
+        for phrase in [reason, &format!("{operations} operations)")] {
+            assert_eq!(difference(&path, "", "10", phrase), None);
+        }
+    }
+}
+
+#[test]
+fn a_certificate_cannot_leave_out_the_removal_of_an_initial_element() {
+    let folder = temp_folder("histories-forged");
+    let history =
+        write_file(&folder, "history", expanded("0 dequeue nil -> 1; 0 dequeue nil -> nil"));
+    let forged = json!({
+        "schema": "quorate/certificate", "version": 2, "object": "queue", "level": "linearizable",
+        "verdict": "violated", "operations": [{"index": 1, "line": 3}],
+    });
+    let options =
+        format!("--initial [1] --verify {}", write_file(&folder, "forged", forged.to_string()));
+    assert_eq!(difference(&history, &options, "3", "no violation"), None);
+}
+
+#[test]
 fn a_certificate_fits_only_its_history_and_its_level() {
     let path = temp_folder("histories-certificate").join("certificate.json").display().to_string();
     let (stale, verify) =
