@@ -17,14 +17,14 @@ impl History {
     /// # Errors
     ///
     /// Fails if the events cannot be paired, or if an operation does not fit the object.
-    pub fn new(log: ParsedEvents, object: Option<ObjectType>) -> Result<Self, HistoryError> {
-        pair_events(log.events)?.normalised(object, &log.source, &InitialValue::Default)
+    pub fn new(mut log: ParsedEvents, object: Option<ObjectType>) -> Result<Self, HistoryError> {
+        pair_events(log.events)?.normalised(object, &mut log.source, &InitialValue::Default)
     }
 
     pub(crate) fn normalised(
         mut self,
         given: Option<ObjectType>,
-        source: &Source,
+        source: &mut Source,
         initial: &InitialValue,
     ) -> Result<Self, HistoryError> {
         let given = match given {
@@ -83,7 +83,10 @@ impl History {
             }
             _ => {}
         }
-        self.expand_drains(initial.known().and_then(Value::as_list).map_or(0, <[Value]>::len));
+        self.expand_drains(
+            initial.known().and_then(Value::as_list).map_or(0, <[Value]>::len),
+            source,
+        );
         Ok(self)
     }
 
@@ -126,12 +129,24 @@ impl History {
 
     /// Expands each drain into dequeues, the last of which finds the queue empty. They are ordered
     /// if no other event occurs during the drain; otherwise they are concurrent.
-    fn expand_drains(&mut self, initial_count: usize) {
+    fn expand_drains(&mut self, initial_count: usize, source: &mut Source) {
         let is_drain = |one: &Operation| one.call.name == "drain";
+        if !self.operations.iter().any(is_drain) {
+            return;
+        }
+        let tied = source.shared_ties(&self.operations);
+        let is_alone = |one: &Operation| {
+            one.returned == Some(one.invoked + 1)
+                && tied.range(one.invoked..one.invoked + 2).count() == 0
+        };
+        let has_elements = |one: &Operation| {
+            matches!(&one.call.output,
+            Some(Value::List(all) | Value::Set(all)) if !all.is_empty())
+        };
+        source.has_concurrent_drain =
+            self.operations.iter().any(|one| is_drain(one) && has_elements(one) && !is_alone(one));
         let in_order = |one: &Operation| match &one.call.output {
-            Some(Value::List(parts)) if is_drain(one) && one.returned == Some(one.invoked + 1) => {
-                Some(parts.len() as u32)
-            }
+            Some(Value::List(parts)) if is_drain(one) && is_alone(one) => Some(parts.len() as u32),
             _ => None,
         };
         // For each ordered drain: the index of its completion, and the cumulative number of event
@@ -141,11 +156,9 @@ impl History {
             let before = added[added.len() - 1].1;
             added.extend(in_order(one).map(|count| (one.invoked + 1, before + 2 * count)));
         }
-        if !self.operations.iter().any(is_drain) {
-            return;
-        }
         let moved =
             |position: u32| position + added[added.partition_point(|at| at.0 <= position) - 1].1;
+        source.ties = source.ties.iter().map(|(at, time)| (moved(*at), *time)).collect();
         let renumbered = |one: Operation| Operation {
             invoked: moved(one.invoked),
             returned: one.returned.map(moved),
@@ -243,6 +256,9 @@ fn check_argument(
             (versioned(input).is_some_and(|it| name != "cas" || is_pair(it)), "[version value]")
         }
         (_, "cas") => (is_pair(input), "two values, the expected one and the new one, as in [1 2]"),
+        (ObjectType::Set, "add" | "remove") => {
+            (!matches!(input, Value::Nil | Value::Bool(_)), "an element")
+        }
         (_, "enqueue" | "push") => (!is_nil, "a value"),
         (ObjectType::Counter | ObjectType::FetchAndAdd, "add" | "increment" | "decrement") => {
             (input.as_int() > Some(i64::MIN) || is_nil && name != "add", "an integer")
@@ -290,7 +306,9 @@ fn check_result(
         (ObjectType::Counter | ObjectType::FetchAndAdd, _) => {
             output.as_int().is_some() || is_done && name != "read"
         }
-        (_, "drain") => matches!(output, Value::List(_) | Value::Set(_)),
+        (_, "drain") => {
+            matches!(output, Value::List(all) | Value::Set(all) if !all.contains(&Value::Nil))
+        }
         (_, "read" | "dequeue" | "pop") => true,
         (_, "contains") => is_bool,
         (_, "cas" | "add" | "remove") => is_done || is_bool,
@@ -302,7 +320,7 @@ fn check_result(
     fits.then_some(()).ok_or_else(|| {
         format!(
             "{name} {input} cannot return {output}: only the type or the status says that it \
-            has failed, and a rule such as --map result:0=false replaces a result"
+            has failed, and a rule such as --map result:0=false or result:0=null replaces a result"
         )
     })
 }

@@ -118,7 +118,13 @@ impl HistoryQuery {
         if answer.rests_on_tie(recording) {
             let why = "it depends on the order of operations with equal times: record finer ones, \
                 or let all that touch be concurrent with --map client=";
-            (answer.outcome, answer.weaker) = (Outcome::Inconclusive(Undecided(why.into())), None);
+            answer = of(match self.check(&recording.without_ties())?.outcome {
+                Outcome::Holds(_) => Outcome::Inconclusive(Undecided(why.into())),
+                other => other,
+            });
+        }
+        if let Some(weaker) = answer.weaker.as_mut().filter(|_| !source.ties.is_empty()) {
+            self.add_tied_levels(weaker, recording)?;
         }
         answer.unchecked = unchecked_aspects(recording);
         match answer.outcome {
@@ -149,6 +155,27 @@ impl HistoryQuery {
             );
         }
         Ok(answer)
+    }
+
+    /// Counts a level as undecided if only the order of equal times has ruled it out.
+    fn add_tied_levels(
+        &self,
+        weaker: &mut WeakerLevels,
+        recording: &Recording,
+    ) -> Result<(), HistoryError> {
+        for level in IsolationLevel::ALL {
+            let model = ConsistencyModel::Transactions(level);
+            let is_known = weaker.holding.iter().any(|it| it.implies(level))
+                || weaker.undecided.contains(&level)
+                || weaker.next.is_some_and(|next| level.implies(next));
+            if model.has_real_time() && !is_known {
+                let alone = Self { consistency: Some(model), ..self.clone() }.check(recording)?;
+                weaker
+                    .undecided
+                    .extend(matches!(alone.outcome, Outcome::Inconclusive(_)).then_some(level));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the level to check, or why the query does not fit the history.

@@ -1,5 +1,6 @@
 //! Reads a file into single operations, or into the compact table of transactions.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
 use crate::event::{HistoryError, ReadError};
@@ -7,7 +8,7 @@ use crate::history::{History, Operation, Pairing};
 use crate::object_type::ObjectType;
 use crate::parse::{self, Source};
 use crate::query::HistoryQuery;
-use crate::transactions::{Transactions, TransactionsBuilder, has_steps};
+use crate::transactions::{NONE, Transactions, TransactionsBuilder, has_steps};
 use crate::value::Value;
 
 /// The bytes that an operation takes with the tables of its search, besides its values.
@@ -44,6 +45,37 @@ impl Recording {
         }
     }
 
+    /// Returns the same operations, of which all that touch are concurrent.
+    pub(crate) fn without_ties(&self) -> Self {
+        let mut other = self.clone();
+        let mut events: Vec<(bool, &mut u32)> = Vec::new();
+        match &mut other.content {
+            Content::Operations(history) => {
+                for one in history.operations.iter_mut().chain(&mut history.failed) {
+                    events.push((false, &mut one.invoked));
+                    events.extend(one.returned.as_mut().map(|at| (true, at)));
+                }
+            }
+            Content::Transactions(all) => {
+                for one in &mut all.records {
+                    one.process = NONE;
+                    events.extend([(false, &mut one.invoked), (true, &mut one.returned)]);
+                }
+            }
+        }
+        let ties = std::mem::take(&mut other.source.ties);
+        events.retain(|(_, at)| ties.contains_key(at));
+        // The dequeues of one drain can share their events.
+        let order =
+            BTreeSet::from_iter(events.iter().map(|(is_end, at)| (ties[at], *is_end, **at)));
+        let indices = BTreeSet::from_iter(order.iter().map(|it| it.2));
+        let moved = BTreeMap::from_iter(order.iter().map(|it| it.2).zip(indices));
+        for (_, at) in events {
+            *at = moved[at];
+        }
+        other
+    }
+
     /// Returns the single operations that may have taken effect. Transactions have none.
     #[must_use]
     pub fn operations(&self) -> &[Operation] {
@@ -63,7 +95,7 @@ impl HistoryQuery {
     pub fn read(&self, mut file: impl Read) -> Result<Recording, ReadError> {
         let (mut pairing, mut history) = (Pairing::default(), History::EMPTY);
         let (mut table, mut object, mut bytes) = (TransactionsBuilder::default(), self.object, 0);
-        let source = parse::read(&mut file, self, &mut |event| {
+        let mut source = parse::read(&mut file, self, &mut |event| {
             let Some((one, has_failed)) = pairing.add(event)? else { return Ok(()) };
             object = object.or_else(|| has_steps(&one.call.input).then_some(ObjectType::Registers));
             if object.is_some_and(ObjectType::has_transactions) {
@@ -81,7 +113,7 @@ impl HistoryQuery {
             }
         })?;
         pairing.finish(&mut history);
-        let history = history.normalised(object, &source, &self.initial)?;
+        let history = history.normalised(object, &mut source, &self.initial)?;
         if !history.object.has_transactions() {
             return Ok(Recording { content: Content::Operations(history), source, bytes });
         }

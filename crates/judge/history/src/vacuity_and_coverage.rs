@@ -79,6 +79,12 @@ pub(crate) fn unchecked_aspects(recording: &Recording) -> Vec<String> {
             all.committed_read_kinds().1.then(|| "reads without a recorded result".into()),
         ),
     };
+    all.extend(
+        recording
+            .source
+            .has_concurrent_drain
+            .then(|| "the order and the end of a concurrent drain".into()),
+    );
     all.extend(recording.source.lacks_sessions.then(|| "sessions (no process is named)".into()));
     all
 }

@@ -121,7 +121,10 @@ impl<'t> EdnReader<'t> {
             self.skip_blank();
             let rest = &self.text.as_bytes()[self.at..];
             if rest.first() == Some(&b';') {
-                self.at += rest.iter().position(|byte| *byte == b'\n').unwrap_or(rest.len());
+                self.at += rest
+                    .iter()
+                    .position(|byte| matches!(byte, b'\n' | b'\r'))
+                    .unwrap_or(rest.len());
             } else if rest.starts_with(b"#_") {
                 self.at += 2;
                 self.parse_value(depth + 1)?;

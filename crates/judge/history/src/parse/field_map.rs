@@ -36,7 +36,11 @@ impl FieldMap {
             let (field, word) =
                 (field(name)?, Value::from_option(word).unwrap_or(Value::Text(word.into())));
             let is_new = self.word(field, &word).is_none();
-            self.words.push((field, word, Value::from_option(to)?));
+            self.words.push((
+                field,
+                word,
+                if to.is_empty() { Value::Nil } else { Value::from_option(to)? },
+            ));
             is_new
         } else {
             let to = (!to.is_empty()).then(|| field(to)).transpose()?;

@@ -91,6 +91,7 @@ pub(super) struct Interpreter<'a> {
     line: u32,
     known: [Option<Value>; Field::VersionRead as usize + 1],
     unknown: Vec<(String, Value)>,
+    is_skipped: bool,
     is_porcupine: bool,
     has_dates: Option<bool>,
     /// For each field that all lines have or none: whether the first has it, and that line.
@@ -116,6 +117,7 @@ impl<'a> Interpreter<'a> {
             line,
             known,
             unknown,
+            is_skipped: false,
             is_porcupine,
             has_dates: None,
             presence,
@@ -134,7 +136,9 @@ impl<'a> Interpreter<'a> {
         self.known.fill_with(|| None);
         self.unknown.clear();
         fields.drain(..).try_for_each(|(name, value)| self.set(&name, value)).map_err(invalid)?;
-        if self.known[Field::Process as usize].as_ref().and_then(Value::as_name) == Some("nemesis")
+        if std::mem::take(&mut self.is_skipped)
+            || self.known[Field::Process as usize].as_ref().and_then(Value::as_name)
+                == Some("nemesis")
         {
             return Ok(());
         }
@@ -150,10 +154,11 @@ impl<'a> Interpreter<'a> {
         if self.record_bytes > self.query.limits.bytes { Err(ReadError::TooLarge) } else { Ok(()) }
     }
 
-    /// Names a last line that a killed test has left unfinished. Returns false if it is the first.
+    /// Names a last line that a killed test has left unfinished. Returns false unless events come
+    /// before it. A record that is missing could explain any other.
     pub(super) fn leave_out_last(&mut self, line: u32) -> bool {
         self.source.unread.insert(format!("line {line} (cut off)"));
-        self.line > 0
+        self.line > 0 && self.records.is_empty()
     }
 
     pub(super) fn finish(mut self) -> Result<Source, ReadError> {
@@ -192,8 +197,15 @@ impl<'a> Interpreter<'a> {
             self.unknown.extend((!is_part || value != Value::Nil).then(|| (name.into(), value)));
             return Ok(());
         };
-        let value =
-            map.word(field, &value).filter(|_| field != Field::Result).cloned().unwrap_or(value);
+        let value = match (map.word(field, &value).filter(|_| field != Field::Result), value) {
+            (Some(Value::Nil), name) if field == Field::Operation => {
+                self.source.unread.insert(format!("operations {name}"));
+                self.is_skipped = true;
+                name
+            }
+            (Some(Value::Text(word)), Value::Keyword(_)) => Value::Keyword(intern_name(word)),
+            (word, value) => word.cloned().unwrap_or(value),
+        };
         match self.known[field as usize].replace(value) {
             None => Ok(()),
             Some(_) => Err(format!("{name} gives a field again: leave one out with --map NAME=")),
@@ -221,7 +233,8 @@ impl<'a> Interpreter<'a> {
     }
 
     fn time(&mut self, value: &Value, name: &str) -> Result<Time, String> {
-        let (time, is_date) = (time(value, name)?, matches!(value, Value::Text(_)));
+        let (time, is_date) =
+            (time(value, name)?, matches!(value, Value::Text(_) | Value::Tagged(..)));
         let is_alike = name == "index" || *self.has_dates.get_or_insert(is_date) == is_date;
         is_alike.then_some(time).ok_or_else(|| "dates and numbers are mixed: take one kind".into())
     }
@@ -394,6 +407,13 @@ impl<'a> Interpreter<'a> {
                 .take(Field::Value)
                 .filter(|it| !matches!(it, Value::Keyword(_)))
                 .unwrap_or(Value::Nil),
+            EventType::Info
+                if event.name == "drain"
+                    && self.take(Field::Value).is_some_and(|it| it.as_list().is_some()) =>
+            {
+                self.source.unread.insert("the elements of a drain that is info".into());
+                Value::Nil
+            }
             EventType::Fail | EventType::Info => Value::Nil,
         };
         Ok(event)
@@ -439,7 +459,7 @@ impl<'a> Interpreter<'a> {
         // Go has no absent fields, so porcupine's reads have an empty argument.
         let is_argument = !has_no_argument(&name) || has_result && !self.is_porcupine;
         self.known[Field::Value as usize] = value.filter(|_| is_argument);
-        let end = end.filter(|_| completion.kind != EventType::Info).unwrap_or(start);
+        let end = end.unwrap_or(Time::MAX);
         let mut record = Interval { start, end, argument: self.argument(&name)?, completion };
         if self.has(Field::Version) || self.has(Field::VersionRead) {
             self.add_versions(&mut record)?;
@@ -461,7 +481,12 @@ impl<'a> Interpreter<'a> {
             Some("OK" | "") => EventType::Ok,
             Some("ErrMaybe") => EventType::Info,
             Some("ErrNoKey") if name == "get" => {
-                self.known[Field::Result as usize] = Some(Value::Nil);
+                if self.known[Field::Result as usize]
+                    .replace(Value::Nil)
+                    .is_some_and(|it| it != Value::Nil && it.as_name() != Some(""))
+                {
+                    return Err("a get has a value and ErrNoKey: leave out one".into());
+                }
                 self.known[Field::VersionRead as usize]
                     .iter_mut()
                     .for_each(|it| *it = Value::Int(0));
@@ -515,9 +540,12 @@ impl<'a> Interpreter<'a> {
 }
 
 fn unknown_word(word: &Value, field: &str, known: &str) -> String {
-    let word = word.as_name().map_or_else(|| format_value(word), String::from);
+    // A name that reads as another value needs its quotes.
+    let is_bare = |name: &&str| Value::from_option(name).is_ok_and(|it| it.as_name() == Some(name));
+    let word = word.as_name().filter(is_bare).map_or_else(|| format_value(word), String::from);
+    let quote = if word.contains('"') { "'" } else { "" };
     format!(
         "the {field} {word} is unknown: write {known}, or say which it means, as in --map \
-            {field}:{word}=info"
+            {quote}{field}:{word}=info{quote}"
     )
 }

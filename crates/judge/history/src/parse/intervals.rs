@@ -1,12 +1,13 @@
 //! Orders the invocations and completions of records by their times.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::{Sink, Source};
 use crate::event::{EventType, HistoryError, HistoryEvent, ReadError};
+use crate::history::Operation;
 use crate::value::Value;
 
 /// A time in units of 10⁻¹⁸ of the file's own unit. A float would make close times equal.
@@ -22,6 +23,7 @@ pub(super) fn time(value: &Value, name: &str) -> Result<Time, String> {
         Value::Text(date) => OffsetDateTime::parse(date, &Rfc3339)
             .ok()
             .map(|it| it.unix_timestamp_nanos() * 1_000_000_000),
+        Value::Tagged(tag, date) if tag == "inst" => return time(date, name),
         _ => None,
     };
     time.ok_or_else(|| {
@@ -36,7 +38,7 @@ fn decimal(text: &str) -> Option<Time> {
     format!("{whole}{fraction:0<DECIMALS$.DECIMALS$}").parse().ok()
 }
 
-/// A whole operation. One whose outcome is unknown frees its client as soon as it starts.
+/// A whole operation. One that never ended has the largest time.
 pub(super) struct Interval {
     pub(super) start: Time,
     pub(super) end: Time,
@@ -58,6 +60,12 @@ pub(super) fn emit(
     all.sort_by(|a, b| {
         (&a.completion.process, a.start, a.end).cmp(&(&b.completion.process, b.start, b.end))
     });
+    // Without an answer, the client may have gone on at any time.
+    for one in
+        all.iter_mut().filter(|it| it.completion.kind == EventType::Info || it.end == Time::MAX)
+    {
+        one.end = one.start;
+    }
     let pairs = Vec::from_iter(
         (1..all.len()).filter(|at| all[at - 1].completion.process == all[*at].completion.process),
     );
@@ -105,6 +113,19 @@ pub(super) fn emit(
 }
 
 impl Source {
+    /// Returns the indices of the events that are tied with one of another client.
+    pub(crate) fn shared_ties(&self, all: &[Operation]) -> BTreeSet<u32> {
+        let mut clients: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        for one in all {
+            for time in one.returned.iter().chain([&one.invoked]).filter_map(|at| self.ties.get(at))
+            {
+                clients.entry(time).or_default().insert(&one.process);
+            }
+        }
+        let is_shared = |time| clients.get(time).is_some_and(|it| it.len() > 1);
+        self.ties.iter().filter(|(_, time)| is_shared(*time)).map(|(at, _)| *at).collect()
+    }
+
     /// Returns true if one of these operations seems to precede that of another client, although
     /// their times are equal. Each has its process, its invocation and its completion.
     pub(crate) fn has_tie<'v>(

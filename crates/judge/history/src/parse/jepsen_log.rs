@@ -13,28 +13,42 @@ const NO_EVENT: &str = "this is no event: write process :type :f value, or ; bef
 pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), ReadError> {
     let (plain, mut fields) = (without_colours(text), Vec::new());
     // The end of the first event's prefix, such as `jepsen.util -`. It is empty without a logger.
-    let mut logger: Option<&str> = None;
-    // The first line that is no event, and the first that no event may follow.
-    let (mut other, mut last) = (None, None);
+    let is_comment = |text: &str| text.trim_start().starts_with([';', '#']);
+    let mut lines = (1..).zip(plain.lines()).filter(|(_, text)| !is_comment(text));
+    let Some((first, logger)) =
+        lines.find_map(|(line, text)| Some((line, name_of_logger(&text[..start_of_event(text)?]))))
+    else {
+        return Ok(());
+    };
+    let jepsen = logger.starts_with("jepsen.").then_some(logger);
+    // No event may follow the line `last`.
+    let (mut has_others, mut last) = (false, None);
     for (line, whole) in (1..).zip(plain.split_inclusive('\n')) {
         let text = whole.trim_end();
-        if text.is_empty() || text.trim_start().starts_with([';', '#']) {
+        if text.is_empty() || is_comment(text) {
             continue;
         }
-        let parsed = match start_of_event(text) {
-            Some(at) => {
-                logger.get_or_insert_with(|| name_of_logger(&text[..at]));
-                parse(text, at, &mut fields)
+
+        let is_own = |at: &usize| {
+            jepsen.is_none()
+                || text[..*at].contains("jepsen.")
+                || name_of_logger(&text[..*at]).is_empty()
+        };
+        let parsed = match start_of_event(text).filter(is_own) {
+            Some(at)
+                if jepsen.is_some_and(|name| {
+                    text[at..].split_once(name).is_some_and(|it| start_of_event(it.1).is_some())
+                }) =>
+            {
+                Err(SyntaxError::new(at, "two events are in one line: split it"))
             }
-            None if logger.is_some_and(|name| is_for_events(text, name)) => {
-                Err(SyntaxError::new(0, NO_EVENT))
-            }
+            Some(at) => parse(text, at, &mut fields),
+            None if is_for_events(text, logger) => Err(SyntaxError::new(0, NO_EVENT)),
             None => {
                 let ends = text.contains("Running test")
                     || text.trim_matches([' ', '.', '…', '[', ']']).is_empty()
                         && text.contains(['.', '…']);
-                (other, last) =
-                    (other.or(Some(line)), last.or((ends && logger.is_some()).then_some(line)));
+                (has_others, last) = (true, last.or((ends && line > first).then_some(line)));
                 continue;
             }
         };
@@ -46,14 +60,16 @@ pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), 
                     "lines are left out here, or another test begins: judge one whole test";
                 return Err(HistoryError::new(last, message).into());
             }
-            (Ok(()), None) => interpreter.add(&mut fields, line)?,
+            (Ok(()), None) => {
+                let may_be_cut = whole.ends_with(char::is_alphanumeric);
+                interpreter.source.unread.extend(
+                    may_be_cut.then(|| format!("the rest of line {line}, if it is cut off")),
+                );
+                interpreter.add(&mut fields, line)?;
+            }
         }
     }
-    match (other, logger) {
-        (Some(line), Some("")) => return Err(HistoryError::new(line, NO_EVENT).into()),
-        (Some(_), _) => _ = interpreter.source.unread.insert("other lines of the log".into()),
-        (None, _) => {}
-    }
+    interpreter.source.unread.extend(has_others.then(|| "other lines of the log".into()));
     Ok(())
 }
 
@@ -101,7 +117,7 @@ fn is_for_events(line: &str, logger: &str) -> bool {
     let mut words = rest.split_whitespace().take(2);
     logger.is_empty()
         || words.any(|word| word.starts_with(':'))
-        || rest.trim_start().starts_with(|it: char| it.is_ascii_digit())
+        || rest.trim_start().trim_start_matches('-').starts_with(|it: char| it.is_ascii_digit())
 }
 
 fn parse(line: &str, at: usize, fields: &mut Fields<'_>) -> Result<(), SyntaxError> {
@@ -112,7 +128,7 @@ fn parse(line: &str, at: usize, fields: &mut Fields<'_>) -> Result<(), SyntaxErr
         fields.extend(reader.next_value()?.map(|value| (Cow::Borrowed(*name), value)));
     }
     let (at, rest) = (reader.offset(), line[reader.offset()..].trim_start());
-    if count == 1 || rest.is_empty() || rest.starts_with(';') {
+    if count == 1 || rest.is_empty() || rest.starts_with(';') && !line[at..].starts_with(';') {
         return Ok(());
     }
     let is_number = rest.starts_with(|it: char| it.is_ascii_digit() || it == '-');

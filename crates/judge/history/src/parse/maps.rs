@@ -116,18 +116,12 @@ pub(super) fn read(
         if !input.is_at_end && rest.len() < MAP_BYTES_MAX {
             input.advance(done)?;
             done = 0;
-        } else if rest.is_empty()
-            || rest.starts_with(close) && skip(rest, close.len()) == rest.len()
-        {
-            let is_open = rest.is_empty() && !close.is_empty();
-            interpreter.source.unread.extend(is_open.then(|| "the missing end of the list".into()));
-            return Ok(());
-        } else if rest.starts_with('{')
-            && !rest.contains(['\n', '}'])
-            && interpreter.leave_out_last(line)
-        {
-            return Ok(());
         } else {
+            let is_whole = rest.starts_with(close) && skip(rest, close.len()) == rest.len();
+            let is_cut = rest.is_empty() || rest.starts_with('{') && !rest.contains(['\n', '}']);
+            if input.is_at_end && (is_whole || is_cut && interpreter.leave_out_last(line)) {
+                return Ok(());
+            }
             return Err(locate(text, input.line, error).into());
         }
     }

@@ -81,6 +81,8 @@ pub struct Source {
     pub unread: BTreeSet<String>,
     /// Whether no operation has a process.
     pub(crate) lacks_sessions: bool,
+    /// Whether the dequeues of some drain count as concurrent with each other.
+    pub(crate) has_concurrent_drain: bool,
     /// The index and the time of each event at which two operations of one client touch.
     pub(crate) ties: BTreeMap<u32, i128>,
     /// Whether results have a field of their own, so that none is the echo of an argument.

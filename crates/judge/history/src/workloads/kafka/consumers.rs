@@ -25,6 +25,8 @@ struct Consumer<'h> {
     /// The positions in the logs that the consumer is known to read.
     positions: FxHashMap<&'h str, Position<'h>>,
     is_subscribed: bool,
+    /// Whether an operation without an answer may have consumed messages.
+    may_have_polled: bool,
 }
 
 /// The polls that can show that a message is lost, by key.
@@ -40,6 +42,8 @@ impl<'h> Consumer<'h> {
     /// Applies what an operation does to the assignment of keys.
     fn reassign(&mut self, one: IndexedOperation<'h>, request: &'h Request<'h>) {
         let is_answered = one.1.returned.is_some();
+        self.may_have_polled |=
+            !is_answered && request.steps().iter().any(|step| matches!(step, Step::Poll { .. }));
         self.is_subscribed |= matches!(request, Request::Subscribe);
         // The store may move the keys of a subscriber between any two operations.
         if self.is_subscribed || !is_answered || matches!(request, Request::Crash) {
@@ -78,7 +82,10 @@ impl<'h> Logs<'h> {
                 for record @ Record { key, offset, .. } in records {
                     let position = consumer.positions.entry(key).or_default();
                     let highest = coverage.beginnings.get(&**key).map(|(highest, _)| highest);
-                    if position.next.is_none() && highest < Some(offset) {
+                    if position.next.is_none()
+                        && !consumer.may_have_polled
+                        && highest < Some(offset)
+                    {
                         coverage.beginnings.insert(key, (*offset, one));
                     }
                     self.check_next(*position, one, record)?;
