@@ -181,7 +181,7 @@ Suite = collections.namedtuple("Suite", "faults crates target runs")
 ENGINES = Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], "-p quorate-reference",
                 [[str(cases), "--first", str(first)] for first, cases in SEEDS])
 HISTORIES = Suite(HISTORY_FAULTS, ["judge/history"], "-p quorate-history --test reference",
-                  [["--exact", "the_checker_agrees_with_the_reference"]])
+                  [["the_checker_agrees"], ["long_histories"], ["witnesses::"]])
 VERDICTS = Suite(VERDICT_FAULTS, ["quorate"], "-p quorate --tests",
                  [["judge::"], ["a_plan_"], ["generated_protocols"]])
 
