@@ -95,7 +95,8 @@ const click = (name) => page.getByRole("button", { name, exact: true }).click();
 const open = async (hash = "#run+om+-n+3+-f+1") => {
   await page.goto("about:blank");
   await page.goto(`${pathToFileURL(file)}${hash}`);
-  await page.locator("#main").waitFor({ state: "attached" });
+  // Keys do nothing until the run is drawn.
+  await page.locator("#main").waitFor({ state: hash.startsWith("#run") ? "visible" : "attached" });
 };
 
 async function saved(format) {
@@ -305,6 +306,16 @@ const steps = {
         assert.equal(await page.locator("#answer.bad").isVisible(), false, await text("#answer"));
       }
     }
+  },
+
+  async "follows a link although the old run is drawn once more"() {
+    await open();
+    await until("#branches", "first run");
+    await page.evaluate(() => {
+      location.hash = "chapter=raft";
+      document.getElementById("first").click();
+    });
+    await until("#lesson-title", "Raft");
   },
 
   async "moves messages, timers and the crown"() {

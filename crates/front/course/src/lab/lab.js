@@ -468,7 +468,11 @@ for (const id of ["n", "f", "inputs", "options", "names"]) {
 }
 $("save").append(...Object.keys(formats).map((name) => element("option", {}, name)));
 $("save").addEventListener("change", keep);
-window.addEventListener("hashchange", fromLink);
+// A late answer may have written its own link since the visitor has followed this one.
+window.addEventListener("hashchange", ({ newURL }) => {
+  history.replaceState(null, "", newURL);
+  fromLink();
+});
 
 theme(matchMedia("(prefers-color-scheme: dark)").matches);
 try {
