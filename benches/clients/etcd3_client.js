@@ -33,7 +33,7 @@ async function run(client) {
   assert.equal(await client.get('js/mortal'), null);
 }
 
-const client = new Etcd3({ hosts: `http://${process.argv[2]}` });
+const client = new Etcd3({ hosts: process.argv[2].split(',').map((one) => `http://${one}`) });
 run(client).then(
   () => {
     client.close();

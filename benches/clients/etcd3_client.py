@@ -4,7 +4,8 @@ import threading
 
 import etcd3
 
-host, port = sys.argv[1].split(":")
+# gRPC's C core takes a list of endpoints as one target, and sends that list as the authority.
+host, port = f"ipv4:{sys.argv[1]}".rsplit(":", 1)
 client = etcd3.client(host=host, port=int(port))
 
 client.put("py/key", "one")

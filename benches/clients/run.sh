@@ -13,7 +13,8 @@ folder=$(mktemp -d)
 group=
 trap '[ -z "$group" ] || { kill "$group"; wait "$group" || true; }; rm -rf "$folder"' EXIT
 
-# Starts a group, and runs each library that is installed against another of its endpoints.
+# Starts a group, and runs each library that is installed with all endpoints. etcd3gw takes only
+# one, and gets the last.
 test_on() {
     echo "-- up $*"
     : >"$folder/up.log"
@@ -25,14 +26,14 @@ test_on() {
     done
     members=$(sed -n 's/^ *\(p[0-9]*\) .*clients at .*/\1/p' "$folder/up.log")
     addresses=$(sed -n 's/.*clients at \([0-9.:]*\)$/\1/p' "$folder/up.log")
-    set -- $addresses $addresses $addresses
+    all=$(echo "$addresses" | paste -s -d,)
     if [ -n "$python" ]; then
-        "$python" "$here/etcd3gw_client.py" "$1"
-        "$python" "$here/etcd3_client.py" "$2" $members
+        "$python" "$here/etcd3gw_client.py" "${all##*,}"
+        "$python" "$here/etcd3_client.py" "$all" $members
     fi
-    [ -z "$modules" ] || NODE_PATH="$modules" node "$here/etcd3_client.js" "$3"
+    [ -z "$modules" ] || NODE_PATH="$modules" node "$here/etcd3_client.js" "$all"
     # This client enables and disables authentication, so it runs last.
-    [ -z "$manifest" ] || cargo run --quiet --manifest-path "$manifest" "$1"
+    [ -z "$manifest" ] || cargo run --quiet --manifest-path "$manifest" "$all"
     kill "$group"
     wait "$group"
     group=

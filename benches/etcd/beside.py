@@ -59,8 +59,8 @@ def simplex(traitor):
                                                protocol="simplex", traitor=traitor)
 
 
-TRAITORS = ("worst silent two-proposals conflicting-votes censor replay forge false-snapshots "
-            "false-answers garbage flood").split()
+TRAITORS = ("worst silent equivocate conflicting-votes censor replay forge false-snapshots "
+            "false-answers random flip flood").split()
 SYSTEMS = {"etcd": etcd, "quorate": quorate, "simplex": simplex(None),
            **{f"simplex={traitor}": simplex(traitor) for traitor in TRAITORS}}
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_kernel::{Group, Process};
-use quorate_mvcc::Command;
+use quorate_mvcc::{Command, Expirable};
 use quorate_runtime::{BacklogStatus, LogOwner, Node, ProcessSetup, RuntimeRandomness, Storage};
 use quorate_server::replication::{ElectionTiming, LogProtocol};
-use quorate_server::{KvRequest, KvStateMachine};
+use quorate_server::{KvSetup, KvRequest, KvStateMachine};
 use quorate_wal::Settings;
 use quorate_wal::memory::MemoryDisk;
 use tokio::sync::oneshot;
@@ -46,12 +46,11 @@ impl<L: LogProtocol> Member<L> {
         let config =
             L::configure_store("", group, timing, &settings).expect("the settings are valid");
         let owner = LogOwner { cluster: 7, process: me, log: 1 + u64::from(me.0) };
-        let found = Storage::open::<L>(disk.clone(), SETTINGS, owner, (&config, MEMBERS)).ok()?;
-        let (randomness, kv) = (
-            RuntimeRandomness::seeded(me.0.into(), 7),
-            KvStateMachine::new(me, MEMBERS, Arc::default(), 0),
-        );
-        let mut node = Node::new(ProcessSetup { me, group, config }, found, randomness, kv).ok()?;
+        let mut kv = KvStateMachine::new(KvSetup::new(me, MEMBERS, 0), Arc::default());
+        let read = Storage::read(disk.clone(), Some(owner), (&config, MEMBERS), &mut kv).ok()?;
+        let found = read.open(SETTINGS).ok()?;
+        let randomness = RuntimeRandomness::seeded(me.0.into(), 7);
+        let mut node = Node::new(ProcessSetup { me, group, config }, found, randomness, kv);
         node.boot(0);
         Some(Self { node, me, now: 0 })
     }
@@ -70,10 +69,10 @@ impl<L: LogProtocol> Member<L> {
             }
             READ => node.request(KvRequest::Barrier(oneshot::channel().0), now),
             COMPARE => node.request(KvRequest::Compare, now),
-            LEASE => node.request(KvRequest::Lease(1, true, oneshot::channel().0), now),
+            LEASE => node.request(KvRequest::Lease(Expirable::Lease(1), true, oneshot::channel().0), now),
             _ => {
                 self.now += TICK_US;
-                node.request(KvRequest::Tick(Duration::from_micros(self.now)), self.now);
+                node.request(KvRequest::Tick, self.now);
                 node.fire_timers(self.now);
             }
         }

@@ -45,6 +45,8 @@ pub(crate) struct ClusterSpec {
     pub(crate) loopback: bool,
     /// How the member [`TRAITOR`] lies, if it does. Only simplex can have one.
     pub(crate) traitor: Option<TraitorStrategy>,
+    /// The number at which all counters start.
+    pub(crate) age: Option<u64>,
 }
 
 /// The protocol whose nodes are `MEMBERS` members, two gateways, and perhaps the twin of `TRAITOR`.
@@ -184,6 +186,7 @@ impl TestCluster {
                 fail_sync: (cfg!(debug_assertions) && !self.spec.loopback)
                     .then(|| self.sync_failure_marker(node)),
                 corrupt_state: None,
+                age: self.spec.age,
                 clients: None,
                 member_slots: None,
                 initial_members: None,

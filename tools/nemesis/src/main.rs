@@ -18,6 +18,7 @@ mod disk_faults;
 mod disk_images;
 mod durability;
 mod history;
+mod lease_workload;
 mod lock_workload;
 mod nemesis;
 mod net;
@@ -81,6 +82,9 @@ struct NemesisArgs {
     /// With simplex, which has four members and two gateways: how p2 lies, as for `up --traitor`
     #[arg(long, value_name = "HOW")]
     traitor: Option<TraitorStrategy>,
+    /// Start all counters of protocol, log, store and links at this number
+    #[arg(long, value_name = "N", conflicts_with_all = ["shapes", "durability", "peer"])]
+    age: Option<u64>,
     /// The path of Quorate's binary; by default next to this program
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
@@ -199,6 +203,7 @@ async fn run(args: &NemesisArgs, scenarios: &[FaultScenario], program: PathBuf) 
             disks: scenario.kind.disks(),
             loopback: false,
             traitor: args.traitor,
+            age: args.age,
         };
         let seconds = if args.quick { scenario.quick_seconds } else { args.seconds };
         let (quick, seed, keep) = (args.quick, args.seed, args.keep.clone());
@@ -235,6 +240,7 @@ fn shapes(args: &NemesisArgs) -> Result<RandomWorkloadOptions, String> {
         disks: NodeStorageKind::Shared,
         loopback: true,
         traitor: None,
+        age: None,
     };
     let time = (!args.quick).then(|| Duration::from_secs(args.seconds));
     Ok(RandomWorkloadOptions { spec, seed: args.seed, time, keep: args.keep.clone() })

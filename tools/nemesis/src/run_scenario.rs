@@ -9,6 +9,7 @@ use tokio::time::sleep;
 use crate::client::EtcdNodeClient;
 use crate::cluster::{ClusterSpec, TestCluster};
 use crate::history::{HistoryRecorder, RecordedOp, longest_write_gap};
+use crate::lease_workload::LeaseWorkload;
 use crate::lock_workload::LockWorkload;
 use crate::nemesis::Nemesis;
 use crate::register_workload::{RegisterWorkload, read_all};
@@ -81,20 +82,25 @@ async fn run_on_cluster(
     nemesis.wait_until_serving(&all).await?;
     let endpoints = nemesis.cluster.write_endpoints();
     let extra = match scenario.kind {
-        FaultKind::Watches => {
-            WatchOrLockWorkload::Watch(WatchWorkload::start(&endpoints, options.seed))
-        }
+        FaultKind::Watches => WatchOrLockWorkload::Watch(WatchWorkload::start(
+            &endpoints,
+            options.seed,
+            options.spec.age.unwrap_or(1).max(1) as i64,
+        )),
         FaultKind::Locks => {
             WatchOrLockWorkload::Lock(LockWorkload::start(&endpoints, options.seed))
         }
         _ => WatchOrLockWorkload::None,
     };
     let load = RegisterWorkload::start(&endpoints, options.seed, options.quick);
+    let ttls = if options.quick { &[2, 2][..] } else { &[2, 2, 3, 3, 5, 5, 8, 8] };
+    let leases = LeaseWorkload::start(&endpoints, options.seed, ttls);
     nemesis.history = load.history.clone();
     let from = Instant::now();
     sleep(WARM_UP).await;
     nemesis.until = Instant::now() + Duration::from_secs(options.seconds);
     let injected = scenario.kind.inject(&mut nemesis).await;
+    leases.stop();
     let ended = finish(&mut nemesis, load, &all, injected.is_ok()).await;
     let done = nemesis.history.all();
     report.record_statistics(
@@ -113,6 +119,9 @@ async fn run_on_cluster(
             Err(why) => report.verdict.inconclusive.push(why),
         }
         check_nodes(&nemesis, &done, compacts, &mut report.verdict).await;
+        let (violations, note) = leases.end().await;
+        report.verdict.add_violations(violations);
+        report.notes.push(note);
     }
     if options.spec.is_byzantine() {
         check_evidence(&nemesis.cluster, report)?;

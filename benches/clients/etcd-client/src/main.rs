@@ -58,11 +58,12 @@ async fn leases_and_locks(client: &mut Client) -> Result<(), Error> {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Error> {
-    let address = std::env::args().nth(1).expect("the address of a server");
-    add_users(&mut Client::connect([&address], None).await?).await?;
+    let all = std::env::args().nth(1).expect("the addresses of the servers");
+    let all: Vec<&str> = all.split(',').collect();
+    add_users(&mut Client::connect(&all, None).await?).await?;
     let by = |name: &str| Some(ConnectOptions::new().with_user(name, name));
 
-    let mut ann = Client::connect([&address], by("ann")).await?;
+    let mut ann = Client::connect(&all, by("ann")).await?;
     let txn = Txn::new()
         .when([Compare::version("rs/key", CompareOp::Equal, 0)])
         .and_then([TxnOp::put("rs/key", "one", None)]);
@@ -72,10 +73,10 @@ async fn main() -> Result<(), Error> {
     let denied = ann.put("other", "x", None).await.expect_err("it is not hers").to_string();
     assert!(denied.contains("etcdserver: permission denied"), "{denied}");
 
-    let nobody = Client::connect([&address], None).await?.get("rs/key", None).await;
+    let nobody = Client::connect(&all, None).await?.get("rs/key", None).await;
     let refused = nobody.expect_err("nobody is known").to_string();
     assert!(refused.contains("etcdserver: user name is empty"), "{refused}");
-    Client::connect([&address], by("root")).await?.auth_disable().await?;
+    Client::connect(&all, by("root")).await?.auth_disable().await?;
     println!("holds: etcd-client 0.21.1 (Rust), with users");
     Ok(())
 }

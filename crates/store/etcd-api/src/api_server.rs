@@ -17,6 +17,10 @@ use crate::watch_index::WatchIndex;
 /// thread.
 const SNAPSHOTS_MAX: usize = 8;
 
+/// The number of long commands that a member has in the log at once. Everything waits behind them,
+/// also the end of a lease.
+const LONG_WRITES_MAX: usize = 4;
+
 /// Returns whether the client set `hasleader`, which asks to fail fast if there is no leader.
 pub(crate) fn requires_leader(metadata: &MetadataMap) -> bool {
     metadata.get("hasleader").is_some_and(|wants| wants == "true")
@@ -35,6 +39,7 @@ pub(crate) struct ApiServer<R> {
     pub(crate) snapshots: Arc<Semaphore>,
     /// Limits the number of expensive range reads that run at once to one per core.
     pub(crate) long_reads: Arc<Semaphore>,
+    pub(crate) long_writes: Arc<Semaphore>,
 }
 
 impl<R> Clone for ApiServer<R> {
@@ -48,6 +53,7 @@ impl<R> Clone for ApiServer<R> {
             options: Arc::clone(&self.options),
             snapshots: Arc::clone(&self.snapshots),
             long_reads: Arc::clone(&self.long_reads),
+            long_writes: Arc::clone(&self.long_writes),
         }
     }
 }
@@ -58,7 +64,17 @@ impl<R: Replica> ApiServer<R> {
         let (options, snapshots) = (replica.options().into(), Semaphore::new(SNAPSHOTS_MAX).into());
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let long_reads = Semaphore::new(cores).into();
-        Self { replica, stopped, passwords, sessions, watches, options, snapshots, long_reads }
+        Self {
+            replica,
+            stopped,
+            passwords,
+            sessions,
+            watches,
+            options,
+            snapshots,
+            long_reads,
+            long_writes: Semaphore::new(LONG_WRITES_MAX).into(),
+        }
     }
 
     /// Checks that this member can serve a request.

@@ -1,10 +1,11 @@
 //! Accepts client connections, in plain text or with TLS.
 
 use std::io;
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
@@ -15,6 +16,8 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::server::TlsStream;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
+use crate::refusals::RefusalLog;
+
 /// The time limit of a TLS handshake, and the maximum number of concurrent handshakes.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 const HANDSHAKES_MAX: usize = 512;
@@ -24,8 +27,6 @@ const ACCEPT_RETRY: Duration = Duration::from_millis(50);
 /// The connection limit of a monitoring port. It is separate from the clients' limit, so clients
 /// cannot exhaust it.
 const MONITORING_CONNECTIONS_MAX: usize = 16;
-/// The minimum interval between warnings about refused connections.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Supplies the TLS configuration of a port: the server's certificate and the rules for client
 /// certificates. It is called for each connection, so that certificates can be renewed.
@@ -41,6 +42,7 @@ pub struct Listener {
 /// An accepted connection that is ready to be served.
 pub(crate) struct AcceptedConnection {
     pub(crate) connection: ClientConnection,
+    pub(crate) from: SocketAddr,
     /// The permit that counts this connection against the connection limit.
     pub(crate) permit: OwnedSemaphorePermit,
     /// True if the connection came in on the monitoring port, which serves only health probes and
@@ -73,6 +75,7 @@ impl Listener {
         self,
         to: mpsc::Sender<AcceptedConnection>,
         clients: Arc<Semaphore>,
+        refusals: Arc<RefusalLog>,
     ) {
         let is_monitoring = self.is_monitoring;
         let open = if is_monitoring {
@@ -80,42 +83,42 @@ impl Listener {
         } else {
             clients
         };
-        let (handshakes, mut warned) = (Arc::new(Semaphore::new(HANDSHAKES_MAX)), None::<Instant>);
-        let mut warn = |reason: &str| {
-            if warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-                warned = Some(Instant::now());
-                tracing::warn!(is_monitoring, "connections are refused: {reason}");
-            }
-        };
+        let handshakes = Arc::new(Semaphore::new(HANDSHAKES_MAX));
         while let Ok(handshake) = Arc::clone(&handshakes).acquire_owned().await {
-            let stream = match self.tcp.accept().await {
-                Ok((stream, _)) => stream,
+            let (stream, from) = match self.tcp.accept().await {
+                Ok(accepted) => accepted,
                 Err(error) => {
-                    warn(&error.to_string());
+                    refusals.warn(None, &error.to_string());
                     sleep(ACCEPT_RETRY).await;
                     continue;
                 }
             };
             let Ok(permit) = Arc::clone(&open).try_acquire_owned() else {
-                warn("too many are open; see max_connections and the limit of open files");
+                refusals.warn(
+                    Some(from),
+                    "too many are open; see max_connections and the limit of open files",
+                );
                 continue;
             };
             let accepted =
-                move |connection| AcceptedConnection { connection, permit, is_monitoring };
+                move |connection| AcceptedConnection { connection, from, permit, is_monitoring };
             let _ = stream.set_nodelay(true);
             let Some(certificates) = &self.certificates else {
                 let _ = to.send(accepted(ClientConnection::Plain(stream))).await;
                 continue;
             };
             let (acceptor, to) = (TlsAcceptor::from(certificates()), to.clone());
+            let refusals = refusals.clone();
             tokio::spawn(async move {
                 let _handshake = handshake;
                 match timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
                     Ok(Ok(tls)) => {
                         drop(to.send(accepted(ClientConnection::Tls(Box::new(tls)))).await)
                     }
-                    Ok(Err(error)) => tracing::debug!(%error, "a client's TLS handshake failed"),
-                    Err(_) => tracing::debug!("a client's TLS handshake timed out"),
+                    // A probe of the port connects and leaves.
+                    Ok(Err(error)) if error.kind() == io::ErrorKind::UnexpectedEof => {}
+                    Ok(Err(error)) => refusals.warn(Some(from), &format!("TLS failed: {error}")),
+                    Err(_) => refusals.warn(Some(from), "its TLS handshake timed out"),
                 }
             });
         }

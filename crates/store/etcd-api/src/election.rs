@@ -1,6 +1,6 @@
 //! Leader election among clients: the service `v3electionpb.Election`.
 
-use quorate_mvcc::{Caller, CommandResult, KeyValue, Put, SortDirection, TxnOperation};
+use quorate_mvcc::{Caller, CommandResult, Error, KeyValue, Put, Store, TxnOperation, WatchFilter};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
@@ -13,8 +13,9 @@ use crate::lock_queue::{
 };
 use crate::proto::v3electionpb as pb;
 use crate::proto::v3electionpb::election_server::Election;
-use crate::replica::{Replica, Unavailable};
+use crate::replica::Replica;
 use crate::response_conversion;
+use crate::watch_index::{Cursor, read_from};
 
 /// The TTL in seconds of the lease that is granted to a candidate that supplies none.
 const DEFAULT_LEASE_TTL: i64 = 60;
@@ -29,6 +30,34 @@ fn entry_from_leader_key(leader: Option<pb::LeaderKey>) -> Result<LockQueueEntry
 
 fn not_leader() -> Status {
     Status::unknown("election: not leader")
+}
+
+/// Follows the leader of an election through the history.
+struct Observer {
+    name: Vec<u8>,
+    filter: WatchFilter,
+    cursor: Cursor,
+    leader: Option<KeyValue>,
+}
+
+impl Observer {
+    /// Reads the next events. Returns each new leader or value, with the revision that made it.
+    fn advance(&mut self, store: &Store) -> Result<Vec<(i64, KeyValue)>, Error> {
+        let (batch, mut leaders) = (store.events(&self.filter, self.cursor.next)?, Vec::new());
+        self.cursor.next = batch.next;
+        for event in batch.events {
+            let leader = match (&self.leader, event.value) {
+                (Some(leader), _) if leader.key != event.key => continue,
+                (Some(_), Some(proclaimed)) => Some(proclaimed),
+                _ => first_entry(store, &self.name, event.revision),
+            };
+            if leader != self.leader {
+                leaders.extend(leader.clone().map(|leader| (event.revision, leader)));
+            }
+            self.leader = leader;
+        }
+        Ok(leaders)
+    }
 }
 
 impl<R: Replica> ApiServer<R> {
@@ -53,9 +82,47 @@ impl<R: Replica> ApiServer<R> {
     fn current_leader(&self, caller: &Caller, name: &[u8]) -> Result<Option<KeyValue>, Status> {
         let found = self.replica.read(|store| {
             store.users().check_read(caller, &prefix_range(&queue_prefix(name)))?;
-            Ok(first_entry(store, name, SortDirection::Ascending, 0))
+            Ok(first_entry(store, name, 0))
         });
         found.map_err(|error| as_unknown(grpc_errors::auth_error(error)))
+    }
+
+    /// Sends the present leader of an election, and then each one that a revision makes. Fails if the
+    /// caller loses its rights, or reads so slowly that a compaction overtakes it.
+    fn tell_leaders(
+        self,
+        caller: Caller,
+        name: Vec<u8>,
+        to: mpsc::Sender<Result<pb::LeaderResponse, Status>>,
+    ) -> impl Future<Output = Result<(), Status>> {
+        let key_range = prefix_range(&queue_prefix(&name));
+        let mut subscription = self.watches.subscribe(&self.replica, &self.stopped);
+        let indexed = subscription.add(0, &key_range);
+        let (leader, revision) = self.replica.read(|it| (first_entry(it, &name, 0), it.revision()));
+        let mut untold = Vec::from_iter(leader.clone().map(|leader| (revision, leader)));
+        let filter = WatchFilter { key_range, ..WatchFilter::default() };
+        let mut observer =
+            Observer { name, filter, cursor: Cursor { next: revision + 1, indexed }, leader };
+        async move {
+            loop {
+                let authorised = self
+                    .replica
+                    .read(|it| it.users().check_read(&caller, &observer.filter.key_range));
+                authorised.map_err(|error| as_unknown(grpc_errors::auth_error(error)))?;
+                for (revision, leader) in untold {
+                    let kv = Some(response_conversion::key_value(leader));
+                    let _ =
+                        to.send(Ok(pb::LeaderResponse { header: self.header(revision), kv })).await;
+                }
+                if observer.cursor.next > observer.cursor.indexed {
+                    let changes = subscription.changed().await.map_err(grpc_errors::unavailable)?;
+                    observer.cursor.skip_unchanged(0, &changes);
+                }
+                let read =
+                    read_from(&*self.replica, observer.cursor.next, |it| observer.advance(it));
+                untold = read.map_err(|error| as_unknown(grpc_errors::store_error(error)))?;
+            }
+        }
     }
 }
 
@@ -114,7 +181,7 @@ impl<R: Replica> Election for ApiServer<R> {
         Ok(Response::new(pb::LeaderResponse { header: self.current_header(), kv }))
     }
 
-    /// Streams the leader's key and value whenever they change. Sends nothing while there is no
+    /// Streams each key and value that leads from now on. Sends nothing while there is no
     /// leader.
     async fn observe(
         &self,
@@ -123,33 +190,14 @@ impl<R: Replica> Election for ApiServer<R> {
         self.precheck(request.metadata(), false).map_err(as_unknown)?;
         let caller = caller(request.extensions());
         let (api, name) = (self.clone(), request.into_inner().name);
+        api.barrier().await.map_err(as_unknown)?;
         api.current_leader(&caller, &name)?;
         let (to, responses) = mpsc::channel(1);
+        let telling = api.tell_leaders(caller, name, to.clone());
         tokio::spawn(async move {
-            let (mut revisions, mut last_sent) = (api.replica.revisions(), None);
-            loop {
-                revisions.mark_unchanged();
-                let leader = match api.current_leader(&caller, &name) {
-                    Ok(leader) => leader,
-                    // The caller has lost its read permission.
-                    Err(status) => return drop(to.send(Err(status)).await),
-                };
-                if leader.is_some() && leader != last_sent {
-                    let kv = leader.clone().map(response_conversion::key_value);
-                    let response = pb::LeaderResponse { header: api.current_header(), kv };
-                    if to.send(Ok(response)).await.is_err() {
-                        return;
-                    }
-                    last_sent = leader;
-                }
-                tokio::select! {
-                    changed = revisions.changed() => if changed.is_err() { return },
-                    () = to.closed() => return,
-                    () = api.shutdown() => {
-                        let _ = to.try_send(Err(grpc_errors::unavailable(Unavailable::Stopped)));
-                        return;
-                    }
-                }
+            tokio::select! {
+                Err(status) = telling => drop(to.send(Err(status)).await),
+                () = to.closed() => {}
             }
         });
         Ok(Response::new(ReceiverStream::new(responses)))

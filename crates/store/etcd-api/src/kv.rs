@@ -36,11 +36,29 @@ impl<R: Replica> ApiServer<R> {
         if bytes.len() > self.options.max_request_bytes {
             return Err(grpc_errors::too_large());
         }
-        let outcome = self.replica.propose(bytes).await.map_err(grpc_errors::unavailable)?;
+        let is_long = !matches!(command, Command::Put(_))
+            && self.replica.read(|store| store.work(command)) > LONG_WORK;
+        let outcome = match is_long {
+            true => self.propose_long(bytes).await,
+            false => self.replica.propose(bytes).await,
+        };
+        let outcome = outcome.map_err(grpc_errors::unavailable)?;
         let ProposalOutcome { result: answer, revision, term } = outcome;
         let result = answer.map_err(grpc_errors::store_error)?;
         let header = self.header(revision);
         Ok((result, header.map(|header| pb::ResponseHeader { raft_term: term, ..header })))
+    }
+
+    /// Replicates a long command when it is its turn. It keeps its place in the log's backlog even if
+    /// its client gives up.
+    async fn propose_long(&self, command: Vec<u8>) -> Result<ProposalOutcome, Unavailable> {
+        let (replica, permit) =
+            (self.replica.clone(), self.long_writes.clone().acquire_owned().await);
+        let proposed = tokio::spawn(async move {
+            let _permit = permit;
+            replica.propose(command).await
+        });
+        proposed.await.unwrap_or(Err(Unavailable::Stopped))
     }
 
     /// Executes a read-only transaction locally, after a read barrier unless it is serializable.
@@ -86,7 +104,7 @@ impl<R: Replica> ApiServer<R> {
         // A member whose state has diverged serves no reads, not even serializable ones.
         let current = current.and_then(|()| match self.replica.status() {
             status if status.corrupt => Err(grpc_errors::unavailable(Unavailable::Corrupt)),
-            status if status.awaits_leader => Err(grpc_errors::unavailable(Unavailable::NoLeader)),
+            status if status.awaits_data => Err(grpc_errors::unavailable(Unavailable::NoLeader)),
             _ => Ok(()),
         });
         let read = |is_long: bool| {

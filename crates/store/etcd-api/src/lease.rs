@@ -1,7 +1,7 @@
 //! Implements etcd's gRPC lease service (`etcdserverpb.Lease`): grant, revoke, keep-alive, time to
 //! live and list.
 
-use quorate_mvcc::{Caller, Command, CommandResult};
+use quorate_mvcc::{Caller, Command, CommandResult, Expirable};
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
@@ -34,17 +34,13 @@ impl<R: Replica> ApiServer<R> {
     /// and the response header.
     ///
     /// # Errors
-    /// Fails if the ID is negative or taken, the TTL is too large, or the cluster is unavailable.
+    /// Fails if the ID is taken, the TTL is too large, or the cluster is unavailable.
     pub(crate) async fn grant(
         &self,
         caller: &Caller,
         id: i64,
         ttl: i64,
     ) -> Result<(i64, i64, Option<pb::ResponseHeader>), Status> {
-        if id < 0 {
-            let advice = "quorate: a lease ID must be positive: pass 0 to have one chosen";
-            return Err(Status::invalid_argument(advice));
-        }
         let id = if id == 0 { random_lease_id() } else { id };
         let ttl = ttl.max(self.replica.lease_seconds_min());
         match self.propose(caller, &Command::Grant { id, ttl }).await? {
@@ -54,12 +50,9 @@ impl<R: Replica> ApiServer<R> {
     }
 
     /// Returns the granted and the remaining TTL of a client's lease, renewing it first if `renew`
-    /// is set. Returns `None` for an ID that is not positive, since it is never a client lease.
+    /// is set.
     async fn lease_time(&self, id: i64, renew: bool) -> Result<Option<LeaseTtl>, Status> {
-        if id <= 0 {
-            return Ok(None);
-        }
-        self.replica.lease(id, renew).await.map_err(grpc_errors::unavailable)
+        self.replica.lease(Expirable::Lease(id), renew).await.map_err(grpc_errors::unavailable)
     }
 
     async fn renew(&self, caller: &Caller, id: i64) -> Result<pb::LeaseKeepAliveResponse, Status> {

@@ -50,7 +50,8 @@ impl LockQueueEntry {
 
     /// Returns the key immediately ahead of this one in the queue of its lock or election, if any.
     fn predecessor(&self, store: &Store) -> Option<KeyValue> {
-        first_entry(store, &self.name, SortDirection::Descending, self.created - 1)
+        let newest = by_age(&self.name, SortDirection::Descending);
+        store.range(&Range { created_max: self.created - 1, ..newest }).ok()?.found.pop()
     }
 
     /// Returns a transaction that executes `operation` only if this entry's key still has the same
@@ -74,17 +75,14 @@ pub(crate) fn get(store: &Store, key: &[u8]) -> Option<KeyValue> {
     store.range(&Range { key_range: KeyRange::one(key), ..Range::default() }).ok()?.found.pop()
 }
 
-/// Returns the first key in the queue of the lock or election `name`, in the given order of
-/// creation revision, among those created at or before `created_max` (0 for no bound).
-pub(crate) fn first_entry(
-    store: &Store,
-    name: &[u8],
-    order: SortDirection,
-    created_max: i64,
-) -> Option<KeyValue> {
+/// Returns the oldest key in the queue of `name` at `revision`, or now if that is 0.
+pub(crate) fn first_entry(store: &Store, name: &[u8], revision: i64) -> Option<KeyValue> {
+    store.range(&Range { revision, ..by_age(name, SortDirection::Ascending) }).ok()?.found.pop()
+}
+
+fn by_age(name: &[u8], order: SortDirection) -> Range {
     let (key_range, target, limit) = (prefix_range(&queue_prefix(name)), SortField::Created, 1);
-    let range = Range { key_range, order, target, limit, created_max, ..Range::default() };
-    store.range(&range).ok()?.found.pop()
+    Range { key_range, order, target, limit, ..Range::default() }
 }
 
 /// A guard for the key of a client that waits for a lock or election. Dropping the guard deletes
@@ -125,7 +123,8 @@ impl<R: Replica> ApiServer<R> {
         lease: i64,
         value: &[u8],
     ) -> Result<LockQueueEntry, Status> {
-        let key = [&queue_prefix(name), format!("{lease:x}").as_bytes()].concat();
+        let id = format!("{}{:x}", if lease < 0 { "-" } else { "" }, lease.unsigned_abs());
+        let key = [&queue_prefix(name), id.as_bytes()].concat();
         let put = Put { key: key.clone(), value: value.into(), lease, ..Put::default() };
         let read = Range { key_range: KeyRange::one(&key), ..Range::default() };
         let others =
@@ -163,44 +162,38 @@ impl<R: Replica> ApiServer<R> {
     ) -> Result<i64, LockWaitError> {
         let (api, caller) = (self.clone(), caller.clone());
         let mut guard = LockWaitGuard { api, caller, entry: Some(entry.clone()) };
-        let mut revisions = self.replica.revisions();
+        let mut subscription = self.watches.subscribe(&self.replica, &self.stopped);
+        let (own, predecessor) = (0, 1);
+        subscription.add(own, &KeyRange::one(&entry.key));
         let key_range = prefix_range(&queue_prefix(&entry.name));
         // The local store has applied this key, and therefore all older ones.
-        let (mut before, mut is_current): (Option<KeyValue>, _) = (None, false);
+        let (mut watched, mut is_current) = (None, false);
         loop {
-            revisions.mark_unchanged();
-            let won = self.replica.read(|store| {
+            let (before, revision) = self.replica.read(|store| {
                 let authorised = store.users().check_read(&guard.caller, &key_range);
                 authorised
                     .map_err(|error| LockWaitError::Status(grpc_errors::auth_error(error)))?;
-                if !entry.exists(store) {
-                    return Err(LockWaitError::KeyDeleted);
-                }
-                let stays = |one: &KeyValue| {
-                    get(store, &one.key).is_some_and(|now| now.created == one.created)
-                };
-                if !before.as_ref().is_some_and(stays) {
-                    before = entry.predecessor(store);
-                }
-                Ok(before.is_none().then(|| store.revision()))
-            });
-            match won? {
-                Some(revision) if is_current => {
+                let found =
+                    entry.exists(store).then(|| (entry.predecessor(store), store.revision()));
+                found.ok_or(LockWaitError::KeyDeleted)
+            })?;
+            match before {
+                None if is_current => {
                     guard.entry = None;
                     return Ok(revision);
                 }
-                Some(_) => {
+                None => {
                     self.barrier().await.map_err(LockWaitError::Status)?;
                     is_current = true;
-                    continue;
                 }
-                None => {}
-            }
-            let stopped =
-                || LockWaitError::Status(Status::unavailable("etcdserver: server stopped"));
-            tokio::select! {
-                changed = revisions.changed() => changed.map_err(|_| stopped())?,
-                () = self.shutdown() => return Err(stopped()),
+                // The key may go before it is in the index, so the store is read once more.
+                Some(KeyValue { key, .. }) if watched.as_ref() != Some(&key) => {
+                    subscription.add(predecessor, &KeyRange::one(watched.insert(key)));
+                }
+                Some(_) => {
+                    let changed = subscription.changed().await.map_err(grpc_errors::unavailable);
+                    changed.map_err(LockWaitError::Status)?;
+                }
             }
         }
     }

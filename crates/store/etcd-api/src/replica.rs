@@ -2,10 +2,11 @@
 
 use std::future::Future;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 use std::{error, fmt};
 
-use quorate_mvcc::{CommandResult, Error, Store};
+use quorate_mvcc::{CommandResult, Error, Expirable, Store};
 use tokio::sync::watch;
 
 use crate::options::Options;
@@ -15,6 +16,12 @@ use crate::options::Options;
 pub trait Replica: Send + Sync + 'static {
     /// Runs `read` on a consistent view of the local store, without blocking writers.
     fn read<T>(&self, read: impl FnOnce(&Store) -> T) -> T;
+
+    /// Returns the store as it was before a compaction of the last seconds, if that has the changes of
+    /// `revision`.
+    fn before_compaction(&self, _revision: i64) -> Option<Arc<Store>> {
+        None
+    }
 
     /// Replicates an encoded [`quorate_mvcc::Command`], and resolves once it is applied locally. If
     /// the future is dropped, the command may still be applied.
@@ -39,13 +46,14 @@ pub trait Replica: Send + Sync + 'static {
     fn revisions(&self) -> watch::Receiver<i64>;
 
     /// Returns the granted and remaining TTL of a lease, or `None` if it does not exist. With
-    /// `renew`, first renews it unless it has expired. A negative `id` denotes an auth session.
+    /// `renew`, first renews it unless it has expired. It then lives for the seconds in
+    /// `granted` from now on, which are fewer than usual if the renewal was slow.
     ///
     /// # Errors
     /// Fails if the TTL cannot be determined. The lease may still have been renewed.
     fn lease(
         &self,
-        id: i64,
+        id: Expirable,
         renew: bool,
     ) -> impl Future<Output = Result<Option<LeaseTtl>, Unavailable>> + Send;
 
@@ -155,9 +163,10 @@ pub struct ReplicaStatus {
     /// True if this member's state has diverged: no majority shares it. The member then serves no
     /// key-value requests.
     pub corrupt: bool,
-    /// True if this member has not heard from a leader since it started. It then serves no reads
-    /// either, because its store may be empty.
+    /// True if this member has not heard from a leader since it started. It then takes no watch.
     pub awaits_leader: bool,
+    /// True if this member has never got any data of its group. It then serves no read or backup.
+    pub awaits_data: bool,
 }
 
 /// A member of the cluster, as reported to clients.

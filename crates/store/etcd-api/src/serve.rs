@@ -1,7 +1,9 @@
 //! The server's accept loop, which serves gRPC and plain HTTP on the same ports.
 
 use std::convert::Infallible;
+use std::error::Error;
 use std::future::{Future, poll_fn};
+use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -21,10 +23,11 @@ use tokio::time::sleep;
 use tower::ServiceExt;
 
 use crate::api_server::ApiServer;
+use crate::authority::IgnoreAuthority;
 use crate::connection::{AcceptedConnection, Listener};
 use crate::grpc_dispatch::GrpcDispatcher;
 use crate::grpc_metrics::CountedResponseBody;
-use crate::http2_authority_workaround::Http2AuthorityRewriter;
+use crate::refusals::RefusalLog;
 use crate::replica::Replica;
 use crate::write_batching::WriteBatchingStream;
 use crate::{http, json};
@@ -43,6 +46,7 @@ struct RequestHandlers<R> {
     plain: Router,
     /// The HTTP routes that a monitoring-only port serves: metrics and health checks.
     monitoring: Router,
+    refusals: Arc<RefusalLog>,
 }
 
 /// Serves clients on all `listeners` until `shutdown` resolves, then finishes the requests in
@@ -59,13 +63,21 @@ pub async fn serve<R: Replica>(
     let monitoring = http::monitoring(api.clone(), grpc.metrics.clone());
     let plain = monitoring.clone().route("/version", get(http::version));
     let plain = plain.merge(json::router(grpc.clone())).fallback(http::not_found);
-    let server =
-        Arc::new(RequestHandlers { grpc, plain, monitoring: monitoring.fallback(http::not_found) });
+    let server = Arc::new(RequestHandlers {
+        grpc,
+        plain,
+        monitoring: monitoring.fallback(http::not_found),
+        refusals: Arc::default(),
+    });
     let clients = Arc::new(Semaphore::new(options.max_connections.min(Semaphore::MAX_PERMITS)));
     let (accepted, mut connections) = mpsc::channel(1);
     let (mut tasks, mut open, mut shutdown) = (JoinSet::new(), JoinSet::new(), pin!(shutdown));
     for listener in listeners {
-        tasks.spawn(listener.accept(accepted.clone(), Arc::clone(&clients)));
+        tasks.spawn(listener.accept(
+            accepted.clone(),
+            Arc::clone(&clients),
+            server.refusals.clone(),
+        ));
     }
     if let Some(retention) = options.retention {
         tasks.spawn(api.compact_automatically(retention));
@@ -87,7 +99,7 @@ pub async fn serve<R: Replica>(
 impl<R: Replica> RequestHandlers<R> {
     /// Serves the requests of one connection until it closes or the server shuts down.
     async fn serve_connection(self: Arc<Self>, accepted: AcceptedConnection) {
-        let AcceptedConnection { connection, permit: _permit, is_monitoring } = accepted;
+        let AcceptedConnection { connection, from, permit: _permit, is_monitoring } = accepted;
         let (peer, has_request) = (connection.peer(), AtomicBool::new(false));
         let service = service_fn(|mut request: Request<Incoming>| {
             if let Some(peer) = &peer {
@@ -108,7 +120,7 @@ impl<R: Replica> RequestHandlers<R> {
             .max_concurrent_streams(STREAMS_MAX)
             .initial_stream_window_size(STREAM_WINDOW)
             .initial_connection_window_size(CONNECTION_WINDOW);
-        let stream = WriteBatchingStream::new(Http2AuthorityRewriter::new(connection));
+        let stream = WriteBatchingStream::new(IgnoreAuthority::new(connection));
         // hyper applies no timeout until it has detected the HTTP version. For HTTP/2 it then
         // writes to the stream, which shows that detection is over.
         let stays_silent = async {
@@ -117,14 +129,18 @@ impl<R: Replica> RequestHandlers<R> {
         };
         let mut serving = pin!(async {
             let mut open = pin!(builder.serve_connection(TokioIo::new(stream.clone()), service));
-            // The result is ignored: either way the client is gone.
-            tokio::select! {
+            let refusal = tokio::select! {
                 biased;
-                _ = open.as_mut() => return,
-                true = stays_silent => return,
-                () = self.grpc.api.shutdown() => open.as_mut().graceful_shutdown(),
+                ended = open.as_mut() => ended.err().and_then(|error| refusal(&*error)),
+                true = stays_silent => Some("it has sent no request in time".into()),
+                () = self.grpc.api.shutdown() => {
+                    open.as_mut().graceful_shutdown();
+                    return drop(open.await);
+                }
+            };
+            if let Some(reason) = refusal.filter(|_| !has_request.load(Relaxed)) {
+                self.refusals.warn(Some(from), &reason);
             }
-            let _ = open.await;
         });
         let (mut has_yielded, mut has_ended) = (false, false);
         poll_fn(|cx| {
@@ -156,4 +172,12 @@ impl<R: Replica> RequestHandlers<R> {
             None => Box::pin(router.clone().oneshot(request)).await?.map(Either::Right),
         })
     }
+}
+
+/// Returns why this server has ended a connection with `error`, or `None` if the client has left.
+fn refusal(error: &(dyn Error + 'static)) -> Option<String> {
+    let cause = std::iter::successors(Some(error), |&error| error.source()).last()?;
+    let has_left =
+        cause.downcast_ref::<io::Error>().is_some_and(|it| it.kind() != io::ErrorKind::InvalidData);
+    (!has_left).then(|| format!("{cause}. Does the client use TLS exactly if this port does?"))
 }

@@ -46,11 +46,11 @@ impl<R: Replica> ApiServer<R> {
     /// a file, so that a slow client neither pins memory nor delays other requests.
     ///
     /// # Errors
-    /// Fails if this member's state has diverged, it has not yet heard from a leader, or it is
+    /// Fails if this member's state has diverged, it has never got any data, or it is
     /// already sending too many snapshots.
     pub(crate) fn snapshot(self) -> Result<BoxStream<SnapshotResponse>, Status> {
         let status = self.replica.status();
-        if status.corrupt || status.awaits_leader {
+        if status.corrupt || status.awaits_data {
             let reason = if status.corrupt { Unavailable::Corrupt } else { Unavailable::NoLeader };
             return Err(grpc_errors::unavailable(reason));
         }

@@ -1,105 +1,148 @@
-//! An index of all watchers of a server by key range, which finds those whose keys have changed.
+//! An index of all who wait for changes of keys: watches, waiters for locks, and observers.
 //!
-//! A single task reads each change once and wakes only the affected streams, so idle watchers add
-//! almost no cost to a write.
+//! A single task reads each change once, and wakes only those whose keys have changed. Nothing is
+//! done for the others, neither with a write nor as time passes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::Waker;
+use std::task::{Poll, Waker};
 use std::time::Duration;
 
-use quorate_mvcc::{KeyRange, Store, WatchFilter};
+use quorate_mvcc::{KeyRange, Range, Store, WatchFilter};
 use tokio::sync::watch::Receiver;
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::replica::Replica;
+use crate::interval_tree::IntervalTree;
+use crate::replica::{Replica, Unavailable};
 
-/// The interval at which all watch streams are woken, to check for a leader and to report progress.
+/// The interval at which the index looks at the leader, the alarms and the rights of users.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Identifies a watcher by its stream's ID and its watch ID within that stream.
-type WatchId = (u64, i64);
+/// The number of ticks without a leader after which those who require one give up.
+const LEADERLESS_TICKS: u64 = 4;
 
-/// Maps changed keys to the watch streams that must be woken.
+/// Runs `read` on a store that has the changes of `revision`, or else on the present one.
+pub(crate) fn read_from<T>(
+    replica: &impl Replica,
+    revision: i64,
+    read: impl FnOnce(&Store) -> T,
+) -> T {
+    replica.read(|store| {
+        let earlier =
+            (store.compacted() >= Some(revision)).then(|| replica.before_compaction(revision));
+        read(earlier.flatten().as_deref().unwrap_or(store))
+    })
+}
+
+/// Maps changed keys to the subscriptions that must be woken.
 #[derive(Default)]
-pub(crate) struct WatchIndex(Mutex<WatchIndexState>);
+pub(crate) struct WatchIndex(Mutex<State>);
 
 #[derive(Default)]
-struct WatchIndexState {
-    /// The revision up to which the store's changes have been scanned for affected watchers; `None`
-    /// while the scanning task is not running.
+struct State {
+    /// The revision through which the changes are scanned; `None` while the task does not run.
     through: Option<i64>,
-    keys: BTreeMap<Vec<u8>, BTreeSet<WatchId>>,
-    ranges: BTreeMap<KeyRange, BTreeSet<WatchId>>,
-    streams: BTreeMap<u64, WatchStreamWakeState>,
+    /// Each range under the number of its subscription, and its ID there.
+    ranges: IntervalTree<(u64, i64)>,
+    subscribers: BTreeMap<u64, Subscriber>,
     opened: u64,
-    ticks: u64,
-    is_stopped: bool,
+    conditions: Conditions,
+}
+
+/// What concerns all subscriptions. They are woken when it changes.
+#[derive(Clone, Copy, PartialEq, Default)]
+pub(crate) struct Conditions {
+    /// The reason why this member serves no more, if it does not.
+    pub(crate) failure: Option<Unavailable>,
+    pub(crate) lacks_leader: bool,
+    /// Whether users are switched on, and the revision of their rights.
+    pub(crate) auth: (bool, u64),
 }
 
 #[derive(Default)]
-struct WatchStreamWakeState {
-    /// The first changed revision of each watcher that has had changes since the last
-    /// [`WatchSubscription::take`].
+struct Subscriber {
+    ranges: BTreeMap<i64, KeyRange>,
+    /// The first changed revision of each range since the last [`Subscription::take`].
     changed: BTreeMap<i64, i64>,
     waker: Option<Waker>,
 }
 
-impl WatchStreamWakeState {
+impl Subscriber {
     fn wake(&mut self) {
         self.waker.take().into_iter().for_each(Waker::wake);
     }
+
+    fn mark(&mut self, id: i64, revision: i64) {
+        let first = self.changed.entry(id).or_insert(revision);
+        *first = revision.min(*first);
+        self.wake();
+    }
 }
 
-/// The key changes found for the watchers of one stream since it last polled the watch index.
-pub(crate) struct PendingWatchChanges {
-    /// The revision up to which the watch index has scanned the store's changes.
-    pub(crate) through: i64,
-    /// The first revision that may have changed each affected watcher's keys, by watch ID.
+/// What has happened to a subscription since it last looked.
+pub(crate) struct Changes {
+    through: i64,
+    /// The first revision that may have changed each affected range, by ID.
     pub(crate) first: BTreeMap<i64, i64>,
-    /// A counter that the watch index increments once a second, which triggers the periodic checks
-    /// of the watch streams.
-    pub(crate) ticks: u64,
-    /// True if the server is shutting down.
-    pub(crate) is_stopped: bool,
+    pub(crate) conditions: Conditions,
 }
 
-/// The registration of one watch stream in the index, removed on drop.
-pub(crate) struct WatchSubscription {
+/// The position of one who reads all events of a range.
+pub(crate) struct Cursor {
+    /// The first revision whose events have not been read.
+    pub(crate) next: i64,
+    /// The revision after which the index tracks the range's changes.
+    pub(crate) indexed: i64,
+}
+
+impl Cursor {
+    /// Advances past the revisions in which the range did not change, so that their compaction does
+    /// no harm. This applies only once it has caught up to where the index began to track it.
+    pub(crate) fn skip_unchanged(&mut self, id: i64, changes: &Changes) {
+        if self.next > self.indexed {
+            self.next =
+                self.next.max(changes.first.get(&id).copied().unwrap_or(changes.through + 1));
+        }
+        self.indexed = changes.through;
+    }
+}
+
+/// Some ranges in the index, for which one task waits. They are removed on drop.
+pub(crate) struct Subscription {
     index: Arc<WatchIndex>,
-    stream_id: u64,
-    watches: BTreeMap<i64, KeyRange>,
+    number: u64,
+    /// The conditions that [`Subscription::changed`] has reported last.
+    seen: Conditions,
 }
 
 impl WatchIndex {
-    fn state(&self) -> MutexGuard<'_, WatchIndexState> {
+    fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Registers a watch stream, as yet without watchers, in the watch index. The first
-    /// registration starts the task that scans the store's changes.
+    /// Returns a subscription without ranges. The first one starts the task that scans the changes.
     pub(crate) fn subscribe<R: Replica>(
         self: &Arc<Self>,
         replica: &Arc<R>,
         stopped: &Receiver<bool>,
-    ) -> WatchSubscription {
-        let mut state = self.state();
+    ) -> Subscription {
+        let state = &mut *self.state();
         state.opened += 1;
-        let stream_id = state.opened;
-        state.streams.insert(stream_id, WatchStreamWakeState::default());
+        state.subscribers.insert(state.opened, Subscriber::default());
         if state.through.is_none() {
-            state.through = Some(replica.read(Store::revision));
+            (state.through, state.conditions) =
+                (Some(replica.read(Store::revision)), Conditions::default());
             tokio::spawn(Arc::clone(self).follow(Arc::clone(replica), stopped.clone()));
         }
-        WatchSubscription { index: Arc::clone(self), stream_id, watches: BTreeMap::new() }
+        Subscription { index: Arc::clone(self), number: state.opened, seen: Conditions::default() }
     }
 
-    /// Scans the replica's key changes and wakes the affected watch streams, for as long as any
-    /// stream is registered.
+    /// Scans the replica's changes for as long as there is a subscription.
     async fn follow<R: Replica>(self: Arc<Self>, replica: Arc<R>, mut stopped: Receiver<bool>) {
         let (mut revisions, mut ticks) = (replica.revisions(), interval(TICK));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut is_stopped = false;
+        let (mut is_stopped, mut leaderless) = (false, 0);
         while !is_stopped {
             revisions.mark_unchanged();
             let Some(is_behind) = self.state().scan_changes(&*replica) else { return };
@@ -109,107 +152,122 @@ impl WatchIndex {
                 _ = ticks.tick() => false,
                 _ = stopped.wait_for(|stopped| *stopped) => true,
             };
+            let status = replica.status();
+            leaderless = if status.leader == 0 { leaderless + 1 } else { 0 };
+            let conditions = Conditions {
+                failure: is_stopped
+                    .then_some(Unavailable::Stopped)
+                    .or(status.corrupt.then_some(Unavailable::Corrupt)),
+                lacks_leader: leaderless >= LEADERLESS_TICKS,
+                auth: replica.read(|it| (it.users().is_enabled(), it.users().auth_revision())),
+            };
             let mut state = self.state();
-            (state.ticks, state.is_stopped) = (state.ticks + 1, is_stopped);
-            state.streams.values_mut().for_each(WatchStreamWakeState::wake);
+            if std::mem::replace(&mut state.conditions, conditions) != conditions {
+                state.subscribers.values_mut().for_each(Subscriber::wake);
+            }
         }
     }
 }
 
-impl WatchIndexState {
-    /// Scans the next batch of changes and wakes the affected streams. Returns whether more remain,
-    /// or `None` if no stream is left.
+impl State {
+    /// Scans the next batch of changes and wakes those whom they affect. Returns whether more
+    /// remain, or `None` if no subscription is left.
     fn scan_changes(&mut self, replica: &impl Replica) -> Option<bool> {
-        let through = self.through.take().filter(|_| !self.streams.is_empty())?;
+        let through = self.through.take().filter(|_| !self.subscribers.is_empty())?;
         let all = WatchFilter { key_range: KeyRange::all(), ..WatchFilter::default() };
-        let (read, now) = replica.read(|store| (store.events(&all, through + 1), store.revision()));
-        let Self { keys, ranges, streams, .. } = self;
-        let mut mark_changed = |watches: &BTreeSet<WatchId>, revision: i64| {
-            for (stream, id) in watches {
-                let Some(stream) = streams.get_mut(stream) else { continue };
-                let first = stream.changed.entry(*id).or_insert(revision);
-                *first = revision.min(*first);
-                stream.wake();
-            }
+        let read = |store: &Store| {
+            store.events(&all, through + 1).ok().filter(|_| store.revision() >= through)
         };
-        let Some(read) = read.ok().filter(|_| now >= through) else {
-            // The changes were compacted or the store was replaced, so every watcher must check for
-            // itself.
-            keys.values()
-                .chain(ranges.values())
-                .for_each(|all| mark_changed(all, through.min(now) + 1));
-            self.through = Some(now);
+        let Some(read) = read_from(replica, through + 1, read) else {
+            replica.read(|store| self.skip_gap(through, store));
             return Some(false);
         };
-        let mut changed: Vec<(&[u8], i64)> =
-            read.events.iter().map(|event| (&*event.key, event.revision)).collect();
+        let mut changed: Vec<_> = read.events.iter().map(|it| (&*it.key, it.revision)).collect();
         changed.sort_unstable();
         changed.dedup_by_key(|(key, _)| *key);
-        for (key, revision) in &changed {
-            keys.get(*key).into_iter().for_each(|watches| mark_changed(watches, *revision));
-        }
-        for (key_range, watches) in ranges.iter().filter(|_| !changed.is_empty()) {
-            let from = &changed[changed.partition_point(|(one, _)| *one < &key_range.key[..])..];
-            let within = from.iter().take_while(|(one, _)| key_range.contains(one));
-            if let Some(first) = within.map(|(_, revision)| *revision).min() {
-                mark_changed(watches, first);
+        self.ranges.containing(&changed, &mut |(number, id), within| {
+            let first = within.iter().map(|(_, revision)| *revision).min();
+            if let Some((subscriber, first)) = self.subscribers.get_mut(&number).zip(first) {
+                subscriber.mark(id, first);
+            }
+        });
+        self.through = Some(read.next - 1);
+        Some(read.next <= replica.read(Store::revision))
+    }
+
+    /// Goes on after a snapshot that lacks the changes after `through`. A key may have come and gone
+    /// in them, so only one that exists can show that it is unchanged.
+    fn skip_gap(&mut self, through: i64, store: &Store) {
+        let is_unchanged = |key_range: &KeyRange| {
+            let range = Range {
+                key_range: key_range.clone(),
+                keys_only: true,
+                modified_max: through,
+                ..Range::default()
+            };
+            key_range.is_single_key() && store.range(&range).is_ok_and(|it| !it.found.is_empty())
+        };
+        for subscriber in self.subscribers.values_mut() {
+            let affected = subscriber.ranges.iter().filter(|(_, range)| !is_unchanged(range));
+            for id in Vec::from_iter(affected.map(|(id, _)| *id)) {
+                subscriber.mark(id, through.min(store.revision()) + 1);
             }
         }
-        self.through = Some(read.next - 1);
-        Some(read.next <= now)
+        self.through = Some(store.revision());
     }
 }
 
-impl WatchSubscription {
-    /// Registers a watcher, and returns the revision after which its changes are tracked.
-    pub(crate) fn add(&mut self, id: i64, key_range: &KeyRange) -> i64 {
+impl Subscription {
+    /// Puts a range under `id`, and returns the revision after which its changes are tracked.
+    pub(crate) fn add(&self, id: i64, key_range: &KeyRange) -> i64 {
+        self.remove(id);
         let mut state = self.index.state();
-        let watches = match key_range.is_single_key() {
-            true => state.keys.entry(key_range.key.clone()).or_default(),
-            false => state.ranges.entry(key_range.clone()).or_default(),
-        };
-        watches.insert((self.stream_id, id));
-        self.watches.insert(id, key_range.clone());
+        state.ranges.insert(key_range, (self.number, id));
+        state.subscribers.entry(self.number).or_default().ranges.insert(id, key_range.clone());
         state.through.unwrap_or(i64::MAX - 1)
     }
 
-    pub(crate) fn remove(&mut self, id: i64) {
-        fn remove_from<K: Ord>(all: &mut BTreeMap<K, BTreeSet<WatchId>>, key: &K, id: WatchId) {
-            if all.get_mut(key).is_some_and(|watches| watches.remove(&id) && watches.is_empty()) {
-                all.remove(key);
-            }
-        }
-        let Some(key_range) = self.watches.remove(&id) else { return };
+    pub(crate) fn remove(&self, id: i64) {
         let mut state = self.index.state();
-        match key_range.is_single_key() {
-            true => remove_from(&mut state.keys, &key_range.key, (self.stream_id, id)),
-            false => remove_from(&mut state.ranges, &key_range, (self.stream_id, id)),
+        if let Some(key_range) =
+            state.subscribers.entry(self.number).or_default().ranges.remove(&id)
+        {
+            state.ranges.remove(&key_range, (self.number, id));
         }
     }
 
-    /// Takes the key changes that are pending for this watch stream, and registers `waker` for the
-    /// next ones.
-    pub(crate) fn take(&self, waker: &Waker) -> PendingWatchChanges {
+    /// Takes the changes so far, and registers `waker` for the next ones.
+    pub(crate) fn take(&self, waker: &Waker) -> Changes {
         let state = &mut *self.index.state();
-        let first = state.streams.get_mut(&self.stream_id).map(|stream| {
-            stream.waker.get_or_insert_with(|| waker.clone()).clone_from(waker);
-            std::mem::take(&mut stream.changed)
-        });
-        let WatchIndexState { through, ticks, is_stopped, .. } = *state;
-        PendingWatchChanges {
-            through: through.unwrap_or(0),
-            first: first.unwrap_or_default(),
-            ticks,
-            is_stopped,
-        }
+        let subscriber = state.subscribers.entry(self.number).or_default();
+        subscriber.waker.get_or_insert_with(|| waker.clone()).clone_from(waker);
+        let first = std::mem::take(&mut subscriber.changed);
+        Changes { through: state.through.unwrap_or(0), first, conditions: state.conditions }
+    }
+
+    /// Waits until a range or a condition has changed.
+    ///
+    /// # Errors
+    /// If this member serves no more.
+    pub(crate) async fn changed(&mut self) -> Result<Changes, Unavailable> {
+        poll_fn(|cx| {
+            let changes = self.take(cx.waker());
+            if std::mem::replace(&mut self.seen, changes.conditions) == self.seen
+                && changes.first.is_empty()
+            {
+                return Poll::Pending;
+            }
+            Poll::Ready(self.seen.failure.map_or(Ok(changes), Err))
+        })
+        .await
     }
 }
 
-impl Drop for WatchSubscription {
+impl Drop for Subscription {
     fn drop(&mut self) {
-        while let Some(id) = self.watches.keys().next().copied() {
-            self.remove(id);
+        let subscriber = self.index.state().subscribers.remove(&self.number);
+        for (id, key_range) in subscriber.into_iter().flat_map(|it| it.ranges) {
+            self.index.state().ranges.remove(&key_range, (self.number, id));
         }
-        self.index.state().streams.remove(&self.stream_id);
     }
 }

@@ -27,7 +27,7 @@ impl Store {
             Command::Compact(_) => Ok(self.users.check_root(caller)?),
             Command::Grant { .. } => Ok(self.users.check_authenticated(caller)?),
             Command::Revoke(id) => self.authorise_lease(caller, *id),
-            Command::SetLessorTerm(_) | Command::Expire { .. } | Command::Quota(_) => Ok(()),
+            Command::Expire(_) | Command::Quota(_) => Ok(()),
             // The leader also issues these commands itself.
             Command::Alarm { .. } | Command::Members(_) if *caller == Caller::Anonymous => Ok(()),
             Command::Alarm { .. } | Command::Members(_) => Ok(self.users.check_root(caller)?),

@@ -2,7 +2,7 @@
 //! revision order.
 //!
 //! The log consists of copy-on-write segments that clones share. All but the newest segments are
-//! spilled to the archive (storage outside memory), if there is one (decisions 0039 and 0043).
+//! spilled to the file of values, if there is one (decisions 0039 and 0043).
 
 mod segment;
 
@@ -10,10 +10,11 @@ use std::cmp::Ordering;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use self::segment::{ChangeLogSegment, KeyChangeMetadata};
+use self::segment::KeyChangeMetadata;
+pub(crate) use self::segment::{ChangeLogSegment, SegmentReference};
 use crate::change::{KeyChange, Revision};
 use crate::persistent_btree::PersistentBTree;
-use crate::value_spill_archive::ValueSpillArchive;
+use crate::value_file::ExtentAllocator;
 
 /// The number of bytes of the newest changes that a server keeps in memory. Watchers mostly read
 /// these.
@@ -27,7 +28,7 @@ const SEGMENT_BYTES: u64 = 64 << 10;
 pub(crate) struct ChangeLog {
     /// The segments, each keyed by the revision of the first change ever appended to it.
     segments: PersistentBTree<Revision, ChangeLogSegment>,
-    archive: Option<Arc<dyn ValueSpillArchive>>,
+    pub(crate) file: Option<Arc<ExtentAllocator>>,
     recent_bytes: u64,
     /// The revision of the last compaction; -1 if there was none.
     pub(crate) compacted: i64,
@@ -51,14 +52,14 @@ fn probe(at: Revision) -> impl Fn(&Revision) -> Ordering {
 }
 
 impl ChangeLog {
-    pub(crate) fn new(archive: Option<Arc<dyn ValueSpillArchive>>, recent_bytes: u64) -> Self {
+    pub(crate) fn new(file: Option<Arc<ExtentAllocator>>, recent_bytes: u64) -> Self {
         let (segments, written, garbage, freed) = Default::default();
-        Self { segments, archive, recent_bytes, compacted: -1, written, garbage, freed }
+        Self { segments, file, recent_bytes, compacted: -1, written, garbage, freed }
     }
 
     /// Returns an empty change log that spills old values to the same storage as this one.
     pub(crate) fn emptied(&self) -> Self {
-        Self::new(self.archive.clone(), self.recent_bytes)
+        Self::new(self.file.clone(), self.recent_bytes)
     }
 
     /// Returns the logical size of the log in bytes. It does not depend on how much garbage has
@@ -89,19 +90,37 @@ impl ChangeLog {
                 }
             });
             if is_new {
-                self.archive_old();
+                self.spill_old();
             }
         }
     }
 
+    /// Appends a segment that is in `file` already, or returns `None` if that is damaged. `index`
+    /// gets each retained change, and returns the size in bytes of the version that it supersedes.
+    pub(crate) fn load(
+        &mut self,
+        reference: &SegmentReference,
+        file: &Arc<ExtentAllocator>,
+        mut index: impl FnMut(KeyChange<'_>) -> u64,
+    ) -> Option<()> {
+        let segment = reference.load(file, self.garbage, |change| {
+            self.written += change.bytes();
+            self.garbage += index(change) + if change.is_tombstone() { change.bytes() } else { 0 };
+            self.garbage
+        })?;
+        let first = segment.slot(0).at();
+        self.segments.edit(probe(first), |entry| *entry = Some((first, segment)));
+        Some(())
+    }
+
     /// Moves the oldest in-memory segments of the change log to the spill storage, until at most
     /// `recent_bytes` remain in memory or that storage is full.
-    fn archive_old(&mut self) {
-        while let Some(archive) = &self.archive
+    fn spill_old(&mut self) {
+        while let Some(file) = &self.file
             && self.segments.summary().bytes > self.recent_bytes
             && let Some(&(first, _)) = self.segments.find(&|summary| summary.bytes > 0)
             && self.segments.edit(probe(first), |entry| {
-                entry.as_mut().is_some_and(|(_, segment)| segment.archive(archive))
+                entry.as_mut().is_some_and(|(_, segment)| segment.spill(file))
             })
         {}
     }
@@ -116,7 +135,10 @@ impl ChangeLog {
 
     /// Returns the segments that hold the changes from `at` on, each with the position of its first
     /// such change.
-    fn segments_from(&self, at: Revision) -> impl Iterator<Item = (&ChangeLogSegment, usize)> {
+    pub(crate) fn segments_from(
+        &self,
+        at: Revision,
+    ) -> impl Iterator<Item = (&ChangeLogSegment, usize)> {
         let first = self.segments.floor(&probe(at)).map_or(at, |(first, _)| *first);
         self.segments
             .from(probe(first), |_| true)
@@ -184,7 +206,7 @@ impl ChangeLog {
             (*first, segment.bytes(), segment.rewritten(self.compacted));
         self.segments
             .edit(probe(first), |entry| *entry = rewritten.map(|segment| (first, segment)));
-        self.archive_old();
+        self.spill_old();
         Some(bytes)
     }
 }

@@ -14,6 +14,8 @@ pub enum CorruptData {
     Version,
     /// Decoding failed because the stored checksum does not match the data.
     Checksum,
+    /// The file of values lacks what a checkpoint refers to.
+    ValueFile,
     /// The byte at this offset, counted from 0, is invalid.
     Byte(usize),
 }
@@ -26,6 +28,7 @@ impl fmt::Display for CorruptData {
                 "the data has an unknown format or version: read it with the version that wrote it",
             ),
             Self::Checksum => f.write_str("the checksum does not match: use another copy"),
+            Self::ValueFile => f.write_str("the file of values is damaged or missing"),
             Self::Byte(at) => {
                 write!(f, "the data is invalid at byte {at}: use another copy")
             }

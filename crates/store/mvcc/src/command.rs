@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::auth::{AuthChange, AuthError, Caller};
 use crate::codec::{ByteReader, Codec, CorruptData, put_bytes, put_flags, put_signed, put_varint};
 use crate::error::Error;
+use crate::lease::Expirable;
 use crate::members::MemberChange;
 use crate::request::{
     CommandResult, Compare, CompareOp, Delete, KeyRange, Put, Quota, Range, SortDirection,
@@ -52,17 +53,8 @@ pub enum Command {
     },
     /// Revokes the lease with the given ID.
     Revoke(i64),
-    /// Records the term whose leader now tracks lease expiry. `Expire` commands of earlier terms
-    /// are then ignored.
-    SetLessorTerm(u64),
-    /// Revokes expired leases, each in its own revision, and ends expired auth sessions. Has no
-    /// effect unless `term` is still the lessor's term.
-    Expire {
-        /// The IDs of the expired leases; an expired auth session appears as its negated number.
-        ids: Vec<i64>,
-        /// The term of the leader that observed that the leases had expired.
-        term: u64,
-    },
+    /// Revokes expired leases, each in its own revision, and ends expired auth sessions.
+    Expire(Vec<Expirable>),
     /// Sets the storage quota. Active alarms are unaffected.
     Quota(Quota),
     /// Activates or deactivates the NOSPACE alarm.
@@ -120,15 +112,13 @@ impl Command {
                 out.push(5);
                 put_signed(out, *id);
             }
-            Self::SetLessorTerm(term) => {
-                out.push(6);
-                put_varint(out, *term);
-            }
-            Self::Expire { ids, term } => {
+            Self::Expire(ids) => {
                 out.push(7);
                 put_varint(out, ids.len() as u64);
-                ids.iter().for_each(|id| put_signed(out, *id));
-                put_varint(out, *term);
+                for (is_session, id) in ids.iter().map(|id| id.parts()) {
+                    put_flags(out, [is_session]);
+                    put_signed(out, id);
+                }
             }
             Self::Quota(Quota { bytes, member }) => {
                 out.push(8);
@@ -196,10 +186,10 @@ impl Command {
             3 => Self::Compact(from.signed()?),
             4 => Self::Grant { id: from.signed()?, ttl: from.signed()? },
             5 => Self::Revoke(from.signed()?),
-            6 => Self::SetLessorTerm(from.number()?),
             7 => {
-                let ids = (0..from.length()?).map(|_| from.signed()).collect::<Result<_, _>>()?;
-                Self::Expire { ids, term: from.number()? }
+                let length = from.length()?;
+                let id = |_| Ok(Expirable::from_parts((from.flags::<1>()?[0], from.signed()?)));
+                Self::Expire((0..length).map(id).collect::<Result<_, _>>()?)
             }
             8 => Self::Quota(Quota { bytes: from.number()?, member: from.number()? }),
             9 => {
@@ -228,6 +218,9 @@ impl Store {
         self.authorise(&Caller::Anonymous, command)?;
         let command = command.inner();
         self.check_quota(command)?;
+        if matches!(command, Command::Put(_) | Command::Delete(_) | Command::Txn(_)) {
+            self.check_revision()?;
+        }
         Ok(match command {
             Command::Put(put) => CommandResult::Put(self.put(put)?),
             Command::Delete(delete) => CommandResult::Delete(self.delete(delete)?),
@@ -244,12 +237,8 @@ impl Store {
                 self.revoke(*id)?;
                 CommandResult::Lease(self.revision())
             }
-            Command::SetLessorTerm(term) => {
-                self.set_lessor_term(*term);
-                CommandResult::Lease(self.revision())
-            }
-            Command::Expire { ids, term } => {
-                self.expire(ids, *term);
+            Command::Expire(ids) => {
+                self.expire(ids);
                 CommandResult::Lease(self.revision())
             }
             Command::Quota(quota) => {
@@ -267,6 +256,18 @@ impl Store {
             // A nested `AsUser` never comes from the log.
             Command::AsUser(..) => return Err(AuthError::EmptyUserName.into()),
         })
+    }
+
+    /// Applies a command for which no client waits here. The values in the result are empty, and so
+    /// are not loaded.
+    ///
+    /// # Errors
+    /// Exactly those of [`Store::apply`].
+    pub fn apply_without_values(&mut self, command: &Command) -> Result<CommandResult, Error> {
+        self.omits_values = true;
+        let result = self.apply(command);
+        self.omits_values = false;
+        result
     }
 }
 

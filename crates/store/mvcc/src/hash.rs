@@ -76,7 +76,7 @@ impl Store {
 }
 
 /// The multiplier of the 64-bit hash of Fowler, Noll and Vo.
-const FNV_PRIME: u64 = 0x0100_0000_01b3;
+pub(crate) const FNV_PRIME: u64 = 0x0100_0000_01b3;
 
 /// Appends the key and the value that a change has in etcd's database.
 fn put_change(out: &mut Vec<u8>, change: &KeyChange<'_>) {

@@ -5,15 +5,15 @@ use std::ops::ControlFlow;
 
 use crate::auth::AuthStore;
 use crate::change::{KeyChange, Revision};
-use crate::lease::TTL_MAX;
+use crate::lease::{Expirable, TTL_MAX};
 use crate::request::KeyValue;
 use crate::snapshot::REVISION_MAX;
 use crate::store::Store;
 use crate::value::Bytes;
 
-/// The largest counter accepted from an import. It leaves headroom for further increments, so that
-/// the store can always be saved and loaded again.
-const COUNTER_MAX: u64 = REVISION_MAX / 2;
+/// The largest auth revision accepted from an import. It leaves headroom for further increments, so
+/// that the store can always be saved and loaded again.
+const AUTH_REVISION_MAX: u64 = REVISION_MAX / 2;
 
 /// A put or deletion in the store's retained history.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,15 +43,17 @@ impl Store {
         failed.map_or(Ok(()), Err)
     }
 
-    /// Raises the revision by `by` and compacts to the new revision; does nothing if `by` is 0.
-    /// After a restore, a client that watches or reads from a revision that the backup lacks then
-    /// gets a compaction error, and no revision that it has seen is reused. Keys and their
-    /// revisions are unchanged.
-    pub fn bump_revision(&mut self, by: u32) {
-        if by > 0 {
-            self.revision += i64::from(by);
-            // This cannot fail: the new revision is not yet compacted.
-            let _ = self.compact(self.revision);
+    /// Makes this the initial store of a new group: without members, quota, alarms and sessions.
+    ///
+    /// If `revision` is above the store's, the store goes on from there, or from [`REVISION_MAX`],
+    /// and compacts all before it. A client that has seen a revision which the store lacks then
+    /// gets a compaction error. Keys and their revisions are unchanged.
+    pub fn begin_new_group(&mut self, revision: u64) {
+        (self.members, self.quota, self.alarms) = Default::default();
+        self.expire(&Vec::from_iter(self.users.sessions().map(Expirable::Session)));
+        if revision > self.revision.unsigned_abs() {
+            self.revision = revision.min(REVISION_MAX) as i64;
+            self.changes.compact(self.revision);
         }
     }
 }
@@ -64,6 +66,11 @@ pub struct StoreBuilder {
 }
 
 impl StoreBuilder {
+    /// Begins a store that shares the file of values with `like`. Building reads no value from it.
+    pub fn new(like: &Store) -> Self {
+        Self { store: like.emptied(), last: None }
+    }
+
     /// Appends the next exported put or deletion to the store being rebuilt. Returns `None` if it
     /// is invalid or out of revision order.
     pub fn change(&mut self, retained: RetainedChange) -> Option<()> {
@@ -75,7 +82,7 @@ impl StoreBuilder {
         }
         let is_consistent = |stored: &KeyValue| stored.key == key && stored.modified == at.main;
         let is_valid = at > self.last.unwrap_or(Revision::first(1))
-            && at.main.unsigned_abs() <= COUNTER_MAX
+            && at.main.unsigned_abs() <= REVISION_MAX
             && change.is_valid()
             && value.as_ref().is_none_or(|stored| is_consistent(stored) && !change.is_tombstone());
         is_valid.then(|| {
@@ -84,14 +91,14 @@ impl StoreBuilder {
         })
     }
 
-    /// Adds a lease. Returns `None` if its ID is taken or not positive, or its TTL is out of range.
+    /// Adds a lease. Returns `None` if its ID is taken or 0, or its TTL is out of range.
     pub fn lease(&mut self, id: i64, ttl: i64) -> Option<()> {
         (0..=TTL_MAX).contains(&ttl).then(|| self.store.grant(id, ttl).ok())?
     }
 
     /// Sets all users and roles. Returns `None` if their auth revision is too large.
     pub fn users(&mut self, users: AuthStore) -> Option<()> {
-        (users.auth_revision() <= COUNTER_MAX).then(|| self.store.users = users.into())
+        (users.auth_revision() <= AUTH_REVISION_MAX).then(|| self.store.users = users.into())
     }
 
     /// Finishes the store, given the revisions of its last finished compaction (`compacted`) and of
@@ -100,13 +107,13 @@ impl StoreBuilder {
         let mut store = self.store;
         let last = self.last.map_or(1, |last| last.main);
         let compactions = [compacted, compact].into_iter().flatten();
-        if compactions.clone().any(|one| one < 0 || one.unsigned_abs() > COUNTER_MAX) {
+        if compactions.clone().any(|one| one < 0 || one.unsigned_abs() > REVISION_MAX) {
             return None;
         }
         store.revision = compactions.clone().fold(last, i64::max);
         store.attach_all();
         if let Some(revision) = compactions.max() {
-            store.compact(revision).ok()?;
+            store.begin_compaction(revision).ok()?;
         }
         Some(store)
     }
@@ -132,9 +139,12 @@ mod tests {
             builder.build(Some(revision as i64), None)
         };
         assert_eq!(build(REVISION_MAX + 1, 1), None);
-        assert_eq!(build(1, REVISION_MAX), None);
-        let mut store = build(COUNTER_MAX, COUNTER_MAX).expect("these are the largest counters");
+        assert_eq!(build(1, REVISION_MAX + 1), None);
+        let mut store =
+            build(AUTH_REVISION_MAX, REVISION_MAX - 1).expect("these are the largest counters");
         store.put(&Put { key: b"a".into(), ..Put::default() }).expect("there is room");
+        let put = crate::Command::Put(Put { key: b"b".into(), ..Put::default() });
+        assert_eq!(store.apply(&put), Err(crate::Error::NoSpace));
         assert_eq!(Store::load(&store.save()).as_ref(), Ok(&store));
     }
 }

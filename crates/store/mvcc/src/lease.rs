@@ -1,8 +1,7 @@
 //! Leases: sets of keys that are deleted together when the lease is revoked or expires.
 //!
 //! The store records each lease, its granted TTL and its attached keys, but reads no clock. The
-//! leader tracks expiry and proposes [`Store::expire`] with its term; the command is ignored if a
-//! later leader has taken over.
+//! server times the leases, and decides when to apply [`Store::expire`].
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -16,6 +15,30 @@ use crate::value::Bytes;
 
 /// The maximum TTL of a lease, in seconds.
 pub const TTL_MAX: i64 = 9_000_000_000;
+
+/// Something that ends unless it is renewed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum Expirable {
+    /// The lease with this ID, which may be negative.
+    Lease(i64),
+    /// The auth session with this number.
+    Session(i64),
+}
+
+impl Expirable {
+    /// Returns whether it is a session, and its ID or number.
+    pub fn parts(self) -> (bool, i64) {
+        match self {
+            Self::Lease(id) => (false, id),
+            Self::Session(number) => (true, number),
+        }
+    }
+
+    /// Reverses [`Expirable::parts`].
+    pub fn from_parts((is_session, id): (bool, i64)) -> Self {
+        if is_session { Self::Session(id) } else { Self::Lease(id) }
+    }
+}
 
 fn probe(id: i64) -> impl Fn(&i64) -> Ordering {
     move |other| other.cmp(&id)
@@ -32,36 +55,29 @@ impl Store {
         self.leases.iter().map(|(id, lease)| (*id, lease))
     }
 
-    /// Returns the ID and granted TTL, in seconds, of everything that can expire: each lease by its
-    /// ID, and each auth session by its negated number.
-    pub fn ttls(&self) -> impl Iterator<Item = (i64, i64)> {
-        let leases = self.leases.iter().map(|(id, lease)| (*id, lease.ttl));
-        leases.chain(self.users.sessions().map(|number| (-number, SESSION_TTL)))
+    /// Returns all leases and auth sessions, each with its granted TTL in seconds.
+    pub fn ttls(&self) -> impl Iterator<Item = (Expirable, i64)> {
+        let leases = self.leases.iter().map(|(id, lease)| (Expirable::Lease(*id), lease.ttl));
+        leases.chain(self.users.sessions().map(|number| (Expirable::Session(number), SESSION_TTL)))
     }
 
-    /// Returns the granted TTL in seconds of the lease with this ID, or of the auth session whose
-    /// negated number it is (as in [`Store::ttls`]); `None` if it has ended.
-    pub fn granted_ttl(&self, id: i64) -> Option<i64> {
-        match id.checked_neg() {
-            Some(session) if session > 0 => self.users.has_session(session).then_some(SESSION_TTL),
-            _ => self.lease(id).map(|lease| lease.ttl),
+    /// Returns the granted TTL in seconds of a lease or auth session; `None` if it has ended.
+    pub fn granted_ttl(&self, id: Expirable) -> Option<i64> {
+        match id {
+            Expirable::Lease(id) => self.lease(id).map(|lease| lease.ttl),
+            Expirable::Session(number) => self.users.has_session(number).then_some(SESSION_TTL),
         }
-    }
-
-    /// Returns the term whose leader tracks lease expiry, or 0 if none has yet.
-    pub fn lessor_term(&self) -> u64 {
-        self.lessor_term
     }
 
     /// Grants a lease with a TTL of `ttl` seconds. The revision does not change.
     ///
     /// # Errors
-    /// Fails if the ID is taken or not positive, or the TTL exceeds [`TTL_MAX`].
+    /// Fails if the ID is taken or 0, or the TTL exceeds [`TTL_MAX`].
     pub fn grant(&mut self, id: i64, ttl: i64) -> Result<(), Error> {
         if ttl > TTL_MAX {
             return Err(Error::LeaseTtlTooLarge);
         }
-        if id <= 0 || self.lease(id).is_some() {
+        if id == 0 || self.lease(id).is_some() {
             return Err(Error::LeaseExists);
         }
         let lease = Lease { ttl: ttl.max(0), keys: LeaseKeys::default() };
@@ -73,8 +89,9 @@ impl Store {
     /// not change if it has no keys.
     ///
     /// # Errors
-    /// Fails if the lease does not exist.
+    /// Fails if the lease does not exist, or no revision is left.
     pub fn revoke(&mut self, id: i64) -> Result<(), Error> {
+        self.check_revision()?;
         let (_, lease) = self.leases.edit(probe(id), Option::take).ok_or(Error::LeaseNotFound)?;
         let mut step = self.write_txn();
         let mut keys = lease.keys.iter().peekable();
@@ -85,24 +102,12 @@ impl Store {
         Ok(())
     }
 
-    /// Records that the leader of `term` tracks lease expiry, unless a later term is already
-    /// recorded.
-    pub fn set_lessor_term(&mut self, term: u64) {
-        self.lessor_term = self.lessor_term.max(term);
-    }
-
-    /// Ends the expired leases and sessions `ids`, each lease in its own revision. Does nothing
-    /// unless `term` is the lessor's term.
-    pub fn expire(&mut self, ids: &[i64], term: u64) {
-        if term == self.lessor_term {
-            // A lease may have been revoked in the meantime; that error is ignored.
-            for id in ids {
-                match id.checked_neg() {
-                    Some(session) if session > 0 => {
-                        Arc::make_mut(&mut self.users).end_session(session);
-                    }
-                    _ => drop(self.revoke(*id)),
-                }
+    /// Ends those of these leases and sessions that exist, each lease in its own revision.
+    pub fn expire(&mut self, ids: &[Expirable]) {
+        for id in ids {
+            match *id {
+                Expirable::Lease(id) => drop(self.revoke(id)),
+                Expirable::Session(number) => Arc::make_mut(&mut self.users).end_session(number),
             }
         }
     }

@@ -1,87 +1,75 @@
-//! Tracks the expiry of leases and auth sessions on the leader.
+//! The timers of leases and auth sessions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::lease::Expirable;
 use crate::store::Store;
 
-/// The delay after which an expired lease that has not been revoked is reported again.
-const EXPIRY_RETRY: Duration = Duration::from_secs(1);
-
-/// Tracks lease deadlines on the leader. It reads no clock: `tick` supplies the time, and a renewal
-/// takes effect at the following tick, so no lease expires early.
+/// Tracks deadlines. It reads no clock: `tick` supplies the time, and a timer starts to run at the
+/// following tick, so none expires early.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Lessor {
     now: Duration,
-    /// The TTLs of the leases renewed since the last tick, which start to run at the next one.
-    renewed: BTreeMap<i64, Duration>,
-    /// The deadline of each running lease, by ID.
-    deadlines: BTreeMap<i64, Duration>,
-    /// The deadline and ID of each running lease, ordered by deadline so that the expired ones are
-    /// found first.
-    by_deadline: BTreeSet<(Duration, i64)>,
-    /// The expired leases that are not yet revoked, by ID, each with the time at which `tick` next
-    /// returns it for revocation.
-    expired: BTreeMap<i64, Duration>,
+    /// The TTLs of the timers that were started since the last tick.
+    started: BTreeMap<Expirable, Duration>,
+    /// The deadlines of the other timers, without the grace period.
+    deadlines: BTreeMap<Expirable, Duration>,
+    by_deadline: BTreeSet<(Duration, Expirable)>,
 }
 
 impl Lessor {
-    /// Starts tracking the leases of `store`. Each gets its full TTL, because the previous leader
-    /// may have just renewed it.
-    pub fn new(store: &Store, now: Duration) -> Self {
-        let mut new = Self { now, ..Self::default() };
-        for (id, ttl) in store.ttls() {
-            new.renew(id, ttl);
-        }
+    /// A lease outlives its TTL by this time, in which the answer to a renewal can travel.
+    pub const GRACE: Duration = Duration::from_millis(500);
+
+    /// Starts a timer for each lease of `store`. Each gets its full TTL, because the previous
+    /// leader may have just renewed it.
+    pub fn new(store: &Store) -> Self {
+        let mut new = Self::default();
+        store.ttls().for_each(|(id, ttl)| new.start(id, ttl));
         new
     }
 
-    /// Restarts a lease with a TTL of `ttl` seconds. Returns false if it has already expired.
-    pub fn renew(&mut self, id: i64, ttl: i64) -> bool {
-        if self.expired.contains_key(&id) {
-            return false;
-        }
-        self.renewed.insert(id, Duration::from_secs(ttl.try_into().unwrap_or(0)));
-        true
+    /// Starts or restarts a timer of `ttl` seconds.
+    pub fn start(&mut self, id: Expirable, ttl: i64) {
+        self.remove(id);
+        self.started.insert(id, Duration::from_secs(ttl.try_into().unwrap_or(0)));
     }
 
-    /// Stops tracking a lease that has been revoked.
-    pub fn remove(&mut self, id: i64) {
-        self.renewed.remove(&id);
-        self.expired.remove(&id);
+    /// Restarts a timer unless it has expired. Returns whether it did.
+    pub fn renew(&mut self, id: Expirable, ttl: i64) -> bool {
+        let is_running = self.started.contains_key(&id) || self.deadlines.contains_key(&id);
+        if is_running {
+            self.start(id, ttl);
+        }
+        is_running
+    }
+
+    /// Cancels a timer.
+    pub fn remove(&mut self, id: Expirable) {
+        self.started.remove(&id);
         if let Some(end) = self.deadlines.remove(&id) {
             self.by_deadline.remove(&(end, id));
         }
     }
 
-    /// Returns the remaining TTL of a lease; zero if it has expired or is not tracked.
-    pub fn remaining(&self, id: i64) -> Duration {
+    /// Returns the remaining TTL; zero if no timer runs.
+    pub fn remaining(&self, id: Expirable) -> Duration {
         let end = || self.deadlines.get(&id).map(|end| end.saturating_sub(self.now));
-        self.renewed.get(&id).copied().or_else(end).unwrap_or_default()
+        self.started.get(&id).copied().or_else(end).unwrap_or_default()
     }
 
-    /// Advances the time to `now` and returns at most `limit` expired leases. The caller should
-    /// revoke them; otherwise they are returned again after a delay.
-    pub fn tick(&mut self, now: Duration, limit: usize) -> Vec<i64> {
+    /// Advances the time to `now`, and removes and returns the timers that have expired.
+    pub fn tick(&mut self, now: Duration) -> Vec<Expirable> {
         self.now = self.now.max(now);
-        for (id, time) in std::mem::take(&mut self.renewed) {
-            let end = self.now + time;
-            if let Some(before) = self.deadlines.insert(id, end) {
-                self.by_deadline.remove(&(before, id));
-            }
-            self.by_deadline.insert((end, id));
+        for (id, ttl) in std::mem::take(&mut self.started) {
+            self.deadlines.insert(id, self.now + ttl);
+            self.by_deadline.insert((self.now + ttl, id));
         }
-        let later = self.by_deadline.split_off(&(self.now, i64::MAX));
-        for (_, id) in std::mem::replace(&mut self.by_deadline, later) {
-            self.deadlines.remove(&id);
-            self.expired.insert(id, self.now);
-        }
-        let due = self.expired.iter_mut().filter(|(_, at)| **at <= self.now).take(limit);
-        due.map(|(id, at)| {
-            *at = self.now + EXPIRY_RETRY;
-            *id
-        })
-        .collect()
+        let due = self.by_deadline.iter().take_while(|(end, _)| *end + Self::GRACE <= self.now);
+        let expired: Vec<_> = due.map(|(_, id)| *id).collect();
+        expired.iter().for_each(|id| self.remove(*id));
+        expired
     }
 }
 
@@ -89,32 +77,23 @@ impl Lessor {
 mod tests {
     use super::*;
 
-    fn seconds(count: u64) -> Duration {
-        Duration::from_secs(count)
-    }
-
-    /// Of two leases of 10 s, one is renewed after 8 s and lives until 18 s. An expired lease
-    /// cannot be renewed, and is reported again until it is removed.
+    /// Of two leases of 10 s, one is renewed after 8 s. An expired lease cannot be renewed.
     #[test]
     fn ttl_runs_from_the_last_renewal() {
-        let mut store = Store::default();
-        for id in [1, 2] {
+        let (mut store, ms) = (Store::default(), Duration::from_millis);
+        let [left, renewed] = [1, -1].map(|id| {
             store.grant(id, 10).expect("the number is free");
-        }
-        let mut lessor = Lessor::new(&store, seconds(99));
-        let tick = |lessor: &mut Lessor, now| lessor.tick(seconds(now), 9);
-        assert_eq!(tick(&mut lessor, 100), []);
-        assert!(lessor.renew(2, 10));
-        assert_eq!(lessor.remaining(2), seconds(10));
-        assert_eq!(tick(&mut lessor, 108), []);
-        assert_eq!(tick(&mut lessor, 109), []);
-        assert_eq!((lessor.remaining(1), lessor.remaining(2)), (seconds(1), seconds(9)));
-        assert_eq!(tick(&mut lessor, 110), [1]);
-        assert!(!lessor.renew(1, 10));
-        assert_eq!((lessor.remaining(1), tick(&mut lessor, 110)), (Duration::ZERO, vec![]));
-        assert_eq!(tick(&mut lessor, 118), [1, 2]);
-        lessor.remove(1);
-        lessor.remove(2);
-        assert_eq!(tick(&mut lessor, 200), []);
+            Expirable::Lease(id)
+        });
+        let mut lessor = Lessor::new(&store);
+        assert_eq!(lessor.tick(ms(100_000)), []);
+        assert!(lessor.renew(renewed, 10));
+        assert_eq!(lessor.tick(ms(108_000)), []);
+        assert_eq!((lessor.remaining(left), lessor.remaining(renewed)), (ms(2_000), ms(10_000)));
+        assert_eq!(lessor.tick(ms(110_499)), []);
+        assert_eq!(lessor.tick(ms(110_500)), [left]);
+        assert!(!lessor.renew(left, 10));
+        assert_eq!(lessor.tick(ms(118_500)), [renewed]);
+        assert_eq!(lessor.tick(ms(200_000)), []);
     }
 }

@@ -48,7 +48,7 @@ mod txn;
 mod txn_compare;
 mod validate;
 mod value;
-mod value_spill_archive;
+mod value_file;
 mod watch_event_reader;
 
 pub use auth::{
@@ -60,7 +60,7 @@ pub use codec::CorruptData;
 pub use command::{Command, DEPTH_MAX};
 pub use error::Error;
 pub use history_export::{RetainedChange, StoreBuilder};
-pub use lease::TTL_MAX;
+pub use lease::{Expirable, TTL_MAX};
 pub use lease_keys::{Lease, LeaseKeys};
 pub use lessor::Lessor;
 pub use members::{Member, MemberChange, Members};
@@ -69,11 +69,11 @@ pub use request::{
     Quota, Range, RangeResult, SortDirection, SortField, Txn, TxnOperation, TxnResult,
 };
 pub use request_cost::LONG_WORK;
-pub use snapshot::SnapshotDecoder;
+pub use snapshot::{REVISION_MAX, SnapshotDecoder};
 pub use snapshot_encoder::SnapshotEncoder;
 pub use store::{Revision, Store};
 pub use validate::OPERATIONS_MAX;
 pub use value::Bytes;
 pub use value::Value;
-pub use value_spill_archive::ValueSpillArchive;
+pub use value_file::ValueFile;
 pub use watch_event_reader::{Event, WatchEventBatch, WatchFilter};

@@ -54,7 +54,10 @@ impl Store {
             SortField::Modified => found.sort_by_key(|(_, one)| one.at.main),
             SortField::Value => {
                 ResponseSize::default().add(&found, true)?;
-                found.sort_by_cached_key(|(_, one)| self.value(*one));
+                // The order decides which keys count towards the size of the response.
+                if !self.omits_values || found.len() > limit {
+                    found.sort_by_cached_key(|(_, one)| self.value(*one));
+                }
             }
         }
         if is_reversed && range.target != SortField::Key {

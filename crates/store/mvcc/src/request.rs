@@ -235,7 +235,7 @@ pub enum CommandResult {
     Txn(TxnResult),
     /// A compaction succeeded; holds the store's revision.
     Compact(i64),
-    /// A lease command or `SetLessorTerm` succeeded; holds the store's revision.
+    /// A lease command succeeded; holds the store's revision.
     Lease(i64),
     /// The result of an alarm command: true if it activated a NOSPACE alarm or deactivated an
     /// active one. Setting the quota yields false.

@@ -20,7 +20,7 @@ impl Store {
             Command::Delete(delete) => self.keys_work(&delete.key_range, delete.previous),
             Command::Txn(txn) => self.txn_work(txn),
             Command::Revoke(id) => lease(id),
-            Command::Expire { ids, .. } => ids.iter().map(lease).sum(),
+            Command::Expire(ids) => ids.iter().map(|id| lease(&id.parts().1)).sum(),
             _ => KEY_WORK,
         }
     }

@@ -1,24 +1,34 @@
 //! The snapshot format: the whole store, including its retained revision history, as bytes.
+//!
+//! A checkpoint is a snapshot for the local disk. In place of the changes that are in the file of
+//! values, it has references to them.
+
+use std::sync::Arc;
 
 use crate::auth::AuthStore;
 use crate::change::{KeyChange, Revision};
-use crate::codec::{ByteReader, Codec, CorruptData, put_varint};
+use crate::change_log::SegmentReference;
+use crate::codec::{ByteReader, Codec, CorruptData, put_signed, put_varint};
 use crate::lease::TTL_MAX;
 use crate::members::Members;
 use crate::request::Quota;
 use crate::store::Store;
+use crate::value_file::ExtentAllocator;
 
 /// The magic bytes that start a snapshot; the last one is the format version.
-pub(crate) const MAGIC: [u8; 8] = *b"quostor\x05";
+pub(crate) const MAGIC: [u8; 8] = *b"quostor\x06";
+
+/// The bytes that start a reference. No change starts so, because revisions rise.
+pub(crate) const REFERENCE: [u8; 2] = [0, 0];
 
 /// The size in bytes of the magic and length fields that start a snapshot.
 pub(crate) const PREFIX_BYTES: usize = 8 + 8;
 /// The size in bytes of the CRC-32C that ends a snapshot.
 pub(crate) const CHECKSUM_BYTES: usize = 4;
 
-/// An upper bound on revisions that keeps counters from overflowing. At one revision per
-/// nanosecond, reaching it takes 146 years.
-pub(crate) const REVISION_MAX: u64 = 1 << 62;
+/// The last revision, at which a store takes no more writes. At a million revisions a second,
+/// reaching it takes 146,000 years.
+pub const REVISION_MAX: u64 = 1 << 62;
 
 impl Store {
     /// Serialises the whole store: the format version, the length, all retained changes, the
@@ -48,33 +58,32 @@ impl Store {
     /// # Errors
     /// Fails unless `bytes` is exactly one valid snapshot.
     pub fn load(bytes: &[u8]) -> Result<Self, CorruptData> {
-        Self::default().load_sharing_archive(bytes)
-    }
-
-    /// Deserialises a snapshot into a new store that spills old values to the same storage
-    /// (archive) as this one.
-    ///
-    /// # Errors
-    /// Fails unless `bytes` is exactly one valid snapshot, as [`Store::load`] does.
-    pub fn load_sharing_archive(&self, bytes: &[u8]) -> Result<Self, CorruptData> {
         verify_length_and_checksum(bytes)?;
-        let mut snapshot_decoder = self.snapshot_decoder();
-        snapshot_decoder.push(bytes)?;
-        snapshot_decoder.finish()
+        let mut decoder = Self::default().snapshot_decoder();
+        decoder.push(bytes)?;
+        decoder.finish()
     }
 
-    /// Returns an incremental snapshot decoder whose store spills old values to the same storage
-    /// (archive) as this one.
+    /// Returns an incremental snapshot decoder whose store shares the file of values with this one.
     pub fn snapshot_decoder(&self) -> SnapshotDecoder {
         let (head, pending, consumed, checksum) = Default::default();
         SnapshotDecoder {
             store: self.emptied(),
+            file: None,
             head,
             last: Revision::first(0),
             pending,
             consumed,
             checksum,
         }
+    }
+
+    /// Returns a decoder of the last durable checkpoint of this store's file of values, to which
+    /// nothing may have been written since it was opened. The decoder reads and verifies all values.
+    pub fn checkpoint_decoder(&self) -> SnapshotDecoder {
+        let mut decoder = self.snapshot_decoder();
+        decoder.file = decoder.store.changes.file.take();
+        decoder
     }
 
     /// Decodes the sections that follow the key changes.
@@ -107,22 +116,19 @@ impl Store {
         Ok(())
     }
 
-    /// Encodes the lessor's term and the leases.
     fn write_leases(&self, out: &mut Vec<u8>) {
-        put_varint(out, self.lessor_term);
         put_varint(out, self.leases.summary().count);
         for (id, lease) in self.leases.iter() {
-            put_varint(out, *id as u64);
+            put_signed(out, *id);
             put_varint(out, lease.ttl as u64);
         }
     }
 
     fn read_leases(&mut self, from: &mut ByteReader<'_>) -> Result<(), CorruptData> {
-        self.lessor_term = from.number()?;
         for _ in 0..from.length()? {
-            let last = self.leases.last().map_or(0, |(id, _)| *id);
-            let (id, ttl) = (from.at_most(i64::MAX as u64)?, from.at_most(TTL_MAX as u64)?);
-            if id <= last || self.grant(id, ttl).is_err() {
+            let last = self.leases.last().map(|(id, _)| *id);
+            let (id, ttl) = (from.signed()?, from.at_most(TTL_MAX as u64)?);
+            if Some(id) <= last || self.grant(id, ttl).is_err() {
                 return from.invalid();
             }
         }
@@ -136,6 +142,8 @@ impl Store {
 #[derive(Debug)]
 pub struct SnapshotDecoder {
     store: Store,
+    /// The file of a checkpoint. The store gets it at the end, when it is known what is free.
+    file: Option<Arc<ExtentAllocator>>,
     head: Option<SnapshotHeader>,
     /// The revision of the last key change decoded from the snapshot.
     last: Revision,
@@ -151,7 +159,7 @@ pub struct SnapshotDecoder {
 struct SnapshotHeader {
     length: u64,
     compacted: i64,
-    /// The number of the snapshot's key changes that are still to be decoded.
+    /// The number of the snapshot's changes and references that are still to be decoded.
     changes: u64,
 }
 
@@ -192,6 +200,19 @@ impl SnapshotDecoder {
             self.head = Some(SnapshotHeader { length, compacted, changes: from.number()? });
             return Ok(PREFIX_BYTES + from.position());
         };
+        if let Some((file, rest)) = self.file.as_ref().zip(bytes.strip_prefix(&REFERENCE)) {
+            let (mut from, Store { changes, index, revision, .. }) =
+                (ByteReader::new(rest), &mut self.store);
+            let reference = SegmentReference::read(&mut from, self.last, *revision)?;
+            let loaded = changes.load(&reference, file, |change| {
+                let (_, key, before) = index.add(change.key, |_| change);
+                before.map_or(0, |before| before.accounted_bytes(&key))
+            });
+            loaded.ok_or(CorruptData::ValueFile)?;
+            self.last = reference.slots.last().map_or(self.last, |(at, _)| *at);
+            head.changes -= 1;
+            return Ok(REFERENCE.len() + from.position());
+        }
         let mut from = ByteReader::new(bytes);
         let main = self.last.main + from.at_most((self.store.revision - self.last.main) as u64)?;
         let at = Revision { main, sub: from.at_most(REVISION_MAX)? };
@@ -210,7 +231,8 @@ impl SnapshotDecoder {
     /// # Errors
     /// Fails unless the chunks formed exactly one valid snapshot.
     pub fn finish(self) -> Result<Store, CorruptData> {
-        let Self { mut store, head, pending, consumed, checksum, .. } = self;
+        let Self { mut store, file, head, pending, consumed, checksum, .. } = self;
+
         let head = head.filter(|head| head.changes == 0).ok_or(CorruptData::Truncated)?;
         let (rest, saved) =
             pending.split_last_chunk::<CHECKSUM_BYTES>().ok_or(CorruptData::Truncated)?;
@@ -221,6 +243,12 @@ impl SnapshotDecoder {
             return Err(CorruptData::Checksum);
         }
         store.changes.compact(head.compacted);
+        match file {
+            Some(file) => store.changes.file = Some(file),
+            // Only the file of a checkpoint can have what was compacted.
+            None if store.has_garbage() => return Err(CorruptData::Byte(PREFIX_BYTES)),
+            None => {}
+        }
         let read = store.read_tail(&mut ByteReader::new(rest));
         read.map(|()| store).map_err(|error| error.offset_by(consumed as usize))
     }

@@ -14,8 +14,9 @@ use crate::request::{
     Delete, DeleteResult, KeyRange, KeyValue, Put, PutResult, Quota, Range, RangeResult,
 };
 use crate::response_size::ResponseSize;
+use crate::snapshot::REVISION_MAX;
 use crate::value::{Bytes, Value};
-use crate::value_spill_archive::ValueSpillArchive;
+use crate::value_file::{ExtentAllocator, ValueFile};
 
 use crate::change::KeyChange;
 pub use crate::change::Revision;
@@ -33,13 +34,13 @@ pub struct Store {
     pub(crate) changes: ChangeLog,
     pub(crate) index: KeyIndex,
     pub(crate) leases: PersistentBTree<i64, Lease>,
-    /// The term whose leader tracks lease expiry.
-    pub(crate) lessor_term: u64,
     pub(crate) quota: Quota,
     /// The IDs of the members that have an active NOSPACE alarm.
     pub(crate) alarms: BTreeSet<u64>,
     pub(crate) members: Members,
     pub(crate) users: Arc<AuthStore>,
+    /// True during [`Store::apply_without_values`].
+    pub(crate) omits_values: bool,
 }
 
 impl Default for Store {
@@ -49,11 +50,12 @@ impl Default for Store {
             changes: ChangeLog::default(),
             index: KeyIndex::default(),
             leases: PersistentBTree::default(),
-            lessor_term: 0,
+
             quota: Quota::default(),
             alarms: BTreeSet::new(),
             members: Members::default(),
             users: Arc::default(),
+            omits_values: false,
         }
     }
 }
@@ -76,13 +78,15 @@ pub(crate) struct WriteTxn<'a> {
 }
 
 impl Store {
-    /// Creates an empty store that spills old values to the external storage `archive`. It keeps in
-    /// memory all keys, about 110 bytes per change, and the newest `recent_bytes` of changes.
-    pub fn with_archive(archive: Arc<dyn ValueSpillArchive>, recent_bytes: u64) -> Self {
-        Self { changes: ChangeLog::new(Some(archive), recent_bytes), ..Self::default() }
+    /// Creates an empty store that moves old values to `file`, and may overwrite all of that. It
+    /// keeps in memory all keys, about 110 bytes per change, and the newest `recent_bytes` of
+    /// changes.
+    pub fn with_file(file: Arc<dyn ValueFile>, recent_bytes: u64) -> Self {
+        let file = ExtentAllocator::new(file).into();
+        Self { changes: ChangeLog::new(Some(file), recent_bytes), ..Self::default() }
     }
 
-    /// Returns an empty store that spills old values to the same storage (archive) as this one.
+    /// Returns an empty store that shares the file of values with this one.
     pub fn emptied(&self) -> Self {
         Self { changes: self.changes.emptied(), ..Self::default() }
     }
@@ -158,6 +162,11 @@ impl Store {
         WriteTxn { store: self, changed: 0, size: ResponseSize::default() }
     }
 
+    /// Fails if the revisions are used up.
+    pub(crate) fn check_revision(&self) -> Result<(), Error> {
+        if self.revision.unsigned_abs() < REVISION_MAX { Ok(()) } else { Err(Error::NoSpace) }
+    }
+
     /// Returns the current version of `key`, including the changes of a write in progress.
     pub(crate) fn current_put(&self, key: &[u8]) -> Option<KeyVersion> {
         self.index.get(key, i64::MAX).map(|(_, version)| version)
@@ -170,7 +179,8 @@ impl Store {
     /// Builds the key-value pair of a version. Its value is empty unless `with_value` is set.
     pub(crate) fn key_value(&self, key: &Bytes, version: KeyVersion, with_value: bool) -> KeyValue {
         let KeyVersion { at, number, created, lease, .. } = version;
-        let value = if with_value { self.value(version) } else { Value::default() };
+        let value =
+            if with_value && !self.omits_values { self.value(version) } else { Value::default() };
         KeyValue { key: key.clone(), created, modified: at.main, version: number, value, lease }
     }
 

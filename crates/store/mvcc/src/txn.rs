@@ -221,6 +221,10 @@ mod tests {
         let before = store.clone();
         assert_eq!(store.read_txn(&read_only), Some(Err(Error::ResponseTooLarge)));
         assert_eq!(store.txn(&txn), Err(Error::ResponseTooLarge));
+        assert_eq!(
+            store.apply_without_values(&crate::Command::Txn(txn)),
+            Err(Error::ResponseTooLarge)
+        );
         assert_eq!(store, before);
     }
 }

@@ -164,8 +164,7 @@ impl Command {
             | Self::Grant { .. }
             | Self::Revoke(_)
             | Self::Users(_)
-            | Self::SetLessorTerm(_)
-            | Self::Expire { .. }
+            | Self::Expire(_)
             | Self::Quota(_)
             | Self::Alarm { .. }
             | Self::Members(_) => Ok(()),

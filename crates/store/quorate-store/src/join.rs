@@ -144,6 +144,7 @@ fn member_config(
         data: format!("p{own}").into(),
         fail_sync: None,
         corrupt_state: None,
+        age: None,
         listen: None,
         service: quorate_server::ServiceConfig { listen_metrics: None, ..group.service },
         members: all,

@@ -128,7 +128,7 @@ const EXAMPLES: &[CommandExamples] = &[
         "restore",
         [
             ("A new group of three", "$0 restore store.db --data store"),
-            ("Of five", "$0 restore store.db --data store --nodes 5"),
+            ("From the last folder that is left", "$0 restore group/p0 --data store"),
         ],
     ),
     (

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use bytesize::ByteSize;
-use quorate_mvcc::Store;
 use quorate_server::{
-    ClientTls, Config, MEMBER_SLOTS_MAX, MemberAddresses, PUBLIC_KEYS_FILE, ServerError,
-    clear_unused, create_log, create_log_from, make_keys,
+    ClientTls, Config, InitialStore, MEMBER_SLOTS_MAX, MemberAddresses, PUBLIC_KEYS_FILE,
+    ServerError, clear_unused, create_log, create_log_from, make_keys,
 };
 
 use crate::byzantine_group::{NamedTraitor, SIMPLEX, add_traitors};
@@ -84,7 +83,7 @@ impl NewClusterSettings<'_> {
     pub(super) fn create(
         &self,
         folder: &Path,
-        store: Option<&Store>,
+        store: Option<&InitialStore>,
     ) -> Result<Vec<(Config, PathBuf)>, CommandError> {
         let set = parse_settings(self.set)?;
         let gateways = self.checked_gateways()?;
@@ -116,6 +115,7 @@ impl NewClusterSettings<'_> {
                 traitor: None,
                 fail_sync: None,
                 corrupt_state: None,
+                age: None,
                 set: set.clone(),
                 clients: self.clients.clone(),
                 member_slots: can_change.then_some(MEMBER_SLOTS),
@@ -138,7 +138,7 @@ impl NewClusterSettings<'_> {
 fn initialise(
     configs: &[(Config, PathBuf)],
     folder: &Path,
-    store: Option<&Store>,
+    store: Option<&InitialStore>,
 ) -> Result<(), ServerError> {
     let all = configs.iter().map(|(config, _)| config.settings(folder));
     let all = all.collect::<Result<Vec<_>, ServerError>>()?;

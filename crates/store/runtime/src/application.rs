@@ -1,7 +1,7 @@
 //! The interface between a protocol and the application (state machine) that it serves.
 
 use std::collections::VecDeque;
-use std::fmt;
+use std::{fmt, io};
 
 use bytes::Bytes;
 use quorate_kernel::{InputOf, OutputOf, Process, Protocol, RecordOf};
@@ -18,8 +18,11 @@ pub trait Application<P: Protocol>: 'static {
     /// The type of requests to the application.
     type Request: Send + 'static;
 
-    /// Handles a request, and returns the input to give to the protocol, if any.
-    fn request(&mut self, request: Self::Request, stable: &P::Stable) -> Option<InputOf<P>>;
+    /// Handles a request at time `now`, in ticks.
+    fn request(&mut self, request: Self::Request, now: u64);
+
+    /// Returns the next input for the protocol that a request or a message has caused.
+    fn poll_input(&mut self) -> Option<InputOf<P>>;
 
     /// Applies one output of the protocol, such as a committed command, to the application's state
     /// machine.
@@ -51,10 +54,9 @@ pub trait Application<P: Protocol>: 'static {
     /// Called when all steps so far are durable, so that held replies may be released.
     fn on_durable(&mut self, state: &P, stable: &P::Stable);
 
-    /// Handles a message from another process's application, and returns inputs for the protocol.
-    fn on_message(&mut self, from: Process, payload: &[u8]) -> Vec<InputOf<P>> {
+    /// Handles a message from another process's application.
+    fn on_message(&mut self, from: Process, payload: &[u8]) {
         let _ = (from, payload);
-        Vec::new()
     }
 
     /// Looks at a protocol message before the protocol does. Returns false to withhold it.
@@ -78,9 +80,8 @@ pub trait Application<P: Protocol>: 'static {
         usize::MAX
     }
 
-    /// Loads the next chunk of a snapshot from `from`, which is this process when reading from
-    /// disk. The last chunk goes to [`Application::accept_snapshot`] or [`Application::restore`]
-    /// instead. Returns false if the chunk is invalid.
+    /// Loads the next chunk of a snapshot from `from`. The last chunk goes to
+    /// [`Application::accept_snapshot`] instead. Returns false if the chunk is invalid.
     fn load_chunk(&mut self, from: Process, chunk: &[u8]) -> bool {
         let _ = (from, chunk);
         false
@@ -91,12 +92,9 @@ pub trait Application<P: Protocol>: 'static {
         let _ = from;
     }
 
-    /// Restores the application's state from the snapshot found on disk at boot, or its last chunk.
-    /// Returns false if it is invalid or does not cover what `stable` has compacted. A restored
-    /// snapshot counts as the latest for [`Application::take_snapshot`].
-    fn restore(&mut self, snapshot: &[u8], stable: &P::Stable) -> bool {
-        let _ = stable;
-        snapshot.is_empty()
+    /// Returns what a checkpoint has to hold of the stable state.
+    fn to_checkpoint(&self, stable: &P::Stable) -> P::Stable {
+        stable.clone()
     }
 
     /// Returns whether `record` compacts the log, dropping entries that built the application's
@@ -144,6 +142,28 @@ pub trait Application<P: Protocol>: 'static {
     }
 }
 
+/// Rebuilds an application's state while its log is read. `()` reads the log alone.
+pub trait Recovery<P: Protocol> {
+    /// Loads the next chunk of the stored snapshot. The last one comes with the stable state of that
+    /// time, and is the only one and empty if there is no snapshot.
+    ///
+    /// # Errors
+    /// What is damaged.
+    fn restore(&mut self, chunk: &[u8], stable: Option<&P::Stable>) -> Result<(), String>;
+
+    /// Applies what `stable` shows to be committed, and may compact it. It is called after every few
+    /// megabytes of records, and after the last.
+    fn replay(&mut self, me: Process, config: &P::Config, stable: &mut P::Stable);
+}
+
+impl<P: Protocol> Recovery<P> for () {
+    fn restore(&mut self, _: &[u8], _: Option<&P::Stable>) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn replay(&mut self, _: Process, _: &P::Config, _: &mut P::Stable) {}
+}
+
 /// The status of an application's deferred work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BacklogStatus {
@@ -169,6 +189,22 @@ pub trait SnapshotStream: fmt::Debug {
     /// Returns a new stream of the same snapshot, positioned at its start.
     fn rewound(&self) -> Box<dyn SnapshotStream>;
 
+    /// Returns a new stream of the same state for the local disk, which may refer to other files.
+    fn checkpoint(&self) -> Box<dyn SnapshotStream> {
+        self.rewound()
+    }
+
+    /// Makes the files durable to which this checkpoint refers.
+    ///
+    /// # Errors
+    /// Any I/O error.
+    fn sync(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Called when this checkpoint has durably replaced the one before it.
+    fn on_durable(&self) {}
+
     /// Appends the whole snapshot to `out`, regardless of the current position.
     fn write_all(&self, out: &mut Vec<u8>) {
         let mut all = self.rewound();
@@ -180,13 +216,14 @@ pub trait SnapshotStream: fmt::Debug {
 /// An application that passes requests to the protocol unchanged, and queues its outputs.
 #[derive(Debug)]
 pub struct PassThroughApplication<P: Protocol> {
+    input: Option<InputOf<P>>,
     pending: Vec<OutputOf<P>>,
     durable: VecDeque<OutputOf<P>>,
 }
 
 impl<P: Protocol> Default for PassThroughApplication<P> {
     fn default() -> Self {
-        Self { pending: Vec::new(), durable: VecDeque::new() }
+        Self { input: None, pending: Vec::new(), durable: VecDeque::new() }
     }
 }
 
@@ -200,8 +237,12 @@ impl<P: Protocol> PassThroughApplication<P> {
 impl<P: Protocol> Application<P> for PassThroughApplication<P> {
     type Request = InputOf<P>;
 
-    fn request(&mut self, request: InputOf<P>, _: &P::Stable) -> Option<InputOf<P>> {
-        Some(request)
+    fn request(&mut self, request: InputOf<P>, _: u64) {
+        self.input = Some(request);
+    }
+
+    fn poll_input(&mut self) -> Option<InputOf<P>> {
+        self.input.take()
     }
 
     fn apply(&mut self, output: OutputOf<P>, _: Option<&P>, _: &P::Stable) {

@@ -15,7 +15,9 @@ mod randomness;
 mod storage;
 mod trace_recording;
 
-pub use application::{Application, BacklogStatus, PassThroughApplication, SnapshotStream};
+pub use application::{
+    Application, BacklogStatus, PassThroughApplication, Recovery, SnapshotStream,
+};
 pub use event_loop::{MessageSink, NodeEvent, StopReason, TickClock, run};
 pub use node::{Envelope, Node, ProcessSetup};
 pub use peer_log_handshake::handshake_hooks;

@@ -23,7 +23,7 @@ use quorate_wal::{Disk, Error};
 use crate::application::{Application, BacklogStatus};
 use crate::peer_log_registry::PeerLogRegistry;
 use crate::randomness::RuntimeRandomness;
-use crate::storage::{RecoveredStorage, RecoveryError, Storage, put};
+use crate::storage::{RecoveredStorage, Storage, put};
 use crate::trace_recording::TraceRecording;
 use checkpoints::CheckpointState;
 pub use messages::Envelope;
@@ -90,8 +90,6 @@ pub struct Node<P: Protocol, A, D> {
     outputs: Vec<OutputOf<P>>,
     sends: Vec<OutgoingMessage>,
     self_messages: VecDeque<P::Message>,
-    /// Inputs from the application that the protocol has not received yet.
-    inputs: VecDeque<InputOf<P>>,
     /// The number of log compactions so far.
     compactions: u64,
     checkpoints: CheckpointState,
@@ -114,22 +112,17 @@ impl<P: Protocol, A, D> std::fmt::Debug for Node<P, A, D> {
 }
 
 impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
-    /// Creates a node from its recovered storage, without booting it.
-    ///
-    /// # Errors
-    /// If the application rejects the stored snapshot.
+    /// Creates a node from its recovered storage, without booting it. An application with a state
+    /// must have rebuilt it in [`Storage::read`].
     pub fn new(
         setup: ProcessSetup<P>,
         recovered: RecoveredStorage<P, D>,
         randomness: RuntimeRandomness,
         mut application: A,
-    ) -> Result<Self, RecoveryError> {
-        let RecoveredStorage { storage, stable, snapshot: state, .. } = recovered;
-        if !application.restore(&state, &stable) {
-            return Err(RecoveryError::ForeignRecord { record: 0 });
-        }
+    ) -> Self {
+        let RecoveredStorage { storage, stable, .. } = recovered;
         let checkpoints = CheckpointState::restored(application.take_snapshot());
-        Ok(Self {
+        Self {
             setup,
             state: None,
             stable,
@@ -144,7 +137,7 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
             outputs: Vec::new(),
             sends: Vec::new(),
             self_messages: VecDeque::new(),
-            inputs: VecDeque::new(),
+
             compactions: 0,
             checkpoints,
             transfers: SnapshotTransfers::default(),
@@ -154,7 +147,7 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
             strategy: None,
             received: Vec::new(),
             recording: None,
-        })
+        }
     }
 
     /// Makes the node Byzantine: it processes messages correctly, but alters those that it sends.
@@ -188,17 +181,13 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
 
     /// Passes a request to the application, and any resulting input to the protocol.
     pub fn request(&mut self, request: A::Request, now: u64) {
-        if let Some(input) = self.application.request(request, &self.stable) {
-            self.input(input, now);
-        }
+        self.application.request(request, now);
+        self.drain_inputs(now);
     }
 
-    /// Gives the application's queued inputs to the protocol. While a trace is recorded, stops as
-    /// soon as a step is uncommitted.
+    /// Gives the application's queued inputs to the protocol.
     fn drain_inputs(&mut self, now: u64) {
-        while !(self.is_recorded() && self.stepped)
-            && let Some(input) = self.inputs.pop_front()
-        {
+        while let Some(input) = self.application.poll_input() {
             self.input(input, now);
         }
     }
@@ -380,7 +369,6 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
                 self.step(HandlerEvent::Message(self.setup.me, message), now);
             }
         }
-        self.drain_inputs(now);
         Ok(())
     }
 

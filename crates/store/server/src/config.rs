@@ -59,6 +59,9 @@ pub struct Config {
     /// outside the log, to test corruption detection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub corrupt_state: Option<PathBuf>,
+    /// For tests of old age: the counters of a new group and of each process start here, below 2^62.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub age: Option<u64>,
     /// Parameters of the protocol, as for `--set`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub set: BTreeMap<String, String>,
@@ -198,6 +201,9 @@ impl Config {
 
     /// Checks that only a build with debug assertions damages a member on purpose.
     fn check_injected_faults(&self) -> Result<(), ServerError> {
+        if self.age >= Some(quorate_mvcc::REVISION_MAX) {
+            return Err(ServerError::Settings("`age` must be below 2^62".into()));
+        }
         if !cfg!(debug_assertions) && (self.corrupt_state.is_some() || self.fail_sync.is_some()) {
             let text = "`corrupt_state` and `fail_sync` damage a member on purpose, and only a \
                         build with debug assertions has them: take them out";
@@ -256,6 +262,7 @@ impl Config {
             data: folder.join(&self.data),
             fail_sync: self.fail_sync.as_ref().map(|at| folder.join(at)),
             corrupt_state: self.corrupt_state.as_ref().map(|at| folder.join(at)),
+            age: self.age.unwrap_or(0),
             quota_bytes: self.quota.map_or(0, |quota| quota.as_u64()),
             protocol: self.protocol.clone(),
             parameters: self.set.clone().into_iter().collect(),

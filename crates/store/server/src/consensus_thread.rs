@@ -14,8 +14,8 @@ use bytes::Bytes;
 use quorate_kernel::{Process, Randomness};
 use quorate_mvcc::Quota;
 use quorate_runtime::{
-    Application, Envelope, MessageSink, Node, NodeEvent, PeerLogRegistry, ProcessSetup,
-    RecoveryError, RuntimeRandomness, StopReason, Storage, TickClock, run,
+    Envelope, MessageSink, Node, NodeEvent, PeerLogRegistry, ProcessSetup, RecoveryError,
+    RuntimeRandomness, StopReason, Storage, TickClock, run,
 };
 use quorate_wal::LockedDirectory;
 use tokio::runtime::Handle;
@@ -25,13 +25,14 @@ use tokio::time::{Instant, sleep, timeout};
 use self::instrumented_disk::InstrumentedDisk;
 use crate::data_dir;
 use crate::evidence_files::stored_evidence;
-use crate::kv::{InitialMembers, KvRequest, KvStateMachine};
+use crate::kv::{InitialMembers, KvRequest, KvSetup, KvStateMachine};
 use crate::peer_rate_limit::PeerRateLimit;
 use crate::replication::{LogProtocol, TICK};
 use crate::retransmission_filter::RetransmissionFilter;
 use crate::settings::{ServerError, Settings, member_id};
 use crate::shared_state::MemberSharedState;
 use crate::traitor::Traitor;
+use crate::value_file::{VALUES_FILE, store_on};
 
 /// The name of the consensus thread.
 pub(crate) const CONSENSUS_THREAD: &str = "consensus";
@@ -124,7 +125,7 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
         // Dropping this sender signals the thread's exit, even after a panic.
         let _exit_signal = exit_signal;
         let failed = |damage| ServerError::Recovery(data_dir::log_dir(&settings), damage);
-        let mut kv = KvStateMachine::<L>::new(setup.me, setup.group.n, shared.clone(), token);
+        let mut kv = KvStateMachine::<L>::new(kv_setup(&settings, token), shared.clone());
         let read = data_dir::open(&settings).and_then(|disk| {
             let disk = InstrumentedDisk {
                 disk,
@@ -132,8 +133,9 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
                 shared: shared.clone(),
             };
             let (owner, of) = (data_dir::owner(&settings)?, (&setup.config, setup.group.n));
-            let load = &mut |chunk: &[u8]| kv.load_chunk(setup.me, chunk);
-            let read = Storage::read_loading::<L>(disk, owner, of, load).map_err(failed)?;
+            let values = data_dir::log_dir(&settings).join(VALUES_FILE);
+            shared.replace(store_on(&values).map_err(ServerError::System)?);
+            let read = Storage::read(disk, Some(owner), of, &mut kv).map_err(failed)?;
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             Ok((read, runtime.map_err(ServerError::System)?))
         });
@@ -155,15 +157,20 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
         if !settings.parameters.iter().any(|(key, _)| key == "snapshot") {
             found.storage.set_min_log_growth(LOG_GROWTH_MIN);
         }
-        let (kv, sink) = (configured(kv, &settings), &mut TransportSink::new(links, &settings)?);
+        let sink = &mut TransportSink::new(links, &settings)?;
         let randomness =
             RuntimeRandomness::from_entropy(settings.cluster).map_err(ServerError::System)?;
-        let mut node = Node::new(setup, found, randomness, kv).map_err(failed)?;
+        let mut node = Node::new(setup, found, randomness, kv);
         let ended = runtime.block_on(async {
             let clock = TickClock::new(TICK);
             let ended =
                 run(&mut node, &mut events, sink, clock, |node, _| publish_status(node, &shared));
             let ended = ended.await;
+            if let StopReason::Requested = ended {
+                // If this fails, the next start learns from its peers what is committed.
+                node.fire(L::STORE_COMMIT, clock.now());
+                let _ = node.commit(clock.now(), |_, _| {});
+            }
             let _ = timeout(FLUSH_TIMEOUT, sink.links.flushed()).await;
             ended
         });
@@ -176,17 +183,22 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
     Ok((ConsensusThread { thread, start, runtime }, logs))
 }
 
-/// Gives the state machine its quota, its initial members and its keys.
-fn configured<L: LogProtocol>(kv: KvStateMachine<L>, settings: &Settings) -> KvStateMachine<L> {
-    let member = member_id(settings.cluster, settings.me);
+/// Returns the state machine's part of the settings.
+fn kv_setup(settings: &Settings, token: u64) -> KvSetup {
     if settings.quota_bytes > Quota::BYTES_MAX {
         tracing::warn!("the quota is taken as 8 GiB: no store can be larger");
     }
-    let kv = kv.with_quota(Quota { bytes: settings.quota_bytes, member });
-    let kv = kv.with_initial_members(initial_members(settings));
-    match &settings.keys {
-        Some(keys) => kv.with_keys(keys.clone(), &stored_evidence(&settings.data, &keys.public)),
-        None => kv,
+    let evidence = settings.keys.iter().flat_map(|it| stored_evidence(&settings.data, &it.public));
+    KvSetup {
+        quota: Quota {
+            bytes: settings.quota_bytes,
+            member: member_id(settings.cluster, settings.me),
+        },
+        initial_members: initial_members(settings),
+        keys: settings.keys.clone(),
+        evidence: evidence.collect(),
+        age: settings.age,
+        ..KvSetup::new(Process(settings.me), settings.group.n, token)
     }
 }
 

@@ -4,14 +4,19 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use quorate_kernel::{Process, Stable};
+use quorate_kernel::Process;
 use quorate_mvcc::Store;
-use quorate_runtime::{LogOwner, Storage};
-use quorate_wal::{LockedDirectory, Wal};
+use quorate_runtime::{LogOwner, RecoveryError, Storage};
+use quorate_wal::{Disk, LockedDirectory, Wal};
 
 use crate::kv::snapshot::{CHUNK_BYTES, StoreSnapshot};
 use crate::replication::{LogProtocol, StoreProtocolVisitor, visit_store};
+use crate::restore::{InitialStore, copy};
 use crate::settings::{ServerError, Settings};
+use crate::value_file::VALUES_FILE;
+
+/// The directory of the log and the values, within the data directory.
+pub(crate) const LOG_DIR: &str = "log";
 
 /// Builds the configuration of the member's replication protocol.
 pub(crate) fn config<L: LogProtocol>(settings: &Settings) -> Result<L::Config, ServerError> {
@@ -30,12 +35,12 @@ pub(crate) fn config<L: LogProtocol>(settings: &Settings) -> Result<L::Config, S
         }
     };
     let config = config.and_then(|config| L::with_keys(config, settings.keys.clone()));
-    config.map_err(ServerError::Settings)
+    config.map(|config| L::with_age(config, settings.age)).map_err(ServerError::Settings)
 }
 
 /// Returns the log's directory within the data directory.
 pub(crate) fn log_dir(settings: &Settings) -> PathBuf {
-    settings.data.join("log")
+    settings.data.join(LOG_DIR)
 }
 
 /// Returns the file that records the log's batch count. It lies next to the data directory, so that
@@ -66,12 +71,16 @@ pub(crate) fn open(settings: &Settings) -> Result<LockedDirectory, ServerError> 
 }
 
 fn recovery_failure(settings: &Settings, error: quorate_wal::Error) -> ServerError {
-    ServerError::Recovery(log_dir(settings), quorate_runtime::RecoveryError::Log(error))
+    ServerError::Recovery(log_dir(settings), RecoveryError::Log(error))
 }
 
 /// Returns whether the member's data directory contains a log.
 pub fn has_log(settings: &Settings) -> bool {
-    let names = fs::read_dir(log_dir(settings)).into_iter().flatten().flatten();
+    is_log_dir(&log_dir(settings))
+}
+
+pub(crate) fn is_log_dir(path: &Path) -> bool {
+    let names = fs::read_dir(path).into_iter().flatten().flatten();
     names.map(|entry| entry.file_name()).any(|name| name.to_string_lossy().ends_with(".log"))
 }
 
@@ -88,11 +97,11 @@ pub fn create_log(settings: &Settings) -> Result<(), ServerError> {
 ///
 /// # Errors
 /// If there is a log already, or the disk fails.
-pub fn create_log_from(settings: &Settings, store: &Store) -> Result<(), ServerError> {
+pub fn create_log_from(settings: &Settings, store: &InitialStore) -> Result<(), ServerError> {
     visit_store(&settings.protocol, CreateLogVisitor(settings, Some(store))).unwrap_or(Ok(()))
 }
 
-struct CreateLogVisitor<'s>(&'s Settings, Option<&'s Store>);
+struct CreateLogVisitor<'s>(&'s Settings, Option<&'s InitialStore>);
 
 impl StoreProtocolVisitor for CreateLogVisitor<'_> {
     type Out = Result<(), ServerError>;
@@ -105,18 +114,47 @@ impl StoreProtocolVisitor for CreateLogVisitor<'_> {
             return Err(ServerError::Settings(text));
         }
         let (disk, owner, config) = (open(settings)?, owner(settings)?, config::<L>(settings)?);
-        let of = (&config, settings.group.n);
-        let opened = Storage::open::<L>(disk, Default::default(), owner, of);
-        let found = opened.map_err(|damage| ServerError::Recovery(log_dir(settings), damage))?;
-        let Some(store) = store else { return Ok(()) };
-        let record = L::bootstrap_record();
-        let mut bootstrapped = found.stable.clone();
-        bootstrapped.apply(&record);
-        let (index, applied) = L::compacted(&bootstrapped);
-        let votes = L::IS_BYZANTINE.then(Default::default);
-        let snapshot = StoreSnapshot::new(store, index, applied, votes.as_ref());
-        found.initialise_with(&record, &snapshot, CHUNK_BYTES).map_err(ServerError::Disk)
+        let (of, values) = ((&config, settings.group.n), log_dir(settings).join(VALUES_FILE));
+        let founders = settings.initial_members.unwrap_or(settings.group.n);
+        let created = match store {
+            Some(InitialStore { store, values: from }) => {
+                copy(from, &values)
+                    .and_then(|file| file.sync_all())
+                    .map_err(ServerError::System)?;
+                bootstrap_log::<L>(disk, owner, of, store, (founders, 0))
+            }
+            None if settings.age > 0 && settings.me < founders && !has_log(settings) => {
+                let mut store = Store::default();
+                store.begin_new_group(settings.age);
+                bootstrap_log::<L>(disk, owner, of, &store, (founders, settings.age))
+            }
+            None => Storage::open::<L>(disk, Default::default(), owner, of).map(drop),
+        };
+        created.map_err(|damage| ServerError::Recovery(log_dir(settings), damage))
     }
+}
+
+/// Writes the log of one of the `founders` of a new group to an empty disk. It starts from `store`,
+/// whose file of values it needs, and its counters start at `age`.
+///
+/// # Errors
+/// If the disk fails.
+pub fn bootstrap_log<L: LogProtocol>(
+    disk: impl Disk,
+    owner: LogOwner,
+    of: (&L::Config, u16),
+    store: &Store,
+    (founders, age): (u16, u64),
+) -> Result<(), RecoveryError> {
+    // The first segments are replaced at once, or hold just the snapshot.
+    let small = quorate_wal::Settings { segment_bytes: 4 << 10 };
+    let disk = Wal::create(disk, small, age).map_err(RecoveryError::Log)?.into_disk();
+    let stable = L::bootstrap(founders, age);
+    let (index, applied) = L::compacted(&stable);
+    let snapshot = StoreSnapshot::new(store, index, applied, &Default::default());
+    Storage::open::<L>(disk, small, owner, of)?
+        .initialise_with(&stable, &snapshot, CHUNK_BYTES)
+        .map_err(RecoveryError::Log)
 }
 
 /// Returns the id of the OS process that is running this member, if any.
@@ -133,7 +171,11 @@ pub fn clear_unused(settings: &Settings) -> Result<(), ServerError> {
     let at = log_dir(settings);
     if at.exists() {
         let disk = LockedDirectory::open(&at).map_err(|error| recovery_failure(settings, error))?;
-        if Wal::read(disk).map_err(|error| recovery_failure(settings, error))?.batches() > 1 {
+        if Wal::read_each(disk, &mut drop)
+            .map_err(|error| recovery_failure(settings, error))?
+            .batches()
+            > 1
+        {
             return Ok(());
         }
         fs::remove_dir_all(&at).map_err(ServerError::System)?;

@@ -16,6 +16,7 @@ mod node_handle;
 mod peer_admission;
 mod peer_rate_limit;
 pub mod replication;
+mod restore;
 mod retransmission_filter;
 mod serve;
 mod service_config;
@@ -24,16 +25,19 @@ mod shared_state;
 mod startup_admission;
 mod traitor;
 mod traitor_strategy;
-mod value_spill_file;
+mod value_file;
 
 pub use certs::{make_certificates, make_client_certificates};
 pub use config::{ClientTls, Config, MEMBER_SLOTS_MAX, MemberAddresses};
-pub use data_dir::{clear_unused, create_log, create_log_from, has_log, running_pid};
+pub use data_dir::{
+    bootstrap_log, clear_unused, create_log, create_log_from, has_log, running_pid,
+};
 pub use evidence_files::{evidence_file, stored_evidence};
 pub use keys::{PUBLIC_KEYS_FILE, make_keys, read_public_keys};
-pub use kv::{InitialMembers, KvRequest, KvStateMachine};
+pub use kv::{InitialMembers, KvRequest, KvSetup, KvStateMachine};
 pub use node_handle::NodeHandle;
 pub use quorate_transport::certs::client_api::{ClientTlsFiles, ServerTlsFiles};
+pub use restore::{DataFolder, FolderReport, InitialStore};
 pub use serve::{RunningMember, listen, serve_store, start_member};
 pub use service_config::ServiceConfig;
 pub use settings::{ServerError, Settings, member_id};

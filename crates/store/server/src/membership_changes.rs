@@ -90,6 +90,8 @@ impl NodeHandle {
         change: ClusterChange,
     ) -> Result<u64, MemberChangeError> {
         self.wait_for_member_list().await?;
+        // A member that lags would judge by a list that is out of date.
+        self.barrier().await.map_err(MemberChangeError::Unavailable)?;
         let known = self.shared.status();
         match change {
             ClusterChange::Add { peers, learner } => {

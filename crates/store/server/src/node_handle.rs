@@ -1,9 +1,12 @@
 //! Implements the etcd API's `Replica` trait with a handle that reads the store and sends requests
 //! to the node's event loop.
 
+use std::future::poll_fn;
 use std::path::PathBuf;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::task::Poll;
 use std::time::Duration;
 
 use quorate_etcd_api::{
@@ -11,7 +14,7 @@ use quorate_etcd_api::{
     ReplicaStatus, Unavailable, VERSION,
 };
 use quorate_kernel::Process;
-use quorate_mvcc::Store;
+use quorate_mvcc::{Expirable, Lessor, Store};
 use quorate_runtime::NodeEvent;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
@@ -127,9 +130,33 @@ impl NodeHandle {
     }
 }
 
+/// Waits until one of the attempts has ended, the latest first, and removes it.
+async fn first_answer<F: Future + Unpin>(attempts: &mut Vec<(Instant, F)>) -> (Instant, F::Output) {
+    poll_fn(|cx| {
+        for at in (0..attempts.len()).rev() {
+            if let Poll::Ready(answer) = Pin::new(&mut attempts[at].1).poll(cx) {
+                return Poll::Ready((attempts.remove(at).0, answer));
+            }
+        }
+        Poll::Pending
+    })
+    .await
+}
+
+/// Returns what can be promised of a renewal that has taken `delay`, if anything. Timers may run
+/// from the request, and clients count from the answer.
+fn after_delay(time: LeaseTtl, delay: Duration) -> Option<LeaseTtl> {
+    let granted = time.granted - delay.saturating_sub(Lessor::GRACE).as_secs_f64().ceil() as i64;
+    (granted > 0).then_some(LeaseTtl { granted, ..time })
+}
+
 impl Replica for NodeHandle {
     fn read<T>(&self, read: impl FnOnce(&Store) -> T) -> T {
         read(&self.shared.store())
+    }
+
+    fn before_compaction(&self, revision: i64) -> Option<Arc<Store>> {
+        self.shared.store_with(revision)
     }
 
     async fn propose(&self, command: Vec<u8>) -> Result<ProposalOutcome, Unavailable> {
@@ -168,8 +195,8 @@ impl Replica for NodeHandle {
     }
 
     /// Asks the leader for a lease's TTL, renewing it if `renew` is set. Retries until the timeout,
-    /// since the leader may change and messages may be lost.
-    async fn lease(&self, id: i64, renew: bool) -> Result<Option<LeaseTtl>, Unavailable> {
+    /// since the leader may change and messages may be lost. An earlier attempt can still succeed.
+    async fn lease(&self, id: Expirable, renew: bool) -> Result<Option<LeaseTtl>, Unavailable> {
         let retry_interval = match &self.keys {
             // Its votes to end leases would wait behind the queries.
             Some(keys) if keys.public.is_member(keys.me) => return Err(Unavailable::NotGateway),
@@ -179,14 +206,21 @@ impl Replica for NodeHandle {
             None => RETRY_INTERVAL,
         };
         let asked = async {
+            let mut attempts = Vec::new();
             loop {
                 let (to, answer) = oneshot::channel();
+                attempts.push((Instant::now(), answer));
                 let request = NodeEvent::Request(KvRequest::Lease(id, renew, to));
                 self.events.send(request).await.map_err(|_| Unavailable::Stopped)?;
-                match timeout(retry_interval, answer).await {
-                    Ok(Ok(time)) => return Ok(time),
-                    // The query was dropped because no leader is known.
-                    Ok(Err(_)) => sleep(NO_LEADER_DELAY).await,
+                match timeout(retry_interval, first_answer(&mut attempts)).await {
+                    Ok((sent, Ok(Some(time)))) if renew => {
+                        if let Some(time) = after_delay(time, sent.elapsed()) {
+                            return Ok(Some(time));
+                        }
+                    }
+                    Ok((_, Ok(time))) => return Ok(time),
+                    // The query was dropped, as when no leader is known.
+                    Ok((_, Err(_))) => sleep(NO_LEADER_DELAY).await,
                     Err(_) => {}
                 }
             }
@@ -218,6 +252,7 @@ impl Replica for NodeHandle {
             learner: known.voters >> self.me & 1 == 0 && known.commits > 0 && self.keys.is_none(),
             corrupt: known.corrupt,
             awaits_leader: known.leadership.leaders == 0,
+            awaits_data: known.commands == 0 && known.leadership.leaders == 0,
         }
     }
 

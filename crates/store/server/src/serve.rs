@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use quorate_etcd_api::{Listener, Member, Replica};
 use quorate_kernel::Process;
-use quorate_mvcc::{RECENT_BYTES, Store};
 use quorate_runtime::{NodeEvent, ProcessSetup, StopReason, handshake_hooks};
 use quorate_transport::protocol::handshake::HandshakeRefusal;
 use quorate_transport::{DeliveryGuarantee, ReceivedMessage};
@@ -33,7 +32,6 @@ use crate::settings::{ServerError, Settings, member_id};
 use crate::shared_state::MemberSharedState;
 use crate::startup_admission::{admitted, refused};
 use crate::traitor::Traitor;
-use crate::value_spill_file::ValueSpillFile;
 
 /// Capacity of the event loop's input channel.
 const EVENT_CAPACITY: usize = 1 << 13;
@@ -182,8 +180,7 @@ pub fn serve_store<L: LogProtocol>(
         return Err(ServerError::NoLog(settings.data.clone(), settings.me));
     }
     let (events, inbox) = mpsc::channel(EVENT_CAPACITY);
-    let archive = Arc::new(ValueSpillFile::new(settings.data.clone()));
-    let shared = Arc::new(MemberSharedState::of(Store::with_archive(archive, RECENT_BYTES)));
+    let shared = Arc::new(MemberSharedState::default());
     let setup = ProcessSetup { me: Process(settings.me), group: settings.group, config };
     let (ends, stopped) = oneshot::channel();
     let (consensus, logs) = spawn_consensus::<L>(settings, setup, shared.clone(), (inbox, ends))?;
@@ -293,6 +290,7 @@ fn start_links(
         cluster: settings.cluster,
         fingerprint: fingerprint(settings),
         hooks: Some(hooks),
+        age: settings.age,
         ..quorate_transport::Settings::new(
             me,
             peers,
@@ -354,16 +352,11 @@ async fn check_corruption(handle: NodeHandle, every: Duration, trigger: Option<P
     }
 }
 
-/// Sends the current time to the event loop periodically, for lease expiry.
+/// Lets the state machine do its periodic work.
 async fn tick_leases(handle: NodeHandle) {
-    let began = Instant::now();
     while !handle.events.is_closed() {
         sleep(LEASE_TICK).await;
-        // Read the clock after reserving the slot, so that no earlier request is later than the
-        // tick.
-        if let Ok(permit) = handle.events.reserve().await {
-            permit.send(NodeEvent::Request(KvRequest::Tick(began.elapsed())));
-        }
+        let _ = handle.events.send(NodeEvent::Request(KvRequest::Tick)).await;
     }
 }
 

@@ -41,6 +41,8 @@ pub struct Settings {
     pub corrupt_state: Option<PathBuf>,
     /// The store's quota in bytes; 0 selects the default.
     pub quota_bytes: u64,
+    /// The number at which all counters start. Only tests raise it.
+    pub age: u64,
     /// The name of the replication protocol that the member runs, such as `raft`.
     pub protocol: String,
     /// The replication protocol's own parameters as key-value pairs, as given with `--set`.

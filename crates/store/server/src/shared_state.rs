@@ -5,6 +5,7 @@ pub(crate) mod stalls;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use quorate_etcd_api::Histogram;
 use quorate_mvcc::Store;
@@ -14,8 +15,14 @@ use self::leadership::LeadershipCounts;
 use self::stalls::StallDetector;
 use crate::replication::Evidence;
 
-/// A replaced store with at least this many keys is freed on a background thread.
-const BACKGROUND_FREE_KEYS: usize = 1 << 12;
+/// A replaced store of at least this size is freed on a background thread.
+const BACKGROUND_FREE_BYTES: u64 = 256 << 10;
+
+/// If that takes this long, so much was freed that it is returned to the system.
+const TRIM_AFTER: Duration = Duration::from_millis(10);
+
+/// The number of ticks for which watches can still read what a compaction has discarded: 3 s.
+const HISTORY_TICKS: u32 = 12;
 
 /// The status of a node as of its last commit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -70,6 +77,8 @@ pub struct MemberSharedState {
     /// The current store. Readers lock it only to clone the `Arc`, and the event loop for one short
     /// change.
     store: Mutex<Arc<Store>>,
+    /// The store as it was before each recent compaction, oldest first, with the ticks since then.
+    history: Mutex<Vec<(Arc<Store>, u32)>>,
     /// True if much memory was freed since it was last given back to the system.
     pub(crate) freed_memory: AtomicBool,
     pub(crate) stalls: StallDetector,
@@ -116,10 +125,25 @@ impl MemberSharedState {
 
     pub(crate) fn replace(&self, store: Store) {
         let old = std::mem::replace(&mut *self.locked_store(), store.into());
-        if old.len() >= BACKGROUND_FREE_KEYS {
-            // If no thread can be started, the store is freed here.
-            let _ = std::thread::Builder::new().name("free".into()).spawn(|| drop(old));
-        }
+        free(vec![old]);
+    }
+
+    fn history(&self) -> MutexGuard<'_, Vec<(Arc<Store>, u32)>> {
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Keeps the present store for a while. A member that catches up applies changes and their
+    /// compaction faster than its watches read them.
+    pub(crate) fn keep_history(&self) {
+        self.history().push((self.store(), 0));
+    }
+
+    /// Returns a recent store that has the changes of `revision`.
+    pub(crate) fn store_with(&self, revision: i64) -> Option<Arc<Store>> {
+        let history = self.history();
+        let (store, _) =
+            history.get(history.partition_point(|(it, _)| it.revision() < revision))?;
+        (store.compacted() <= Some(revision)).then(|| store.clone())
     }
 
     pub(crate) fn request_memory_trim(&self) {
@@ -129,6 +153,10 @@ impl MemberSharedState {
     /// Records that the event loop has handled a tick, and so is not stalled.
     pub(crate) fn record_tick(&self) {
         self.stalls.record_tick();
+        let mut history = self.history();
+        history.iter_mut().for_each(|(_, ticks)| *ticks += 1);
+        let old = history.partition_point(|(_, ticks)| *ticks > HISTORY_TICKS);
+        free(history.drain(..old).map(|(store, _)| store).collect());
     }
 
     /// Changes the store outside the log, to test corruption detection.
@@ -169,5 +197,18 @@ impl MemberSharedState {
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, NodeStatus> {
         self.status.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn free(stores: Vec<Arc<Store>>) {
+    if stores.iter().any(|store| store.bytes() >= BACKGROUND_FREE_BYTES) {
+        // If no thread can be started, the stores are freed here.
+        let _ = std::thread::Builder::new().name("free".into()).spawn(|| {
+            let began = Instant::now();
+            drop(stores);
+            if began.elapsed() > TRIM_AFTER {
+                crate::heap_trim::release();
+            }
+        });
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quorate_kernel::engine::decode;
 use quorate_kernel::{Process, Randomness, encoded};
-use quorate_mvcc::{Caller, Command, Delete, KeyRange, Put, Quota, ROOT, Range};
+use quorate_mvcc::{Caller, Command, Delete, Expirable, KeyRange, Put, Quota, ROOT, Range};
 use quorate_protocols::log::simplex::{
     Batch, Block, Checkpoint, Cryptography, Hash, Keyring, Message, Statement, View, Vote, VoteKind,
 };
@@ -22,8 +22,8 @@ use crate::traitor_strategy::TraitorStrategy::{self, *};
 /// The number of old messages, and of old batches, that a traitor keeps to replay.
 const KEPT_MAX: usize = 64;
 /// The worst traitor takes each of these strategies for `TURN_VIEWS` views.
-const IN_TURN: [TraitorStrategy; 7] =
-    [ConflictingVotes, TwoProposals, Censor, Replay, Garbage, Flood, Silent];
+const IN_TURN: [TraitorStrategy; 8] =
+    [ConflictingVotes, Equivocate, Censor, Replay, Random, Flip, Flood, Silent];
 const TURN_VIEWS: View = 32;
 /// The number of forged votes, and of requests for a block, with which a flood follows a vote.
 const FLOOD_COPIES: usize = 16;
@@ -91,7 +91,7 @@ impl Traitor {
             all.extend(self.old_messages.get(old).cloned());
             all.first().into_iter().for_each(|sent| keep(&mut self.old_messages, sent.clone()));
         }
-        if self.does(Garbage) {
+        if self.does(Random) || self.does(Flip) {
             all = (0..2).map(|_| self.garble(envelope)).collect();
         }
         all.retain(|_| !self.does(Silent));
@@ -139,7 +139,7 @@ impl Traitor {
 
     fn proposal(&mut self, honest: &Block<LogCommand>, is_chosen: bool) -> Message<LogCommand> {
         let mut block = honest.clone();
-        if self.does(TwoProposals) && is_chosen {
+        if self.does(Equivocate) && is_chosen {
             block = self.with_extra_batch(honest);
         }
         if self.does(Censor) {
@@ -188,9 +188,9 @@ impl Traitor {
     /// Returns a message with changed bytes, or random bytes under any tag of the application.
     fn garble(&mut self, honest: Envelope<'_>) -> Bytes {
         let (mut payload, mut is_protocol) = (honest.payload.to_vec(), honest.is_protocol);
-        if self.below(2) == 0 {
+        if self.does(Random) {
             let length = [0, 16, 17, 24, 64][self.below(5)];
-            payload = vec![self.below(9) as u8];
+            payload = vec![self.below(5) as u8];
             payload.extend((0..length).map(|_| [0, 0, 1, 0x7f, 0x80, 0xff][self.below(6)]));
             is_protocol = false;
         } else {
@@ -222,9 +222,10 @@ impl Traitor {
         let forged = [
             delete_all.encode(),
             delete_all.encode_as(&Caller::User { name: ROOT.into(), password_revision: None }),
-            Command::Expire { ids: ids().collect(), term: 0 }.encode(),
-            LeaseCommand::Expire { slot: u64::MAX, ids: ids().collect() }.bytes(),
-            LeaseCommand::Renew(ids().next().unwrap_or(1)).bytes(),
+            Command::Expire(ids().collect()).encode(),
+            LeaseCommand::Expire { slot: u64::MAX, ids: ids().map(Expirable::parts).collect() }
+                .bytes(),
+            LeaseCommand::Renew(ids().next().map_or((false, 1), Expirable::parts)).bytes(),
             Command::Quota(Quota { bytes: 1, member: 1 }).encode(),
             Command::Compact(store.revision()).encode(),
             b"no command".into(),

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-/// How a traitor lies.
+/// How a traitor lies. Each name that `quorate run --traitor` takes is among them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TraitorStrategy {
     /// It does all of the others but `Twins`, some of them in turn.
@@ -10,7 +10,7 @@ pub enum TraitorStrategy {
     /// It sends nothing.
     Silent,
     /// As the leader, it proposes different blocks to different members.
-    TwoProposals,
+    Equivocate,
     /// With each vote, it casts one that conflicts.
     ConflictingVotes,
     /// As the leader, it leaves out the commands of all others.
@@ -23,8 +23,10 @@ pub enum TraitorStrategy {
     FalseSnapshots,
     /// It gives its own clients false values, and tells the others that their states are wrong.
     FalseAnswers,
-    /// It sends damaged messages and random bytes.
-    Garbage,
+    /// It sends random bytes.
+    Random,
+    /// It flips one bit of each message.
+    Flip,
     /// It sends many messages that are cheap to make and costly to handle.
     Flood,
     /// It runs twice with one key, and each copy talks to half of the group.
@@ -33,17 +35,18 @@ pub enum TraitorStrategy {
 
 impl TraitorStrategy {
     /// All strategies, with their names on the command line.
-    pub const ALL: [(Self, &str); 12] = [
+    pub const ALL: [(Self, &str); 13] = [
         (Self::Worst, "worst"),
         (Self::Silent, "silent"),
-        (Self::TwoProposals, "two-proposals"),
+        (Self::Equivocate, "equivocate"),
         (Self::ConflictingVotes, "conflicting-votes"),
         (Self::Censor, "censor"),
         (Self::Replay, "replay"),
         (Self::Forge, "forge"),
         (Self::FalseSnapshots, "false-snapshots"),
         (Self::FalseAnswers, "false-answers"),
-        (Self::Garbage, "garbage"),
+        (Self::Random, "random"),
+        (Self::Flip, "flip"),
         (Self::Flood, "flood"),
         (Self::Twins, "twins"),
     ];

@@ -64,7 +64,7 @@ impl PeerOutbox {
             state: Mutex::new(PeerOutboxState {
                 queue: VecDeque::new(),
                 bytes: 0,
-                first: 1,
+                first: settings.age + 1,
                 written: 0,
                 ever_written: 0,
                 connection: 0,

@@ -63,6 +63,8 @@ pub struct Settings {
     /// Maximum number of accepted connections that have not completed the handshake. A new one
     /// evicts the oldest.
     pub unauthenticated_max: usize,
+    /// The number after which the messages of a lossy link count. Only tests raise it.
+    pub age: u64,
 }
 
 impl Settings {
@@ -104,6 +106,7 @@ impl Settings {
             idle_timeout: Duration::from_secs(5),
             handshake_timeout: Duration::from_secs(5),
             unauthenticated_max: 64,
+            age: 0,
         }
     }
 }

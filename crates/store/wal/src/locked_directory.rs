@@ -27,6 +27,7 @@ pub struct LockedDirectory {
     discarding: Option<JoinHandle<()>>,
     /// The lock file; dropping it releases the lock.
     _lock: File,
+    is_writable: bool,
     /// The file outside the log's directory that records the number of durable batches, to detect a
     /// rollback.
     high_water_file: Option<File>,
@@ -44,24 +45,28 @@ impl LockedDirectory {
         let lock = options.read(true).write(true).create(true).truncate(false);
         let mut lock =
             lock.open(path.join(LOCK)).map_err(Error::disk("open the lock of", &shown))?;
-        match try_lock(&lock) {
-            Ok(()) => {}
-            Err(TryLockError::WouldBlock) => {
-                return Err(Error::Locked { folder: shown, by: lock_holder(path) });
-            }
-            Err(TryLockError::Error(error)) => return Err(Error::disk("lock", &shown)(error)),
-        }
+        take_lock(&lock, path)?;
         let own = format!("{}\n", std::process::id());
         let written = lock.set_len(0).and_then(|()| lock.write_all(own.as_bytes()));
         // On a full disk the process id cannot be recorded, but the lock still holds.
         drop(written);
-        Ok(Self {
-            path: path.into(),
-            open: HashMap::new(),
-            discarding: None,
-            _lock: lock,
-            high_water_file: None,
-        })
+        Ok(Self::new(path, lock, true))
+    }
+
+    /// Locks a directory only to read it, which also works on a file system that is read-only.
+    ///
+    /// # Errors
+    /// If another process holds the lock, or on an I/O error.
+    pub fn read_only(path: &Path) -> Result<Self, Error> {
+        let lock = File::open(path.join(LOCK)).or_else(|_| File::open(path));
+        let lock = lock.map_err(Error::disk("open", &path.display().to_string()))?;
+        take_lock(&lock, path)?;
+        Ok(Self::new(path, lock, false))
+    }
+
+    fn new(path: &Path, _lock: File, is_writable: bool) -> Self {
+        let (open, discarding, high_water_file) = Default::default();
+        Self { path: path.into(), open, discarding, _lock, is_writable, high_water_file }
     }
 
     /// Records the number of durable batches in `file`, outside the directory, so that an older
@@ -81,7 +86,8 @@ impl LockedDirectory {
             if self.open.len() >= OPEN_MAX {
                 self.open.retain(|_, (_, is_dirty)| *is_dirty);
             }
-            let file = OpenOptions::new().read(true).write(true).open(self.path.join(name))?;
+            let file =
+                OpenOptions::new().read(true).write(self.is_writable).open(self.path.join(name))?;
             self.open.insert(name.into(), (file, false));
         }
         let (file, is_dirty) = self.open.get_mut(name).ok_or(io::ErrorKind::NotFound)?;
@@ -182,7 +188,7 @@ impl Disk for LockedDirectory {
     }
 
     fn sync_directory(&mut self) -> io::Result<()> {
-        File::open(&self.path)?.sync_all()
+        if self.is_writable { File::open(&self.path)?.sync_all() } else { Ok(()) }
     }
 
     /// Writes the number of durable batches to the high-water file without a sync: it survives a
@@ -205,6 +211,14 @@ impl Disk for LockedDirectory {
             .ok()?;
         text.strip_suffix('\n')?.parse().ok()
     }
+}
+
+fn take_lock(lock: &File, path: &Path) -> Result<(), Error> {
+    let folder = path.display().to_string();
+    try_lock(lock).map_err(|error| match error {
+        TryLockError::WouldBlock => Error::Locked { folder, by: lock_holder(path) },
+        TryLockError::Error(error) => Error::disk("lock", &folder)(error),
+    })
 }
 
 /// Takes the exclusive lock. Retries if only shared locks are in the way, since [`lock_holder`]

@@ -9,7 +9,7 @@ const MAGIC: &[u8; 8] = b"quorate1";
 /// The number of sectors that a segment has at most: 32 GiB.
 pub(crate) const SECTORS_MAX: u64 = 1 << 26;
 /// The largest segment or batch number that a segment header may hold.
-const NUMBER_MAX: u64 = 1 << 62;
+pub(crate) const NUMBER_MAX: u64 = 1 << 62;
 
 /// A running hash of all earlier batches.
 pub(crate) type ChainHash = [u8; 16];

@@ -10,7 +10,9 @@ use crate::disk::Disk;
 use crate::error::Error;
 use crate::recover::{self, LogScanResult, LogTail};
 use crate::sector::{self, SECTOR_BYTES, SectorId, SectorKind};
-use crate::segment::{self, BaseSegmentKind, ChainHash, NEW, SECTORS_MAX, SegmentHeader};
+use crate::segment::{
+    self, BaseSegmentKind, ChainHash, NEW, NUMBER_MAX, SECTORS_MAX, SegmentHeader,
+};
 use checkpoint::CheckpointInProgress;
 
 /// Maximum size of a batch's records in bytes, including their length prefixes.
@@ -105,7 +107,7 @@ impl<D: Disk> ScannedLog<D> {
         let Self { mut disk, found, records } = self;
         recover::repair(&mut disk, found.as_ref())?;
         let Some(found) = found else {
-            let wal = Wal::create(disk, settings)?;
+            let wal = Wal::create(disk, settings, 0)?;
             return Ok(OpenedLog { wal, records: Vec::new(), torn: false });
         };
         let LogTail { head, sector, batch, chain, .. } = found.tail;
@@ -155,12 +157,15 @@ impl<D: Disk> Wal<D> {
         Self::read(disk)?.open(settings)
     }
 
-    /// Creates an empty log.
-    fn create(disk: D, settings: Settings) -> Result<Self, Error> {
+    /// Creates an empty log on a disk that has none. Segments and batches count from `first`.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn create(disk: D, settings: Settings, first: u64) -> Result<Self, Error> {
         let head = SegmentHeader {
-            segment: 0,
+            segment: first,
             sectors: 0,
-            batch: 0,
+            batch: first,
             chain: [0; 16],
             base: Some(BaseSegmentKind::Empty),
         };
@@ -171,7 +176,7 @@ impl<D: Disk> Wal<D> {
             segments: Vec::new(),
             head,
             sector: 1,
-            batch: 0,
+            batch: first,
             chain: [0; 16],
             records,
             sectors,
@@ -307,6 +312,10 @@ impl<D: Disk> Wal<D> {
         needed: u64,
         records: &[&[u8]],
     ) -> Result<(), Error> {
+        if head.segment.max(head.batch) > NUMBER_MAX {
+            let source = io::Error::other("the log has used up its numbers");
+            return self.poison_on_error(Err(Error::disk("create", NEW)(source)));
+        }
         let usual = self.settings.segment_bytes.div_ceil(SECTOR_BYTES as u64);
         let head = SegmentHeader { sectors: usual.clamp(2, SECTORS_MAX).max(1 + needed), ..head };
         let bytes = head.sectors * SECTOR_BYTES as u64;

@@ -124,7 +124,7 @@ mod tests {
     /// Builds a history: a is put at revision 2, a and b at 3, a is deleted at 4, and c is put at
     /// 5.
     fn past() -> RevisionHistory {
-        let mut past = RevisionHistory::default();
+        let mut past = RevisionHistory::empty_at(1);
         past.add(2, vec![kv("a", 2, 2)]);
         past.add(3, vec![kv("a", 2, 3), kv("b", 3, 3)]);
         past.add(4, vec![kv("b", 3, 3)]);

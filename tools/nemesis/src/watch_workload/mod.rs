@@ -35,6 +35,8 @@ const TXN_KEYS: [&str; 3] = ["several-a", "several-b", "several-c"];
 /// Flags and revisions shared by the tasks of the watch workload.
 #[derive(Debug, Default)]
 struct SharedWatchWorkloadState {
+    /// The revision of the empty store.
+    first: i64,
     /// Set to stop the writes and compactions.
     stop: AtomicBool,
     /// The highest revision for which a compaction was requested, or 0.
@@ -54,9 +56,9 @@ pub(crate) struct WatchWorkload {
 
 impl WatchWorkload {
     /// Starts the watching clients, the multi-key writer and the compactor on a cluster whose store
-    /// is empty.
-    pub(crate) fn start(endpoints: &[String], seed: u64) -> Self {
-        let flags = Arc::<SharedWatchWorkloadState>::default();
+    /// is empty at revision `first`.
+    pub(crate) fn start(endpoints: &[String], seed: u64, first: i64) -> Self {
+        let flags = Arc::new(SharedWatchWorkloadState { first, ..Default::default() });
         let rng = |number| Pcg32::seed_from_u64(seed.wrapping_mul(131).wrapping_add(number));
         let mut watchers = JoinSet::new();
         for number in 0..WATCHERS {
@@ -168,7 +170,7 @@ async fn compact(
     flags: Arc<SharedWatchWorkloadState>,
     mut rng: Pcg32,
 ) -> RevisionHistory {
-    let mut history = RevisionHistory::default();
+    let mut history = RevisionHistory::empty_at(flags.first);
     while !flags.stop.load(Ordering::SeqCst) {
         sleep(random_duration(&mut rng, 1_500)).await;
         let Some(node) = any_node(&endpoints, &mut rng).await else { continue };

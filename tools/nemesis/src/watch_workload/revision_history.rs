@@ -21,14 +21,12 @@ pub(crate) struct RevisionHistory {
     events: HashMap<i64, Vec<Event>>,
 }
 
-impl Default for RevisionHistory {
-    /// Returns the history of an empty store, whose revision is 1.
-    fn default() -> Self {
-        Self { through: 1, now: BTreeMap::new(), events: HashMap::new() }
-    }
-}
-
 impl RevisionHistory {
+    /// Returns the history of an empty store with this revision.
+    pub(crate) fn empty_at(through: i64) -> Self {
+        Self { through, now: BTreeMap::new(), events: HashMap::new() }
+    }
+
     /// Extends the history by reading all keys from `node` at each further store revision up to
     /// `through`.
     ///

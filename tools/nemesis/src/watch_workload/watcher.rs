@@ -63,7 +63,7 @@ impl Watcher {
         flags: Arc<SharedWatchWorkloadState>,
         rng: Pcg32,
     ) -> Self {
-        let (next, active) = ([2; WATCHES.len()], [false; WATCHES.len()]);
+        let (next, active) = ([flags.first + 1; WATCHES.len()], [false; WATCHES.len()]);
         Self {
             endpoints,
             flags,

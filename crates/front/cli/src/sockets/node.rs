@@ -79,7 +79,7 @@ pub(crate) fn serve(catalogue: &Catalogue, path: &Path) -> Result<u8, Failure> {
     let own = requests.into_iter().filter(|one| one.process == me).collect();
     let recording = recording(&runner, me, &path.with_extension("jsonl"), last..over_at)?;
     let recovered = open_storage(protocol, &path.with_extension(""), &config)?;
-    let node = new_node(&experiment, protocol, me, config.cluster, recovered)?;
+    let node = new_node(&experiment, protocol, me, config.cluster, recovered);
     let node = node.with_recording(Some(recording));
     network_runtime()?.block_on(run_node(node, own, over_at, &path.with_extension("idle"), &config))
 }
@@ -92,7 +92,7 @@ pub(super) fn new_node<D: quorate_wal::Disk>(
     me: Process,
     cluster: u64,
     storage: RecoveredStorage<AnyProtocol, D>,
-) -> Result<AnyNode<D>, Failure> {
+) -> AnyNode<D> {
     let traitor = experiment.traitors.iter().find(|(who, _)| *who == me);
     let strategy = traitor.map(|&(_, strategy)| match strategy {
         Strategy::Worst => Strategy::Equivocate.into(),
@@ -101,7 +101,7 @@ pub(super) fn new_node<D: quorate_wal::Disk>(
     let randomness = RuntimeRandomness::seeded(cluster.wrapping_add(me.0.into()), cluster);
     let setup = ProcessSetup { me, group: experiment.group, config: protocol.config().clone() };
     let node = Node::new(setup, storage, randomness, PassThroughApplication::default());
-    Ok(node.map_err(|damage| Failure::file(damage.to_string()))?.with_strategy(strategy))
+    node.with_strategy(strategy)
 }
 
 /// Opens the node's stable storage and recovers its contents, if the protocol stores anything.

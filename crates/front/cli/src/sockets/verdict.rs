@@ -74,7 +74,7 @@ fn repeat(
         let (disk, owner) = (MemoryDisk::new(0), LogOwner { cluster, process: me, log: 1 });
         let storage = Storage::open(disk, Default::default(), owner, (protocol.config(), group.n));
         let storage = storage.map_err(|error| Failure::internal(error.to_string()))?;
-        let mut node = new_node(experiment, protocol, me, cluster, storage)?.monitored();
+        let mut node = new_node(experiment, protocol, me, cluster, storage).monitored();
         node.boot(0);
         Ok(node)
     };

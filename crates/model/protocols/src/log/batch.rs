@@ -82,6 +82,11 @@ impl Debug for AppliedCommands {
 }
 
 impl AppliedCommands {
+    /// Returns the table in which each of `n` clients has `count` commands applied.
+    pub fn uniform(n: u16, count: u64) -> Self {
+        Self { through: alloc::vec![count; n.into()] }
+    }
+
     /// Returns the sequence number of the client's last applied command, or 0 if there is none.
     pub fn last_applied(&self, client: Process) -> u64 {
         self.through.get(client.index()).copied().unwrap_or(0)

@@ -119,13 +119,15 @@ pub(crate) fn tables(store: &Store) -> Vec<InMemoryBucket> {
     let lease = |(id, ttl): (i64, i64)| {
         (id.to_be_bytes().to_vec(), LeaseRow { id, ttl, remaining: 0 }.encode_to_vec())
     };
-    let leases = store.leases().map(|(id, lease)| (id, lease.ttl)).map(lease);
+    let mut leases: Vec<_> = store.leases().map(|(id, it)| lease((id, it.ttl))).collect();
+    // As bytes, negative IDs come last.
+    leases.sort();
     let compacted = store.compacted().map(|main| revision_row(Revision { main, sub: 0 }));
     let compacted = compacted.map(|at| {
         [FINISHED_COMPACTION, SCHEDULED_COMPACTION].map(|key| (key.to_vec(), at.clone()))
     });
     vec![
-        (LEASE, leases.collect()),
+        (LEASE, leases),
         (META, compacted.into_iter().flatten().collect()),
         ("alarm", Vec::new()),
         ("cluster", Vec::new()),

@@ -15,8 +15,6 @@ pub enum Error {
     InUse,
     /// The directory contains no etcd database.
     NoDatabase,
-    /// The backup has a lease with this negative ID, which etcd allows and this store does not.
-    NegativeLease(i64),
     /// The backup's bbolt database is malformed, as the text describes.
     Corrupt(&'static str),
     /// Reading the backup file failed with this I/O error.
@@ -44,12 +42,8 @@ impl fmt::Display for Error {
                 "a running etcd has it open: stop that etcd, or use `etcdctl snapshot save`",
             ),
             Self::NoDatabase => out.write_str(
-                "it is a folder without member/snap/db: name a backup, or the data folder of etcd",
-            ),
-            Self::NegativeLease(id) => write!(
-                out,
-                "it has the lease {id}, and lease IDs must be positive here: in etcd, revoke that \
-                 lease and compact the history, then save another backup"
+                "it is a folder without a log or member/snap/db: name a backup, or the data folder \
+                 of one process, such as group/p0",
             ),
             Self::Corrupt(what) => write!(out, "{what}: use another backup"),
             Self::Io(error) => error.fmt(out),

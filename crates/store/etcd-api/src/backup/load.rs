@@ -34,12 +34,17 @@ pub enum ChecksumStatus {
     Mismatch,
 }
 
-/// Loads a backup, or the data directory or `member/snap/db` file of a stopped etcd.
+/// Loads a backup, or the data directory or `member/snap/db` file of a stopped etcd. The store
+/// shares the file of values with `like`.
 ///
 /// # Errors
 /// As [`load`], except that a missing hash is accepted, and so is a wrong one with
 /// `skip_hash_check`. Also fails if etcd still has the file open, or the directory has no database.
-pub fn load_from(path: &Path, skip_hash_check: bool) -> Result<(Store, ChecksumStatus), Error> {
+pub fn load_from(
+    path: &Path,
+    skip_hash_check: bool,
+    like: &Store,
+) -> Result<(Store, ChecksumStatus), Error> {
     let mut within = ["member/snap/db", "snap/db", "db"].into_iter().map(|name| path.join(name));
     let mut file = match path.is_dir() {
         true => File::open(within.find(|file| file.is_file()).ok_or(Error::NoDatabase)?)?,
@@ -56,7 +61,7 @@ pub fn load_from(path: &Path, skip_hash_check: bool) -> Result<(Store, ChecksumS
             checked => (checked?, ChecksumStatus::Valid),
         },
     };
-    Ok((read(file, bytes)?, checksum))
+    Ok((read(file, bytes, like)?, checksum))
 }
 
 /// Loads a backup and verifies its trailing hash. The backup comes from etcdctl, or from
@@ -66,12 +71,12 @@ pub fn load_from(path: &Path, skip_hash_check: bool) -> Result<(Store, ChecksumS
 /// Fails if the file is corrupt, is not a snapshot, or cannot be read.
 pub fn load(mut from: impl Read + Seek) -> Result<Store, Error> {
     let bytes = check_hash(&mut from)?;
-    read(from, bytes)
+    read(from, bytes, &Store::default())
 }
 
 /// Loads a store from a bbolt database of `bytes` bytes.
-fn read(from: impl Read + Seek, bytes: u64) -> Result<Store, Error> {
-    let mut builder = StoreBuilder::default();
+fn read(from: impl Read + Seek, bytes: u64, like: &Store) -> Result<Store, Error> {
+    let mut builder = StoreBuilder::new(like);
     let (mut compacted, mut scheduled, mut users) = (None, None, AuthRowLoader::default());
     let revision = |row: &[u8]| read_revision(row).map(|(at, _)| at.main);
     BoltReader::open(from, bytes)?.for_each_entry(|bucket, key, value| {
@@ -79,9 +84,6 @@ fn read(from: impl Read + Seek, bytes: u64) -> Result<Store, Error> {
             (KEY, _) => read_change(key, value).and_then(|change| builder.change(change)),
             (LEASE, _) => {
                 let lease = LeaseRow::decode(value).ok();
-                if let Some(lease) = lease.as_ref().filter(|lease| lease.id < 0) {
-                    return Err(Error::NegativeLease(lease.id));
-                }
                 lease.and_then(|lease| builder.lease(lease.id, lease.ttl))
             }
             (META, FINISHED_COMPACTION) => revision(value).map(|main| compacted = Some(main)),

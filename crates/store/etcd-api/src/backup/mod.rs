@@ -11,7 +11,7 @@
 //!
 //! let file = tempfile::NamedTempFile::new()?;
 //! save(file.as_file(), &Store::default())?;
-//! let (store, _checksum) = load_from(file.path(), false)?;
+//! let (store, _checksum) = load_from(file.path(), false, &Store::default())?;
 //! assert_eq!(store.revision(), 1);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate_mvcc::{Caller, SESSION_TTL, SecretHash};
+use quorate_mvcc::{Caller, Expirable, SESSION_TTL, SecretHash};
 
 use crate::replica::Replica;
 
@@ -51,7 +51,7 @@ impl SessionRenewals {
             let caller = replica.read(|store| store.users().caller(number, &hash.0))?;
             if self.start_renewal(number) {
                 let replica = Arc::clone(replica);
-                tokio::spawn(async move { replica.lease(-number, true).await });
+                tokio::spawn(async move { replica.lease(Expirable::Session(number), true).await });
             }
             Some(caller)
         });

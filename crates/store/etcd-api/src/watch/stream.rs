@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use prost::Message;
 use quorate_mvcc::{Caller, Error, KeyRange, Store, WatchEventBatch, WatchFilter};
-use tokio::time::Instant;
+use tokio::time::{Instant, Sleep, sleep};
 use tokio_stream::Stream;
 use tonic::{Status, Streaming};
 
@@ -22,12 +22,11 @@ use crate::proto::etcdserverpb::watch_create_request::FilterType;
 use crate::proto::etcdserverpb::watch_request::RequestUnion;
 use crate::proto::mvccpb;
 use crate::replica::{Replica, Unavailable};
-use crate::watch_index::{PendingWatchChanges, WatchSubscription};
+use crate::watch_index::{Changes, Conditions, Cursor, Subscription, read_from};
 use crate::{grpc_errors, response_conversion};
 
-/// The time without a leader after which a watch stream is closed, if its client required a leader
-/// with the `hasleader` metadata.
-const LEADERLESS_TIMEOUT: Duration = Duration::from_secs(3);
+/// The shortest time between two looks at the watchers that want progress notifications.
+const PROGRESS_TICK: Duration = Duration::from_secs(1);
 
 /// The watch ID of a response that concerns no single watcher, or a rejected one.
 const NO_WATCH: i64 = -1;
@@ -56,10 +55,9 @@ fn cancel_reason_for(error: Error) -> String {
 /// The filter and delivery position of one watcher.
 struct Watcher {
     filter: WatchFilter,
-    /// The first revision whose events have not been sent to this watcher.
-    next: i64,
-    /// The revision after which the watch index tracks this watcher's changes.
-    indexed: i64,
+    cursor: Cursor,
+    /// True if it starts at a revision that was compacted when it was created.
+    is_too_late: bool,
     /// True if the watcher is in the queue of those that may have unsent events,
     /// [`WatcherStream::due`].
     is_due: bool,
@@ -70,29 +68,19 @@ struct Watcher {
 }
 
 impl Watcher {
-    /// Advances past the revisions in which the watched keys did not change, so that compacting
-    /// them does not cancel the watcher. This applies only once it has caught up to where the index
-    /// began to track it.
-    fn skip_unchanged(&mut self, id: i64, changed: &PendingWatchChanges) {
-        if self.next > self.indexed {
-            let first = changed.first.get(&id).copied().unwrap_or(changed.through + 1);
-            self.next = self.next.max(first);
-        }
-        self.indexed = changed.through;
-    }
-
     /// Returns whether the watcher starts beyond the next revision. Such a watcher gets no progress
     /// notifications, because a client that resumed from one would receive events from before its
     /// start (etcd#20221).
     fn is_in_future(&self, revision: i64) -> bool {
-        self.next > revision + 1
+        self.cursor.next > revision + 1
     }
 
     /// Returns whether the watcher has no unsent events in `store`.
     fn is_synced(&self, store: &Store) -> bool {
         let is_empty =
             |read: WatchEventBatch| read.events.is_empty() && read.next > store.revision();
-        self.next > store.revision() || store.events(&self.filter, self.next).is_ok_and(is_empty)
+        self.cursor.next > store.revision()
+            || store.events(&self.filter, self.cursor.next).is_ok_and(is_empty)
     }
 }
 
@@ -105,20 +93,20 @@ pub(crate) struct WatcherStream<R> {
     requests: Option<Streaming<pb::WatchRequest>>,
     responses: VecDeque<pb::WatchResponse>,
     watchers: BTreeMap<i64, Watcher>,
-    subscription: WatchSubscription,
+    subscription: Subscription,
     /// The IDs of the watchers that may have unsent events, in round-robin order.
     due: VecDeque<i64>,
     /// The next automatically assigned watch ID.
     next_id: i64,
     /// The number of the client's progress requests on this watch stream that are still unanswered.
     progress_requests: usize,
-    /// The value of the watch index's once-a-second tick counter when this stream was last polled.
-    ticks: u64,
+    /// The conditions when this stream was last polled.
+    conditions: Conditions,
+    /// Runs while a watcher wants progress notifications.
+    progress_timer: Option<Pin<Box<Sleep>>>,
     /// True if the client set the `hasleader` metadata, so that the watch stream must end when the
     /// cluster has no leader.
     requires_leader: bool,
-    /// The time since which no leader has been known, if the client requires one.
-    leaderless_since: Option<Instant>,
     /// True once the watch stream has yielded its final error.
     has_ended: bool,
 }
@@ -143,14 +131,15 @@ impl<R: Replica> Stream for WatcherStream<R> {
         }
         if this.responses.is_empty() {
             let changed = this.subscription.take(cx.waker());
-            if let Err(reason) = this.mark_due(&changed) {
+            let is_tick = this.poll_progress_timer(cx);
+            if let Err(reason) = this.mark_due(&changed, is_tick) {
                 this.has_ended = true;
                 return Poll::Ready(Some(Err(grpc_errors::unavailable(reason))));
             }
             this.advance();
         }
         let Some(response) = this.responses.pop_front() else {
-            if !this.due.is_empty() {
+            if !this.due.is_empty() || this.progress_requests > 0 {
                 // A watcher is scanning history without finding events: yield to other tasks.
                 cx.waker().wake_by_ref();
             }
@@ -176,9 +165,10 @@ impl<R: Replica> WatcherStream<R> {
             due: VecDeque::new(),
             next_id: 0,
             progress_requests: 0,
-            ticks: 0,
+            conditions: Conditions::default(),
+            progress_timer: None,
             requires_leader,
-            leaderless_since: None,
+
             has_ended: false,
         }
     }
@@ -219,10 +209,17 @@ impl<R: Replica> WatcherStream<R> {
             let has = |filter: FilterType| request.filters.contains(&filter.into());
             let (no_puts, no_deletes) = (has(FilterType::Noput), has(FilterType::Nodelete));
             let now = header.as_ref().map_or(0, |header| header.revision);
+            let next = if request.start_revision == 0 { now + 1 } else { request.start_revision };
+            if request.progress_notify && self.progress_timer.is_none() {
+                self.progress_timer =
+                    Some(Box::pin(sleep(self.api.options.watch_progress_interval)));
+            }
             let watch = Watcher {
-                indexed: self.subscription.add(watch_id, &key_range),
+                cursor: Cursor { next, indexed: self.subscription.add(watch_id, &key_range) },
+                is_too_late: request.start_revision > 0
+                    && self.api.replica.read(Store::compacted) >= Some(next),
                 filter: WatchFilter { key_range, no_puts, no_deletes, previous: request.prev_kv },
-                next: if request.start_revision == 0 { now + 1 } else { request.start_revision },
+
                 fragment: request.fragment,
                 progress: request.progress_notify,
                 last_sent: Instant::now(),
@@ -265,27 +262,39 @@ impl<R: Replica> WatcherStream<R> {
         self.next_id - 1
     }
 
-    /// Queues for delivery the watchers whose keys have changed. Queues all watchers once a second,
-    /// and also when a progress request is pending and the queue is empty.
+    /// Returns true if a progress notification may be due.
+    fn poll_progress_timer(&mut self, cx: &mut Context<'_>) -> bool {
+        let mut has_fired = false;
+        while self.progress_timer.as_mut().is_some_and(|timer| timer.as_mut().poll(cx).is_ready()) {
+            let interval = self.api.options.watch_progress_interval;
+            let wait = |watch: &Watcher| {
+                interval.checked_sub(watch.last_sent.elapsed()).unwrap_or_default()
+            };
+            let wait = self.watchers.values().filter(|watch| watch.progress).map(wait).min();
+            self.progress_timer = wait.map(|wait| Box::pin(sleep(wait.max(PROGRESS_TICK))));
+            has_fired = true;
+        }
+        has_fired
+    }
+
+    /// Queues for delivery the watchers whose keys have changed. Queues all of them if rights have
+    /// changed, or progress is to be told.
     ///
     /// # Errors
     /// Fails if the stream must end: at shutdown, when a required leader is missing, or when the
     /// state is corrupt.
-    fn mark_due(&mut self, changed: &PendingWatchChanges) -> Result<(), Unavailable> {
-        if changed.is_stopped {
-            return Err(Unavailable::Stopped);
-        }
-        let is_tick = std::mem::replace(&mut self.ticks, changed.ticks) != changed.ticks;
-        if is_tick && self.lacks_leader() {
+    fn mark_due(&mut self, changed: &Changes, is_tick: bool) -> Result<(), Unavailable> {
+        let before = std::mem::replace(&mut self.conditions, changed.conditions);
+        let Conditions { failure, lacks_leader, auth } = self.conditions;
+        failure.map_or(Ok(()), Err)?;
+        if lacks_leader && self.requires_leader && self.api.replica.status().leader == 0 {
             return Err(Unavailable::NoLeader);
         }
-        if is_tick && self.api.replica.status().corrupt {
-            return Err(Unavailable::Corrupt);
-        }
-        let checks_all = is_tick || self.progress_requests > 0 && self.due.is_empty();
+        let checks_all =
+            is_tick || auth != before.auth || self.progress_requests > 0 && self.due.is_empty();
         let due = &mut self.due;
         let mut mark = |id: i64, watch: &mut Watcher| {
-            watch.skip_unchanged(id, changed);
+            watch.cursor.skip_unchanged(id, changed);
             due.extend((!std::mem::replace(&mut watch.is_due, true)).then_some(id));
         };
         if checks_all {
@@ -315,15 +324,19 @@ impl<R: Replica> WatcherStream<R> {
     /// watcher if the events are compacted or it has lost its read permission.
     fn send_events(&mut self, id: i64) {
         let Some(watch) = self.watchers.get_mut(&id) else { return };
-        let (events, revision, compacted) = self.api.replica.read(|store| {
-            let authorised = store.users().check_read(&self.caller, &watch.filter.key_range);
-            let events = authorised
-                .map_err(Error::from)
-                .and_then(|()| store.events(&watch.filter, watch.next));
-            (events, store.revision(), store.compacted().unwrap_or(-1))
+        let (replica, Watcher { filter, cursor, .. }) = (&*self.api.replica, &*watch);
+        let from = if watch.is_too_late { i64::MAX } else { cursor.next };
+        let events = read_from(replica, from, |store| store.events(filter, cursor.next));
+        let (events, revision, compacted) = replica.read(|store| {
+            let authorised = store.users().check_read(&self.caller, &filter.key_range);
+            (
+                authorised.map_err(Error::from).and(events),
+                store.revision(),
+                store.compacted().unwrap_or(-1),
+            )
         });
         let none = pb::WatchResponse::default();
-        watch.is_due = false;
+        (watch.is_due, watch.is_too_late) = (false, false);
         let WatchEventBatch { events, next } = match events {
             Ok(events) => events,
             Err(Error::Compacted) => {
@@ -336,7 +349,7 @@ impl<R: Replica> WatcherStream<R> {
                 return self.cancel(id, self.api.header(revision), reason);
             }
         };
-        (watch.next, watch.is_due) = (next, next <= revision);
+        (watch.cursor.next, watch.is_due) = (next, next <= revision);
         self.due.extend(watch.is_due.then_some(id));
         let interval = self.api.options.watch_progress_interval;
         let is_idle = || {
@@ -362,7 +375,7 @@ impl<R: Replica> WatcherStream<R> {
         self.responses.push_back(pb::WatchResponse { events, ..response });
     }
 
-    /// Answers a progress request if all watchers are synced. Otherwise the index wakes the stream
+    /// Answers a progress request if all watchers are synced. Otherwise the stream is polled again
     /// later for another attempt. While a watcher starts in the future, progress requests are
     /// dropped.
     fn send_progress(&mut self) {
@@ -378,13 +391,6 @@ impl<R: Replica> WatcherStream<R> {
             self.responses.push_back(pb::WatchResponse { header, watch_id, ..Default::default() });
             self.progress_requests -= 1;
         }
-    }
-
-    fn lacks_leader(&mut self) -> bool {
-        let has_leader = !self.requires_leader || self.api.replica.status().leader != 0;
-        self.leaderless_since =
-            (!has_leader).then(|| self.leaderless_since.unwrap_or_else(Instant::now));
-        self.leaderless_since.is_some_and(|since| since.elapsed() >= LEADERLESS_TIMEOUT)
     }
 
     fn header(&self) -> Option<pb::ResponseHeader> {

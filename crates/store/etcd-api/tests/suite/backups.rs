@@ -105,10 +105,10 @@ fn missing_hash_is_accepted_and_wrong_hash_only_if_skipped() {
     (0..300).for_each(|at| put(&mut store, &format!("{at}"), 50));
     let whole = saved(&store);
     let dir = tempfile::tempdir().expect("a folder");
-    assert!(matches!(load_from(dir.path(), false), Err(Error::NoDatabase)));
+    assert!(matches!(load_from(dir.path(), false, &Default::default()), Err(Error::NoDatabase)));
     let read = |bytes: &[u8], skip| {
         std::fs::write(dir.path().join("db"), bytes).expect("there is room");
-        let (loaded, checksum) = load_from(dir.path(), skip)?;
+        let (loaded, checksum) = load_from(dir.path(), skip, &Default::default())?;
         assert_equivalent(&store, &loaded);
         Ok::<_, Error>(checksum)
     };

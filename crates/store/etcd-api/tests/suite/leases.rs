@@ -73,7 +73,7 @@ async fn invalid_grants_get_etcd_errors() {
         assert_eq!((refused.code(), refused.message()), (code, text));
     }
     let negative = leases.lease_grant(LeaseGrantRequest { ttl: 9, id: -1 }).await;
-    assert!(negative.expect_err("it is refused").message().contains("must be positive"));
+    assert_eq!(negative.expect("etcd takes it too").into_inner().id, -1);
     let drawn = leases.lease_grant(LeaseGrantRequest { ttl: 9, id: 0 }).await;
     assert!(drawn.expect("it is granted").into_inner().id > 0);
     running.stop().await;

@@ -9,7 +9,7 @@ use quorate_etcd_api::{
     LeaseTtl, Listener, Member, Options, ProposalOutcome, Replica, ReplicaStatus, Unavailable,
     VERSION, serve,
 };
-use quorate_mvcc::{Command, CommandResult, Lessor, SESSION_TTL, Store};
+use quorate_mvcc::{Command, CommandResult, Expirable, Lessor, SESSION_TTL, Store};
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
@@ -75,11 +75,11 @@ impl InMemoryReplica {
         let result = store.apply(command);
         match (command.inner(), &result) {
             (Command::Grant { id, ttl }, Ok(_)) => {
-                self.lessor().renew(*id, *ttl);
+                self.lessor().start(Expirable::Lease(*id), *ttl);
             }
-            (Command::Revoke(id), Ok(_)) => self.lessor().remove(*id),
+            (Command::Revoke(id), Ok(_)) => self.lessor().remove(Expirable::Lease(*id)),
             (_, Ok(CommandResult::Login(number))) => {
-                self.lessor().renew(-number, SESSION_TTL);
+                self.lessor().start(Expirable::Session(*number), SESSION_TTL);
             }
             _ => {}
         }
@@ -91,10 +91,9 @@ impl InMemoryReplica {
     /// Expires leases periodically until the replica is dropped.
     async fn expire_leases(local: Weak<Self>) {
         while let Some(local) = local.upgrade() {
-            let expired = local.lessor().tick(local.began.elapsed(), usize::MAX);
+            let expired = local.lessor().tick(local.began.elapsed());
             if !expired.is_empty() {
-                let term = local.read(|store| store.lessor_term());
-                local.apply(&Command::Expire { ids: expired, term });
+                local.apply(&Command::Expire(expired));
             }
             drop(local);
             sleep(Duration::from_millis(50)).await;
@@ -120,7 +119,7 @@ impl Replica for InMemoryReplica {
         self.revisions.subscribe()
     }
 
-    async fn lease(&self, id: i64, renew: bool) -> Result<Option<LeaseTtl>, Unavailable> {
+    async fn lease(&self, id: Expirable, renew: bool) -> Result<Option<LeaseTtl>, Unavailable> {
         let granted = self.read(|store| store.granted_ttl(id));
         let Some(granted) = granted else { return Ok(None) };
         let mut lessor = self.lessor();
@@ -158,6 +157,7 @@ impl Replica for InMemoryReplica {
             learner: self.faults.learner,
             corrupt: self.faults.corrupt,
             awaits_leader: self.faults.awaits_leader,
+            awaits_data: self.faults.awaits_leader,
         }
     }
 

@@ -4,6 +4,7 @@
 mod alarms;
 mod auth;
 mod auth_differential;
+mod authority;
 mod backups;
 mod differential;
 mod differential_edge_cases;

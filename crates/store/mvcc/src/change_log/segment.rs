@@ -1,14 +1,15 @@
 //! A segment of the change log: a run of encoded puts and tombstones, held in memory or spilled to
-//! external storage (the archive).
+//! the file of values.
 
 use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
 use crate::change::{KeyChange, Revision};
-use crate::codec::ByteReader;
+use crate::codec::{ByteReader, CorruptData, put_varint};
+use crate::hash::FNV_PRIME;
 use crate::persistent_btree::{HasSubtreeSummary, SubtreeSummary};
-use crate::value_spill_archive::{ArchiveExtent, ValueSpillArchive};
+use crate::value_file::{Extent, ExtentAllocator};
 
 /// The maximum number of puts and tombstones in one segment of the change log.
 const SLOTS: usize = 512;
@@ -37,7 +38,7 @@ impl KeyChangeMetadata {
 #[derive(Clone, Debug)]
 enum SegmentStorage {
     Memory(Arc<Vec<u8>>),
-    Archive(Arc<ArchiveExtent>),
+    File(Arc<Extent>),
 }
 
 /// A run of consecutive changes in revision order. Clones share the data, copy-on-write.
@@ -70,7 +71,7 @@ impl Default for ChangeLogSegment {
 /// and `oldest` is the lowest compaction revision at which it must be rewritten.
 impl HasSubtreeSummary for ChangeLogSegment {
     fn summary(&self) -> SubtreeSummary {
-        let bytes = if self.is_archived() { 0 } else { self.bytes() as u64 };
+        let bytes = if self.is_spilled() { 0 } else { self.bytes() as u64 };
         let oldest = match self.tombstone {
             _ if 2 * self.removed_bytes > self.bytes() => i64::MIN,
             tombstone => tombstone.map_or(i64::MAX, |main| main + 1),
@@ -84,13 +85,13 @@ impl ChangeLogSegment {
         self.offset(self.slots.len())
     }
 
-    pub(super) fn is_archived(&self) -> bool {
-        matches!(self.data, SegmentStorage::Archive(_))
+    pub(super) fn is_spilled(&self) -> bool {
+        matches!(self.data, SegmentStorage::File(_))
     }
 
     /// Returns whether another change can be appended, given the segment size `segment_bytes`.
     pub(super) fn has_room(&self, segment_bytes: usize) -> bool {
-        !self.is_archived() && self.slots.len() < SLOTS && self.bytes() < segment_bytes
+        !self.is_spilled() && self.slots.len() < SLOTS && self.bytes() < segment_bytes
     }
 
     /// Returns the byte offset, within this segment, at which the encoded change with index
@@ -112,6 +113,11 @@ impl ChangeLogSegment {
         self.removed[position / 64] >> (position % 64) & 1 == 1
     }
 
+    fn is_retained(&self, position: usize, compacted: i64) -> bool {
+        let slot = &self.slots[position];
+        !(self.is_removed(position) || slot.is_tombstone && slot.main < compacted)
+    }
+
     /// Returns the position of the change at revision `at`, or `None` if it is absent or removed.
     pub(super) fn position(&self, at: Revision) -> Option<usize> {
         let position = self.count_before(at);
@@ -120,14 +126,14 @@ impl ChangeLogSegment {
 
     /// Returns the position, metadata and encoded size of each change from `first` on that survives
     /// a compaction to `compacted`. A tombstone is retained until a later revision is compacted.
-    pub(super) fn retained(
+    pub(crate) fn retained(
         &self,
         first: usize,
         compacted: i64,
     ) -> impl Iterator<Item = (usize, &KeyChangeMetadata, usize)> {
-        let all = (first..).zip(&self.slots[first..]).filter(move |(position, slot)| {
-            !(self.is_removed(*position) || slot.is_tombstone && slot.main < compacted)
-        });
+        let all = (first..)
+            .zip(&self.slots[first..])
+            .filter(move |(position, _)| self.is_retained(*position, compacted));
         all.map(|(position, slot)| (position, slot, slot.end as usize - self.offset(position)))
     }
 
@@ -137,14 +143,14 @@ impl ChangeLogSegment {
         let (from, until) = (self.offset(positions.start), self.offset(positions.end));
         let bytes = match &self.data {
             SegmentStorage::Memory(bytes) => Cow::Borrowed(&bytes[from..until]),
-            SegmentStorage::Archive(extent) => Cow::Owned(extent.read(from..until)),
+            SegmentStorage::File(extent) => Cow::Owned(extent.read(from..until)),
         };
         LoadedChanges { segment: self, from, bytes }
     }
 
     /// Loads the segment's encoded changes from index `first` on, from memory or from the spill
     /// storage.
-    pub(super) fn read_from(&self, first: usize) -> LoadedChanges<'_> {
+    pub(crate) fn read_from(&self, first: usize) -> LoadedChanges<'_> {
         self.read(first..self.slots.len())
     }
 
@@ -152,18 +158,23 @@ impl ChangeLogSegment {
     /// full.
     pub(super) fn push(&mut self, change: &KeyChange<'_>, garbage: u64) {
         let SegmentStorage::Memory(bytes) = &mut self.data else {
-            unreachable!("an archived part is full")
+            unreachable!("a spilled segment is full")
         };
         let bytes = Arc::make_mut(bytes);
         let from = bytes.len();
         bytes.reserve(change.bytes() as usize);
         change.write(bytes);
+        let (end, checksum) = (bytes.len(), checksum(&bytes[from..], change.at));
+        self.push_slot(change, end, checksum, garbage);
+    }
+
+    fn push_slot(&mut self, change: &KeyChange<'_>, end: usize, checksum: u32, garbage: u64) {
         let fits = "a valid change has less than 4 GiB, and so has its number";
         Arc::make_mut(&mut self.slots).push(KeyChangeMetadata {
             main: change.at.main,
             sub: u32::try_from(change.at.sub).expect(fits),
-            end: u32::try_from(bytes.len()).expect(fits),
-            checksum: checksum(&bytes[from..], change.at),
+            end: u32::try_from(end).expect(fits),
+            checksum,
             is_tombstone: change.is_tombstone(),
             garbage,
         });
@@ -187,21 +198,110 @@ impl ChangeLogSegment {
         Some(segment)
     }
 
-    /// Moves the segment's data from memory to the archive (the spill storage). Returns false if
-    /// that is full.
-    pub(super) fn archive(&mut self, archive: &Arc<dyn ValueSpillArchive>) -> bool {
+    /// Moves the segment's data from memory to the file. Returns false if that is full.
+    pub(super) fn spill(&mut self, file: &Arc<ExtentAllocator>) -> bool {
         if let SegmentStorage::Memory(bytes) = &self.data
-            && let Some(extent) = ArchiveExtent::write(archive, bytes)
+            && let Some(extent) = file.write(bytes)
         {
-            self.data = SegmentStorage::Archive(Arc::new(extent));
+            self.data = SegmentStorage::File(Arc::new(extent));
             Arc::get_mut(&mut self.slots).map(Vec::shrink_to_fit);
         }
-        self.is_archived()
+        self.is_spilled()
+    }
+
+    pub(crate) fn last(&self) -> Revision {
+        self.slots[self.slots.len() - 1].at()
+    }
+
+    pub(crate) fn extent(&self) -> Option<&Extent> {
+        if let SegmentStorage::File(extent) = &self.data { Some(extent) } else { None }
+    }
+
+    /// Combines the checksums of all changes.
+    fn digest(&self) -> u64 {
+        self.slots
+            .iter()
+            .fold(0, |all, slot| (all ^ u64::from(slot.checksum)).wrapping_mul(FNV_PRIME))
+    }
+
+    /// Appends what [`SegmentReference::read`] reads. The segment is in the file at `extent`.
+    pub(crate) fn write_reference(&self, extent: &Extent, compacted: i64, out: &mut Vec<u8>) {
+        for number in [extent.offset, self.bytes() as u64, self.digest(), self.slots.len() as u64] {
+            put_varint(out, number);
+        }
+        let mut main = 0;
+        for (position, slot) in self.slots.iter().enumerate() {
+            put_varint(out, (slot.main - std::mem::replace(&mut main, slot.main)) as u64);
+            put_varint(
+                out,
+                u64::from(slot.sub) << 1 | u64::from(self.is_retained(position, compacted)),
+            );
+        }
+    }
+}
+
+/// What a checkpoint holds of a segment that is in the file of values.
+pub(crate) struct SegmentReference {
+    offset: u64,
+    length: u32,
+    digest: u64,
+    /// The revision of each change, and whether it is retained. There is at least one.
+    pub(crate) slots: Vec<(Revision, bool)>,
+}
+
+impl SegmentReference {
+    /// Decodes a reference to changes after `last`, in a store at `revision`.
+    pub(crate) fn read(
+        from: &mut ByteReader<'_>,
+        mut last: Revision,
+        revision: i64,
+    ) -> Result<Self, CorruptData> {
+        let (offset, length) = (from.counter()?, from.at_most(u32::MAX.into())? as u32);
+        let (digest, mut slots, mut main) = (from.number()?, Vec::new(), 0);
+        for _ in 0..from.at_most(SLOTS as u64)? {
+            main += from.at_most((revision - main) as u64)?;
+            let sub_and_flag = from.at_most(1 << 33)?;
+            let at = Revision { main, sub: sub_and_flag >> 1 };
+            if std::mem::replace(&mut last, at) >= at {
+                return from.invalid();
+            }
+            slots.push((at, sub_and_flag & 1 == 1));
+        }
+        if slots.is_empty() { from.invalid() } else { Ok(Self { offset, length, digest, slots }) }
+    }
+
+    /// Reads the segment, or returns `None` if the file is damaged. `count` gets each change that is
+    /// retained, and returns the cumulative garbage, which is `garbage` before the first.
+    pub(super) fn load(
+        &self,
+        file: &Arc<ExtentAllocator>,
+        mut garbage: u64,
+        mut count: impl FnMut(KeyChange<'_>) -> u64,
+    ) -> Option<ChangeLogSegment> {
+        let (extent, bytes) = file.load(self.offset, self.length)?;
+        let (slots, data) =
+            (Vec::with_capacity(self.slots.len()).into(), SegmentStorage::File(extent.into()));
+        let mut segment = ChangeLogSegment { slots, data, ..ChangeLogSegment::default() };
+        let from = &mut ByteReader::new(&bytes);
+        for (position, &(at, is_retained)) in self.slots.iter().enumerate() {
+            let (start, change) = (from.position(), KeyChange::read(from, at).ok()?);
+            garbage = if is_retained { count(change) } else { garbage };
+            segment.push_slot(
+                &change,
+                from.position(),
+                checksum(&bytes[start..from.position()], at),
+                garbage,
+            );
+            if !is_retained {
+                segment.remove(position);
+            }
+        }
+        (segment.digest() == self.digest).then_some(segment)
     }
 }
 
 /// A range of a segment's encoded changes, loaded into memory.
-pub(super) struct LoadedChanges<'a> {
+pub(crate) struct LoadedChanges<'a> {
     segment: &'a ChangeLogSegment,
     /// The byte offset within the change log's segment at which the loaded bytes start.
     from: usize,
@@ -211,11 +311,11 @@ pub(super) struct LoadedChanges<'a> {
 impl LoadedChanges<'_> {
     /// Decodes the change at `position` in the segment. If the segment is spilled, the change's
     /// checksum is verified, and a mismatch terminates the process.
-    pub(super) fn change(&self, position: usize) -> KeyChange<'_> {
+    pub(crate) fn change(&self, position: usize) -> KeyChange<'_> {
         let Self { segment, from, bytes } = self;
         let bytes = &bytes[segment.offset(position) - from..segment.offset(position + 1) - from];
         let slot = &segment.slots[position];
-        if let SegmentStorage::Archive(extent) = &segment.data
+        if let SegmentStorage::File(extent) = &segment.data
             && checksum(bytes, slot.at()) != slot.checksum
         {
             extent.fail_checksum();

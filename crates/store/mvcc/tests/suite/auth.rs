@@ -2,7 +2,7 @@
 
 use quorate_mvcc::{
     AuthChange, AuthError, Caller, Command, CommandResult, Compare, CompareOp, Delete, Error,
-    KeyRange, PermissionType, Put, Range, SecretHash, Store, Txn, TxnOperation,
+    Expirable, KeyRange, PermissionType, Put, Range, SecretHash, Store, Txn, TxnOperation,
 };
 
 use crate::fuzz_corpus::neighbours;
@@ -136,12 +136,11 @@ fn lease_use_needs_write_permission_on_its_keys() {
 fn sessions_end_on_expiry_or_auth_disable() {
     let mut store = with_ann(&[]);
     let sessions = ["ann", "ann", "root"].map(|name| log_in(&mut store, name).0);
-    let live = |store: &Store| sessions.map(|one| store.granted_ttl(-one).is_some());
-    store.apply(&Command::SetLessorTerm(3)).expect("it needs nobody");
-    let expire = |term| Command::Expire { ids: vec![-sessions[0]], term };
-    store.apply(&expire(2)).expect("it needs nobody");
+    let live =
+        |store: &Store| sessions.map(|one| store.granted_ttl(Expirable::Session(one)).is_some());
+    store.expire(&[sessions[0], -sessions[0]].map(Expirable::Lease));
     assert_eq!(live(&store), [true; 3]);
-    store.apply(&expire(3)).expect("it needs nobody");
+    store.apply(&Command::Expire(vec![Expirable::Session(sessions[0])])).expect("it needs nobody");
     assert_eq!(live(&store), [false, true, true]);
     assert_eq!(store.users().caller(sessions[1], b"another"), None);
     let root = Caller::User { name: "root".into(), password_revision: None };

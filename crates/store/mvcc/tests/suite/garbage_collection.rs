@@ -1,6 +1,8 @@
 //! Checks that no response depends on when snapshots are taken or garbage is collected.
 
-use quorate_mvcc::{Command, Delete, Event, KeyRange, LONG_WORK, Put, Range, Store, WatchFilter};
+use quorate_mvcc::{
+    Command, Delete, Event, Expirable, KeyRange, LONG_WORK, Put, Range, Store, WatchFilter,
+};
 
 use crate::random_stores::{assert_equivalent, execute};
 use crate::request_generator::RequestGenerator;
@@ -113,7 +115,7 @@ fn commands_on_many_keys_are_estimated_as_long() {
         (delete(KeyRange::all()), true),
         (delete(KeyRange::from(b"k00100", b"k00200")), false),
         (Command::Revoke(7), true),
-        (Command::Expire { ids: vec![6, 7], term: 0 }, true),
+        (Command::Expire([6, 7].map(Expirable::Lease).into()), true),
         (Command::Compact(2_000), false),
     ] {
         assert_eq!(store.work(&command) > LONG_WORK, is_long, "{command:?}");

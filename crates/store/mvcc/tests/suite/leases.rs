@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_mvcc::{Command, CommandResult, Error, KeyRange, Put, Range, Store, TTL_MAX};
+use quorate_mvcc::{
+    Command, CommandResult, Error, Expirable, KeyRange, Put, Range, Store, TTL_MAX,
+};
 
 use crate::random_stores;
 use crate::request_generator::RequestGenerator;
@@ -54,30 +56,24 @@ fn key_is_attached_to_the_lease_of_its_last_put() {
     assert_eq!(keys(&store, 2), Vec::<Vec<u8>>::new());
 }
 
-/// A partitioned leader sees a lease expire while the client has renewed it with the new leader.
-/// The lease must survive.
+/// A lease and a session may have the same number, or opposite ones.
 #[test]
-fn expiry_from_a_stale_term_is_ignored() {
-    let mut store = Store::default();
-    store.grant(1, 10).expect("the number is free");
-    let old = Command::Expire { ids: vec![1], term: 3 };
-    store.apply(&Command::SetLessorTerm(3)).expect("it is never refused");
-    store.apply(&Command::SetLessorTerm(4)).expect("it is never refused");
-    store.apply(&Command::SetLessorTerm(3)).expect("it is never refused");
-    store.apply(&old).expect("it is never refused");
-    assert!(store.lease(1).is_some());
-    store.apply(&Command::Expire { ids: vec![1], term: 4 }).expect("it is never refused");
-    assert!(store.lease(1).is_none());
+fn the_end_of_a_session_ends_no_lease() {
+    let (mut store, ids) = (Store::default(), [i64::MIN, -1, 1]);
+    ids.iter().for_each(|id| store.grant(*id, 10).expect("the number is free"));
+    store.expire(&[Expirable::Session(1)]);
+    let mut store = Store::load(&store.save()).expect("it is whole");
+    assert!(store.leases().map(|(id, _)| id).eq(ids));
+    store.expire(&ids.map(Expirable::Lease));
+    assert_eq!(store.leases().count(), 0);
 }
 
 #[test]
 fn invalid_grants_are_rejected() {
     let mut store = Store::default();
-    for (id, ttl, refused) in [
-        (0, 10, Error::LeaseExists),
-        (-1, 10, Error::LeaseExists),
-        (1, TTL_MAX + 1, Error::LeaseTtlTooLarge),
-    ] {
+    for (id, ttl, refused) in
+        [(0, 10, Error::LeaseExists), (1, TTL_MAX + 1, Error::LeaseTtlTooLarge)]
+    {
         assert_eq!(store.grant(id, ttl), Err(refused));
     }
     assert_eq!(store.grant(1, TTL_MAX), Ok(()));

@@ -12,6 +12,7 @@ mod fuzz_store;
 mod garbage_collection;
 mod leases;
 mod members;
+mod memory_file;
 mod quota;
 mod random_stores;
 mod recorded_requests;

@@ -2,8 +2,8 @@
 //! the store's tests and examples, and by the differential tests against etcd.
 
 use quorate_mvcc::{
-    AuthChange, Caller, Command, Compare, CompareOp, Delete, KeyRange, PermissionType, Put, Range,
-    SecretHash, SortDirection, SortField, Txn, TxnOperation,
+    AuthChange, Caller, Command, Compare, CompareOp, Delete, Expirable, KeyRange, PermissionType,
+    Put, Range, SecretHash, SortDirection, SortField, Txn, TxnOperation,
 };
 
 const KEYS: [&str; 8] = ["a", "b", "c", "d", "aa", "ab", "b1", "zz"];
@@ -208,13 +208,13 @@ impl RequestGenerator {
         }
     }
 
-    /// Generates a command on one of five leases, in one of three terms.
+    /// Generates a command on one of ten leases.
     fn lease(&mut self) -> Command {
         let id = self.between(1, 5);
         match self.below(8) {
             0 => Command::Revoke(id),
-            1 => Command::SetLessorTerm(self.between(1, 3) as u64),
-            2 => Command::Expire { ids: vec![id, 1], term: self.between(0, 3) as u64 },
+            1 => Command::Grant { id: -id, ttl: self.between(1, 3) },
+            2 => Command::Expire([id, -self.between(0, 3)].map(Expirable::Lease).into()),
             _ => Command::Grant { id, ttl: self.between(0, 60) },
         }
     }

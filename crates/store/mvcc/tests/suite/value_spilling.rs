@@ -1,54 +1,34 @@
-//! Compares a store that spills its old values to external storage (an archive) with one that keeps
-//! them in memory.
+//! Compares a store that moves its old values to a file with one that keeps them in memory.
 
-use std::collections::BTreeMap;
-use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
-use quorate_mvcc::{KeyRange, Put, Range, Store, ValueSpillArchive, WatchFilter};
+use quorate_mvcc::{
+    Command, CorruptData, Delete, KeyRange, Put, Range, SortField, Store, Txn, TxnOperation,
+    WatchFilter,
+};
 
+use crate::memory_file::MemoryFile;
 use crate::random_stores::execute;
 use crate::request_generator::RequestGenerator;
 
-/// An in-memory stand-in for the storage to which the store spills old values. If `full_every` is
-/// k > 0, every k-th write fails as if it were full.
-#[derive(Default, Debug)]
-struct InMemorySpillArchive {
-    /// The spilled byte strings by offset, and the number of writes so far.
-    state: Mutex<(BTreeMap<u64, Vec<u8>>, u64)>,
-    full_every: u64,
+fn store_on(file: MemoryFile, recent_bytes: u64) -> (Store, Arc<MemoryFile>) {
+    let file = Arc::new(file);
+    (Store::with_file(file.clone(), recent_bytes), file)
 }
 
-impl InMemorySpillArchive {
-    fn bytes(&self) -> usize {
-        self.state.lock().expect("no test has failed").0.values().map(Vec::len).sum()
-    }
+/// Returns a checkpoint, which replaces all earlier ones.
+fn checkpoint(store: &Store) -> Vec<u8> {
+    let (encoder, mut bytes) = (store.snapshot_encoder().checkpoint(), Vec::new());
+    encoder.write_all(&mut bytes);
+    encoder.sync().expect("the file works");
+    encoder.on_durable();
+    bytes
 }
 
-impl ValueSpillArchive for InMemorySpillArchive {
-    fn write(&self, bytes: &[u8]) -> Option<u64> {
-        let (all, writes) = &mut *self.state.lock().expect("no test has failed");
-        *writes += 1;
-        let offset = (writes.checked_rem(self.full_every) != Some(0)).then_some(*writes << 32)?;
-        all.insert(offset, bytes.to_vec());
-        Some(offset)
-    }
-
-    fn read(&self, offset: u64, into: &mut [u8]) -> io::Result<()> {
-        let (all, _) = &*self.state.lock().expect("no test has failed");
-        let bytes = &all[&(offset >> 32 << 32)][offset as u32 as usize..];
-        into.copy_from_slice(&bytes[..into.len()]);
-        Ok(())
-    }
-
-    fn free(&self, offset: u64, length: u64) {
-        let freed = self.state.lock().expect("no test has failed").0.remove(&offset);
-        assert_eq!(freed.map(|bytes| bytes.len() as u64), Some(length));
-    }
-
-    fn fail(&self, error: &io::Error) -> ! {
-        panic!("the archive has failed: {error}")
-    }
+fn load(empty: &Store, checkpoint: &[u8]) -> Result<Store, CorruptData> {
+    let mut decoder = empty.checkpoint_decoder();
+    checkpoint.chunks(100).try_for_each(|chunk| decoder.push(chunk))?;
+    decoder.finish()
 }
 
 fn put(store: &mut Store, key: usize, bytes: usize) {
@@ -56,15 +36,14 @@ fn put(store: &mut Store, key: usize, bytes: usize) {
     store.put(&Put { key, value, ..Put::default() }).expect("it has a key");
 }
 
+/// Now and then the power fails, and both stores go back to the last checkpoint.
 #[test]
-fn archived_store_matches_in_memory_store() {
+fn a_store_on_a_file_matches_one_in_memory() {
     let mut peak = 0;
     for seed in 0..crate::size(3, 24) {
-        let archive = Arc::new(InMemorySpillArchive {
-            full_every: seed % 2 * 5,
-            ..InMemorySpillArchive::default()
-        });
-        let mut store = Store::with_archive(archive.clone(), seed % 3 * 2_000);
+        let (mut store, mut file) = store_on(MemoryFile::default(), seed % 3 * 2_000);
+        file.contents().full_every = seed % 2 * 5;
+        let mut saved = (checkpoint(&store), Store::default());
         let (mut plain, mut generator) = (Store::default(), RequestGenerator::new(seed));
         generator.leases = true;
         let mut frozen = (store.snapshot_encoder(), plain.save());
@@ -77,7 +56,16 @@ fn archived_store_matches_in_memory_store() {
             generator.compacted = store.compacted().unwrap_or(0);
             let request = generator.random_request();
             assert_eq!(execute(&mut store, &request), execute(&mut plain, &request), "{request:?}");
-            peak = peak.max(archive.bytes());
+            peak = peak.max(file.contents().bytes.len());
+            if turn % 50 == 0 {
+                saved = (checkpoint(&store), plain.clone());
+            } else if turn % 150 == 149 {
+                (store, file) = store_on(file.crashed(), seed % 3 * 2_000);
+                let writes = file.contents().writes;
+                (store, plain) = (load(&store, &saved.0).expect("it is whole"), saved.1.clone());
+                assert_eq!(store, plain);
+                assert_eq!(file.contents().writes, writes, "a start writes no value again");
+            }
             if turn % 20 == 0 {
                 assert_same_history(&store, &plain);
                 let mut then = Vec::new();
@@ -86,11 +74,12 @@ fn archived_store_matches_in_memory_store() {
                 frozen = (store.snapshot_encoder(), plain.save());
             }
         }
-        assert_eq!(store.load_sharing_archive(&plain.save()), Ok(plain));
+        let empty = store.emptied();
         drop((store, frozen));
-        assert_eq!(archive.bytes(), 0, "all is freed");
+        checkpoint(&empty);
+        assert_eq!(file.contents().bytes.len(), 0, "all is freed");
     }
-    assert!(peak > 2_000, "the archive had only {peak} bytes");
+    assert!(peak > 2_000, "the file had only {peak} bytes");
 }
 
 fn assert_same_history(store: &Store, plain: &Store) {
@@ -106,21 +95,51 @@ fn assert_same_history(store: &Store, plain: &Store) {
 }
 
 #[test]
-fn history_spills_to_the_archive_and_compaction_frees_it() {
-    let archive = Arc::new(InMemorySpillArchive::default());
-    let mut store = Store::with_archive(archive.clone(), 64_000);
-    (0..2_000).for_each(|turn| put(&mut store, turn % 10, 1_000));
-    assert!(archive.bytes() > 1_900_000, "{}", archive.bytes());
-    store.compact(store.revision()).expect("it is there");
-    assert_eq!(archive.bytes(), 0);
+fn the_space_of_compacted_history_is_used_again() {
+    let (mut store, file) = store_on(MemoryFile::default(), 64_000);
+    for _ in 0..5 {
+        (0..2_000).for_each(|turn| put(&mut store, turn % 10, 1_000));
+        assert!(checkpoint(&store).len() < 100_000);
+        let length = file.contents().bytes.len();
+        assert!((1_900_000..4_200_000).contains(&length), "{length}");
+        store.compact(store.revision()).expect("it is there");
+    }
+    checkpoint(&store);
+    assert_eq!(file.contents().bytes.len(), 0);
 }
 
 #[test]
-#[should_panic(expected = "the archive has failed: checksum mismatch")]
-fn bit_flip_in_the_archive_is_detected() {
-    let archive = Arc::new(InMemorySpillArchive::default());
-    let mut store = Store::with_archive(archive.clone(), 0);
-    (0..40).for_each(|_| put(&mut store, 0, 100));
-    archive.state.lock().expect("it is free").0.values_mut().for_each(|bytes| bytes[50] ^= 4);
+#[should_panic(expected = "the file has failed: checksum mismatch")]
+fn a_flipped_bit_is_found_by_a_start_and_by_a_read() {
+    let (mut store, file) = store_on(MemoryFile::default(), 0);
+    (0..4).for_each(|_| put(&mut store, 0, 100));
+    let saved = checkpoint(&store);
+    for bit in 0..8 * 100 {
+        let (empty, copy) = store_on(file.crashed(), 0);
+        copy.contents().bytes[512 + bit / 8] ^= 1 << (bit % 8);
+        assert_eq!(load(&empty, &saved), Err(CorruptData::ValueFile));
+    }
+    assert!(Store::load(&saved).is_err(), "a snapshot of a peer cannot refer to the local file");
+    file.contents().bytes[512 + 50] ^= 4;
     let _ = store.range(&Range { key_range: KeyRange::all(), revision: 3, ..Range::default() });
+}
+
+#[test]
+fn only_the_member_that_answers_loads_values() {
+    let (mut follower, file) = store_on(MemoryFile::default(), 0);
+    (0..4).for_each(|key| put(&mut follower, key, 100));
+    let mut leader = follower.clone();
+    let success = vec![
+        TxnOperation::Range(Range {
+            key_range: KeyRange::all(),
+            target: SortField::Value,
+            ..Range::default()
+        }),
+        TxnOperation::Put(Put { key: b"k0".into(), previous: true, ..Put::default() }),
+        TxnOperation::Delete(Delete { key_range: KeyRange::one(b"k1"), previous: true }),
+    ];
+    let txn = Command::Txn(Txn { success, ..Txn::default() });
+    assert!(follower.apply_without_values(&txn).is_ok() && file.contents().reads == 0);
+    assert!(leader.apply(&txn).is_ok() && file.contents().reads > 0);
+    assert_eq!(follower, leader);
 }

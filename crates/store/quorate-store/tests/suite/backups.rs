@@ -24,7 +24,7 @@ fn restored_group_continues_from_a_backup() {
     drop(group);
     let restored = run(&["restore", &file, "--data", &new]);
     assert_eq!(restored.code, 0, "{}", restored.err);
-    assert!(restored.out.contains("from revision 1000000003"), "{}", restored.out);
+    assert!(restored.out.contains("It lacks all writes after revision 3."), "{}", restored.out);
     let group = TestCluster::start("up raft --nodes 3", Path::new(&new));
     let got = etcdctl(&group, &["get", "greeting", "--print-value-only"]);
     assert_eq!(got, "again\n");

@@ -3,6 +3,7 @@
 mod auth;
 mod backups;
 mod cluster_end_to_end;
+mod disasters;
 mod members;
 mod open_file_limit;
 mod program;

@@ -142,8 +142,9 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         if checkpoints.latest.is_none() || !std::mem::take(&mut checkpoints.is_due) {
             return Ok(());
         }
-        match self.storage.begin_checkpoint::<P>(&self.stable, self.application.chunk_bytes()) {
-            Ok(()) => checkpoints.saving = checkpoints.latest().map(SnapshotStream::rewound),
+        let stable = self.application.to_checkpoint(&self.stable);
+        match self.storage.begin_checkpoint::<P>(&stable, self.application.chunk_bytes()) {
+            Ok(()) => checkpoints.saving = checkpoints.latest().map(SnapshotStream::checkpoint),
             Err(Error::Full { .. }) => tracing::warn!("{DISK_FULL_WARNING}"),
             Err(error) => return Err(error),
         }

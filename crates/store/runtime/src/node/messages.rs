@@ -57,7 +57,7 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         let bytes = &bytes.slice(BATCHES_BYTES..);
         let read = match bytes.split_first() {
             Some((&APPLICATION, payload)) => {
-                self.inputs.extend(self.application.on_message(from, payload));
+                self.application.on_message(from, payload);
                 while let Some((from, message)) = self.application.poll_released() {
                     self.step(HandlerEvent::Message(from, message), now);
                 }

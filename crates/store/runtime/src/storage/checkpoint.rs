@@ -101,7 +101,9 @@ impl<D: Disk> Storage<D> {
         let head = base_header(owner, chunk.len());
         wal.write_checkpoint(&[&[&head, chunk, protocol], &[logs]])?;
         self.planned = None;
+        sync(snapshot)?;
         Ok(if wal.end_checkpoint()? {
+            snapshot.on_durable();
             CheckpointProgress::Done
         } else {
             CheckpointProgress::Aborted
@@ -118,17 +120,26 @@ impl<D: Disk> Storage<D> {
         stable: &P::Stable,
         (snapshot, chunk_bytes): (Option<&dyn SnapshotStream>, usize),
     ) -> Result<(), Error> {
-        let Some(mut snapshot) = snapshot.map(SnapshotStream::rewound) else {
+        let Some(mut snapshot) = snapshot.map(SnapshotStream::checkpoint) else {
             return self.reset::<P>(stable, &[]);
         };
         if std::iter::repeat_with(|| snapshot.measure()).flatten().next() <= Some(chunk_bytes) {
             let mut whole = Vec::new();
             snapshot.write_all(&mut whole);
-            return self.reset::<P>(stable, &whole);
+            sync(&*snapshot)?;
+            return self.reset::<P>(stable, &whole).map(|()| snapshot.on_durable());
         }
         self.begin_checkpoint::<P>(stable, chunk_bytes)?;
         while let CheckpointProgress::InProgress(_) = self.write_piece(&mut *snapshot)? {}
         // A checkpoint does not count as a batch, so add one to show peers that this log is newer.
         self.append(&mut vec![super::STEPS])
     }
+}
+
+fn sync(snapshot: &dyn SnapshotStream) -> Result<(), Error> {
+    snapshot.sync().map_err(|source| Error::Disk {
+        operation: "sync",
+        name: "the values".into(),
+        source,
+    })
 }

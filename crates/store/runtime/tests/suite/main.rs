@@ -78,8 +78,7 @@ impl SimCluster {
         let stored = stored.expect("the disk is whole");
         let setup = ProcessSetup { me, group: self.group, config: self.config.clone() };
         let randomness = RuntimeRandomness::seeded(now << 16 | u64::from(me.0), 7);
-        let mut node = Node::new(setup, stored, randomness, PassThroughApplication::default())
-            .expect("it has no state");
+        let mut node = Node::new(setup, stored, randomness, PassThroughApplication::default());
         node.boot(now);
         node
     }

@@ -15,11 +15,12 @@ use quorate_problems::LogOutput;
 use quorate_runtime::BacklogStatus;
 
 use super::KvStateMachine;
+use super::fault_model::FaultModel;
 use crate::replication::{LogCommand, LogProtocol};
 
 /// The work of applying commands that is allowed between two commits, in bytes-equivalent units
 /// ([`Store::work`]): about 8 ms.
-const APPLY_BUDGET: u64 = 8 * LONG_WORK;
+pub(super) const APPLY_BUDGET: u64 = 8 * LONG_WORK;
 /// Garbage collection steps per commit; each `WORK_PER_GC_STEP` of applied work adds one.
 const GC_STEPS: u64 = 4;
 const WORK_PER_GC_STEP: u64 = 64 << 10;
@@ -33,20 +34,24 @@ const TRIM_AFTER_BYTES: usize = 32 << 20;
 /// A background command that takes longer than this is logged.
 const SLOW: Duration = Duration::from_millis(500);
 
+/// Clients' writes are refused while an output has waited this long. So the end of a lease never
+/// waits behind a backlog that grows without bound.
+const LAG_MAX: Duration = Duration::from_secs(7);
+
 /// The name of the threads that apply long commands.
 pub(crate) const APPLY_THREAD: &str = "apply";
 
 /// An expensive command that is being applied on another thread.
 #[derive(Debug)]
 struct BackgroundApply {
-    slot: u64,
-    entry: LogCommand,
+    /// The token of the command, if this member has proposed it.
+    token: Option<u64>,
     thread: JoinHandle<(Store, Command, Result<CommandResult, Error>)>,
 }
 
 /// The queue of protocol outputs (mostly committed commands) waiting to be applied to the store,
 /// with the work done since the last commit.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ApplyQueue {
     /// The protocol outputs waiting to be applied to the store, each with the term in which it was
     /// produced.
@@ -57,31 +62,15 @@ pub(super) struct ApplyQueue {
     peak_bytes: usize,
     job: Option<BackgroundApply>,
     work: u64,
-    pub(super) budget: u64,
+    budget: u64,
     /// The number of garbage collection steps since the queue was last idle.
     gc_steps: u64,
     has_garbage: bool,
-    /// True while the last outputs rest on a vote of this member that is not durable yet. If the
-    /// vote were lost in a crash, a traitor could have their block skipped.
+    /// The time of a tick, and the number of outputs from before it that still wait.
+    probe: (Duration, usize),
+    pub(super) is_lagging: bool,
+    /// True while the last outputs rest on a vote of this member that is not durable yet.
     awaits_sync: bool,
-}
-
-impl Default for ApplyQueue {
-    fn default() -> Self {
-        let (outputs, bytes, peak_bytes, job, work, gc_steps, has_garbage) = Default::default();
-        let budget = APPLY_BUDGET;
-        Self {
-            outputs,
-            bytes,
-            peak_bytes,
-            job,
-            work,
-            budget,
-            gc_steps,
-            has_garbage,
-            awaits_sync: false,
-        }
-    }
 }
 
 fn bytes(output: &LogOutput<LogCommand>) -> usize {
@@ -90,6 +79,18 @@ fn bytes(output: &LogOutput<LogCommand>) -> usize {
 }
 
 impl ApplyQueue {
+    pub(super) fn new(budget: u64) -> Self {
+        Self { budget, ..Self::default() }
+    }
+
+    /// Measures how long outputs wait.
+    pub(super) fn tick(&mut self, now: Duration) {
+        if self.probe.1 == 0 {
+            self.probe = (now, self.outputs.len());
+        }
+        self.is_lagging = now - self.probe.0 > LAG_MAX;
+    }
+
     /// Returns whether every protocol output has been applied to the store: none is queued or
     /// running in the background.
     pub(super) fn is_empty(&self) -> bool {
@@ -121,7 +122,7 @@ impl<L: LogProtocol> KvStateMachine<L> {
         self.queue.bytes += bytes(&output);
         self.queue.peak_bytes = self.queue.peak_bytes.max(self.queue.bytes);
         self.queue.outputs.push_back((output, term));
-        self.queue.awaits_sync = self.needs_gateway();
+        self.queue.awaits_sync = self.faults.awaits_sync();
         self.drain(false);
     }
 
@@ -139,16 +140,17 @@ impl<L: LogProtocol> KvStateMachine<L> {
             if let Some(job) = self.queue.job.take_if(|job| all || job.thread.is_finished()) {
                 let ended = job.thread.join().unwrap_or_else(|why| std::panic::resume_unwind(why));
                 let (store, command, answer) = ended;
-                self.shared.replace(store);
-                self.applied_command(job.slot, &job.entry, &command, answer);
+                self.member.shared.replace(store);
+                self.applied_command(job.token, &command, answer);
             }
             let is_due = self.queue.work < self.queue.budget && !self.queue.awaits_sync;
             // What follows the snapshot that is due can wait for the sync.
-            let is_needed = all && (self.snapshot_due.is_some() || !self.queue.awaits_sync);
+            let is_needed = all && (self.snapshots.due.is_some() || !self.queue.awaits_sync);
             let may = self.queue.job.is_none() && (is_needed || is_due);
             let Some((output, term)) = may.then(|| self.queue.outputs.pop_front()).flatten() else {
                 return;
             };
+            self.queue.probe.1 = self.queue.probe.1.saturating_sub(1);
             self.queue.bytes -= bytes(&output);
             self.queue.work += bytes(&output) as u64;
             self.apply_output(output, term);
@@ -163,12 +165,12 @@ impl<L: LogProtocol> KvStateMachine<L> {
         if queue.job.is_some() {
             return;
         }
-        queue.has_garbage = self.shared.store().has_garbage();
+        queue.has_garbage = self.member.shared.store().has_garbage();
         for _ in 0..GC_STEPS + queue.work / WORK_PER_GC_STEP {
             if !queue.has_garbage {
                 break;
             }
-            queue.has_garbage = self.shared.change(Store::collect_garbage);
+            queue.has_garbage = self.member.shared.change(Store::collect_garbage);
             queue.gc_steps += 1;
         }
         if queue.backlog() == BacklogStatus::Empty {
@@ -176,101 +178,77 @@ impl<L: LogProtocol> KvStateMachine<L> {
             let freed = (std::mem::take(gc_steps), std::mem::take(bytes));
             if freed.0 > TRIM_AFTER_GC_STEPS || freed.1 > TRIM_AFTER_BYTES {
                 queue.outputs.shrink_to_fit();
-                self.shared.request_memory_trim();
+                self.member.shared.request_memory_trim();
             }
         }
     }
 
-    /// Applies a command, or starts applying it on another thread if it is expensive.
-    ///
-    /// # Panics
-    /// If it cannot be decoded although nobody lies, because skipping it would make this member
-    /// diverge.
-    pub(super) fn apply_command(&mut self, slot: u64, origin: Process, entry: LogCommand) {
-        let length = entry.parts().map_or(entry.0.len(), |(.., command)| command.len());
-        let command = if L::IS_BYZANTINE {
-            // An entry that names another origin than its signer must not answer that one's client.
-            if entry.parts().is_none_or(|(named, ..)| named != origin) {
-                return self.advance_applied(slot);
-            }
-            self.admit(origin, slot, &entry)
-        } else {
-            (length > 0).then(|| {
-                Ok(Command::decode_within(&entry.0, entry.0.len() - length).unwrap_or_else(|_| {
-                    panic!(
-                        "command {slot} of the log cannot be decoded. If another member runs a \
-                         newer program, run that here too"
-                    )
-                }))
-            })
+    /// Applies the entry of the next slot, or starts to do so on another thread if it is expensive.
+    pub(super) fn apply_command(&mut self, origin: Process, entry: &LogCommand) {
+        let is_own = |named| (origin, named) == (self.member.me, origin) && !self.is_booting;
+        let token = entry.parts().and_then(|(named, token, _)| is_own(named).then_some(token));
+        match self.faults.admit(&mut self.member, origin, entry) {
+            Some(Ok(command)) => self.execute(token, command),
+            refused => self.complete(token, refused.and_then(Result::err).map(Err)),
+        }
+    }
+
+    fn execute(&mut self, token: Option<u64>, command: Command) {
+        let shared = &self.member.shared;
+        if matches!(command.inner(), Command::Compact(_)) && !self.is_booting {
+            shared.keep_history();
+        }
+        let apply = move |store: &mut Store, command: &Command| {
+            let before = store.revision();
+            let answer = if token.is_some() {
+                store.apply(command)
+            } else {
+                store.apply_without_values(command)
+            };
+            assert!(store.revision() >= before, "the revision of the store never falls");
+            answer
         };
-        match command {
-            Some(Ok(command)) => self.execute(slot, entry, command),
-            refused => self.complete(slot, &entry, refused.and_then(Result::err).map(Err)),
-        }
-    }
-
-    fn execute(&mut self, slot: u64, entry: LogCommand, command: Command) {
-        let applied = self.shared.change(|store| {
+        let applied = shared.change(|store| {
             let work = store.work(&command);
-            (work <= LONG_WORK).then(|| (work, store.apply(&command)))
+            (work <= LONG_WORK).then(|| (work, apply(store, &command)))
         });
-        match applied {
-            Some((work, answer)) => {
-                self.queue.work += work;
-                self.applied_command(slot, &entry, &command, answer);
-            }
-            None => {
-                let mut store = Store::clone(&self.shared.store());
-                let apply = move || {
-                    let (began, answer) = (Instant::now(), store.apply(&command));
-                    if began.elapsed() > SLOW {
-                        let took = began.elapsed();
-                        tracing::warn!(
-                            slot,
-                            ?took,
-                            "a command on many keys has held up the others"
-                        );
-                    }
-                    (store, command, answer)
-                };
-                let thread = thread::Builder::new().name(APPLY_THREAD.into()).spawn(apply);
-                let thread = thread.expect("the system starts a thread for a long command");
-                self.queue.job = Some(BackgroundApply { slot, entry, thread });
-            }
+        if let Some((work, answer)) = applied {
+            self.queue.work += work;
+            return self.applied_command(token, &command, answer);
         }
+        let (mut store, slot) = (Store::clone(&shared.store()), self.member.applied + 1);
+        let thread = thread::Builder::new().name(APPLY_THREAD.into()).spawn(move || {
+            let (began, answer) = (Instant::now(), apply(&mut store, &command));
+            let took = began.elapsed();
+            if took > SLOW {
+                tracing::warn!(slot, ?took, "a command on many keys has held up the others");
+            }
+            (store, command, answer)
+        });
+        let thread = thread.expect("the system starts a thread for a long command");
+        self.queue.job = Some(BackgroundApply { token, thread });
     }
 
     /// Updates the leases after the store has applied a command, and completes it.
     fn applied_command(
         &mut self,
-        slot: u64,
-        entry: &LogCommand,
+        token: Option<u64>,
         command: &Command,
         answer: Result<CommandResult, Error>,
     ) {
-        let store = self.shared.store();
-        assert!(store.revision() >= self.revision, "the revision of the store never falls");
-        self.leases.applied(command, &answer, &store, self.leader_term);
-        self.revision = store.revision();
-        if L::IS_BYZANTINE && answer.is_ok() {
-            self.track_expiry_votes(slot, command);
+        if let Ok(result) = &answer {
+            self.member.leases.applied(self.member.applied + 1, command, result);
         }
-        self.complete(slot, entry, Some(answer));
+        self.complete(token, Some(answer));
     }
 
-    /// Counts a slot as applied, and replies to its client if this member proposed it.
-    fn complete(
-        &mut self,
-        slot: u64,
-        entry: &LogCommand,
-        result: Option<Result<CommandResult, Error>>,
-    ) {
-        let (revision, term) = (self.revision, self.term);
-        let outcome = result.map(|result| ProposalOutcome { result, revision, term });
-        if let Some((_, token, _)) = entry.parts().filter(|(origin, ..)| *origin == self.me) {
-            self.answer(token, outcome);
+    /// Counts the next slot as applied, and replies to its client if this member proposed it.
+    fn complete(&mut self, token: Option<u64>, result: Option<Result<CommandResult, Error>>) {
+        if let Some(token) = token {
+            let (revision, term) = (self.member.shared.store().revision(), self.term);
+            self.member
+                .answer(token, result.map(|result| ProposalOutcome { result, revision, term }));
         }
-        self.advance_applied(slot);
+        self.advance_applied();
     }
 }

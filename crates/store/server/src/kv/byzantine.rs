@@ -1,4 +1,4 @@
-//! What the state machine does otherwise if members may lie (decision 0050). No single member's
+//! What the state machine does if members may lie (decision 0050). No single member's
 //! word is enough for anything here, and nobody leads.
 
 use std::collections::VecDeque;
@@ -8,19 +8,21 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_kernel::engine::decode;
 use quorate_kernel::{Data, Process, encoded};
-use quorate_mvcc::{AuthError, Command, Error};
-use quorate_problems::{LogRequest, Membership};
-use quorate_protocols::log::simplex::BoundedList;
+use quorate_mvcc::{AuthError, Command, Error, Expirable};
+use quorate_problems::Membership;
+use quorate_protocols::log::simplex::{BoundedList, Durable, Message, Simplex, Vote, VoteKind};
+use quorate_runtime::SnapshotStream;
 
 use super::expiry_votes::LeaseCommand;
+use super::fault_model::FaultModel;
+use super::leases::LeaseQuery;
+use super::member::Member;
 use super::membership::bit;
-use super::pending_requests::ProposalWaiter;
+use super::pending_requests::{BarrierWaiter, ProposalWaiter};
 use super::permissions::gateway_may;
 use super::state_transfer::{Download, StateTransfer, TransferMessage};
-use super::{BYZANTINE, KvStateMachine};
-use crate::replication::{
-    Evidence, EvidenceCollector, LogCommand, LogProtocol, SignedVote, SigningKeys,
-};
+use super::{BYZANTINE, KvSetup};
+use crate::replication::{Evidence, EvidenceCollector, LogCommand, SignedVote, SigningKeys};
 
 /// The largest number of votes in one message, each of which may cost the check of a signature.
 const VOTES_MAX: usize = 16;
@@ -52,15 +54,15 @@ impl PeerMessage {
 
 /// The state that only a group with traitors needs.
 #[derive(Debug)]
-pub(super) struct ByzantineState {
-    pub(super) keys: Arc<SigningKeys>,
-    pub(super) transfer: StateTransfer,
-    /// The encoded offer of the snapshot that is due or the latest.
-    pub(super) offer: LogCommand,
+pub struct ByzantineFaults {
+    keys: Arc<SigningKeys>,
+    transfer: StateTransfer,
+    /// The encoded offer of the snapshot that is due or the latest. All correct members have the same.
+    offer: LogCommand,
     /// True if a snapshot became due before the store had reached the one before it.
-    pub(super) is_behind: bool,
+    is_behind: bool,
     /// The offers that the protocol may see, because their snapshot has arrived.
-    pub(super) released: VecDeque<(Process, LogCommand)>,
+    released: VecDeque<(Process, Message<LogCommand>)>,
     evidence: EvidenceCollector,
     /// The number of convictions that are published.
     published: usize,
@@ -73,27 +75,81 @@ pub(super) struct ByzantineState {
     paused: Duration,
 }
 
-impl ByzantineState {
-    /// Returns true if more than f members have lied, so that no answer can be trusted.
-    pub(super) fn is_broken(&self) -> bool {
-        self.is_forked || self.evidence.convicted().len() > self.keys.public.voters().f.into()
+/// Returns the votes in a message from `from`, without checking their signatures.
+pub(crate) fn signed_votes(from: Process, message: &Message<LogCommand>) -> Vec<SignedVote> {
+    let (vote, signatures) = match message {
+        Message::Proposal(block, hash, Some(signature)) => {
+            let vote = Vote { view: block.view, kind: VoteKind::Notarize, hash: *hash };
+            (vote, &[(from, *signature)][..])
+        }
+        Message::Vote(vote, Some(signature)) => (*vote, &[(from, *signature)][..]),
+        Message::Certificate(certificate) => (certificate.vote, &certificate.signatures[..]),
+        _ => return Vec::new(),
+    };
+    // A list that repeats a voter would cost many checks, and no process accepts it.
+    if !signatures.is_sorted_by(|one, next| one.0 < next.0) {
+        return Vec::new();
+    }
+    signatures.iter().map(|&(voter, signature)| SignedVote { voter, vote, signature }).collect()
+}
+
+/// Submits a command that changes no key, and completes the barrier once it is applied.
+fn write_barrier(member: &mut Member, command: &[u8], waiter: BarrierWaiter) {
+    match member.refusal() {
+        Some(why) => waiter.refuse(why),
+        None => member.write(command, ProposalWaiter::Barrier(waiter)),
     }
 }
 
-impl<L: LogProtocol> KvStateMachine<L> {
-    /// Gives the store the keys of a protocol that tolerates traitors, and the evidence that
-    /// earlier runs have found.
-    #[must_use]
-    pub fn with_keys(mut self, keys: Arc<SigningKeys>, known: &[Evidence]) -> Self {
+impl ByzantineFaults {
+    fn is_voter(&self) -> bool {
+        self.keys.public.is_member(self.keys.me)
+    }
+
+    /// Keeps a complete snapshot for the protocol, and lets that see the offers of its sources.
+    fn stage(&mut self, member: &mut Member, download: Download) -> Option<()> {
+        let Download { manifest, sources, snapshot, .. } = download;
+        let loaded = snapshot.finish().ok()?;
+        tracing::info!(
+            "{sources:?} vouch for the snapshot of view {}, and it is here",
+            loaded.index
+        );
+        member.staged = [(loaded.applied, loaded)].into();
+        let offer: Message<_> = decode(&manifest.offer.0, member.n, None).ok()?;
+        self.released.extend(sources.into_iter().map(|from| (from, offer.clone())));
+        Some(())
+    }
+
+    /// Sends the evidence to all. After a fork, sends the votes of this side: those who have the
+    /// votes of the other side find f+1 members that signed both.
+    fn gossip(&self, member: &mut Member) {
+        let convicted = self.evidence.convicted();
+        let is_unexplained =
+            self.is_forked && convicted.len() <= self.keys.public.voters().f.into();
+        let votes: Vec<_> = self.evidence.votes().filter(|_| is_unexplained).collect();
+        let votes =
+            votes.chunks(VOTES_MAX).map(|it| PeerMessage::Votes(it.iter().copied().collect()));
+        for message in convicted.values().map(|it| PeerMessage::Evidence(it.votes())).chain(votes) {
+            let bytes = message.bytes();
+            member.outbox.extend(member.membership.others().map(|to| (to, bytes.clone())));
+        }
+    }
+}
+
+impl FaultModel<Simplex<LogCommand>> for ByzantineFaults {
+    const TRUSTS_SNAPSHOTS: bool = false;
+
+    fn new(setup: KvSetup, member: &mut Member) -> Self {
+        let keys = setup.keys.expect("Simplex cannot be configured without keys");
         let group = keys.public.voters();
-        let learners = (group.n..self.n).map(Process).collect();
-        let voters = group.processes().collect();
-        self.membership.set(&Membership { voters, learners, ..Membership::default() });
-        self.comparison.tolerate_traitors(self.membership.voters, group.f);
-        self.leases.time_all(&self.shared.store());
+        let (voters, learners) =
+            (group.processes().collect(), (group.n..member.n).map(Process).collect());
+        member.membership.set(&Membership { voters, learners, ..Membership::default() });
+        member.comparison.tolerate_traitors(member.membership.voters, group.f);
+        member.restart_timers();
         let mut evidence = EvidenceCollector::default();
-        known.iter().for_each(|one| evidence.convict(*one));
-        self.byzantine = Some(ByzantineState {
+        setup.evidence.into_iter().for_each(|one| evidence.convict(one));
+        Self {
             transfer: StateTransfer::new(keys.clone()),
             keys,
             offer: LogCommand::default(),
@@ -106,43 +162,50 @@ impl<L: LogProtocol> KvStateMachine<L> {
             ticks: 0,
             last_tick: Duration::ZERO,
             paused: Duration::ZERO,
-        });
-        self
+        }
     }
 
-    /// Returns true if this process is a member that leaves clients' writes to the gateways.
-    pub(super) fn needs_gateway(&self) -> bool {
-        self.byzantine.as_ref().is_some_and(|it| it.keys.public.is_member(self.me))
+    fn term(_: &Simplex<LogCommand>) -> u64 {
+        1
     }
 
-    /// Returns the command that the bytes which `origin` has signed stand for. Any bytes are safe.
-    /// `None` changes no key; an error is the answer to a gateway that has asked for too much.
-    pub(super) fn admit(
-        &mut self,
+    fn takes_writes(&self) -> bool {
+        !self.is_voter()
+    }
+
+    /// If a member's vote were lost in a crash, a traitor could have its block skipped.
+    fn awaits_sync(&self) -> bool {
+        self.is_voter()
+    }
+
+    fn barrier(&mut self, member: &mut Member, waiter: BarrierWaiter) {
+        write_barrier(member, &[], waiter);
+    }
+
+    /// A renewal is a command, and each member times the lease from when it applies that.
+    fn query_lease(&mut self, member: &mut Member, query: LeaseQuery) {
+        if member.leads() {
+            let renewal = query.renew.then(|| LeaseCommand::Renew(query.id.parts()).bytes());
+            write_barrier(member, &renewal.unwrap_or_default(), BarrierWaiter::Lease(query));
+        }
+    }
+
+    /// Any bytes that `origin` has signed are safe.
+    fn admit(
+        &self,
+        member: &mut Member,
         origin: Process,
-        slot: u64,
         entry: &LogCommand,
     ) -> Option<Result<Command, Error>> {
-        let (public, store) = (&self.byzantine.as_ref()?.keys.public, self.shared.store());
-        let (.., bytes) = entry.parts()?;
-        match (LeaseCommand::read(bytes), public.gateway(origin)) {
+        let (.., bytes) = entry.parts().filter(|(named, ..)| *named == origin)?;
+        match (LeaseCommand::read(bytes), self.keys.public.gateway(origin)) {
             (Some(LeaseCommand::Renew(id)), Some(_)) => {
-                self.leases.restart(id, store.granted_ttl(id)?);
-                self.expiry_votes.renew(id, slot);
+                let id = Expirable::from_parts(id);
+                member.leases.start(id, member.shared.store().granted_ttl(id)?, member.applied + 1);
                 None
             }
             (Some(LeaseCommand::Expire { slot, ids }), None) => {
-                let (votes, f) = (&mut self.expiry_votes, u32::from(public.voters().f));
-                let has_ended = |id: &i64| match store.granted_ttl(*id) {
-                    Some(_) => votes.count(*id, origin, slot) > f,
-                    None => {
-                        self.leases.forget(*id);
-                        votes.remove(*id);
-                        false
-                    }
-                };
-                let ids = ids.iter().copied().filter(has_ended).collect();
-                Some(Ok(Command::Expire { ids, term: store.lessor_term() }))
+                Some(Ok(member.count_vote(origin, slot, &ids, self.keys.public.voters().f)))
             }
             (None, Some(gateway)) => {
                 let command = Command::decode_within(&entry.0, entry.0.len() - bytes.len()).ok()?;
@@ -153,34 +216,60 @@ impl<L: LogProtocol> KvStateMachine<L> {
         }
     }
 
-    /// Updates the votes on leases after a command that has succeeded.
-    pub(super) fn track_expiry_votes(&mut self, slot: u64, command: &Command) {
-        match command.inner() {
-            Command::Grant { id, .. } => self.expiry_votes.renew(*id, slot),
-            Command::Revoke(id) => self.expiry_votes.remove(*id),
-            Command::Expire { ids, .. } => ids.iter().for_each(|id| self.expiry_votes.remove(*id)),
-            _ => {}
+    /// A member votes to end leases, and the first gateway sets the quota.
+    fn tick(&mut self, member: &mut Member, now: Duration) {
+        self.transfer.tick();
+        self.ticks += 1;
+        if self.ticks.is_multiple_of(GOSSIP_TICKS) {
+            self.gossip(member);
+        }
+        let Some(gateway) = self.keys.public.gateway(member.me) else {
+            // While this member was paused, renewals may have waited for its votes.
+            self.paused +=
+                now.saturating_sub(std::mem::replace(&mut self.last_tick, now) + TICK_MAX);
+            if member.leads() {
+                member.vote_on_leases(now - self.paused);
+            }
+            return;
+        };
+        member.leases.timers.as_mut().map(|timers| timers.tick(now));
+        if let Some(quota) = member.quota_update().filter(|quota| gateway_may(gateway, quota))
+            && member.me.0 == self.keys.public.voters().n
+            && !member.requests.has_unawaited()
+        {
+            member.write(&quota.encode(), ProposalWaiter::Nobody);
         }
     }
 
-    /// Looks for evidence in a message of the protocol. Returns false if it offers a snapshot: the
-    /// protocol sees that only when the snapshot is here.
-    pub(super) fn screen(&mut self, from: Process, message: &L::Message) -> bool {
-        let Some(state) = &mut self.byzantine else { return true };
-        for vote in L::signed_votes(from, message) {
-            state.evidence.observe(vote, &state.keys.public);
+    fn on_durable(&mut self, member: &mut Member, simplex: &Simplex<LogCommand>) {
+        (self.applied_view, self.is_forked) = (simplex.applied_view(), simplex.is_forked());
+        self.evidence.advance(self.applied_view);
+        let transfers = self.transfer.outbox.drain(..);
+        member.outbox.extend(transfers.map(|(to, it)| (to, PeerMessage::Transfer(it).bytes())));
+        // An offer has been handled in the turn in which it was released.
+        member.staged.clear();
+        // To etcd's clients each process is a cluster of one, which leads while a quorum is up.
+        let (voters, up) = (self.keys.public.voters(), member.membership.alive());
+        let has_quorum =
+            2 * (up & member.membership.voters).count_ones() > (voters.n + voters.f).into();
+        // Nobody could renew a lease without a quorum. etcd too extends them after an election.
+        if has_quorum && !member.leads() && self.is_voter() {
+            member.restart_timers();
         }
-        let Some((view, _)) = L::carried_snapshot(message) else { return true };
-        if view > state.applied_view && !state.is_forked {
-            state.transfer.on_offer(from);
+        member.leadership.observe_quorum(has_quorum);
+        let convicted = self.evidence.convicted();
+        member.is_broken = self.is_forked || convicted.len() > voters.f.into();
+        if std::mem::replace(&mut self.published, convicted.len()) != convicted.len() {
+            member.shared.set_evidence(convicted.values().copied().collect());
+            member.shared.lock().convicted = convicted.keys().map(|traitor| bit(*traitor)).sum();
+            member.publish_check_results();
+            self.gossip(member);
         }
-        false
     }
 
-    pub(super) fn on_peer_message(&mut self, from: Process, payload: &[u8]) {
-        let Some(state) = &mut self.byzantine else { return };
-        let (public, evidence) = (&state.keys.public, &mut state.evidence);
-        match PeerMessage::read(payload, self.n) {
+    fn on_message(&mut self, member: &mut Member, from: Process, payload: &[u8]) {
+        let (public, evidence) = (&self.keys.public, &mut self.evidence);
+        match PeerMessage::read(payload, member.n) {
             Some(PeerMessage::Evidence([vote, _]))
                 if evidence.convicted().contains_key(&vote.voter) => {}
             Some(PeerMessage::Evidence(votes)) => {
@@ -190,100 +279,48 @@ impl<L: LogProtocol> KvStateMachine<L> {
                 all.iter().for_each(|it| evidence.observe(*it, public))
             }
             Some(PeerMessage::Transfer(message)) => {
-                let download = state.transfer.on_message(from, message, &self.shared.store());
-                download.map(|download| self.stage(*download));
+                let download = self.transfer.on_message(from, message, &member.shared.store());
+                download.map(|download| self.stage(member, *download));
             }
             None => {}
         }
     }
 
-    /// Keeps a complete snapshot for the protocol, and lets that see the offers of its sources.
-    fn stage(&mut self, Download { manifest, sources, snapshot, .. }: Download) -> Option<()> {
-        let loaded = snapshot.finish()?;
-        tracing::info!(
-            "{sources:?} vouch for the snapshot of view {}, and it is here",
-            loaded.index
-        );
-        self.staged_snapshots = [(loaded.applied, loaded)].into();
-        let offers = sources.into_iter().map(|from| (from, manifest.offer.clone()));
-        self.byzantine.as_mut()?.released.extend(offers);
-        Some(())
+    /// Looks for evidence. The protocol sees the offer of a snapshot only when that is here.
+    fn admits(&mut self, from: Process, message: &Message<LogCommand>) -> bool {
+        for vote in signed_votes(from, message) {
+            self.evidence.observe(vote, &self.keys.public);
+        }
+        let Message::Snapshot(offer) = message else { return true };
+        if offer.block.view > self.applied_view && !self.is_forked {
+            self.transfer.on_offer(from);
+        }
+        false
     }
 
-    /// Publishes new evidence and whether a quorum is up, and queues the messages of transfers.
-    pub(super) fn after_byzantine_commit(&mut self, protocol: &L) {
-        let Some(state) = &mut self.byzantine else { return };
-        (state.applied_view, state.is_forked) = (protocol.commit(), protocol.is_forked());
-        state.evidence.advance(state.applied_view);
-        let transfers = state.transfer.outbox.drain(..);
-        self.outbox.extend(transfers.map(|(to, it)| (to, PeerMessage::Transfer(it).bytes())));
-        // An offer has been handled in the turn in which it was released.
-        self.staged_snapshots.clear();
-        // To etcd's clients each process is a cluster of one, which leads while a quorum is up.
-        let (voters, up) = (state.keys.public.voters(), self.membership.alive());
-        let has_quorum =
-            2 * (up & self.membership.voters).count_ones() > (voters.n + voters.f).into();
-        // Nobody could renew a lease without a quorum. etcd too extends them after an election.
-        if has_quorum && self.leader.is_none() && state.keys.public.is_member(self.me) {
-            self.leases.time_all(&self.shared.store());
-        }
-        (self.term, self.leader) = (1, has_quorum.then_some(self.me));
-        self.leadership.observe_quorum(has_quorum);
-        let convicted = state.evidence.convicted();
-        if std::mem::replace(&mut state.published, convicted.len()) != convicted.len() {
-            self.shared.set_evidence(convicted.values().copied().collect());
-            self.shared.lock().convicted = convicted.keys().map(|member| bit(*member)).sum();
-            self.publish_check_results();
-            self.gossip();
-        }
+    fn poll_released(&mut self) -> Option<(Process, Message<LogCommand>)> {
+        self.released.pop_front()
     }
 
-    /// Sends the evidence to all. After a fork, sends the votes of this side: those who have the
-    /// votes of the other side find f+1 members that signed both.
-    fn gossip(&mut self) {
-        let Some(ByzantineState { evidence, is_forked, keys, .. }) = &self.byzantine else {
-            return;
-        };
-        let convicted = evidence.convicted();
-        let is_unexplained = *is_forked && convicted.len() <= keys.public.voters().f.into();
-        let votes: Vec<_> = evidence.votes().filter(|_| is_unexplained).collect();
-        let votes =
-            votes.chunks(VOTES_MAX).map(|it| PeerMessage::Votes(it.iter().copied().collect()));
-        for message in convicted.values().map(|it| PeerMessage::Evidence(it.votes())).chain(votes) {
-            let bytes = message.bytes();
-            self.outbox.extend(self.membership.others().map(|to| (to, bytes.clone())));
-        }
+    fn work(&mut self) {
+        self.transfer.work();
     }
 
-    /// Does the periodic work. A member votes to end leases, and the first gateway sets the quota.
-    pub(super) fn byzantine_tick(&mut self, now: Duration) -> Option<LogRequest<LogCommand>> {
-        let state = self.byzantine.as_mut()?;
-        state.transfer.tick();
-        state.ticks += 1;
-        // While this member was paused, renewals may have waited for its votes.
-        if state.keys.public.is_member(self.me) {
-            state.paused += now.saturating_sub(state.last_tick + TICK_MAX);
-        }
-        state.last_tick = now;
-        let now = now.saturating_sub(state.paused);
-        let (keys, is_due) = (state.keys.clone(), state.ticks.is_multiple_of(GOSSIP_TICKS));
-        if is_due {
-            self.gossip();
-        }
-        // Without a quorum, commands would pile up.
-        let is_waiting =
-            self.writes.iter().any(|it| matches!(it.waiting, ProposalWaiter::Outcome(_)));
-        let votes = self.needs_gateway() && self.leader.is_some() && !is_waiting;
-        let ids = self.leases.expired(now, votes);
-        if !ids.is_empty() {
-            let vote = LeaseCommand::Expire { slot: self.applied, ids: ids.into_iter().collect() };
-            return self.write_unawaited(&vote.bytes());
-        }
-        let quota = Command::Quota(self.quota);
-        let gateway =
-            keys.public.gateway(self.me).filter(|_| self.me.0 == keys.public.voters().n)?;
-        let is_new = self.shared.store().quota().bytes != self.quota.bytes;
-        (is_new && !is_waiting && gateway_may(gateway, &quota))
-            .then(|| self.write_unawaited(&quota.encode()))?
+    fn has_work(&self) -> bool {
+        self.transfer.has_work()
+    }
+
+    fn is_congested(&self) -> bool {
+        self.is_behind
+    }
+
+    fn on_snapshot_due(&mut self, stable: &Durable<LogCommand>, has_missed: bool) {
+        let offer = Message::<LogCommand>::Snapshot(stable.snapshot.clone());
+        (self.offer, self.is_behind) = (LogCommand(encoded(&offer).into()), has_missed);
+    }
+
+    fn on_snapshot(&mut self, snapshot: &dyn SnapshotStream) {
+        self.is_behind = false;
+        self.transfer.latest = Some((self.offer.clone(), snapshot.rewound()));
     }
 }

@@ -1,28 +1,35 @@
-//! Leases in a group with traitors: nobody's clock is believed alone.
+//! The replicated state that decides whether a lease ends (decision 0029).
 //!
-//! A renewal is a command. Each member times the leases from when it applied their renewals, and
-//! votes to end those that have expired. A lease ends with the votes of f+1 members. One of them is
-//! correct, so it never ends early; and f+1 are correct, so it does end.
+//! A member whose timer has expired votes for the end, and names the slot through which it had
+//! applied the log. The vote is void if the lease was granted or renewed after that slot, or a new
+//! leader began. Among members that only crash, the leader's vote suffices. With traitors it takes
+//! f+1: one of them is correct, so no lease ends early; and f+1 are correct, so it does end.
 
 use std::collections::BTreeMap;
 
 use quorate_kernel::engine::decode;
 use quorate_kernel::{Data, Process, encoded};
+use quorate_mvcc::Expirable;
 use quorate_protocols::log::simplex::BoundedList;
 
-use super::leases::EXPIRE_BATCH_MAX;
 use super::membership::{ProcessMask, bit};
 
 /// The first byte of an encoded [`LeaseCommand`], with which no command of the store begins.
 const TAG: u8 = u8::MAX;
 
-/// A command about the time of leases. A negative id is that of an auth session.
+/// The largest number of leases in one vote.
+pub(super) const EXPIRE_BATCH_MAX: usize = 1_000;
+
+/// A lease or an auth session, as [`Expirable::parts`] gives it.
+pub(crate) type LeaseId = (bool, i64);
+
+/// A command about the time of leases.
 #[derive(Clone, Data)]
 pub(crate) enum LeaseCommand {
     /// A gateway renews a lease.
-    Renew(i64),
+    Renew(LeaseId),
     /// A member votes to end leases. It had applied the log through `slot` when they expired.
-    Expire { slot: u64, ids: BoundedList<i64, EXPIRE_BATCH_MAX> },
+    Expire { slot: u64, ids: BoundedList<LeaseId, EXPIRE_BATCH_MAX> },
 }
 
 impl LeaseCommand {
@@ -35,24 +42,28 @@ impl LeaseCommand {
     }
 }
 
-/// For each lease, the slot of its grant or last renewal, and the members that have since voted to
-/// end it. This is replicated state, and part of each snapshot.
+/// The votes to end leases. They are part of each snapshot.
 #[derive(Clone, Default, Data)]
-pub(crate) struct ExpiryVotes(BTreeMap<i64, (u64, ProcessMask)>);
+pub(crate) struct ExpiryVotes {
+    /// The slot with which the last leader began.
+    pub(super) term_start: u64,
+    /// For each lease, the slot of its grant or last renewal in the log, and who has voted since.
+    leases: BTreeMap<LeaseId, (u64, ProcessMask)>,
+}
 
 impl ExpiryVotes {
-    pub(crate) fn renew(&mut self, id: i64, slot: u64) {
-        self.0.insert(id, (slot, 0));
+    pub(super) fn renew(&mut self, id: Expirable, slot: u64) {
+        self.leases.insert(id.parts(), (slot, 0));
     }
 
-    pub(crate) fn remove(&mut self, id: i64) {
-        self.0.remove(&id);
+    pub(super) fn remove(&mut self, id: Expirable) {
+        self.leases.remove(&id.parts());
     }
 
-    /// Counts a vote, unless the lease was renewed after `slot`. Returns the number of votes.
-    pub(crate) fn count(&mut self, id: i64, member: Process, slot: u64) -> u32 {
-        let (renewed, votes) = self.0.entry(id).or_default();
-        if slot >= *renewed {
+    /// Counts a vote that names `slot`, unless it is void. Returns the number of votes.
+    pub(super) fn count(&mut self, id: Expirable, member: Process, slot: u64) -> u32 {
+        let (renewed, votes) = self.leases.entry(id.parts()).or_default();
+        if slot >= self.term_start.max(*renewed) {
             *votes |= bit(member);
         }
         votes.count_ones()

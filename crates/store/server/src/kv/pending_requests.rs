@@ -1,47 +1,76 @@
-//! Pending requests to the state machine, and the replies held for them.
+//! The requests of local clients, from their arrival to their replies.
+
+use std::collections::VecDeque;
 
 use quorate_etcd_api::{ProposalOutcome, Unavailable};
+use quorate_problems::LogRequest;
 use tokio::sync::oneshot::Sender;
 
 use super::leases::LeaseQuery;
+use super::member::Member;
+use crate::replication::LogCommand;
 
-/// A local client's command that is not yet applied.
-#[derive(Debug)]
-pub(crate) struct PendingWrite {
-    pub(crate) token: u64,
-    pub(crate) bytes: usize,
-    /// The term in which the command was forwarded to the leader; `None` if this member proposed it
-    /// itself.
-    pub(crate) forwarded: Option<u64>,
-    pub(crate) waiting: ProposalWaiter,
+/// The total size of unapplied local commands above which new ones are rejected.
+const PENDING_BYTES_MAX: usize = 64 << 20;
+
+/// The approximate memory overhead of a pending command, in bytes.
+const WRITE_OVERHEAD_BYTES: usize = 128;
+
+/// The local commands that are not yet applied, and the replies that wait for a sync.
+#[derive(Debug, Default)]
+pub(super) struct PendingRequests {
+    /// The token of the next command, by which the applied entry is matched to its client.
+    token: u64,
+    /// The size and the waiter of each command, with consecutive tokens before `token`.
+    writes: VecDeque<(usize, ProposalWaiter)>,
+    bytes: usize,
+    held: Vec<HeldReply>,
 }
 
-/// The party that waits for a proposed entry: for a command's outcome, or for a read barrier.
+impl PendingRequests {
+    pub(super) fn new(token: u64) -> Self {
+        Self { token, ..Self::default() }
+    }
+
+    /// Returns true if a command that the member has submitted by itself is not yet applied.
+    pub(super) fn has_unawaited(&self) -> bool {
+        self.writes.iter().any(|(_, waiter)| matches!(waiter, ProposalWaiter::Nobody))
+    }
+
+    /// Sends the held replies. A client may have gone away.
+    pub(super) fn release(&mut self) {
+        for reply in self.held.drain(..) {
+            match reply {
+                HeldReply::Outcome(to, outcome) => drop(to.send(outcome)),
+                HeldReply::Barrier(to, done) => drop(to.send(done)),
+            }
+        }
+    }
+}
+
+/// The party that waits for a proposed entry.
 #[derive(Debug)]
-pub(crate) enum ProposalWaiter {
+pub(super) enum ProposalWaiter {
+    Nobody,
     Outcome(Sender<Result<ProposalOutcome, Unavailable>>),
     Barrier(BarrierWaiter),
 }
 
 /// The party that waits for a linearizable read barrier.
 #[derive(Debug)]
-pub(crate) enum BarrierWaiter {
-    /// A local client that waits for the read barrier, with its reply channel.
+pub enum BarrierWaiter {
     Client(Sender<Result<(), Unavailable>>),
-    /// A lease query that waits for a read barrier, which confirms leadership before the query is
-    /// answered.
     Lease(LeaseQuery),
 }
 
 impl BarrierWaiter {
     /// Returns whether the client has gone away.
-    pub(crate) fn is_closed(&self) -> bool {
+    pub(super) fn is_closed(&self) -> bool {
         matches!(self, Self::Client(to) if to.is_closed())
     }
 
-    /// Fails a waiting client's read barrier with `why`. A waiting lease query is dropped instead,
-    /// and its sender retries.
-    pub(crate) fn refuse(self, why: Unavailable) {
+    /// Fails a client's barrier. A lease query is dropped instead, and its sender retries.
+    pub(super) fn refuse(self, why: Unavailable) {
         if let Self::Client(to) = self {
             let _ = to.send(Err(why));
         }
@@ -50,17 +79,70 @@ impl BarrierWaiter {
 
 /// A reply that is held until the steps that it depends on are durable.
 #[derive(Debug)]
-pub(crate) enum HeldReply {
+enum HeldReply {
     Outcome(Sender<Result<ProposalOutcome, Unavailable>>, Result<ProposalOutcome, Unavailable>),
     Barrier(Sender<Result<(), Unavailable>>, Result<(), Unavailable>),
 }
 
-impl HeldReply {
-    /// Sends the reply, ignoring a client that has gone away.
-    pub(crate) fn send(self) {
-        match self {
-            Self::Outcome(to, outcome) => drop(to.send(outcome)),
-            Self::Barrier(to, done) => drop(to.send(done)),
+impl Member {
+    /// Submits a command to the protocol, which forwards and repeats it until it is applied.
+    pub(super) fn write(&mut self, command: &[u8], waiter: ProposalWaiter) {
+        let requests = &mut self.requests;
+        let entry = LogCommand::with_origin(self.me, requests.token, command);
+        let bytes = entry.0.len() + WRITE_OVERHEAD_BYTES;
+        (requests.token, requests.bytes) = (requests.token.wrapping_add(1), requests.bytes + bytes);
+        requests.writes.push_back((bytes, waiter));
+        self.inputs.push_back(LogRequest::Write(entry));
+    }
+
+    /// Returns the reason to submit no command for a client, if there is one.
+    pub(super) fn refusal(&self) -> Option<Unavailable> {
+        match self.shared.status().corrupt {
+            true => Some(Unavailable::Corrupt),
+            false => {
+                (self.requests.bytes > PENDING_BYTES_MAX).then_some(Unavailable::TooManyRequests)
+            }
+        }
+    }
+
+    /// Replies to the client of the applied local command with `token`. Earlier commands that are
+    /// still pending were lost, so their outcome is unknown.
+    pub(super) fn answer(&mut self, token: u64, outcome: Option<ProposalOutcome>) {
+        // A token of an earlier incarnation falls outside the range of pending tokens.
+        let later = self.requests.token.wrapping_sub(token).wrapping_sub(1);
+        if later < self.requests.writes.len() as u64 {
+            self.abandon_writes(later as usize + 1);
+            self.resolve_oldest(outcome, true);
+        }
+    }
+
+    /// Fails all pending commands but the last `kept`. They may be lost, or covered by a snapshot.
+    pub(super) fn abandon_writes(&mut self, kept: usize) {
+        (kept..self.requests.writes.len()).for_each(|_| self.resolve_oldest(None, false));
+    }
+
+    fn resolve_oldest(&mut self, outcome: Option<ProposalOutcome>, is_applied: bool) {
+        let Some((bytes, waiter)) = self.requests.writes.pop_front() else { return };
+        self.requests.bytes -= bytes;
+        let unknown = Unavailable::TimedOut;
+        match waiter {
+            ProposalWaiter::Nobody => {}
+            ProposalWaiter::Outcome(to) => {
+                self.requests.held.push(HeldReply::Outcome(to, outcome.ok_or(unknown)))
+            }
+            ProposalWaiter::Barrier(waiter) if is_applied => self.complete_barrier(waiter),
+            ProposalWaiter::Barrier(BarrierWaiter::Client(to)) => {
+                self.requests.held.push(HeldReply::Barrier(to, Err(unknown)))
+            }
+            // The sender of a lease query retries.
+            ProposalWaiter::Barrier(BarrierWaiter::Lease(_)) => {}
+        }
+    }
+
+    pub(super) fn complete_barrier(&mut self, waiter: BarrierWaiter) {
+        match waiter {
+            BarrierWaiter::Client(to) => self.requests.held.push(HeldReply::Barrier(to, Ok(()))),
+            BarrierWaiter::Lease(query) => self.leases.answer(query, &self.shared.store()),
         }
     }
 }

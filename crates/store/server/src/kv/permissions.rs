@@ -21,7 +21,7 @@ pub(super) fn gateway_may(gateway: &PublicKey, command: &Command) -> bool {
         Command::Users(_) | Command::Compact(_) => acts_for(ROOT),
         Command::Alarm { .. } | Command::Quota(_) => acts_for(ROOT),
         // Only the votes of f+1 members end a lease, and the members are fixed.
-        Command::SetLessorTerm(_) | Command::Expire { .. } => false,
+        Command::Expire(_) => false,
         Command::Members(_) | Command::AsUser(..) => false,
     }
 }

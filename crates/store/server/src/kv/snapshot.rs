@@ -1,19 +1,24 @@
 //! Snapshots of the key-value store: taking, serialising and installing them.
 
+use std::collections::BTreeMap;
+use std::io;
+
 use quorate_kernel::engine::decode;
 use quorate_kernel::{Process, encoded};
-use quorate_mvcc::{SnapshotDecoder, SnapshotEncoder, Store};
-use quorate_runtime::{Application, SnapshotStream};
+use quorate_mvcc::{CorruptData, SnapshotDecoder, SnapshotEncoder, Store};
+use quorate_runtime::SnapshotStream;
 
 use super::KvStateMachine;
 use super::expiry_votes::ExpiryVotes;
-use crate::replication::{LogCommand, LogProtocol};
+use super::fault_model::FaultModel;
+use super::member::Member;
+use crate::replication::LogProtocol;
 
 /// The approximate size of a chunk of a snapshot, in bytes.
 pub(crate) const CHUNK_BYTES: usize = 256 << 10;
-/// Size of a snapshot's header: the last compacted log index and the number of applied slots. In a
-/// group with traitors the votes on leases follow, after their length in 8 bytes.
-const HEADER_BYTES: usize = 16;
+/// Size of a snapshot's header: the last compacted log index, the number of applied slots, and
+/// the length of the votes on leases, which follow.
+const HEADER_BYTES: usize = 24;
 
 /// A point-in-time snapshot of the store, with its header, serialised incrementally.
 #[derive(Debug)]
@@ -25,16 +30,11 @@ pub(crate) struct StoreSnapshot {
 
 impl StoreSnapshot {
     /// Takes a snapshot of `store` at log `index`, after `applied` slots.
-    pub(crate) fn new(
-        store: &Store,
-        index: u64,
-        applied: u64,
-        votes: Option<&ExpiryVotes>,
-    ) -> Self {
-        let mut header = [index, applied].map(u64::to_le_bytes).as_flattened().to_vec();
-        if let Some(votes) = votes.map(encoded) {
-            header.extend((votes.len() as u64).to_le_bytes().into_iter().chain(votes));
-        }
+    pub(crate) fn new(store: &Store, index: u64, applied: u64, votes: &ExpiryVotes) -> Self {
+        let votes = encoded(votes);
+        let header =
+            [[index, applied, votes.len() as u64].map(u64::to_le_bytes).as_flattened(), &votes]
+                .concat();
         Self { header, begun: false, store: store.snapshot_encoder() }
     }
 }
@@ -54,6 +54,18 @@ impl SnapshotStream for StoreSnapshot {
     fn rewound(&self) -> Box<dyn SnapshotStream> {
         Box::new(Self { header: self.header.clone(), begun: false, store: self.store.rewound() })
     }
+
+    fn checkpoint(&self) -> Box<dyn SnapshotStream> {
+        Box::new(Self { header: self.header.clone(), begun: false, store: self.store.checkpoint() })
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        self.store.sync()
+    }
+
+    fn on_durable(&self) {
+        self.store.on_durable();
+    }
 }
 
 /// A snapshot that has been loaded.
@@ -69,109 +81,100 @@ pub(super) struct LoadedSnapshot {
 #[derive(Debug)]
 pub(super) struct PartialSnapshot {
     header: Vec<u8>,
-    has_votes: bool,
     store: SnapshotDecoder,
 }
 
 impl PartialSnapshot {
-    /// Starts loading a snapshot into a store that spills old values to the same storage as `like`.
-    pub(super) fn new(like: &Store, has_votes: bool) -> Self {
-        Self { header: Vec::new(), has_votes, store: like.snapshot_decoder() }
+    pub(super) fn new(store: SnapshotDecoder) -> Self {
+        Self { header: Vec::new(), store }
     }
 
     /// Returns the number of bytes that the header is known to lack.
     fn lacking(&self) -> usize {
-        let length = self.header.get(HEADER_BYTES..).and_then(<[u8]>::first_chunk);
+        let length = self.header.get(..HEADER_BYTES).and_then(<[u8]>::last_chunk);
         let length = length.map_or(0, |length| u64::from_le_bytes(*length) as usize);
-        (HEADER_BYTES + 8 * usize::from(self.has_votes)).saturating_add(length) - self.header.len()
+        HEADER_BYTES.saturating_add(length) - self.header.len()
     }
 
-    /// Loads the next chunk of the store's snapshot. Returns false if it is invalid.
-    pub(super) fn push(&mut self, mut chunk: &[u8]) -> bool {
+    /// Loads the next chunk.
+    pub(super) fn push(&mut self, mut chunk: &[u8]) -> Result<(), CorruptData> {
         while let count @ 1.. = self.lacking().min(chunk.len()) {
             self.header.extend(&chunk[..count]);
             chunk = &chunk[count..];
         }
-        self.store.push(chunk).is_ok()
+        self.store.push(chunk)
     }
 
-    /// Returns the snapshot after its last chunk, if it is valid.
-    pub(super) fn finish(self) -> Option<LoadedSnapshot> {
-        let (index, applied) = read_u64_pair(&self.header)?;
-        let votes = match self.header.get(HEADER_BYTES + 8..) {
-            Some(votes) => decode(votes, 0, None).ok()?,
-            None => ExpiryVotes::default(),
-        };
-        Some(LoadedSnapshot { index, applied, store: self.store.finish().ok()?, votes })
+    /// Returns the snapshot after its last chunk.
+    pub(super) fn finish(self) -> Result<LoadedSnapshot, CorruptData> {
+        let votes = self.header.get(HEADER_BYTES..).and_then(|it| decode(it, 0, None).ok());
+        let ((index, applied), votes) =
+            read_u64_pair(&self.header).zip(votes).ok_or(CorruptData::Truncated)?;
+        Ok(LoadedSnapshot { index, applied, store: self.store.finish()?, votes })
     }
 }
 
+/// The snapshots that a process is taking and receiving.
+#[derive(Debug, Default)]
+pub(super) struct Snapshots {
+    /// The log index of the next snapshot, and the applied count at which to take it.
+    pub(super) due: Option<(u64, u64)>,
+    /// The latest snapshot, until the runtime takes it.
+    pub(super) taken: Option<StoreSnapshot>,
+    /// True if the state was replaced from outside the log since the runtime took a snapshot.
+    pub(super) is_received: bool,
+    /// Partly loaded snapshots, by sender. This process's own is the checkpoint.
+    pub(super) incoming: BTreeMap<Process, PartialSnapshot>,
+}
+
 impl<L: LogProtocol> KvStateMachine<L> {
-    /// Loads the last chunk of a snapshot from `from`.
-    pub(super) fn finish_snapshot(&mut self, from: Process, last: &[u8]) -> Option<LoadedSnapshot> {
-        let is_taken = self.load_chunk(from, last);
-        self.incoming.remove(&from).filter(|_| is_taken)?.finish()
+    /// Takes the snapshot for `stable` as soon as the store has applied exactly the compacted slots.
+    pub(super) fn await_snapshot(&mut self, stable: &L::Stable) {
+        let missed = self.snapshots.due.replace(L::compacted(stable));
+        self.snapshots.taken = None;
+        self.faults.on_snapshot_due(stable, missed.is_some());
+        self.snapshot_if_due();
     }
 
-    /// Notes that the snapshot for `stable` is due, as (applied count, log index).
-    pub(super) fn await_snapshot(&mut self, stable: &L::Stable, due: (u64, u64)) {
-        let missed = self.snapshot_due.replace(due);
-        self.snapshot = None;
-        if let (Some(state), Some(offer)) = (&mut self.byzantine, L::snapshot_offer(stable)) {
-            (state.offer, state.is_behind) = (LogCommand(encoded(&offer).into()), missed.is_some());
-        }
-    }
-
-    /// Takes the snapshot that a log compaction has requested, if the store has applied exactly the
-    /// compacted slots.
     pub(super) fn snapshot_if_due(&mut self) {
-        if self.snapshot_due.is_some_and(|(when, _)| when == self.applied) {
-            self.capture_snapshot();
+        let Member { shared, applied, leases, .. } = &self.member;
+        if let Some((index, _)) = self.snapshots.due.take_if(|(_, due)| due == applied) {
+            let snapshot = StoreSnapshot::new(&shared.store(), index, *applied, &leases.votes);
+            self.faults.on_snapshot(self.snapshots.taken.insert(snapshot));
         }
-    }
-
-    pub(super) fn capture_snapshot(&mut self) {
-        let Some((_, index)) = self.snapshot_due.take() else { return };
-        let votes = L::IS_BYZANTINE.then_some(&self.expiry_votes);
-        let snapshot = StoreSnapshot::new(&self.shared.store(), index, self.applied, votes);
-        if let Some(state) = &mut self.byzantine {
-            state.is_behind = false;
-            state.transfer.latest = Some((state.offer.clone(), snapshot.rewound()));
-        }
-        self.snapshot = Some(snapshot);
     }
 
     pub(super) fn replace_store(
         &mut self,
         LoadedSnapshot { applied, store, votes, .. }: LoadedSnapshot,
     ) {
-        match L::IS_BYZANTINE {
-            true => self.leases.time_all(&store),
-            false => self.leases.stop(),
+        let member = &mut self.member;
+        (member.applied, member.leases.votes) = (applied, votes);
+        member.shared.replace(store);
+        if member.leases.timers.is_some() {
+            member.restart_timers();
         }
-        (self.applied, self.revision, self.expiry_votes) = (applied, store.revision(), votes);
-        self.shared.replace(store);
     }
 
     /// Empties the store, when the process rejoins as a new member with an empty log.
     pub(super) fn reset(&mut self) {
-        self.received_snapshot = true;
-        let (store, votes) = (self.shared.store().emptied(), ExpiryVotes::default());
+        self.snapshots.is_received = true;
+        let (store, votes) = (self.member.shared.store().emptied(), ExpiryVotes::default());
         self.replace_store(LoadedSnapshot { index: 0, applied: 0, store, votes });
         self.snapshot_if_due();
     }
 
     /// Installs the received snapshot through slot `through`, unless that slot is already applied.
     pub(super) fn install_snapshot(&mut self, through: u64) {
-        if self.applied < through {
-            let state = self.staged_snapshots.remove(&through);
+        if self.member.applied < through {
             // The runtime never accepts or stores such a message without its snapshot.
-            let state = state.expect("a state comes with its store");
+            let state = self.member.staged.remove(&through).expect("a state comes with its store");
+            self.member.shared.keep_history();
             self.replace_store(state);
-            self.received_snapshot = true;
-            self.abandon_writes(|_| true);
+            self.snapshots.is_received = true;
+            self.member.abandon_writes(0);
         }
-        self.staged_snapshots.retain(|slots, _| *slots > through);
+        self.member.staged.retain(|slots, _| *slots > through);
         self.snapshot_if_due();
     }
 }

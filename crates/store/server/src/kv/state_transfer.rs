@@ -228,7 +228,7 @@ impl StateTransfer {
         let equal = signed.iter().filter(|(_, other)| **other == digest);
         let sources: Vec<Process> = equal.map(|(member, _)| *member).collect();
         if sources.len() > public.voters().f.into() {
-            let snapshot = PartialSnapshot::new(store, true);
+            let snapshot = PartialSnapshot::new(store.snapshot_decoder());
             let download = Download { manifest, sources, snapshot, digest, next: 0 };
             (self.progress, self.idle_ticks) = (Progress::Loading(download.into()), 0);
             self.ask_parts();
@@ -245,7 +245,9 @@ impl StateTransfer {
     fn on_part(&mut self, index: u64, part: &[u8]) -> Option<Box<Download>> {
         let Progress::Loading(download) = &mut self.progress else { return None };
         let hash = download.manifest.parts.get(download.next as usize)?;
-        if index != download.next || self.keys.hash(part) != *hash || !download.snapshot.push(part)
+        if index != download.next
+            || self.keys.hash(part) != *hash
+            || download.snapshot.push(part).is_err()
         {
             return None;
         }

@@ -142,6 +142,11 @@ impl fmt::Debug for SigningKeys {
 }
 
 impl SigningKeys {
+    /// Returns keys whose signatures nobody accepts, for reading a log.
+    pub(crate) fn without_secret(public: PublicKeys) -> Self {
+        Self { me: Process(0), public, pair: key_pair(&[0; 32]) }
+    }
+
     /// Creates the keyring of process `me`.
     ///
     /// # Errors

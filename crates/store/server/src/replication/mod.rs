@@ -21,7 +21,7 @@ mod simplex;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_kernel::{Domain, Group, Process, Protocol, RecordOf, Setup};
+use quorate_kernel::{Context, Domain, Group, Protocol, RecordOf, Setup};
 use quorate_problems::ReplicatedLog;
 use quorate_protocols::log::raft::{
     self, PlainRaft, Raft, RaftVariant, RaftWithoutPreVote, SingleServerChangeRaft,
@@ -32,6 +32,8 @@ pub use self::evidence::{Evidence, EvidenceCollector, SignedVote};
 pub use self::keys::{PublicKey, PublicKeys, SigningKeys};
 pub use self::protocol_dispatch::STORE_PROTOCOLS;
 pub(crate) use self::protocol_dispatch::{StoreProtocolVisitor, visit_store};
+use crate::kv::crash::CrashFaults;
+use crate::kv::fault_model::FaultModel;
 
 /// The real duration of one protocol tick.
 pub const TICK: Duration = Duration::from_micros(1);
@@ -45,9 +47,9 @@ const LINGER: &str = "1";
 const TRIM: &str = "8192";
 
 /// Catalogue parameters that a store rejects, because membership and client behaviour are
-/// controlled outside the protocol.
+/// controlled outside the protocol, and a read must not rely on clocks.
 const UNSUPPORTED_PARAMETERS: &[&str] =
-    &["change", "changes", "each", "members", "transfer", "unsafe"];
+    &["change", "changes", "each", "members", "reads", "records", "transfer", "unsafe"];
 
 /// The heartbeat interval and the election timeout.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -60,6 +62,9 @@ pub struct ElectionTiming {
 
 /// A protocol that replicates a log of commands for the store.
 pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
+    /// What the state machine assumes of faulty members.
+    type FaultModel: FaultModel<Self>;
+
     /// Builds the configuration of the catalogue's protocol `variant`, or of the base protocol if
     /// there is no such variant.
     ///
@@ -121,9 +126,6 @@ pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
         settings: &[(String, String)],
     ) -> Result<(Vec<(String, String)>, u64), String>;
 
-    /// Returns the current leader, if it is known.
-    fn leader(&self) -> Option<Process>;
-
     /// Returns the index through which the log is committed and applied.
     fn commit(&self) -> u64;
 
@@ -137,22 +139,35 @@ pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
     /// Returns whether `record` compacts the log.
     fn compacts_log(record: &RecordOf<Self>) -> bool;
 
-    /// Returns the first record of a log that starts from a snapshot, which counts as one command.
-    /// Every process of a new group has it, so none ever needs earlier entries.
-    fn bootstrap_record() -> RecordOf<Self>;
+    /// Returns the stable state of a log that starts from a snapshot, with its counters at `age`. All
+    /// `n` processes of a new group have it, so none ever needs earlier entries.
+    fn bootstrap(n: u16, age: u64) -> Self::Stable;
+
+    /// Returns the configuration in which the volatile counters start at `age`, for tests.
+    fn with_age(config: Self::Config, _age: u64) -> Self::Config {
+        config
+    }
+
+    /// Outputs what the stable state shows to be committed, and takes the snapshots that are due.
+    fn replay(cx: &mut Context<'_, Self>) -> Self;
+
+    /// Drops what the snapshot covers, and is kept only for peers that lag.
+    fn trim(_stable: &mut Self::Stable) {}
+
+    /// Takes all that is stored for committed. The group must never run again.
+    fn assume_committed(stable: &mut Self::Stable);
 
     /// Returns the last index of the snapshot in `message`, if it has one, and the number of
     /// applied log slots that the snapshot covers.
-    fn carried_snapshot(message: &Self::Message) -> Option<(u64, u64)>;
+    fn carried_snapshot(_message: &Self::Message) -> Option<(u64, u64)> {
+        None
+    }
 
-    /// True if the leader can serve linearizable reads without a log entry (ReadIndex).
-    const HAS_READ_INDEX: bool;
+    /// The timer on which the protocol stores how far its log is committed.
+    const STORE_COMMIT: Self::Timer;
 
     /// True if the protocol supports membership changes.
     const HAS_MEMBERSHIP_CHANGES: bool;
-
-    /// True if members may lie. Only such a protocol overrides the functions below.
-    const IS_BYZANTINE: bool = false;
 
     /// Returns the configuration with the keys by which this process signs and checks.
     ///
@@ -164,25 +179,12 @@ pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
     ) -> Result<Self::Config, String> {
         keys.map_or(Ok(config), |_| Err("only simplex signs its votes: omit `keys`".into()))
     }
-
-    /// Returns the message that offers the latest snapshot. It is the same at all correct members.
-    fn snapshot_offer(_stable: &Self::Stable) -> Option<Self::Message> {
-        None
-    }
-
-    /// Returns the votes in a message from `from`, without checking their signatures.
-    fn signed_votes(_from: Process, _message: &Self::Message) -> Vec<SignedVote> {
-        Vec::new()
-    }
-
-    /// Returns true if this process has seen two final blocks that conflict.
-    fn is_forked(&self) -> bool {
-        false
-    }
 }
 
 impl LogProtocol for Raft<LogCommand> {
-    const HAS_READ_INDEX: bool = true;
+    type FaultModel = CrashFaults;
+
+    const STORE_COMMIT: raft::Timer = raft::Timer::StoreCommit;
     const HAS_MEMBERSHIP_CHANGES: bool = true;
 
     fn settings(
@@ -205,6 +207,7 @@ impl LogProtocol for Raft<LogCommand> {
             ("batch".into(), BATCH.into()),
             ("linger".into(), LINGER.into()),
             ("trim".into(), TRIM.into()),
+            ("records".into(), "store".into()),
         ];
         Ok(([&defaults, settings].concat(), heartbeat / 2))
     }
@@ -216,10 +219,6 @@ impl LogProtocol for Raft<LogCommand> {
             SingleServerChangeRaft::NAME => raft::configure::<SingleServerChangeRaft>(setup),
             _ => Self::configure(setup),
         }
-    }
-
-    fn leader(&self) -> Option<Process> {
-        Self::leader(self)
     }
 
     fn commit(&self) -> u64 {
@@ -238,10 +237,34 @@ impl LogProtocol for Raft<LogCommand> {
         matches!(record, raft::Record::Snapshot(..) | raft::Record::Join(..))
     }
 
-    fn bootstrap_record() -> raft::Record<LogCommand> {
-        let last = raft::LogId { term: 1, index: 1 };
-        let snapshot = raft::Snapshot { last, applied_count: 1, ..raft::Snapshot::default() };
-        raft::Record::Snapshot(last.term, snapshot.into(), 0)
+    fn bootstrap(n: u16, age: u64) -> raft::PersistentState<LogCommand> {
+        // A term has 32 bits, and a test needs some elections.
+        let term = (age + 1).min(u64::from(u32::MAX) - 10_000) as u32;
+        let snapshot = raft::Snapshot {
+            last: raft::LogId { term, index: age + 1 },
+            applied_count: age + 1,
+            applied_commands: raft::AppliedCommands::uniform(n, age),
+            ..raft::Snapshot::default()
+        };
+        raft::PersistentState {
+            term,
+            snapshot: snapshot.into(),
+            last_sequence_number: age,
+            incarnations: age,
+            ..raft::PersistentState::default()
+        }
+    }
+
+    fn with_age(config: raft::Config, age: u64) -> raft::Config {
+        raft::Config { age, ..config }
+    }
+
+    fn replay(cx: &mut Context<'_, Self>) -> Self {
+        Self::replay(cx)
+    }
+
+    fn assume_committed(stable: &mut raft::PersistentState<LogCommand>) {
+        stable.stored_commit = stable.last().index;
     }
 
     fn carried_snapshot(message: &raft::Message<LogCommand>) -> Option<(u64, u64)> {

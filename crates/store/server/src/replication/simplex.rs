@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use quorate_kernel::{Process, Protocol, Setup};
+use quorate_kernel::{Context, Process, Protocol, Setup, Stable};
 use quorate_protocols::log::simplex::{
-    BlockId, Checkpoint, Config, Cryptography, Durable, Hash, Message, Record, Simplex, Vote,
-    VoteKind,
+    BlockId, Checkpoint, Config, Cryptography, Durable, Hash, Record, Simplex, Timer,
 };
 
-use crate::replication::evidence::SignedVote;
+use crate::kv::byzantine::ByzantineFaults;
 use crate::replication::keys::SigningKeys;
 use crate::replication::{ElectionTiming, LogCommand, LogProtocol};
 
@@ -18,9 +17,10 @@ const DOUBLINGS_MAX: u32 = 5;
 const MEMBER_BATCH_WEIGHT_MAX: usize = 4;
 
 impl LogProtocol for Simplex<LogCommand> {
-    const HAS_READ_INDEX: bool = false;
+    type FaultModel = ByzantineFaults;
+
     const HAS_MEMBERSHIP_CHANGES: bool = false;
-    const IS_BYZANTINE: bool = true;
+    const STORE_COMMIT: Timer = Timer::Repeat;
 
     fn configure_variant(_: &str, setup: &Setup) -> Result<Config, String> {
         Self::configure(setup)
@@ -44,15 +44,11 @@ impl LogProtocol for Simplex<LogCommand> {
             voters: keys.public.voters(),
             doublings_max: DOUBLINGS_MAX,
             lingers: true,
+            stores_finality: true,
             voter_batch_weight_max: MEMBER_BATCH_WEIGHT_MAX,
             cryptography: Cryptography(Some(keys)),
             ..config
         })
-    }
-
-    /// The leader changes with each view, so none is named.
-    fn leader(&self) -> Option<Process> {
-        None
     }
 
     fn commit(&self) -> u64 {
@@ -72,38 +68,23 @@ impl LogProtocol for Simplex<LogCommand> {
     }
 
     /// The chain begins after genesis, so a gateway with an empty log asks for the snapshot.
-    fn bootstrap_record() -> Record<LogCommand> {
-        let block = BlockId { view: 1, hash: Hash::default() };
-        Record::Installed(Checkpoint { block, slots: 1, ..Checkpoint::default() })
+    fn bootstrap(n: u16, age: u64) -> Durable<LogCommand> {
+        let block = BlockId { view: age + 1, hash: Hash::default() };
+        let numbers = (0..n).map(|origin| (Process(origin), age)).collect();
+        let mut stable = Durable::default();
+        stable.apply(&Record::Installed(Checkpoint { block, slots: age + 1, numbers }));
+        stable
     }
 
-    fn carried_snapshot(message: &Message<LogCommand>) -> Option<(u64, u64)> {
-        let Message::Snapshot(checkpoint) = message else { return None };
-        Some((checkpoint.block.view, checkpoint.slots))
+    fn replay(cx: &mut Context<'_, Self>) -> Self {
+        Self::replay(cx)
     }
 
-    fn snapshot_offer(stable: &Durable<LogCommand>) -> Option<Message<LogCommand>> {
-        Some(Message::Snapshot(stable.snapshot.clone()))
+    fn trim(stable: &mut Durable<LogCommand>) {
+        stable.drop_covered_blocks();
     }
 
-    fn signed_votes(from: Process, message: &Message<LogCommand>) -> Vec<SignedVote> {
-        let (vote, signatures) = match message {
-            Message::Proposal(block, hash, Some(signature)) => {
-                let vote = Vote { view: block.view, kind: VoteKind::Notarize, hash: *hash };
-                (vote, &[(from, *signature)][..])
-            }
-            Message::Vote(vote, Some(signature)) => (*vote, &[(from, *signature)][..]),
-            Message::Certificate(certificate) => (certificate.vote, &certificate.signatures[..]),
-            _ => return Vec::new(),
-        };
-        // A list that repeats a voter would cost many checks, and no process accepts it.
-        if !signatures.is_sorted_by(|one, next| one.0 < next.0) {
-            return Vec::new();
-        }
-        signatures.iter().map(|&(voter, signature)| SignedVote { voter, vote, signature }).collect()
-    }
-
-    fn is_forked(&self) -> bool {
-        Self::is_forked(self)
+    fn assume_committed(stable: &mut Durable<LogCommand>) {
+        stable.assume_final();
     }
 }

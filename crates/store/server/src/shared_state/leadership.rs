@@ -17,8 +17,8 @@ pub struct LeadershipCounts {
 #[derive(Debug)]
 pub(crate) struct LeadershipTracker {
     me: Process,
-    term: u64,
-    leader: Option<Process>,
+    pub(crate) term: u64,
+    pub(crate) leader: Option<Process>,
     counts: LeadershipCounts,
 }
 

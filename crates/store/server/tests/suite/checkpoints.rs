@@ -9,7 +9,7 @@ use quorate_mvcc::{Command, CommandResult, Delete, KeyRange, Put};
 use quorate_protocols::log::raft::Raft;
 use quorate_runtime::{BacklogStatus, LogOwner, Node, ProcessSetup, RuntimeRandomness, Storage};
 use quorate_server::replication::{ElectionTiming, LogCommand, LogProtocol};
-use quorate_server::{KvRequest, KvStateMachine, MemberSharedState};
+use quorate_server::{KvRequest, KvSetup, KvStateMachine, MemberSharedState};
 use quorate_wal::memory::{DiskFault, MemoryDisk};
 use tokio::sync::oneshot::{Receiver, channel};
 
@@ -52,19 +52,19 @@ impl SingleNodeCluster {
     /// Starts a member that writes no snapshot until its log has grown by `log_bytes`.
     fn start_with_min_growth(disk: &MemoryDisk, incarnation: u64, log_bytes: usize) -> Self {
         let config = config();
-        let found =
-            Storage::open::<StoreRaft>(disk.clone(), Default::default(), OWNER, (&config, 1));
-        let (mut found, shared) =
-            (found.expect("the disk is whole"), Arc::new(MemberSharedState::default()));
+        let shared = Arc::new(MemberSharedState::default());
+        let mut kv = KvStateMachine::new(KvSetup::new(ME, 1, incarnation << 32), shared.clone());
+        let read = Storage::read(disk.clone(), Some(OWNER), (&config, 1), &mut kv);
+        let mut found =
+            read.and_then(|read| read.open(Default::default())).expect("the disk is whole");
         found.storage.set_min_log_growth(log_bytes);
-        let kv = KvStateMachine::new(ME, 1, shared.clone(), incarnation << 32);
-        let node = Node::new(
+        let mut node = Node::new(
             ProcessSetup { me: ME, group: GROUP, config },
             found,
             RuntimeRandomness::seeded(incarnation, 7),
             kv,
         );
-        let mut node = node.expect("the log is its own");
+
         node.boot(0);
         let (disk, waiting) = (disk.clone(), Vec::new());
         let mut member = Self { disk, node, shared, now: 0, proposed: 0, answered: 0, waiting };
@@ -152,8 +152,8 @@ fn crash_during_a_checkpoint_loses_nothing() {
     }
 }
 
-/// The protocol compacts 15 times while the store grows. A leader's log holds each command twice,
-/// so a snapshot is written when the store has grown by half: after 1, 2, 3, 5, 8 and 12
+/// The protocol compacts 15 times while the store grows. A log holds each command once, so a
+/// snapshot with all values is written when the store has doubled: after 1, 2, 4 and 8
 /// compactions. A crash after unwritten compactions loses nothing.
 #[test]
 fn snapshot_is_written_once_the_log_outgrows_it() {
@@ -163,7 +163,7 @@ fn snapshot_is_written_once_the_log_outgrows_it() {
         assert!(member.put(), "the disk works");
         written += u32::from(!was_saving && member.node.is_saving());
     }
-    assert_eq!(written, 6);
+    assert_eq!(written, 4);
     let (disk, answered) = (member.disk.clone(), member.answered);
     drop(member);
     disk.crash();
@@ -205,19 +205,30 @@ fn expensive_command_is_applied_in_log_order() {
     assert!(!member.shared.store().has_garbage());
 }
 
-/// After a restart the whole log is committed in one step. Applying it in that step too would make
-/// the leader miss its heartbeats.
+/// A log of 40,000 commands is applied while it is read, before any election. Only its end stays in
+/// memory.
 #[test]
-fn long_log_is_applied_over_many_commits_after_a_restart() {
+fn a_long_log_is_applied_while_it_is_read() {
     let disk = MemoryDisk::new(1);
     let mut member = SingleNodeCluster::start_with_min_growth(&disk, 1, usize::MAX);
     member.put_small(0..40_000);
     member.run_until_idle();
+    assert!(member.step() && member.step(), "a heartbeat interval passes");
     drop(member);
-    let mut member = SingleNodeCluster::start_with_min_growth(&disk, 2, usize::MAX);
-    let mut most = 0;
-    while member.shared.store().len() < 40_000 {
-        let before = member.shared.store().len();
+    let mut kv = KvStateMachine::<StoreRaft>::new(KvSetup::new(ME, 1, 0), Arc::default());
+    let read = Storage::read(disk, Some(OWNER), (&config(), 1), &mut kv).expect("it is whole");
+    assert_eq!(kv.shared().store().len(), 40_000);
+    assert!(read.stable.own_commands.len() < 8_192 && read.stable.log.len() < 10);
+}
+
+/// A process that catches up commits many entries in one step. Applying them in that step too would
+/// make a leader miss its heartbeats.
+#[test]
+fn many_commands_are_applied_over_many_commits() {
+    let mut member = SingleNodeCluster::start(&MemoryDisk::new(1), 1);
+    member.put_small(0..30_000);
+    let mut most = member.shared.store().len();
+    while let before @ ..30_000 = member.shared.store().len() {
         assert!(member.step(), "the disk works");
         most = most.max(member.shared.store().len() - before);
     }
@@ -254,6 +265,6 @@ fn log_of_another_format_is_refused() {
     // The first byte of the first record names the format.
     log.records[0][0] += 1;
     log.wal.reset(&[&[&log.records[0]]]).expect("there is room");
-    let refused = Storage::read::<StoreRaft>(disk, OWNER, (&config(), 1)).map(drop);
+    let refused = Storage::read::<StoreRaft>(disk, Some(OWNER), (&config(), 1), &mut ()).map(drop);
     assert!(refused.is_err_and(|why| why.to_string().contains("another format")));
 }

@@ -6,10 +6,10 @@ use std::time::Duration;
 use quorate_etcd_api::Unavailable;
 use quorate_kernel::{Group, Process};
 use quorate_mvcc::{Command, Put};
-use quorate_protocols::log::raft::{PersistentState, Raft};
+use quorate_protocols::log::raft::Raft;
 use quorate_runtime::{Application, LogOwner, Node, ProcessSetup, RuntimeRandomness, Storage};
 use quorate_server::replication::{ElectionTiming, LogCommand, LogProtocol};
-use quorate_server::{KvRequest, KvStateMachine, MemberSharedState};
+use quorate_server::{KvRequest, KvSetup, KvStateMachine, MemberSharedState};
 use quorate_wal::memory::MemoryDisk;
 use tokio::sync::oneshot;
 
@@ -17,16 +17,11 @@ use tokio::sync::oneshot;
 /// towards the bound.
 #[test]
 fn reads_that_wait_are_bounded() {
-    let stable = PersistentState::default();
-    let mut kv = KvStateMachine::<Raft<LogCommand>>::new(
-        Process(0),
-        3,
-        Arc::new(MemberSharedState::default()),
-        0,
-    );
+    let mut kv =
+        KvStateMachine::<Raft<LogCommand>>::new(KvSetup::new(Process(0), 3, 0), Arc::default());
     let mut read = || {
         let (to, answer) = oneshot::channel();
-        kv.request(KvRequest::Barrier(to), &stable);
+        kv.request(KvRequest::Barrier(to), 0);
         answer
     };
     let mut waiting: Vec<_> = (0..1 << 15).map(|_| read()).collect();
@@ -49,14 +44,15 @@ fn sole_voter_never_exposes_a_write_before_it_is_durable() {
     let disk = MemoryDisk::new(1);
     let owner = LogOwner { cluster: 7, process: me, log: 1 };
     let boot = |incarnation: u64| {
-        let found =
-            Storage::open::<StoreRaft>(disk.clone(), Default::default(), owner, (&config, 1));
         let shared = Arc::new(MemberSharedState::default());
-        let kv = KvStateMachine::new(me, 1, shared.clone(), incarnation << 32);
+        let mut kv = KvStateMachine::<StoreRaft>::new(
+            KvSetup::new(me, 1, incarnation << 32),
+            shared.clone(),
+        );
+        let read = Storage::read(disk.clone(), Some(owner), (&config, 1), &mut kv);
+        let found = read.and_then(|read| read.open(Default::default())).expect("the disk is whole");
         let setup = ProcessSetup { me, group, config: config.clone() };
-        let found = found.expect("the disk is whole");
-        let node = Node::new(setup, found, RuntimeRandomness::seeded(incarnation, 7), kv);
-        let mut node = node.expect("the log is its own");
+        let mut node = Node::new(setup, found, RuntimeRandomness::seeded(incarnation, 7), kv);
         node.boot(0);
         // Run until the member leads and has applied its whole log.
         for now in 1..30_000 {

@@ -3,6 +3,10 @@
 mod checkpoints;
 mod cluster_simulation;
 mod linearizable_reads;
+#[path = "../../../mvcc/tests/suite/memory_file.rs"]
+mod memory_file;
+mod old_age;
+mod raft_scenes;
 mod traitors;
 
 use cluster_simulation::{Tally, simulate};

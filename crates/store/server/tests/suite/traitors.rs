@@ -2,7 +2,9 @@
 
 use quorate_etcd_api::Unavailable;
 use quorate_kernel::{Process, encoded};
-use quorate_mvcc::{AuthChange, AuthError, Caller, Command, KeyRange, Put, Range, Store};
+use quorate_mvcc::{
+    AuthChange, AuthError, Caller, Command, Expirable, KeyRange, Put, Range, Store,
+};
 use quorate_protocols::log::simplex::{
     Batch, Block, BlockId, Certificate, Checkpoint, Cryptography, Keyring, Message, Statement,
     Vote, VoteKind,
@@ -11,6 +13,7 @@ use quorate_runtime::Envelope;
 use quorate_server::replication::{Evidence, LogCommand};
 use quorate_server::{KvRequest, TraitorStrategy};
 use quorate_wal::memory::MemoryDisk;
+use tokio::sync::oneshot::error::TryRecvError;
 
 use crate::cluster_simulation::traitors::{GATEWAYS, World, keys};
 use crate::cluster_simulation::{FAULT_PHASE_MAX, MS, MemberInput, Tally};
@@ -64,11 +67,10 @@ fn two_traitors_of_four_fork_the_log_and_both_are_convicted() {
     assert_eq!(world.execute(GATEWAYS[0], &put("a", 9)), Err(Unavailable::Corrupt));
     let (to, mut renewed) = tokio::sync::oneshot::channel();
     world.run_for(2_000);
-    let before = world.members[GATEWAYS[0]].disk.operations();
-    world.request(GATEWAYS[0], KvRequest::Lease(1, true, to));
+
+    world.request(GATEWAYS[0], KvRequest::Lease(Expirable::Lease(1), true, to));
     world.run_for(200);
-    assert_eq!(world.members[GATEWAYS[0]].disk.operations(), before, "it submits no renewal");
-    assert!(renewed.try_recv().is_err());
+    assert_eq!(renewed.try_recv(), Err(TryRecvError::Closed), "it submits no renewal");
     let public = &keys(7, 0).public;
     for evidence in world.members[GATEWAYS[0]].shared.evidence() {
         assert_eq!(Evidence::from_json(&evidence.to_json(public), public), Ok(Ok(evidence)));
@@ -194,7 +196,7 @@ fn each_key_may_ask_only_for_what_is_its_own() {
         (GATEWAYS[1], by("root", put("a", 2)), false),
         (GATEWAYS[1], add_role.clone(), false),
         (GATEWAYS[0], add_role, true),
-        (GATEWAYS[0], Command::Expire { ids: vec![1], term: 0 }, false),
+        (GATEWAYS[0], Command::Expire(vec![Expirable::Lease(1)]), false),
     ] {
         let result = world.execute(at, &command).expect("it is answered").result;
         assert!(
@@ -247,7 +249,7 @@ fn a_member_stops_serving_only_if_more_than_f_differ() {
 
 /// Runs a traitor at p2 beside random faults, while two clients at each gateway read and write.
 fn under_faults(strategy: TraitorStrategy) {
-    use TraitorStrategy::{ConflictingVotes, FalseSnapshots, Twins, TwoProposals, Worst};
+    use TraitorStrategy::{ConflictingVotes, Equivocate, FalseSnapshots, Twins, Worst};
     let ((seeds, ticks), mut tally) =
         (crate::size((1, 1_200 * MS), (100, FAULT_PHASE_MAX)), Tally::default());
     for seed in (0..seeds).map(|seed| 100 * seed + strategy as u64) {
@@ -263,7 +265,7 @@ fn under_faults(strategy: TraitorStrategy) {
         tally.add(&world.run().unwrap_or_else(|why| panic!("seed {seed}, {why}")));
     }
     match strategy {
-        Worst | TwoProposals | ConflictingVotes => assert_eq!(tally.convicted, seeds),
+        Worst | Equivocate | ConflictingVotes => assert_eq!(tally.convicted, seeds),
         Twins => {}
         _ => assert_eq!(tally.convicted, 0, "it signs no conflicting votes"),
     }
@@ -289,14 +291,14 @@ macro_rules! for_each_traitor {
 for_each_traitor! {
     worst: Worst,
     silent: Silent,
-    two_proposals: TwoProposals,
+    equivocate: Equivocate,
     conflicting_votes: ConflictingVotes,
     censor: Censor,
     replay: Replay,
     forge: Forge,
     false_snapshots: FalseSnapshots,
     false_answers: FalseAnswers,
-    garbage: Garbage,
+    random: Random, flip: Flip,
     flood: Flood,
     twins: Twins,
 }

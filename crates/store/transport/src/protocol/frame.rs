@@ -16,7 +16,7 @@
 use std::{error, fmt};
 
 /// The version of the wire format, which every frame header carries.
-pub const VERSION: u8 = 4;
+pub const VERSION: u8 = 5;
 /// Size of a frame header in bytes.
 pub const HEADER_BYTES: usize = 16;
 /// Maximum size of a frame in bytes, including its header.

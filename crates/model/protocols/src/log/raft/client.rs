@@ -2,11 +2,14 @@
 //! are answered.
 
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use quorate_kernel::Process;
 use quorate_problems::Payload;
 
-use super::{APPLIES_AGAIN, CommandBatch, Cx, FORWARD, Message, RETRY, Raft, Record, Role, Timer};
+use super::{
+    APPLIES_AGAIN, CommandBatch, Cx, FORWARD, LogEntry, Message, RETRY, Raft, Record, Role, Timer,
+};
 use crate::log::batch::prefix_within_limit;
 
 impl<C: Payload> Raft<C> {
@@ -35,7 +38,35 @@ impl<C: Payload> Raft<C> {
         if matches!(self.role, Role::Leader(_)) {
             return self.flush_or_linger(cx);
         }
-        self.forward(cx.stable().last_sequence_number, cx);
+        self.unforwarded = self.unforwarded.saturating_add(1);
+        if self.unforwarded >= cx.config.batch {
+            self.forward_new(cx);
+        } else if self.unforwarded == 1 {
+            cx.set_timer(Timer::Linger, cx.config.linger_ticks);
+        }
+    }
+
+    /// Takes out of `entries` the commands that this process has stored as its own, and pairs each
+    /// entry with their number. Returns `None` if there are none. Applied commands stay, because a
+    /// snapshot may drop the stored ones.
+    pub(super) fn refer_to_own_commands(
+        &self,
+        entries: &[LogEntry<C>],
+        cx: &Cx<'_, C>,
+    ) -> Option<Vec<(LogEntry<C>, u32)>> {
+        let is_stored = |batch: &CommandBatch<C>| {
+            batch.client == cx.me && batch.first > self.last_applied_own(cx) && {
+                let (first, own) = cx.stable().own_commands_from(batch.first);
+                first == batch.first && own.len() >= batch.payloads.len()
+            }
+        };
+        let refer = |mut entry: LogEntry<C>| {
+            let own = entry.batch.as_mut().filter(|batch| is_stored(batch));
+            let count = own.map_or(0, |batch| core::mem::take(&mut batch.payloads).len());
+            (entry, count as u32)
+        };
+        (cx.config.stores_commit && entries.iter().flat_map(|entry| &entry.batch).any(is_stored))
+            .then(|| entries.iter().cloned().map(refer).collect())
     }
 
     /// Prepares for a new client request: starts the retry timer unless another request is
@@ -49,19 +80,26 @@ impl<C: Payload> Raft<C> {
         }
     }
 
-    /// If another server is known to lead, forwards as many of this process's commands from
-    /// sequence number `first` on as fit in one message.
-    fn forward(&mut self, first: u64, cx: &mut Cx<'_, C>) {
+    /// If another server is known to lead, forwards this process's commands from sequence number
+    /// `first` on. The leader drops what follows a gap, so all of them are sent.
+    fn forward(&mut self, mut first: u64, cx: &mut Cx<'_, C>) {
+        self.unforwarded = 0;
         let Some(leader) = self.leader.filter(|leader| *leader != cx.me) else { return };
-        let (first, own) = cx.stable().own_commands_from(first);
-        if !own.is_empty() {
-            let payloads = Arc::from(prefix_within_limit(own));
+        while let (from, own @ [_, ..]) = cx.stable().own_commands_from(first) {
+            let payloads: Arc<[C]> = prefix_within_limit(own).into();
+            first = from.saturating_add(payloads.len() as u64);
             cx.cite(FORWARD);
-            cx.send(leader, Message::Forward { first, payloads });
+            cx.send(leader, Message::Forward { first: from, payloads });
         }
     }
 
-    /// Forwards this process's unanswered commands to the leader, as many as fit in one message.
+    /// Forwards the commands that have waited to fill a batch.
+    pub(super) fn forward_new(&mut self, cx: &mut Cx<'_, C>) {
+        let next = cx.stable().last_sequence_number.saturating_add(1);
+        self.forward(next.saturating_sub(self.unforwarded.into()), cx);
+    }
+
+    /// Forwards this process's unanswered commands to the leader.
     pub(super) fn forward_all(&mut self, cx: &mut Cx<'_, C>) {
         if !self.has_pending(cx) {
             return;

@@ -6,7 +6,7 @@ use quorate_problems::{LogOutput, Payload};
 use super::data::members::{ActiveClusterConfig, ClusterConfig};
 use super::{
     ANY_TERM, APPLIES_AGAIN, APPLY, COMMIT, COMPACT, CONFIG_WHEN_APPLIED, Cx, HALF_QUORUM,
-    LeaderState, NEW_MAJORITY_ONLY, Raft, Record, Role, Snapshot,
+    LeaderState, NEW_MAJORITY_ONLY, Raft, Record, Role, Snapshot, Timer,
 };
 use crate::log::batch::LOG_WEIGHT_MAX;
 use crate::log::batch::apply_batch;
@@ -106,6 +106,11 @@ impl<C: Payload> Raft<C> {
         let index = self.commit.saturating_add(1);
         let Some(entry) = cx.stable().entry(index) else { return false };
         let (term, members) = (entry.term, entry.members.clone());
+        let stored = cx.stable().stored_commit;
+        // While the commit index is above the stored one, the timer runs.
+        if cx.config.stores_commit && self.commit == stored.max(cx.stable().snapshot.last.index) {
+            cx.set_timer(Timer::StoreCommit, cx.config.heartbeat_interval_ticks);
+        }
         self.commit = index;
         cx.cite(APPLY);
         if let Some(members) = members {
@@ -186,5 +191,13 @@ impl<C: Payload> Raft<C> {
             active_config: Some(active).filter(|active| active.index > 0),
         };
         cx.persist(Record::Snapshot(self.term, snapshot.into(), self.last_applied_own(cx)));
+        // A server may leave the snapshot unwritten, and take it again after a restart.
+        self.store_commit(cx);
+    }
+
+    pub(super) fn store_commit(&self, cx: &mut Cx<'_, C>) {
+        if cx.config.stores_commit && self.commit > cx.stable().stored_commit {
+            cx.persist(Record::Commit(self.commit));
+        }
     }
 }

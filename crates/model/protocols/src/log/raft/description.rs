@@ -32,6 +32,13 @@ const READS: Parameter = Parameter {
         clocks run at the same rate",
 };
 
+const RECORDS: Parameter = Parameter {
+    key: "records",
+    values: &["paper", "store"],
+    text: "what is written to the disk. store: also the commit index, a while after it rises; and an \
+        entry refers to the process's own commands in place of repeating them",
+};
+
 const TRANSFER: Parameter = Parameter {
     key: "transfer",
     values: &["no", "yes"],
@@ -46,7 +53,7 @@ const CHANGE: Parameter = Parameter {
         parts of one change take effect together; pP: names the requester and @TIME the time",
 };
 
-const PARAMETERS: &[Parameter] = &[UNSAFE, READS, TRANSFER, CHANGE];
+const PARAMETERS: &[Parameter] = &[UNSAFE, READS, RECORDS, TRANSFER, CHANGE];
 
 const NOTES: &str = "This is the Raft of the paper with its later extensions: PreVote, \
     CheckQuorum, and voters that ignore candidates while they hear a leader. In addition, a vote \
@@ -116,6 +123,8 @@ pub fn describe<F: RaftVariant>() -> Description {
             ("chunk", &["1"]),
             ("patience", &["1", "2", "6"]),
             ("beat", &["40000"]),
+            ("records", &["store"]),
+            ("trim", &["2"]),
         ],
         ..Description::new(F::NAME)
     }
@@ -271,6 +280,8 @@ pub fn configure<F: RaftVariant>(setup: &Setup) -> Result<Config, String> {
         )? as usize,
         reads_per_process: if setup.choice(&READS)? == "none" { 0 } else { each },
         lease,
+        stores_commit: setup.choice(&RECORDS)? == "store",
+        age: 0,
         transfers: u32::from(setup.choice(&TRANSFER)? == "yes"),
         members: Arc::new(ClusterConfig::first_n(members)),
         min_voters,

@@ -133,9 +133,10 @@ impl<C: Payload> Raft<C> {
         others: &ProcessSet,
         cx: &mut Cx<'_, C>,
     ) {
+        // A second election in the last term could give it two leaders.
+        let Some(term) = self.term.checked_add(1) else { return };
         cx.cite(CAMPAIGN);
-        self.leader = None;
-        self.term = self.term.saturating_add(1);
+        (self.leader, self.term) = (None, term);
         cx.persist(Record::Term(self.term, Some(cx.me)));
         self.request_votes((false, transfer), others, cx);
     }
@@ -399,9 +400,10 @@ impl<C: Payload> Raft<C> {
         let open = stable.entries_from(self.commit.saturating_add(1)).iter();
         let open = open.filter_map(|entry| entry.batch.as_ref());
         let (size, members) = (cx.group.size(), &self.active_config.members);
-        self.role =
-            Role::Leader(LeaderState::new(size, members, first, &self.applied_commands, open));
-        self.leader = Some(cx.me);
+        let mut leader = LeaderState::new(size, members, first, &self.applied_commands, open);
+        leader.round = cx.config.age;
+        self.role = Role::Leader(leader);
+        (self.leader, self.unforwarded) = (Some(cx.me), 0);
         cx.output(LogOutput::Leads { term: self.term });
         self.start_term(cx);
         self.request_read_index(cx);

@@ -20,6 +20,9 @@ use super::{
 use crate::log::batch::ProposalQueue;
 use crate::log::heartbeat_backoff::{IDLE_HEARTBEATS_BEFORE_BACKOFF, backoff_intervals};
 
+/// The number of full messages that a follower may have been sent without acknowledging them.
+const UNACKNOWLEDGED_MAX: usize = 4;
+
 /// The leader's record of one follower's replication progress.
 #[derive(Clone, Default, Data)]
 pub struct FollowerProgress {
@@ -141,6 +144,16 @@ impl<C: Payload> LeaderState<C> {
         backoff_intervals(self.idle_heartbeats) == 1
     }
 
+    /// Returns true if so much is in flight to a follower that it gets no more entries.
+    fn is_congested(&self, follower: Process, cx: &Cx<'_, C>) -> bool {
+        let FollowerProgress { match_index, next_index, .. } = self.progress[follower.index()];
+        let first = if match_index > 0 { match_index.saturating_add(1) } else { self.first_index };
+        let unsent = cx.stable().entries_from(next_index).len();
+        let in_flight = cx.stable().entries_from(first).iter().rev().skip(unsent);
+        in_flight.map(LogEntry::weight).sum::<usize>()
+            >= UNACKNOWLEDGED_MAX * cx.config.max_commands_per_message
+    }
+
     /// If `lease` is set, invalidates the leader's read lease after heartbeats were stopped or
     /// backed off. It skips two heartbeat rounds, because replies to the previous round also count
     /// as recent.
@@ -207,7 +220,7 @@ impl<C: Payload> Raft<C> {
     }
 
     /// Appends entries to the log, and sends them to each follower that has been sent all earlier
-    /// entries and is not being probed.
+    /// entries and is neither being probed nor congested.
     pub(super) fn append(&mut self, entries: Arc<[LogEntry<C>]>, cx: &mut Cx<'_, C>) {
         let (term, prev) = (self.term, cx.stable().last());
         let first = prev.index.saturating_add(1);
@@ -218,10 +231,12 @@ impl<C: Payload> Raft<C> {
         leader.in_flight.push(last);
         let (commit, round) = (self.commit, leader.round);
         for other in cx.group.others(cx.me) {
-            let progress = &mut leader.progress[other.index()];
-            if !progress.tracked || progress.probing || progress.next_index != first {
+            let FollowerProgress { tracked, probing, next_index, .. } =
+                leader.progress[other.index()];
+            if !tracked || probing || next_index != first || leader.is_congested(other, cx) {
                 continue;
             }
+            let progress = &mut leader.progress[other.index()];
             progress.next_index = last.saturating_add(1);
             let reply_to = ReplyTag { round, ..progress.reply_to };
             let (entries, mode) = (entries.clone(), HeartbeatMode::Busy);
@@ -244,6 +259,10 @@ impl<C: Payload> Raft<C> {
     /// Sends a follower one message of entries from its next index on, or the snapshot if those
     /// entries are compacted.
     pub(super) fn send_entries(&mut self, to: Process, cx: &mut Cx<'_, C>) {
+        self.send_at_most(to, cx.config.max_commands_per_message, cx);
+    }
+
+    fn send_at_most(&mut self, to: Process, commands: usize, cx: &mut Cx<'_, C>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let progress = &mut leader.progress[to.index()];
         let (term, reply_to) = (self.term, ReplyTag { round: leader.round, ..progress.reply_to });
@@ -258,7 +277,7 @@ impl<C: Payload> Raft<C> {
             progress.probing = true;
             return cx.send(to, Message::InstallSnapshot { term, reply_to, snapshot });
         };
-        let entries = stable.chunk(progress.next_index, cx.config.max_commands_per_message);
+        let entries = stable.chunk(progress.next_index, commands);
         if !progress.probing {
             progress.next_index = progress.next_index.saturating_add(entries.len() as u64);
         }
@@ -310,7 +329,7 @@ impl<C: Payload> Raft<C> {
         if applied == last && self.commit == last {
             leader.caught_up.insert(from);
         }
-        if lacks {
+        if lacks && !leader.is_congested(from, cx) {
             self.send_entries(from, cx);
         }
         self.advance_membership(cx);
@@ -474,8 +493,16 @@ impl<C: Payload> Raft<C> {
             }
             cx.cite(RETRANSMIT);
             // With `trim`, entries that were sent may be gone, and a follower that is only slow
-            // would get the whole state. So the leader goes on, and goes back if that is rejected.
-            if !progress.probing && cx.config.trim == 0 {
+            // would get the whole state. So the leader only asks whether all has arrived, and goes
+            // back if that is rejected.
+            if cx.config.trim > 0 {
+                let oldest = cx.stable().snapshot.last.index.saturating_add(1);
+                progress.probing |= progress.next_index < oldest;
+                progress.next_index = progress.next_index.max(oldest);
+                self.send_at_most(other, 0, cx);
+                continue;
+            }
+            if !progress.probing {
                 let known = progress.match_index > 0;
                 progress.next_index =
                     if known { progress.match_index.saturating_add(1) } else { first };

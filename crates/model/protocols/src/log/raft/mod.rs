@@ -236,11 +236,13 @@ pub enum Timer {
     Heartbeat,
     /// Fires when this process's unanswered client requests are to be sent again.
     Retry,
-    /// Fires when the leader has waited long enough to fill a batch.
+    /// Fires when commands have waited long enough to fill a batch.
     Linger,
     /// Fires when a leader's read lease must have expired, so that this process may vote for
     /// another candidate.
     VoteLease,
+    /// Fires when the commit index is to be stored.
+    StoreCommit,
 }
 
 impl Renamed for Timer {}
@@ -287,6 +289,8 @@ pub struct Raft<C: Payload = Value> {
     last_command: Option<C>,
     /// The cluster configuration in effect: the latest one in the log.
     active_config: ActiveClusterConfig,
+    /// The number of this process's latest commands that wait to be forwarded as one batch.
+    unforwarded: u32,
     reads: ClientReadState,
     changes: OutstandingMembershipChanges,
 }
@@ -311,23 +315,7 @@ impl<C: Payload> Protocol for Raft<C> {
     }
 
     fn start(cx: &mut Cx<'_, C>) -> Self {
-        let mut new = Self {
-            role: Role::Follower,
-            term: cx.stable().term,
-            leader: None,
-            leader_recently_heard: false,
-            in_vote_lease: false,
-            timeout_multiplier: 1,
-            commit: 0,
-            applied_count: 0,
-            applied_commands: AppliedCommands::default(),
-            last_command: None,
-            active_config: ActiveClusterConfig { index: 0, members: cx.config.members.clone() },
-            reads: ClientReadState::default(),
-            changes: OutstandingMembershipChanges::default(),
-        };
-        new.output_initial_members(cx);
-        new.recover(cx);
+        let mut new = Self::replay(cx);
         if new.term > 0 && !cx.has_mutation(NO_LEASE_ON_RESTART) {
             new.start_vote_lease(cx);
         }
@@ -409,7 +397,9 @@ impl<C: Payload> Protocol for Raft<C> {
             Timer::Election => self.on_election_timeout(cx),
             Timer::Heartbeat => self.on_heartbeat_due(cx),
             Timer::Retry => self.retry(cx),
+            Timer::Linger if self.unforwarded > 0 => self.forward_new(cx),
             Timer::Linger => self.flush(cx),
+            Timer::StoreCommit => self.store_commit(cx),
             Timer::VoteLease => self.in_vote_lease = false,
         }
     }
@@ -444,6 +434,30 @@ impl<C: Payload> Protocol for Raft<C> {
 }
 
 impl<C: Payload> Raft<C> {
+    /// Applies what the stable state shows to be committed, as a start does first. The only records
+    /// of this are snapshots.
+    pub fn replay(cx: &mut Context<'_, Self>) -> Self {
+        let mut new = Self {
+            role: Role::Follower,
+            term: cx.stable().term,
+            leader: None,
+            leader_recently_heard: false,
+            in_vote_lease: false,
+            timeout_multiplier: 1,
+            commit: 0,
+            applied_count: 0,
+            applied_commands: AppliedCommands::default(),
+            last_command: None,
+            active_config: ActiveClusterConfig { index: 0, members: cx.config.members.clone() },
+            unforwarded: 0,
+            reads: ClientReadState::after(cx.config.age),
+            changes: OutstandingMembershipChanges::default(),
+        };
+        new.output_initial_members(cx);
+        new.recover(cx);
+        new
+    }
+
     /// Returns true if this server is the leader of `term`, the term of a received reply. A later
     /// term makes it step down.
     fn is_for_leader(&mut self, term: u32, cx: &mut Cx<'_, C>) -> bool {

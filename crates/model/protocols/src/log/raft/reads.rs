@@ -44,6 +44,12 @@ impl Debug for ClientReadState {
 }
 
 impl ClientReadState {
+    /// Returns the state after `count` reads that are answered.
+    pub(super) fn after(count: u64) -> Self {
+        let request_id = RequestId { incarnation: 0, number: count };
+        Self { requested: count, request_id, ..Self::default() }
+    }
+
     /// Returns the id of the latest ReadIndex request.
     pub(super) fn request_id(&self) -> RequestId {
         self.request_id

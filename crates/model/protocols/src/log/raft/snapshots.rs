@@ -27,6 +27,7 @@ impl<C: Payload> Raft<C> {
             cx.stable().last().index
         };
         self.active_config = self.config_at(last, cx);
+        while self.commit < cx.stable().stored_commit && self.apply_next(cx) {}
     }
 
     fn restore_snapshot(&mut self, snapshot: &Snapshot<C>, cx: &mut Cx<'_, C>) {

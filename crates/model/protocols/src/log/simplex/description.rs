@@ -77,6 +77,7 @@ pub(super) fn configure(setup: &Setup) -> Result<Config, String> {
         repeat_ticks: 2 * view_timeout_ticks,
         snapshot_blocks: setup.number("snapshot", 2_048, 1, 1 << 32)?,
         lingers: false,
+        stores_finality: false,
         voter_batch_weight_max: if gateways > 0 { 1 } else { BATCH_WEIGHT_MAX },
         cryptography: Cryptography::default(),
     })

@@ -127,6 +127,9 @@ pub struct Config {
     /// Whether commands wait for a batch while two of this origin are not applied. Those that wait
     /// are lost in a crash. Otherwise each command is stored at once, as a batch of its own.
     pub lingers: bool,
+    /// Whether a gateway stores the blocks that it applies at once, and a voter with rule 8 at the
+    /// latest. Otherwise they wait for the next record.
+    pub stores_finality: bool,
     /// The largest weight of a voter's batch. If gateways submit the work, a small limit keeps a
     /// traitor from filling the blocks.
     pub voter_batch_weight_max: usize,
@@ -190,6 +193,13 @@ pub struct Simplex<C: Payload = Value> {
 type Cx<'a, C> = Context<'a, Simplex<C>>;
 
 impl<C: Payload> Simplex<C> {
+    /// Applies what the stable state shows to be final, as a start does first. It casts no vote.
+    pub fn replay(cx: &mut Context<'_, Self>) -> Self {
+        let mut new = Self::default();
+        new.recover_chain(cx);
+        new
+    }
+
     /// Returns the current view.
     pub fn view(&self) -> View {
         self.view
@@ -218,6 +228,9 @@ impl<C: Payload> Simplex<C> {
         while self.seal_batch(cx)
             || is_voter && (self.propose(cx) || self.vote(cx) || self.skip_early(cx))
         {}
+        if cx.config.stores_finality && !is_voter {
+            self.store_finality(cx);
+        }
         let waits = is_voter && self.has_work() && !self.has_voted(self.view, VoteKind::Skip);
         let timed = waits.then_some(self.view);
         if core::mem::replace(&mut self.timed, timed) == timed {
@@ -234,6 +247,9 @@ impl<C: Payload> Simplex<C> {
     /// Sends again what may have been lost.
     fn repeat(&mut self, cx: &mut Cx<'_, C>) {
         cx.set_timer(Timer::Repeat, cx.config.repeat_ticks);
+        if cx.config.stores_finality {
+            self.store_finality(cx);
+        }
         if let Some(certificate) = &self.finalization {
             send(Audience::All, &Message::Certificate(certificate.clone()), cx);
         }
@@ -299,8 +315,7 @@ impl<C: Payload> Protocol for Simplex<C> {
     }
 
     fn start(cx: &mut Cx<'_, C>) -> Self {
-        let mut new = Self::default();
-        new.recover_chain(cx);
+        let mut new = Self::replay(cx);
         new.recover_votes(cx);
         new.repeat(cx);
         new.settle(cx);

@@ -65,6 +65,23 @@ impl<C: Payload> Debug for Record<C> {
 }
 
 impl<C: Payload> Durable<C> {
+    /// Drops the blocks that the snapshot covers. Who lacks one is then offered the snapshot.
+    pub fn drop_covered_blocks(&mut self) {
+        self.drop_through(self.snapshot.block.view);
+    }
+
+    /// Takes the latest stored chain for final, although its end may not be. That is only safe if
+    /// the group never runs again.
+    pub fn assume_final(&mut self) {
+        let mut chain = BTreeSet::from([self.applied]);
+        for (id, block) in self.blocks.range(BlockId::after(self.applied.view)..) {
+            if chain.contains(&block.parent) {
+                chain.insert(*id);
+                self.applied = *id;
+            }
+        }
+    }
+
     /// Forgets the votes and certificates through a view that has a final block.
     fn forget_through(&mut self, view: View) {
         self.votes.retain(|vote| vote.view > view);

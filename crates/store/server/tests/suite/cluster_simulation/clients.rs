@@ -8,10 +8,10 @@ use quorate_mvcc::{
     TxnOperation,
 };
 use quorate_server::KvRequest;
-use quorate_server::replication::LogProtocol;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::oneshot::{Receiver, channel};
 
+use super::Simulated;
 use super::client_history::{AcknowledgedWrite, history_value};
 use super::event_loop::{ClusterSimulation, MS, SimEvent};
 use super::sim_member::MemberInput;
@@ -112,7 +112,7 @@ fn command(key: u8, op: ClientOp, value: i64) -> Option<Command> {
     })
 }
 
-impl<L: LogProtocol> ClusterSimulation<L> {
+impl<L: Simulated> ClusterSimulation<L> {
     /// Wakes a client, which times out its pending operation if due and invokes the next.
     pub(crate) fn client(&mut self, number: usize) -> Result<(), String> {
         let client = &mut self.clients[number];

@@ -6,16 +6,15 @@ use quorate_history::{Limits, Verdict, check_linearizability};
 use quorate_kernel::Process;
 use quorate_mvcc::{KeyRange, Range, Store};
 use quorate_runtime::{Application, BacklogStatus};
-use quorate_server::replication::LogProtocol;
 
-use super::Tally;
 use super::event_loop::{ClusterSimulation, SimEvent};
 use super::sim_member::SimMember;
+use super::{Simulated, Tally};
 
 /// The memory limit of the linearizability checker.
 const LIMITS: Limits = Limits { deadline: None, bytes: 32 << 20, ..Limits::NONE };
 
-impl<L: LogProtocol> ClusterSimulation<L> {
+impl<L: Simulated> ClusterSimulation<L> {
     /// Checks the store of `p` against that of other members at the same slot.
     pub(crate) fn check_state(&mut self, p: Process) -> Result<(), String> {
         if !self.must_agree(p) {
@@ -126,7 +125,7 @@ impl<L: LogProtocol> ClusterSimulation<L> {
     /// Checks that every stored value was written by a client, and applied only once.
     fn check_exactly_once(&self, store: &Store) -> Result<(), String> {
         let mut seen = BTreeMap::new();
-        for revision in 2..=store.revision() {
+        for revision in store.compacted().unwrap_or(2)..=store.revision() {
             let range = Range {
                 key_range: KeyRange::all(),
                 revision,

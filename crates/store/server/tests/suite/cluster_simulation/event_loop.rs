@@ -9,12 +9,11 @@ use bytes::Bytes;
 use quorate_kernel::{Group, Process, Randomness};
 use quorate_runtime::{ProcessSetup, RuntimeRandomness};
 use quorate_server::KvRequest;
-use quorate_server::replication::{ElectionTiming, LogProtocol};
+use quorate_server::replication::ElectionTiming;
 use quorate_wal::Error;
 use quorate_wal::memory::DiskFault;
 use tokio::sync::oneshot::channel;
 
-use super::Tally;
 use super::client_history::ClientHistory;
 use super::clients::SimulatedKvClient;
 use super::lease_clients::LeaseClient;
@@ -22,11 +21,12 @@ use super::membership_changes::{INITIAL_MEMBERS, initial_members};
 use super::monitored_store::ReplicaAgreementOracle;
 use super::nemesis::NetworkFaultModel;
 use super::sim_member::{DiskDamage, LogOpenOutcome, MemberInput, PeerRegistries, SimMember};
+use super::{Simulated, Tally};
 
 /// The number of simulator ticks in a millisecond.
 pub(crate) const MS: u64 = 1_000;
-const HEARTBEAT: Duration = Duration::from_millis(10);
-const ELECTION: Duration = Duration::from_millis(50);
+pub(super) const HEARTBEAT: Duration = Duration::from_millis(10);
+pub(super) const ELECTION: Duration = Duration::from_millis(50);
 /// The maximum duration, in ticks, of the phase of a run in which faults are injected.
 pub(crate) const FAULT_PHASE_MAX: u64 = 3_000 * MS;
 /// The time after GST within which all members must converge: a hundred election timeouts.
@@ -64,13 +64,13 @@ pub(crate) enum SimEvent {
 }
 
 /// A simulated cluster with its clients, network and event queue.
-pub(crate) struct ClusterSimulation<L: LogProtocol> {
+pub(crate) struct ClusterSimulation<L: Simulated> {
     pub(crate) now: u64,
     pub(crate) group: Group,
-    config: L::Config,
+    pub(crate) config: L::Config,
     /// True if members are added, promoted and removed during this run.
     pub(crate) dynamic_membership: bool,
-    events: BTreeMap<(u64, u64), SimEvent>,
+    pub(super) events: BTreeMap<(u64, u64), SimEvent>,
     count: u64,
     rng: RuntimeRandomness,
     pub(crate) seed: u64,
@@ -95,7 +95,7 @@ pub(crate) struct ClusterSimulation<L: LogProtocol> {
     pub(crate) checked: Option<u64>,
 }
 
-impl<L: LogProtocol> ClusterSimulation<L> {
+impl<L: Simulated> ClusterSimulation<L> {
     /// Creates a simulated cluster whose size, settings and fault schedule are drawn from `seed`.
     pub(crate) fn new(seed: u64, dynamic_membership: bool) -> Result<Self, String> {
         let mut rng = RuntimeRandomness::seeded(seed, 7);
@@ -235,7 +235,7 @@ impl<L: LogProtocol> ClusterSimulation<L> {
             SimEvent::LeaseTick(p) => self.lease_tick(p)?,
             SimEvent::Members => self.change_members(),
             SimEvent::Probe(p) => {
-                if L::HAS_READ_INDEX {
+                if !L::IS_BYZANTINE {
                     self.post(p, MemberInput::Request(KvRequest::Barrier(channel().0)));
                 }
                 self.post(p, MemberInput::Request(KvRequest::Compare));
@@ -412,7 +412,7 @@ impl<L: LogProtocol> ClusterSimulation<L> {
         }
         let replaces =
             member.damage == Some(DiskDamage::Replaced) && often < 6 && member.incarnation > 0;
-        if replaces && member.replace((&self.config, self.group.n), operation < 3) {
+        if replaces && member.replace(operation < 3) {
             (member.damage, member.may_be_damaged) = (None, true);
             self.tally.replaced += 1;
         }

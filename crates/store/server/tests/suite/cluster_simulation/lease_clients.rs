@@ -1,15 +1,13 @@
 //! Simulated lease holders, one per member, which renew their lease and sometimes abandon it.
 
-use std::time::Duration;
-
 use quorate_etcd_api::{LeaseTtl, ProposalOutcome, Unavailable};
 use quorate_kernel::Process;
-use quorate_mvcc::{Command, CommandResult};
+use quorate_mvcc::{Command, CommandResult, Expirable, Lessor};
 use quorate_server::KvRequest;
-use quorate_server::replication::LogProtocol;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::oneshot::{Receiver, channel};
 
+use super::Simulated;
 use super::event_loop::{ClusterSimulation, MS, SimEvent};
 use super::sim_member::MemberInput;
 
@@ -41,7 +39,7 @@ pub(crate) struct LeaseClient {
     abandons: bool,
 }
 
-impl<L: LogProtocol> ClusterSimulation<L> {
+impl<L: Simulated> ClusterSimulation<L> {
     /// The clocks of the leases run this much faster than the simulation. A member on Simplex
     /// expects a tick every 250 ms.
     pub(crate) const CLOCK_RATE: u64 = if L::IS_BYZANTINE { 5 } else { 1 };
@@ -49,16 +47,12 @@ impl<L: LogProtocol> ClusterSimulation<L> {
     /// Gives `p` a clock tick, and lets its client request or renew a lease.
     pub(crate) fn lease_tick(&mut self, p: Process) -> Result<(), String> {
         self.schedule(POLL_TICKS, SimEvent::LeaseTick(p));
-        // Every process has a different clock offset.
-        let clock =
-            Duration::from_micros(Self::CLOCK_RATE * self.now + u64::from(p.0) * 7_000 * MS);
         let member = &mut self.members[p.index()];
         let takes_writes =
             member.keys.as_ref().is_none_or(|keys| !keys.public.is_member(member.me));
-        // A member on Simplex tells its pauses by the gaps between its ticks.
-        if !L::IS_BYZANTINE || member.paused_until <= self.now {
+        if member.paused_until <= self.now {
             let lie = member.traitor.as_mut().and_then(|traitor| traitor.tick(&member.shared));
-            for request in [KvRequest::Tick(clock)].into_iter().chain(lie.map(KvRequest::Submit)) {
+            for request in [KvRequest::Tick].into_iter().chain(lie.map(KvRequest::Submit)) {
                 self.post(p, MemberInput::Request(request));
             }
         }
@@ -77,7 +71,10 @@ impl<L: LogProtocol> ClusterSimulation<L> {
         let (awaiting, request) = match tenant.lease {
             Some((lease, _)) => {
                 let (to, awaiting) = channel();
-                (AwaitedLeaseReply::Renewal(awaiting), KvRequest::Lease(lease, true, to))
+                (
+                    AwaitedLeaseReply::Renewal(awaiting),
+                    KvRequest::Lease(Expirable::Lease(lease), true, to),
+                )
             }
             None => {
                 tenant.requested += 1;
@@ -109,7 +106,8 @@ impl<L: LogProtocol> ClusterSimulation<L> {
             },
             AwaitedLeaseReply::Renewal(from) => match (from.try_recv(), &mut tenant.lease) {
                 (Ok(Some(_)), Some((_, until))) => {
-                    *until = since + TTL_TICKS;
+                    *until =
+                        since + TTL_TICKS + Lessor::GRACE.as_micros() as u64 / Self::CLOCK_RATE;
                     self.tally.renewed += 1;
                 }
                 (Ok(None), Some((lease, until))) if *until > self.now => {

@@ -2,10 +2,10 @@
 
 use quorate_kernel::Process;
 use quorate_mvcc::{Command, Member, MemberChange, Members};
-use quorate_server::replication::LogProtocol;
 use quorate_server::{InitialMembers, KvRequest};
 use tokio::sync::oneshot::channel;
 
+use super::Simulated;
 use super::event_loop::{ClusterSimulation, MS, SimEvent};
 use super::sim_member::MemberInput;
 
@@ -24,7 +24,7 @@ pub(crate) fn initial_members(me: Process, slots: u16) -> InitialMembers {
     InitialMembers { members, slots, own: (format!("{me}"), Vec::new()) }
 }
 
-impl<L: LogProtocol> ClusterSimulation<L> {
+impl<L: Simulated> ClusterSimulation<L> {
     /// Asks a random process to add, remove or promote a member.
     pub(crate) fn change_members(&mut self) {
         if self.after_gst {

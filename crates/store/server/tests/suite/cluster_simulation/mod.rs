@@ -19,14 +19,30 @@ mod statistics;
 pub(crate) mod traitors;
 
 use quorate_protocols::log::raft::Raft;
-use quorate_server::replication::LogCommand;
+use quorate_protocols::log::simplex::Simplex;
+use quorate_server::replication::{LogCommand, LogProtocol};
 
 pub(crate) use event_loop::{FAULT_PHASE_MAX, MS};
 pub(crate) use sim_member::MemberInput;
 pub(crate) use statistics::Tally;
 
+/// A protocol, with the kind of faults that it is given.
+pub(crate) trait Simulated: LogProtocol {
+    const IS_BYZANTINE: bool;
+}
+
+impl Simulated for Raft<LogCommand> {
+    const IS_BYZANTINE: bool = false;
+}
+
+impl Simulated for Simplex<LogCommand> {
+    const IS_BYZANTINE: bool = true;
+}
+
+pub(crate) type RaftWorld = event_loop::ClusterSimulation<Raft<LogCommand>>;
+
 /// Simulates a run on Raft under random faults, and returns its statistics. Panics at a violation.
 pub(crate) fn simulate(seed: u64, dynamic_membership: bool) -> Tally {
-    let world = event_loop::ClusterSimulation::<Raft<LogCommand>>::new(seed, dynamic_membership);
+    let world = RaftWorld::new(seed, dynamic_membership);
     world.and_then(|world| world.run()).unwrap_or_else(|why| panic!("seed {seed}, {why}"))
 }

@@ -1,19 +1,18 @@
 //! A wrapper around the state machine that checks state machine safety across all members.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use bytes::Bytes;
 use quorate_kernel::{InputOf, OutputOf, Process, RecordOf};
-use quorate_mvcc::Command;
 use quorate_problems::LogOutput;
 use quorate_runtime::{Application, BacklogStatus, SnapshotStream};
-use quorate_server::replication::{LogCommand, LogProtocol};
+use quorate_server::replication::LogCommand;
 use quorate_server::{KvRequest, KvStateMachine};
 
-use super::Tally;
+use super::{Simulated, Tally};
 
 /// An applied log entry: its proposer, the proposer's sequence number and the command; `None` for a
 /// no-op or a membership change.
@@ -69,7 +68,7 @@ impl ReplicaAgreementOracle {
 
 /// The state machine of one simulated member, which reports what it applies to the oracle that
 /// compares all members.
-pub(crate) struct MonitoredStore<L> {
+pub(crate) struct MonitoredStore<L: Simulated> {
     me: Process,
     inner: KvStateMachine<L>,
     oracle: Rc<RefCell<ReplicaAgreementOracle>>,
@@ -79,15 +78,25 @@ pub(crate) struct MonitoredStore<L> {
     undurable: Vec<(u64, AppliedEntry)>,
     /// True after booting, when installed snapshots no longer come from the local disk.
     pub(crate) booted: bool,
+    /// The leases at the last commit.
+    leases: BTreeSet<i64>,
 }
 
-impl<L: LogProtocol> MonitoredStore<L> {
+impl<L: Simulated> MonitoredStore<L> {
     pub(crate) fn new(
         me: Process,
         inner: KvStateMachine<L>,
         oracle: Rc<RefCell<ReplicaAgreementOracle>>,
     ) -> Self {
-        Self { me, inner, oracle, slot: 0, undurable: Vec::new(), booted: false }
+        Self {
+            me,
+            inner,
+            oracle,
+            slot: 0,
+            undurable: Vec::new(),
+            booted: false,
+            leases: BTreeSet::new(),
+        }
     }
 
     /// Returns the number of log slots that this member has applied.
@@ -113,11 +122,15 @@ impl<L: LogProtocol> MonitoredStore<L> {
     }
 }
 
-impl<L: LogProtocol> Application<L> for MonitoredStore<L> {
+impl<L: Simulated> Application<L> for MonitoredStore<L> {
     type Request = KvRequest;
 
-    fn request(&mut self, ask: KvRequest, stable: &L::Stable) -> Option<InputOf<L>> {
-        self.inner.request(ask, stable)
+    fn request(&mut self, ask: KvRequest, now: u64) {
+        self.inner.request(ask, now);
+    }
+
+    fn poll_input(&mut self) -> Option<InputOf<L>> {
+        self.inner.poll_input()
     }
 
     fn apply(&mut self, output: OutputOf<L>, state: Option<&L>, stable: &L::Stable) {
@@ -129,37 +142,11 @@ impl<L: LogProtocol> Application<L> for MonitoredStore<L> {
             LogOutput::Members { slot: 0, .. } => {}
             LogOutput::Noop { slot } | LogOutput::Members { slot, .. } => self.next(*slot, None),
             // The process rejoins with an empty log.
-            LogOutput::Reset { .. } => self.slot = 0,
+            LogOutput::Reset { .. } => (self.slot, self.leases) = Default::default(),
             LogOutput::Installed { through, .. } => self.installed(*through),
             _ => {}
         }
-        let expires = match &output {
-            // Any entry may be the last of the votes that end a lease.
-            LogOutput::Command { .. } if L::IS_BYZANTINE => {
-                self.inner.flush();
-                Some(self.inner.shared().store().leases().map(|(id, _)| id).collect())
-            }
-            LogOutput::Command { payload, .. } => {
-                payload.parts().and_then(|(.., command)| match Command::decode(command) {
-                    Ok(Command::Expire { ids, .. }) => Some(ids),
-                    _ => None,
-                })
-            }
-            _ => None,
-        };
-        let shared = self.inner.shared().clone();
-        let there = |id: &i64| shared.store().lease(*id).is_some();
-        let (is_expiry, ids) = (expires.is_some(), expires.into_iter().flatten());
-        if is_expiry {
-            self.inner.flush();
-        }
-        let before: Vec<i64> = ids.filter(there).collect();
         self.inner.apply(output, state, stable);
-        if is_expiry {
-            self.inner.flush();
-        }
-        let ended = before.into_iter().filter(|id| !there(id));
-        self.oracle.borrow_mut().ended.extend(ended);
     }
 
     fn work(&mut self) {
@@ -193,10 +180,13 @@ impl<L: LogProtocol> Application<L> for MonitoredStore<L> {
             self.oracle.borrow_mut().check_entry(self.me, slot, line);
         }
         self.inner.on_durable(state, stable);
+        let leases = self.inner.shared().store().leases().map(|(id, _)| id).collect();
+        let before = std::mem::replace(&mut self.leases, leases);
+        self.oracle.borrow_mut().ended.extend(before.difference(&self.leases));
     }
 
-    fn on_message(&mut self, from: Process, payload: &[u8]) -> Vec<InputOf<L>> {
-        self.inner.on_message(from, payload)
+    fn on_message(&mut self, from: Process, payload: &[u8]) {
+        self.inner.on_message(from, payload);
     }
 
     fn admits(&mut self, from: Process, message: &L::Message) -> bool {
@@ -215,8 +205,8 @@ impl<L: LogProtocol> Application<L> for MonitoredStore<L> {
         self.inner.poll_message()
     }
 
-    fn restore(&mut self, state: &[u8], stable: &L::Stable) -> bool {
-        self.inner.restore(state, stable)
+    fn to_checkpoint(&self, stable: &L::Stable) -> L::Stable {
+        self.inner.to_checkpoint(stable)
     }
 
     fn compacts_log(&self, record: &RecordOf<L>) -> bool {

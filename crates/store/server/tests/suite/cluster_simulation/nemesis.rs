@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use quorate_kernel::Process;
 use quorate_server::KvRequest;
-use quorate_server::replication::LogProtocol;
 use quorate_wal::memory::DiskFault;
 use tokio::sync::oneshot::channel;
 
+use super::Simulated;
 use super::event_loop::{ClusterSimulation, MS, SimEvent};
 use super::sim_member::{DiskDamage, MemberInput};
 
@@ -34,7 +34,7 @@ impl NetworkFaultModel {
     }
 }
 
-impl<L: LogProtocol> ClusterSimulation<L> {
+impl<L: Simulated> ClusterSimulation<L> {
     /// Draws this run's fault rates, and chooses up to f disks that may be destroyed.
     pub(crate) fn start_faults(&mut self) {
         self.link_model.loss = [0, 20, 100, 250][self.random_below(4) as usize];
@@ -72,7 +72,7 @@ impl<L: LogProtocol> ClusterSimulation<L> {
     pub(crate) fn send(&mut self, from: Process, to: Process, bytes: &Bytes) {
         let Some(to) = self.route(from, to) else { return };
         // These are the tags of the application, of a group with traitors, a transfer and a part.
-        self.tally.parts += u64::from(bytes.get(8..12) == Some(&[2, 8, 2, 3]));
+        self.tally.parts += u64::from(bytes.get(8..12) == Some(&[2, 4, 2, 3]));
         let NetworkFaultModel { loss, duplicate, slow, .. } = self.link_model;
         if self.link_model.cut[from.index()][to.index()] || self.random_below(1_000) < loss {
             self.tally.lost += 1;
@@ -83,8 +83,8 @@ impl<L: LogProtocol> ClusterSimulation<L> {
         for _ in 0..=u64::from(twice) {
             let late = if self.random_below(1_000) < slow { self.random_below(80 * MS) } else { 0 };
             let mut delay = MS / 2 + self.random_below(2 * MS) + late;
-            // The links of Simplex keep the order, as those of the real transport do.
-            if L::IS_BYZANTINE {
+            // For Simplex and for scripts the links keep the order, as the real ones do.
+            if L::IS_BYZANTINE || self.clients.is_empty() {
                 let last = self.link_model.arrivals.entry((from, to)).or_default();
                 *last = (self.now + delay).max(*last);
                 delay = *last - self.now;

@@ -1,18 +1,60 @@
 //! Drives the simulation by hand, for tests of one scenario. Times are those of the leases' clocks.
 
 use quorate_etcd_api::{ProposalOutcome, Unavailable};
-use quorate_kernel::Process;
-use quorate_mvcc::Command;
-use quorate_server::KvRequest;
-use quorate_server::replication::LogProtocol;
+use quorate_kernel::{Group, Process};
+use quorate_mvcc::{Command, Store};
+use quorate_runtime::RuntimeRandomness;
+use quorate_server::replication::ElectionTiming;
+use quorate_server::{KvRequest, bootstrap_log};
 use tokio::sync::oneshot::{self, Receiver};
 
-use super::event_loop::{ClusterSimulation, MS};
-use super::sim_member::MemberInput;
+use super::Simulated;
+use super::event_loop::{ClusterSimulation, ELECTION, HEARTBEAT, MS};
+use super::membership_changes::INITIAL_MEMBERS;
+use super::sim_member::{MemberInput, SimMember};
 
 type Answer = Result<ProposalOutcome, Unavailable>;
 
-impl<L: LogProtocol> ClusterSimulation<L> {
+impl<L: Simulated> ClusterSimulation<L> {
+    /// Returns a group of three without clients and faults, whose machines have not booted.
+    pub(crate) fn quiet() -> Self {
+        Self::quiet_with(&[])
+    }
+
+    pub(crate) fn quiet_with(parameters: &[(String, String)]) -> Self {
+        let (group, timing) =
+            (Group { n: 3, f: 1 }, ElectionTiming { heartbeat: HEARTBEAT, election: ELECTION });
+        let config = L::configure_store("", group, timing, parameters).expect("they fit");
+        let members = group.processes().map(|p| SimMember::new(p, 1)).collect();
+        Self::idle(1, RuntimeRandomness::seeded(1, 7), group, config, members)
+    }
+
+    /// Lets all counters start at `age`, and the clocks too, up to some years.
+    pub(crate) fn aged(mut self, age: u64) -> Self {
+        let mut store = Store::default();
+        store.begin_new_group(age);
+        self.now = age.min(1 << 48) - 50 * MS;
+        let events = std::mem::take(&mut self.events).into_iter();
+        self.events = events.map(|((at, count), event)| ((at + self.now, count), event)).collect();
+        self.founded_on(&store, age)
+    }
+
+    /// Stops the machines, and gives them new disks with `store` on them.
+    pub(crate) fn founded_on(mut self, store: &Store, age: u64) -> Self {
+        self.config = L::with_age(self.config, age);
+        let founders = if self.dynamic_membership { INITIAL_MEMBERS } else { self.group.n };
+        for member in &mut self.members {
+            member.end(true);
+            (member.age, member.disk) = (age, SimMember::<L>::new(member.me, self.seed).disk);
+            if member.me.0 < founders {
+                let of = (&self.config, self.group.n);
+                bootstrap_log::<L>(member.disk.clone(), member.owner(), of, store, (founders, age))
+                    .expect("the disk works");
+            }
+        }
+        self
+    }
+
     /// Boots the machines that are down.
     pub(crate) fn start_all(&mut self) {
         self.machines().for_each(|p| self.restart(p).expect("it has a log"));

@@ -7,16 +7,21 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_kernel::{Process, Randomness};
+use quorate_mvcc::Store;
 use quorate_runtime::{
-    LogOwner, Node, PeerLogRegistry, ProcessSetup, RecoveryError, RuntimeRandomness,
-    ScannedStorage, Storage,
+    LogOwner, Node, PeerLogRegistry, ProcessSetup, RecoveryError, RuntimeRandomness, Storage,
 };
-use quorate_server::replication::{Evidence, LogProtocol, SigningKeys};
-use quorate_server::{InitialMembers, KvRequest, KvStateMachine, MemberSharedState, Traitor};
+use quorate_server::replication::{Evidence, SigningKeys};
+use quorate_server::{
+    InitialMembers, KvRequest, KvSetup, KvStateMachine, MemberSharedState, Traitor,
+};
 use quorate_wal::memory::{DiskFault, MemoryDisk};
-use quorate_wal::{Disk, Error, SECTOR_BYTES, Settings};
+use quorate_wal::{Disk, Error, SECTOR_BYTES, Settings, Wal};
 
+use super::Simulated;
+use super::event_loop::ClusterSimulation;
 use super::monitored_store::{MonitoredStore, ReplicaAgreementOracle};
+use crate::memory_file::MemoryFile;
 
 /// Write-ahead log settings with tiny segments, so that the log often moves to a new one.
 const SETTINGS: Settings = Settings { segment_bytes: 8 * SECTOR_BYTES as u64 };
@@ -58,9 +63,11 @@ pub(crate) enum LogOpenOutcome {
 pub(crate) type PeerRegistries = Vec<(Process, Arc<PeerLogRegistry>)>;
 
 /// A simulated member of the store.
-pub(crate) struct SimMember<L: LogProtocol> {
+pub(crate) struct SimMember<L: Simulated> {
     pub(crate) me: Process,
     pub(crate) disk: MemoryDisk,
+    values: Arc<MemoryFile>,
+    pub(crate) age: u64,
     pub(crate) node: Option<Node<L, MonitoredStore<L>, MemoryDisk>>,
     pub(crate) shared: Arc<MemberSharedState>,
     pub(crate) inbox: VecDeque<MemberInput>,
@@ -102,11 +109,13 @@ pub(crate) struct SimMember<L: LogProtocol> {
     evidence: Vec<Evidence>,
 }
 
-impl<L: LogProtocol> SimMember<L> {
+impl<L: Simulated> SimMember<L> {
     pub(crate) fn new(me: Process, seed: u64) -> Self {
         Self {
             me,
             disk: MemoryDisk::new(seed.wrapping_mul(31) + u64::from(me.0)).with_high_water_mark(),
+            values: Arc::default(),
+            age: 0,
             node: None,
             shared: Arc::default(),
             inbox: VecDeque::new(),
@@ -163,6 +172,7 @@ impl<L: LogProtocol> SimMember<L> {
         self.armed = None;
         if machine {
             self.disk.crash();
+            self.values = self.values.crashed().into();
         } else {
             self.disk.restart();
         }
@@ -184,16 +194,35 @@ impl<L: LogProtocol> SimMember<L> {
         true
     }
 
-    fn read(&self, of: (&L::Config, u16)) -> Result<ScannedStorage<L, MemoryDisk>, RecoveryError> {
-        let owner = LogOwner { cluster: 7, process: self.me, log: self.log_id };
-        Storage::read::<L>(self.disk.clone(), owner, of)
+    pub(crate) fn owner(&self) -> LogOwner {
+        LogOwner { cluster: 7, process: self.me, log: self.log_id }
+    }
+
+    /// Returns a state machine that keeps only a few values in memory.
+    fn new_store(&mut self, n: u16) -> KvStateMachine<L> {
+        self.evidence.extend(self.shared.evidence());
+        self.shared = MemberSharedState::of(Store::with_file(self.values.clone(), 256)).into();
+        // The tokens of the first incarnation wrap around.
+        let usual = KvSetup::new(self.me, n, (self.incarnation << 32).wrapping_sub(3));
+        // Some incarnations apply only one command per commit, to build up a backlog.
+        let is_slow = (self.incarnation + u64::from(self.me.0)) % 3 == 1;
+        let setup = KvSetup {
+            initial_members: self.initial_members.clone(),
+            keys: self.keys.clone(),
+            evidence: self.evidence.clone(),
+            apply_budget: if is_slow { 1 } else { usual.apply_budget },
+            tick: usual.tick * ClusterSimulation::<L>::CLOCK_RATE as u32,
+            age: self.age,
+            ..usual
+        };
+        KvStateMachine::new(setup, self.shared.clone())
     }
 
     /// Simulates a disk rollback in two calls: the first copies the disk, and the second swaps in
     /// that copy or an empty disk, provided that this loses log batches. Returns whether the disk
     /// was swapped.
-    pub(crate) fn replace(&mut self, of: (&L::Config, u16), empty: bool) -> bool {
-        let batches = |member: &Self| member.read(of).map_or(0, |read| read.logs().own().batches);
+    pub(crate) fn replace(&mut self, empty: bool) -> bool {
+        let batches = |member: &Self| Wal::read(member.disk.clone()).map_or(0, |it| it.batches());
         let Some(copy) = self.copy.take() else {
             self.copy = Some(self.disk.copied());
             return false;
@@ -219,7 +248,9 @@ impl<L: LogProtocol> SimMember<L> {
         now: u64,
     ) -> Result<LogOpenOutcome, String> {
         let (me, n) = (setup.me, setup.group.n);
-        let read = self.read((&setup.config, n));
+        let mut store = self.new_store(n);
+        let read =
+            Storage::read(self.disk.clone(), Some(self.owner()), (&setup.config, n), &mut store);
         if let Ok(read) = &read {
             for (other, logs) in others {
                 if let Err(why) = logs.check_peer_log(me, read.logs().own()) {
@@ -239,22 +270,13 @@ impl<L: LogProtocol> SimMember<L> {
             Err(RecoveryError::Log(error @ (Error::Damaged { .. } | Error::RolledBack { .. }))) => {
                 return Ok(LogOpenOutcome::Refused(error.to_string()));
             }
+            // An older log may refer to values that are overwritten.
+            Err(RecoveryError::Snapshot(why)) => return Ok(LogOpenOutcome::Refused(why)),
             Err(other) => return Err(format!("{me} cannot open its log: {other}")),
         };
         oracle.borrow_mut().tally.torn += u64::from(found.torn);
-        self.evidence.extend(std::mem::take(&mut self.shared).evidence());
-        let store = KvStateMachine::<L>::new(me, n, self.shared.clone(), self.incarnation << 32);
-        let mut store = store.with_initial_members(self.initial_members.clone());
-        if let Some(keys) = &self.keys {
-            store = store.with_keys(keys.clone(), &self.evidence);
-        }
-        // Some incarnations apply only one command per commit, to build up a backlog.
-        if (self.incarnation + u64::from(me.0)) % 3 == 1 {
-            store = store.with_apply_budget(1);
-        }
         let monitored = MonitoredStore::new(me, store, oracle.clone());
-        let node = Node::new(setup, found, randomness, monitored);
-        let mut node = node.map_err(|damage| format!("{me}: {damage}"))?;
+        let mut node = Node::new(setup, found, randomness, monitored);
         node.boot(now);
         node.application().booted = true;
         self.node = Some(node);

@@ -11,6 +11,7 @@ use quorate_server::replication::{
 };
 use quorate_server::{Traitor, TraitorStrategy};
 
+use super::Simulated;
 use super::event_loop::ClusterSimulation;
 use super::sim_member::SimMember;
 
@@ -52,7 +53,7 @@ impl World {
     }
 }
 
-impl<L: LogProtocol> ClusterSimulation<L> {
+impl<L: Simulated> ClusterSimulation<L> {
     /// Returns the members that do not lie.
     pub(crate) fn correct(&self) -> impl Iterator<Item = &SimMember<L>> {
         self.members.iter().filter(|member| member.traitor.is_none())

@@ -60,6 +60,11 @@ pub struct Config {
     /// True if a leader may serve reads from a lease, without a round of heartbeats (thesis,
     /// 6.4.1). This is safe only with bounded clock drift.
     pub lease: bool,
+    /// True if the commit index is stored a heartbeat interval after it rises, and stored entries
+    /// refer to the process's own commands in place of repeating them.
+    pub stores_commit: bool,
+    /// The number at which the volatile counters of reads and rounds start. Only tests raise it.
+    pub age: u64,
     /// The number of leadership transfers requested in a simulated or checked run.
     pub transfers: u32,
     /// The initial cluster configuration.

@@ -122,6 +122,8 @@ pub struct PersistentState<C: Payload = Value> {
     pub rejoin_index: u64,
     /// The number of times that this server has joined with an empty log.
     pub joins: u64,
+    /// An index through which the log is committed, if one was stored.
+    pub stored_commit: u64,
 }
 
 /// An update to Raft's persistent state. Each record is atomic with respect to crashes.
@@ -144,6 +146,11 @@ pub enum Record<C: Payload = Value> {
     /// Disk record that empties the log when the server joins the cluster. The fields are the term,
     /// the new membership number, and the index that the log must reach before the server votes.
     Join(u32, u64, u64),
+    /// Disk record that stores the commit index.
+    Commit(u64),
+    /// Disk record like `Entries`. An entry with a number above 0 lacks that many commands, which
+    /// are stored already as this process's own.
+    EntriesByReference(u32, u64, Vec<(LogEntry<C>, u32)>),
 }
 
 impl<C: Payload> Debug for Record<C> {
@@ -162,6 +169,10 @@ impl<C: Payload> Debug for Record<C> {
             Self::Snapshot(_, snapshot, _) => {
                 out.write_str("snapshot ")?;
                 snapshot.fmt(out)
+            }
+            Self::Commit(index) => write!(out, "commit index {index}"),
+            Self::EntriesByReference(_, first, _) => {
+                write!(out, "log from {first}, with own commands")
             }
             Self::NewIncarnation => out.write_str("new incarnation number"),
             Self::Join(term, ..) => write!(out, "term {term}, member with an empty log"),
@@ -233,6 +244,16 @@ impl<C: Payload> PersistentState<C> {
     /// of the first one returned.
     pub(in crate::log::raft) fn own_commands_from(&self, number: u64) -> (u64, &[C]) {
         own_commands_from(&self.own_commands, self.last_sequence_number, number)
+    }
+
+    /// Puts `count` of this process's commands back into an entry that refers to them.
+    fn with_own_commands(&self, entry: &LogEntry<C>, count: u32) -> LogEntry<C> {
+        let mut entry = entry.clone();
+        if let Some(batch) = entry.batch.as_mut().filter(|_| count > 0) {
+            let (_, own) = self.own_commands_from(batch.first);
+            batch.payloads = own[..own.len().min(count as usize)].into();
+        }
+        entry
     }
 
     /// Returns the latest configuration up to index `through` in the log or snapshot, or `None` if
@@ -310,7 +331,16 @@ impl<C: Payload> Stable for PersistentState<C> {
                 self.rejoin_index = self.rejoin_index.max(*through);
                 self.joins = self.joins.saturating_add(1);
                 self.log.clear();
-                self.snapshot = Arc::default();
+                (self.snapshot, self.stored_commit) = (Arc::default(), 0);
+            }
+            Record::Commit(index) => self.stored_commit = *index,
+            Record::EntriesByReference(term, first, entries) => {
+                self.enter_term(*term);
+                let entries: Vec<_> = entries
+                    .iter()
+                    .map(|(entry, own)| self.with_own_commands(entry, *own))
+                    .collect();
+                self.truncate_and_append(*first, &entries);
             }
         }
     }

@@ -1,0 +1,126 @@
+//! Follows the runbooks of the guide word for word, and runs the scripts in `tests/cases`.
+
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::Command;
+use std::{env, fs};
+
+/// Runs bash in a new folder, with 100 ports from `PORT` on. The test fails if bash does.
+fn bash(args: &[&str]) {
+    // The last of the ports marks them as taken, also for the tests of other processes.
+    let free = |port: u16| Some((port, TcpListener::bind(("127.0.0.1", port + 99)).ok()?));
+    let (port, _mark) = (11_000..14_000).step_by(100).find_map(free).expect("some are free");
+    let programs = Path::new(crate::PROGRAM).parent().expect("it is in a folder").display();
+    let (folder, mut command) =
+        (tempfile::tempdir().expect("there is room"), Command::new("timeout"));
+    command.args(["600", "bash"]).args(args).current_dir(&folder).env("PORT", port.to_string());
+    command.env("PATH", format!("{programs}:{}", env::var("PATH").unwrap_or_default()));
+    let out = command.output().expect("there is bash");
+    assert!(
+        out.status.success(),
+        "{}",
+        String::from_utf8_lossy(&[out.stdout, out.stderr].concat())
+    );
+}
+
+fn case(name: &str) {
+    bash(&[&format!("{}/tests/cases/{name}.sh", env!("CARGO_MANIFEST_DIR"))]);
+}
+
+/// Runs the commands of the introduction to the runbooks, and then those under `heading`.
+fn runbook(heading: &str) {
+    let guide =
+        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/operators.md"));
+    let guide = guide.expect("it is there");
+    let chapter = guide.split("\n## ").find(|it| it.starts_with("Runbooks")).expect("it has them");
+    let sections: Vec<_> = chapter.split("\n### ").collect();
+    assert_eq!(sections.len(), 1 + 5, "each runbook needs a test");
+    let text =
+        [sections[0], sections.iter().find(|it| it.starts_with(heading)).expect(heading)].concat();
+    let commands: String = text.split("```").filter_map(|it| it.strip_prefix("sh\n")).collect();
+    bash(&["-exc", &format!("trap 'kill $(jobs -p) || true; wait' EXIT\n{commands}")]);
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn one_disk_is_lost() {
+    runbook("One disk");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn a_file_is_damaged() {
+    runbook("A file");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn the_majority_is_lost() {
+    runbook("The majority");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn a_backup_is_bad() {
+    runbook("A backup");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn a_member_on_simplex_has_a_bad_disk() {
+    runbook("A member on Simplex");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn last_survivor() {
+    case("last-survivor");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn restore_twice() {
+    case("restore-twice");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn damaged_values() {
+    case("damaged-values");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn observe_skips_values() {
+    case("observe-skips-values");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn remove_at_a_member_that_lags() {
+    case("remove-at-a-member-that-lags");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn watch_at_a_member_that_lags() {
+    case("watch-at-a-member-that-lags");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn refused_connection() {
+    case("refused-connection");
+}
+
+#[test]
+#[ignore = "slow: 30,000 keys; needs etcdctl, curl"]
+fn lease_beside_long_transactions() {
+    case("lease-beside-long-transactions");
+}
+
+#[test]
+#[ignore = "slow: twelve pauses of 6 s; needs etcdctl, curl"]
+fn renewal_at_a_deposed_leader() {
+    case("renewal-at-a-deposed-leader");
+}

@@ -1,0 +1,133 @@
+//! The store from which a new group starts, and how it is read from the folder of one process.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_kernel::{Group, Process};
+use quorate_mvcc::Store;
+use quorate_protocols::log::raft::Raft;
+use quorate_protocols::log::simplex::Simplex;
+use quorate_runtime::{Recovery, RecoveryError, Storage};
+use quorate_wal::LockedDirectory;
+use tempfile::{NamedTempFile, TempPath};
+
+use crate::config::MEMBER_SLOTS_MAX;
+use crate::data_dir::{LOG_DIR, is_log_dir};
+use crate::keys::{PUBLIC_KEYS_FILE, read_public_keys};
+use crate::kv::{KvSetup, KvStateMachine};
+use crate::replication::{ElectionTiming, LogCommand, LogProtocol, SigningKeys};
+use crate::settings::ServerError;
+use crate::shared_state::MemberSharedState;
+use crate::value_file::{VALUES_FILE, store_on};
+
+/// The store of a new group. Its values are in a temporary file, of which each process gets a copy.
+#[derive(Debug)]
+pub struct InitialStore {
+    /// The store. One that replaces it must share its file of values.
+    pub store: Store,
+    pub(crate) values: TempPath,
+}
+
+/// The data folder of a process that does not run.
+#[derive(Debug)]
+pub struct DataFolder {
+    log: PathBuf,
+    keys: Option<Arc<SigningKeys>>,
+}
+
+/// What is known of a store that was read from a [`DataFolder`].
+#[derive(Clone, Copy, Debug)]
+pub struct FolderReport {
+    /// The process that has written the folder.
+    pub process: Process,
+    /// True if it was a gateway, which stores each write before it acknowledges it.
+    pub is_gateway: bool,
+    /// The last revision that it knew to be committed. The store also has the rest of its log.
+    pub committed: i64,
+}
+
+impl InitialStore {
+    /// Creates an empty store with a temporary file in `folder`.
+    ///
+    /// # Errors
+    /// If the file cannot be created.
+    pub fn new(folder: &Path) -> io::Result<Self> {
+        let values = NamedTempFile::new_in(folder)?.into_temp_path();
+        Ok(Self { store: store_on(&values)?, values })
+    }
+}
+
+impl DataFolder {
+    /// Returns the folder at `path`, or `None` if that has no log.
+    ///
+    /// # Errors
+    /// If it has public keys that cannot be read.
+    pub fn find(path: &Path) -> Result<Option<Self>, ServerError> {
+        let (log, public) = (path.join(LOG_DIR), path.join(PUBLIC_KEYS_FILE));
+        if !is_log_dir(&log) {
+            return Ok(None);
+        }
+        let public = public.exists().then(|| read_public_keys(&public)).transpose()?;
+        Ok(Some(Self { log, keys: public.map(|it| SigningKeys::without_secret(it).into()) }))
+    }
+
+    /// Returns true if the folder is of a group on Simplex.
+    pub fn is_signed(&self) -> bool {
+        self.keys.is_some()
+    }
+
+    /// Reads the folder into a new store, and leaves it unchanged.
+    ///
+    /// # Errors
+    /// If a process uses the folder, it is damaged, or a disk fails.
+    pub fn read(&self, into: &mut InitialStore) -> Result<FolderReport, ServerError> {
+        match self.keys {
+            Some(_) => self.read_as::<Simplex<LogCommand>>(into),
+            None => self.read_as::<Raft<LogCommand>>(into),
+        }
+    }
+
+    fn read_as<L: LogProtocol>(
+        &self,
+        into: &mut InitialStore,
+    ) -> Result<FolderReport, ServerError> {
+        let failed = |damage| ServerError::Recovery(self.log.clone(), damage);
+        let disk =
+            LockedDirectory::read_only(&self.log).map_err(|it| failed(RecoveryError::Log(it)))?;
+        // Whether a missing file had any values shows when the checkpoint is read.
+        match copy(&self.log.join(VALUES_FILE), &into.values) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                return Err(ServerError::System(error));
+            }
+            _ => {}
+        }
+        // The state that a log gives depends neither on the size of its group nor on its timing.
+        let (n, second) = (MEMBER_SLOTS_MAX, Duration::from_secs(1));
+        let timing = ElectionTiming { heartbeat: second, election: 2 * second };
+        let config = L::configure_store("", Group { n, f: 0 }, timing, &[])
+            .map_err(ServerError::Settings)?;
+        let shared = Arc::new(MemberSharedState::of(into.store.emptied()));
+        let setup = KvSetup { keys: self.keys.clone(), ..KvSetup::new(Process(0), n, 0) };
+        let mut kv = KvStateMachine::<L>::new(setup, shared.clone());
+        let mut read = Storage::read(disk, None, (&config, n), &mut kv).map_err(failed)?;
+        let (process, committed) = (read.owner.process, shared.store().revision());
+        L::assume_committed(&mut read.stable);
+        kv.replay(process, &config, &mut read.stable);
+        if shared.status().commands == 0 {
+            let text = format!("{process} has never got its group's data: name another folder");
+            return Err(ServerError::Settings(text));
+        }
+        into.store = Store::clone(&shared.store());
+        let is_gateway = self.keys.as_ref().is_some_and(|keys| !keys.public.is_member(process));
+        Ok(FolderReport { process, is_gateway, committed })
+    }
+}
+
+/// Copies the contents of a file, without its permissions, and returns the copy.
+pub(crate) fn copy(from: &Path, to: &Path) -> io::Result<fs::File> {
+    let (mut from, mut to) = (fs::File::open(from)?, fs::File::create(to)?);
+    io::copy(&mut from, &mut to).map(|_| to)
+}
