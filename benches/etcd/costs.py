@@ -4,7 +4,7 @@
     benches/etcd/costs.py [--earlier PROGRAM] [--repeats R] [start] [waiting] [rates]
 
 Build as for beside.py. Three members of etcd, of this build and of an earlier one take turns.
-Figures are medians. Needs etcd and GNU time.
+Figures are medians. Needs etcd, etcdctl and GNU time.
 """
 
 import argparse
@@ -18,6 +18,7 @@ import time
 from collections import defaultdict
 from contextlib import ExitStack
 from pathlib import Path
+from subprocess import PIPE
 
 import groups
 from groups import b64, run, until
@@ -51,12 +52,11 @@ def start(args, group, program):
         yield "restore: most MiB", peak_mib(program, "restore", file, "--data", group.folder / "new")
 
 
-def post(links, endpoint, path, bodies):
-    """Sends a stream of requests, and returns the connection, which stays open."""
+def post(links, endpoint, path, request):
+    """Sends a request on a connection that stays open."""
     link = links.enter_context(socket.create_connection(("127.0.0.1", endpoint.rpartition(":")[2])))
-    body = "".join(json.dumps(one) + "\n" for one in bodies)
+    body = json.dumps(request)
     link.sendall(f"POST /v3/{path} HTTP/1.1\r\nHost: a\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
-    return link
 
 
 def waiting(args, group, _):
@@ -68,18 +68,20 @@ def waiting(args, group, _):
     alone = put_ms()
     yield "CPU ms of a put", alone
     with ExitStack() as links:
-        for stream in range(2_000):
-            ranges = [{"key": b64(f"{side}/{stream}/{n}/"), "range_end": b64(f"{side}/{stream}/{n}0")}
-                      for side in "az" for n in range(5)]
-            link = post(links, group.endpoints[stream % 3], "watch", [{"create_request": one} for one in ranges])
-            answers = b""
-            while answers.count(b"created") < len(ranges):
-                answers += link.recv(1 << 16)
+        for stream in range(10):
+            command = ["etcdctl", "--endpoints", group.endpoints[stream % 3], "watch", "-i"]
+            watcher = links.enter_context(subprocess.Popen(command, stdin=PIPE, stdout=PIPE, text=True))
+            links.callback(watcher.kill)
+            lines = [f"watch --prefix {side}/{stream}/{n}/" for side in "az" for n in range(1_000)]
+            # The last watch has an event, which shows that all are there.
+            revision = group.call("kv/put", {"key": b64("last")})["header"]["revision"]
+            print(*lines, f"watch last --rev {revision}", sep="\n", file=watcher.stdin, flush=True)
+            watcher.stdout.readline()
         yield "... beside 20,000 watches, as a ratio", put_ms() / alone
     with ExitStack() as links:
         before = group.revision()
         for client in range(1_000):
-            post(links, group.endpoints[client % 3], "lock/lock", [{"name": b64(f"lock{client % 100}")}])
+            post(links, group.endpoints[client % 3], "lock/lock", {"name": b64(f"lock{client % 100}")})
         until("all wait", lambda: group.revision() >= before + 1_000)
         time.sleep(1)
         yield "... beside 900 waiters for locks, as a ratio", put_ms() / alone
