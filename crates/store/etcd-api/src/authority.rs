@@ -135,7 +135,12 @@ impl Rewriter {
     /// Replaces the value of each `:authority` in the block (RFC 7541, 6).
     fn replace_values(&mut self) -> Option<()> {
         let (block, at) = (&mut self.block, &mut 0);
-        while let Some(first) = block.get(*at) {
+        while let Some(&first) = block.get(*at) {
+            // The entry of the static table has an empty value. It becomes a literal.
+            if usize::from(first) == 0x80 | AUTHORITY {
+                block.splice(*at..=*at, [AUTHORITY as u8, 0]);
+                continue;
+            }
             let (bits, has_value, is_added) = match first {
                 0x80.. => (7, false, false),
                 0x40.. => (6, true, true),

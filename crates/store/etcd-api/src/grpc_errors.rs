@@ -16,7 +16,9 @@ pub(crate) fn store_error(store_error: Error) -> Status {
         | Error::DuplicateKey
         | Error::InvalidSortOption => Code::InvalidArgument,
         Error::MemberNotFound => Code::NotFound,
-        Error::PeerExists | Error::TooManyLearners | Error::NotLearner => Code::FailedPrecondition,
+        Error::PeerExists | Error::TooManyLearners | Error::LastVoter | Error::NotLearner => {
+            Code::FailedPrecondition
+        }
         Error::MemberSlotsExhausted | Error::NoSpace | Error::ResponseTooLarge => {
             Code::ResourceExhausted
         }

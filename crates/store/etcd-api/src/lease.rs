@@ -171,10 +171,13 @@ impl<R: Replica> Lease for ApiServer<R> {
         request: Request<pb::LeaseLeasesRequest>,
     ) -> Result<Response<pb::LeaseLeasesResponse>, Status> {
         self.precheck(request.metadata(), false)?;
-        let (revision, leases) = self.replica.read(|store| {
-            let all = store.leases().map(|(id, _)| pb::LeaseStatus { id }).collect();
-            (store.revision(), all)
+        let caller = caller(request.extensions());
+        let found = self.replica.read(|store| {
+            let listed =
+                |(id, _)| store.authorise_lease_keys(&caller, id).map(|()| pb::LeaseStatus { id });
+            Ok((store.revision(), store.leases().map(listed).collect::<Result<_, _>>()?))
         });
+        let (revision, leases) = found.map_err(grpc_errors::store_error)?;
         Ok(Response::new(pb::LeaseLeasesResponse { header: self.header(revision), leases }))
     }
 }

@@ -35,6 +35,8 @@ pub enum Error {
     PeerExists,
     /// A learner cannot be added because the cluster already has one.
     TooManyLearners,
+    /// The member to be removed is the only one that votes.
+    LastVoter,
     /// The member to be promoted is already a voter.
     NotLearner,
     /// All member slots have been used; the slots of removed members are never reused.
@@ -68,6 +70,7 @@ impl fmt::Display for Error {
             Self::InvalidSortOption => "invalid sort option",
             Self::MemberNotFound => "member not found",
             Self::PeerExists => "Peer URLs already exists",
+            Self::LastVoter => "re-configuration failed due to not enough started members",
             Self::TooManyLearners => "too many learner members in cluster",
             Self::NotLearner => "can only promote a learner member",
             Self::MemberSlotsExhausted => {

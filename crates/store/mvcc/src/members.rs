@@ -128,7 +128,12 @@ impl Members {
                 Ok(*number)
             }
             MemberChange::Remove(number) => {
-                self.all.remove(number).ok_or(Error::MemberNotFound)?;
+                self.member(*number)?;
+                // Several removals may have been judged by the same list.
+                if self.all.iter().all(|(other, member)| other == number || member.learner) {
+                    return Err(Error::LastVoter);
+                }
+                self.all.remove(number);
                 Ok(*number)
             }
         }

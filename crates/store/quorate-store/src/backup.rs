@@ -13,7 +13,7 @@ use clap::builder::PossibleValuesParser;
 use quorate_etcd_api::backup::{ChecksumStatus, Error, load_from};
 use quorate_etcd_api::proto::etcdserverpb::SnapshotRequest;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
-use quorate_mvcc::{RECENT_BYTES, REVISION_MAX, Store, ValueFile};
+use quorate_mvcc::{Quota, RECENT_BYTES, REVISION_MAX, Store, ValueFile};
 use quorate_server::replication::STORE_PROTOCOLS;
 use quorate_server::{DataFolder, FolderReport, InitialStore};
 use quorate_wal::durable_files::create_dir_all;
@@ -234,13 +234,17 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
     let new =
         tempfile::Builder::new().prefix(".restore-").tempdir_in(parent).map_err(system_error)?;
     let mut initial = InitialStore::new(new.path()).map_err(system_error)?;
-    let caveat = match &source {
+    let mut caveat = match &source {
         Some(source) => read_folder(source, &mut initial)?,
         None => read_backup(args, &mut initial)?,
     };
     let (saved, quota) = (describe(&initial.store), initial.store.quota().bytes);
     let revision = first_revision(initial.store.revision().unsigned_abs(), args.raise)?;
     initial.store.begin_new_group(revision);
+    let quota = args.quota.or((quota > 0).then_some(ByteSize(quota)));
+    if initial.store.bytes() > (Quota { bytes: quota.map_or(0, |it| it.0), member: 0 }).limit() {
+        caveat += "\nIt is larger than its quota, and takes no put until you raise that.";
+    }
     let group = NewClusterSettings {
         protocol,
         nodes,
@@ -248,11 +252,14 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
         traitors: &[],
         f: None,
         port: args.port,
-        quota: args.quota.or((quota > 0).then_some(ByteSize(quota))),
+        quota,
         set: &[],
         clients: None,
     };
-    group.create(new.path(), Some(&initial))?;
+    group.create(new.path(), Some(&initial)).map_err(|error| CommandError {
+        text: format!("{folder} is not made: {}", error.text),
+        ..error
+    })?;
     drop(initial);
     fs::rename(new.path(), &args.data).map_err(system_error)?;
     // The directory has been renamed, so there is nothing left to clean up.

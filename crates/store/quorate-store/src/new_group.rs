@@ -118,7 +118,8 @@ impl NewClusterSettings<'_> {
                 age: None,
                 set: set.clone(),
                 clients: self.clients.clone(),
-                member_slots: can_change.then_some(MEMBER_SLOTS),
+                member_slots: can_change
+                    .then_some((2 * self.nodes).clamp(MEMBER_SLOTS, MEMBER_SLOTS_MAX)),
                 initial_members: None,
                 listen: None,
                 service: Default::default(),

@@ -36,11 +36,13 @@ use self::snapshot::{CHUNK_BYTES, PartialSnapshot, Snapshots};
 use crate::replication::{Evidence, LogCommand, LogProtocol, SigningKeys, TICK};
 use crate::shared_state::MemberSharedState;
 
-/// The tags of the messages outside the log: two of the corruption check, and one for each fault model.
+/// The tags of the messages outside the log: two of the corruption check, one for each fault model,
+/// and one for member lists.
 const CLAIM: u8 = 1;
 const ANSWER: u8 = 2;
 const CRASH: u8 = 3;
 const BYZANTINE: u8 = 4;
+pub(crate) const ADDRESSES: u8 = 5;
 
 /// A request from the client API or a timer task to the key-value state machine.
 #[derive(Debug)]

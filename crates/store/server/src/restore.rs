@@ -117,7 +117,7 @@ impl DataFolder {
         L::assume_committed(&mut read.stable);
         kv.replay(process, &config, &mut read.stable);
         if shared.status().commands == 0 {
-            let text = format!("{process} has never got its group's data: name another folder");
+            let text = format!("{process} has no data: if its group had any, name another folder");
             return Err(ServerError::Settings(text));
         }
         into.store = Store::clone(&shared.store());

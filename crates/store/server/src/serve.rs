@@ -20,7 +20,7 @@ use crate::consensus_thread::{ConsensusStartSignal, spawn_consensus, traitor};
 use crate::data_dir;
 use crate::evidence_files::store_evidence;
 use crate::kv::KvRequest;
-use crate::member_list_sync;
+use crate::member_list_sync::{self, ToldAddresses};
 use crate::metrics::MemberMetrics;
 use crate::node_handle::{NodeHandle, PROPOSED_BYTES};
 use crate::peer_admission::PeerAdmission;
@@ -193,15 +193,17 @@ pub fn serve_store<L: LogProtocol>(
         let _on_consensus_thread = consensus.runtime.enter();
         Arc::new(start_links(settings, peers, arrivals, hooks.clone())?)
     };
-    consensus.runtime.spawn(forward_messages(arrived, events.clone()));
+    let told = settings.initial_members.map(|_| ToldAddresses::default());
+    consensus.runtime.spawn(forward_messages(arrived, events.clone(), told.clone()));
     let handle = handle(settings, events, shared, (&links, &hooks));
     let refusal = Arc::new(OnceLock::new());
     let admission =
         admit(handle.clone(), (links.clone(), settings.timing), consensus.start, refusal.clone());
     let admission = tokio::spawn(admission);
     spawn_periodic_tasks(&handle, settings)?;
-    let data = settings.data.clone();
-    tokio::spawn(member_list_sync::follow_member_list(handle.clone(), links, data));
+    if let Some(told) = told {
+        tokio::spawn(member_list_sync::follow_member_list(handle.clone(), links, told));
+    }
     let (stop_clients, stops) = oneshot::channel::<()>();
     clients.set_nonblocking(true).map_err(ServerError::System)?;
     let listener = tokio::net::TcpListener::from_std(clients).map_err(ServerError::System)?;
@@ -319,8 +321,12 @@ fn fingerprint(settings: &Settings) -> u64 {
 async fn forward_messages(
     mut arrived: mpsc::Receiver<ReceivedMessage>,
     events: mpsc::Sender<NodeEvent<KvRequest>>,
+    told: Option<ToldAddresses>,
 ) {
     while let Some((from, message)) = arrived.recv().await {
+        if told.as_ref().and_then(|told| told.take(&message)).is_some() {
+            continue;
+        }
         if events.send(NodeEvent::Message(Process(from), message)).await.is_err() {
             return;
         }

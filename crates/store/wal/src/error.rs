@@ -77,9 +77,7 @@ impl fmt::Display for CorruptionKind {
             Self::Missing => "it is missing, although later ones are there",
             Self::InvalidContents => "its contents are invalid",
             Self::HashChain => "it breaks the hash chain of the earlier batches",
-            Self::File => {
-                "the file is not there or has the wrong size, although later ones are there"
-            }
+            Self::File => "the file is not there or has the wrong size",
         })
     }
 }

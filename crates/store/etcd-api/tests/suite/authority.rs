@@ -55,9 +55,9 @@ async fn every_authority_is_ignored() {
             TcpStream::connect(&server.url["http://".len()..]).await.expect("it listens");
         link.set_nodelay(true).expect("it is open");
         let mut bytes = [&b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"[..], &frame(4, 0, 0, &[])].concat();
-        // The last request of each value names the newest entry of the table.
+        // The last two requests name the newest entry of the table, and the static one.
         let forms = |value: &Vec<u8>| {
-            names.map(|name| [name, value].concat()).into_iter().chain([vec![0xbe]])
+            names.map(|name| [name, value].concat()).into_iter().chain([vec![0xbe], vec![0x81]])
         };
         for (stream, field) in (1..).step_by(2).zip(values.iter().flat_map(forms)) {
             bytes.extend(request(stream, &field));

@@ -45,3 +45,13 @@ fn member_numbers_are_never_reused() {
     assert_eq!(store.revision(), 1, "no change of the members is one of a key");
     assert_eq!(Store::load(&store.save()).as_ref(), Ok(&store));
 }
+
+/// Each of three members is asked to remove another, before any of the removals is applied.
+#[test]
+fn concurrent_removals_leave_a_voter() {
+    let mut store = Store::default();
+    let found = MemberChange::Bootstrap { members: vec![Member::default(); 3], slots: 3 };
+    store.apply(&Command::Members(found)).expect("there are none yet");
+    let errors = [0, 1, 2].map(|at| store.apply(&Command::Members(MemberChange::Remove(at))).err());
+    assert_eq!(errors, [None, None, Some(Error::LastVoter)]);
+}

@@ -124,3 +124,9 @@ fn lease_beside_long_transactions() {
 fn renewal_at_a_deposed_leader() {
     case("renewal-at-a-deposed-leader");
 }
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn member_that_missed_a_join() {
+    case("member-that-missed-a-join");
+}

@@ -243,3 +243,13 @@ fn a_file_is_replaced_as_a_whole() {
     }
     assert_eq!(std::fs::read_dir(&folder).expect("a folder").count(), 1, "nothing else is left");
 }
+
+/// A log that went on beyond its last number could not be read again.
+#[test]
+fn a_log_stops_at_its_last_number_and_stays_readable() {
+    let (disk, settings) = (MemoryDisk::new(1), Settings { segment_bytes: 2_048 });
+    let mut wal = Wal::create(disk.clone(), settings, (1 << 62) - 5).expect("there is room");
+    let commit = |_: &u8| wal.append(b"a vote").and_then(|()| wal.commit()).is_ok();
+    assert_eq!((0..100).take_while(commit).count(), 6);
+    assert_eq!(Wal::open(disk, settings).expect("it is whole").records.len(), 6);
+}

@@ -4,13 +4,22 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use quorate_kernel::Process;
+use quorate_kernel::{Data, Process};
 use quorate_problems::Payload;
 
 use super::{
     APPLIES_AGAIN, CommandBatch, Cx, FORWARD, LogEntry, Message, RETRY, Raft, Record, Role, Timer,
 };
 use crate::log::batch::prefix_within_limit;
+
+/// What a process that batches its commands knows of their way to the leader.
+#[derive(Clone, Default, Data)]
+pub(super) struct Forwarding {
+    /// The number of the latest commands that wait to fill a batch.
+    pub(super) waiting: u32,
+    /// True if some commands were applied since the last retry, and others are still on their way.
+    pub(super) has_progressed: bool,
+}
 
 impl<C: Payload> Raft<C> {
     /// Returns the sequence number of the last command that this process submitted and that is
@@ -38,10 +47,10 @@ impl<C: Payload> Raft<C> {
         if matches!(self.role, Role::Leader(_)) {
             return self.flush_or_linger(cx);
         }
-        self.unforwarded = self.unforwarded.saturating_add(1);
-        if self.unforwarded >= cx.config.batch {
+        self.forwarding.waiting = self.forwarding.waiting.saturating_add(1);
+        if self.forwarding.waiting >= cx.config.batch {
             self.forward_new(cx);
-        } else if self.unforwarded == 1 {
+        } else if self.forwarding.waiting == 1 {
             cx.set_timer(Timer::Linger, cx.config.linger_ticks);
         }
     }
@@ -83,7 +92,7 @@ impl<C: Payload> Raft<C> {
     /// If another server is known to lead, forwards this process's commands from sequence number
     /// `first` on. The leader drops what follows a gap, so all of them are sent.
     fn forward(&mut self, mut first: u64, cx: &mut Cx<'_, C>) {
-        self.unforwarded = 0;
+        self.forwarding.waiting = 0;
         let Some(leader) = self.leader.filter(|leader| *leader != cx.me) else { return };
         while let (from, own @ [_, ..]) = cx.stable().own_commands_from(first) {
             let payloads: Arc<[C]> = prefix_within_limit(own).into();
@@ -96,7 +105,7 @@ impl<C: Payload> Raft<C> {
     /// Forwards the commands that have waited to fill a batch.
     pub(super) fn forward_new(&mut self, cx: &mut Cx<'_, C>) {
         let next = cx.stable().last_sequence_number.saturating_add(1);
-        self.forward(next.saturating_sub(self.unforwarded.into()), cx);
+        self.forward(next.saturating_sub(self.forwarding.waiting.into()), cx);
     }
 
     /// Forwards this process's unanswered commands to the leader.
@@ -132,7 +141,10 @@ impl<C: Payload> Raft<C> {
             return;
         }
         cx.cite(RETRY);
-        self.forward_all(cx);
+        // On a slow link, copies would crowd out the commands that are arriving.
+        if !core::mem::take(&mut self.forwarding.has_progressed) {
+            self.forward_all(cx);
+        }
         self.request_read_index(cx);
         self.send_pending_change(cx);
         cx.set_timer(Timer::Retry, Self::retry_ticks(cx));

@@ -159,7 +159,7 @@ impl<C: Payload> Raft<C> {
     }
 
     fn apply_batch(&mut self, index: u64, cx: &mut Cx<'_, C>) {
-        let pending = self.has_pending(cx);
+        let (pending, own) = (self.has_pending(cx), self.last_applied_own(cx));
         let reapply = cx.has_mutation(APPLIES_AGAIN);
         let done = &mut self.applied_commands;
         let (length, value) = (&mut self.applied_count, &mut self.last_command);
@@ -174,6 +174,9 @@ impl<C: Payload> Raft<C> {
             }
             outputs
         });
+        if cx.config.batch > 1 && self.last_applied_own(cx) > own {
+            self.forwarding.has_progressed = self.has_pending(cx);
+        }
         self.cancel_retry_if_done(pending, cx);
     }
 

@@ -403,7 +403,7 @@ impl<C: Payload> Raft<C> {
         let mut leader = LeaderState::new(size, members, first, &self.applied_commands, open);
         leader.round = cx.config.age;
         self.role = Role::Leader(leader);
-        (self.leader, self.unforwarded) = (Some(cx.me), 0);
+        (self.leader, self.forwarding.waiting) = (Some(cx.me), 0);
         cx.output(LogOutput::Leads { term: self.term });
         self.start_term(cx);
         self.request_read_index(cx);

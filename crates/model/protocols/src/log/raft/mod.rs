@@ -289,8 +289,7 @@ pub struct Raft<C: Payload = Value> {
     last_command: Option<C>,
     /// The cluster configuration in effect: the latest one in the log.
     active_config: ActiveClusterConfig,
-    /// The number of this process's latest commands that wait to be forwarded as one batch.
-    unforwarded: u32,
+    forwarding: client::Forwarding,
     reads: ClientReadState,
     changes: OutstandingMembershipChanges,
 }
@@ -397,7 +396,7 @@ impl<C: Payload> Protocol for Raft<C> {
             Timer::Election => self.on_election_timeout(cx),
             Timer::Heartbeat => self.on_heartbeat_due(cx),
             Timer::Retry => self.retry(cx),
-            Timer::Linger if self.unforwarded > 0 => self.forward_new(cx),
+            Timer::Linger if self.forwarding.waiting > 0 => self.forward_new(cx),
             Timer::Linger => self.flush(cx),
             Timer::StoreCommit => self.store_commit(cx),
             Timer::VoteLease => self.in_vote_lease = false,
@@ -449,7 +448,7 @@ impl<C: Payload> Raft<C> {
             applied_commands: AppliedCommands::default(),
             last_command: None,
             active_config: ActiveClusterConfig { index: 0, members: cx.config.members.clone() },
-            unforwarded: 0,
+            forwarding: client::Forwarding::default(),
             reads: ClientReadState::after(cx.config.age),
             changes: OutstandingMembershipChanges::default(),
         };

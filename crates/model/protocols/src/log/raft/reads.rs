@@ -291,4 +291,20 @@ mod tests {
         assert_eq!(writes, Vec::from_iter(before + 1..=before + 10));
         assert_eq!(reads, writes);
     }
+
+    /// A process that has voted for another in the last term must not vote for itself in it.
+    #[test]
+    fn no_election_begins_after_the_last_term() {
+        let group = Group { n: 1, f: 0 };
+        let config = Raft::<Value>::configure(&Setup::of(group, Domain::BINARY)).unwrap();
+        for (term, leader) in [(u32::MAX - 1, Some(Process(0))), (u32::MAX, None)] {
+            let mut stable = PersistentState { term, ..PersistentState::default() };
+            let (mut effects, annotations) = (Effects::default(), Annotations::default());
+            let (who, mut random) = ((Process(0), group, &config), FirstChoice);
+            let mut cx = engine::context(who, &mut stable, &mut effects, &mut random, &annotations);
+            let mut raft = Raft::<Value>::start(&mut cx);
+            raft.on_timer(super::super::Timer::Election, &mut cx);
+            assert_eq!((raft.leader(), stable.voted_for, stable.term), (leader, leader, u32::MAX));
+        }
+    }
 }
