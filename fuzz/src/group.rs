@@ -9,7 +9,7 @@ use quorate_kernel::{Group, Process};
 use quorate_mvcc::{Command, Expirable};
 use quorate_runtime::{BacklogStatus, LogOwner, Node, ProcessSetup, RuntimeRandomness, Storage};
 use quorate_server::replication::{ElectionTiming, LogProtocol};
-use quorate_server::{KvSetup, KvRequest, KvStateMachine};
+use quorate_server::{KvRequest, KvSetup, KvStateMachine};
 use quorate_wal::Settings;
 use quorate_wal::memory::MemoryDisk;
 use tokio::sync::oneshot;
@@ -69,7 +69,9 @@ impl<L: LogProtocol> Member<L> {
             }
             READ => node.request(KvRequest::Barrier(oneshot::channel().0), now),
             COMPARE => node.request(KvRequest::Compare, now),
-            LEASE => node.request(KvRequest::Lease(Expirable::Lease(1), true, oneshot::channel().0), now),
+            LEASE => {
+                node.request(KvRequest::Lease(Expirable::Lease(1), true, oneshot::channel().0), now)
+            }
             _ => {
                 self.now += TICK_US;
                 node.request(KvRequest::Tick, self.now);

@@ -32,7 +32,8 @@ const END_BOUND: Duration = Duration::from_secs(20);
 struct Answer {
     sent: Instant,
     received: Instant,
-    /// The seconds that it promises: 0 if it only says that the lease lives, `None` if it has ended.
+    /// The seconds that it promises: 0 if it only says that the lease lives, `None` if it has
+    /// ended.
     ttl: Option<u64>,
 }
 
@@ -116,7 +117,8 @@ impl Client {
         self.endpoints[self.rng.next_u32() as usize % self.endpoints.len()].clone()
     }
 
-    /// Gets a lease, renews it for a while, and asks for it until two answers say that it has ended.
+    /// Gets a lease, renews it for a while, and asks for it until two answers say that it has
+    /// ended.
     async fn follow_lease(&mut self, ttl: i64) -> Option<Vec<Answer>> {
         // Half of the leases are renewed at one node only, so that no other covers up its mistake.
         let (home, id) = (self.endpoint(), self.rng.next_u64() as i64);

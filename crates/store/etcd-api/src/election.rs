@@ -87,8 +87,8 @@ impl<R: Replica> ApiServer<R> {
         found.map_err(|error| as_unknown(grpc_errors::auth_error(error)))
     }
 
-    /// Sends the present leader of an election, and then each one that a revision makes. Fails if the
-    /// caller loses its rights, or reads so slowly that a compaction overtakes it.
+    /// Sends the present leader of an election, and then each one that a revision makes. Fails if
+    /// the caller loses its rights, or reads so slowly that a compaction overtakes it.
     fn tell_leaders(
         self,
         caller: Caller,

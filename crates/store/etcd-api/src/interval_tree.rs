@@ -1,5 +1,6 @@
 //! A set of key ranges that finds those which contain a key: a treap (Seidel, Aragon 1996) whose
-//! nodes know the last end below them (Cormen et al., Introduction to Algorithms, "Interval trees").
+//! nodes know the last end below them (Cormen et al., Introduction to Algorithms, "Interval
+//! trees").
 
 use std::hash::{BuildHasher, Hash, RandomState};
 use std::sync::Arc;
@@ -88,8 +89,8 @@ impl<T: Copy + Ord + Hash> IntervalTree<T> {
         self.root = join(left, right);
     }
 
-    /// Visits the id of each range that contains one of `keys`, which are sorted, with those of them
-    /// that it contains.
+    /// Visits the id of each range that contains one of `keys`, which are sorted, with those of
+    /// them that it contains.
     pub(crate) fn containing<V>(
         &self,
         keys: &[(&[u8], V)],

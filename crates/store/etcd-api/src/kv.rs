@@ -49,8 +49,8 @@ impl<R: Replica> ApiServer<R> {
         Ok((result, header.map(|header| pb::ResponseHeader { raft_term: term, ..header })))
     }
 
-    /// Replicates a long command when it is its turn. It keeps its place in the log's backlog even if
-    /// its client gives up.
+    /// Replicates a long command when it is its turn. It keeps its place in the log's backlog even
+    /// if its client gives up.
     async fn propose_long(&self, command: Vec<u8>) -> Result<ProposalOutcome, Unavailable> {
         let (replica, permit) =
             (self.replica.clone(), self.long_writes.clone().acquire_owned().await);

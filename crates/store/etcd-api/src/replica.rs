@@ -17,8 +17,8 @@ pub trait Replica: Send + Sync + 'static {
     /// Runs `read` on a consistent view of the local store, without blocking writers.
     fn read<T>(&self, read: impl FnOnce(&Store) -> T) -> T;
 
-    /// Returns the store as it was before a compaction of the last seconds, if that has the changes of
-    /// `revision`.
+    /// Returns the store as it was before a compaction of the last seconds, if that has the changes
+    /// of `revision`.
     fn before_compaction(&self, _revision: i64) -> Option<Arc<Store>> {
         None
     }

@@ -195,8 +195,8 @@ impl State {
         Some(read.next <= replica.read(Store::revision))
     }
 
-    /// Goes on after a snapshot that lacks the changes after `through`. A key may have come and gone
-    /// in them, so only one that exists can show that it is unchanged.
+    /// Goes on after a snapshot that lacks the changes after `through`. A key may have come and
+    /// gone in them, so only one that exists can show that it is unchanged.
     fn skip_gap(&mut self, through: i64, store: &Store) {
         let is_unchanged = |key_range: &KeyRange| {
             let range = Range {

@@ -79,7 +79,8 @@ impl Store {
     }
 
     /// Returns a decoder of the last durable checkpoint of this store's file of values, to which
-    /// nothing may have been written since it was opened. The decoder reads and verifies all values.
+    /// nothing may have been written since it was opened. The decoder reads and verifies all
+    /// values.
     pub fn checkpoint_decoder(&self) -> SnapshotDecoder {
         let mut decoder = self.snapshot_decoder();
         decoder.file = decoder.store.changes.file.take();

@@ -181,18 +181,24 @@ fn read_backup(args: &RestoreArgs, into: &mut InitialStore) -> Result<String, Co
 
 /// Loads the folder of a process. Returns what it may lack, in sentences.
 fn read_folder(folder: &DataFolder, into: &mut InitialStore) -> Result<String, CommandError> {
-    let FolderReport { process, is_gateway, committed } =
+    let FolderReport { process, is_gateway, committed, is_rolled_back } =
         folder.read(into).map_err(|it| to_failure(&it))?;
     let mut text = format!("It has every acknowledged write through revision {committed}.\n");
     if into.store.revision() > committed {
         text += &format!(
-            "It also has the later writes in the log of {process}, which may never have been committed.\n"
+            "It also has the later writes in the log of {process}, which may never have \
+             been committed.\n"
         );
     }
     text += &match is_gateway {
+        _ if is_rolled_back => format!(
+            "It may lack any later write: the log of {process} has lost its end, or is an \
+             older copy."
+        ),
         true => "It may lack later writes that other gateways have acknowledged.".into(),
         false => format!(
-            "It may lack later acknowledged writes: those that a quorum has stored without {process}."
+            "It may lack later acknowledged writes: those that a quorum has stored without \
+             {process}."
         ),
     };
     if folder.is_signed() {
@@ -230,9 +236,16 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
         return Err(CommandError::usage(format!("{folder} is not empty: name another folder")));
     }
     let parent = parent_dir(&args.data);
+    if let (Ok(new), Ok(old)) = (std::path::absolute(parent), std::path::absolute(&args.file))
+        && new.starts_with(old)
+    {
+        return Err(CommandError::usage(format!("{folder} is inside what is read: name another")));
+    }
     create_dir_all(parent).map_err(system_error)?;
-    let new =
-        tempfile::Builder::new().prefix(".restore-").tempdir_in(parent).map_err(system_error)?;
+    let new = tempfile::Builder::new()
+        .prefix("unfinished-restore-")
+        .tempdir_in(parent)
+        .map_err(system_error)?;
     let mut initial = InitialStore::new(new.path()).map_err(system_error)?;
     let mut caveat = match &source {
         Some(source) => read_folder(source, &mut initial)?,

@@ -27,8 +27,8 @@ pub(crate) struct UpArgs {
     /// With simplex (experimental), let a member lie: p2, or p2=silent
     ///
     /// It can be worst (the default: all of the others but twins), silent, equivocate,
-    /// conflicting-votes, censor, replay, forge, false-snapshots, false-answers, random, flip, flood
-    /// or twins.
+    /// conflicting-votes, censor, replay, forge, false-snapshots, false-answers, random, flip,
+    /// flood or twins.
     #[arg(long, value_name = "P[=HOW]", value_parser = parse_traitor, value_delimiter = ',')]
     pub(super) traitor: Vec<NamedTraitor>,
     /// With simplex, the number of gateways [default: 1]

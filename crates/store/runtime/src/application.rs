@@ -144,15 +144,15 @@ pub trait Application<P: Protocol>: 'static {
 
 /// Rebuilds an application's state while its log is read. `()` reads the log alone.
 pub trait Recovery<P: Protocol> {
-    /// Loads the next chunk of the stored snapshot. The last one comes with the stable state of that
-    /// time, and is the only one and empty if there is no snapshot.
+    /// Loads the next chunk of the stored snapshot. The last one comes with the stable state of
+    /// that time, and is the only one and empty if there is no snapshot.
     ///
     /// # Errors
     /// What is damaged.
     fn restore(&mut self, chunk: &[u8], stable: Option<&P::Stable>) -> Result<(), String>;
 
-    /// Applies what `stable` shows to be committed, and may compact it. It is called after every few
-    /// megabytes of records, and after the last.
+    /// Applies what `stable` shows to be committed, and may compact it. It is called after every
+    /// few megabytes of records, and after the last.
     fn replay(&mut self, me: Process, config: &P::Config, stable: &mut P::Stable);
 }
 

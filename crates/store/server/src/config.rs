@@ -8,7 +8,7 @@ use bytesize::ByteSize;
 use quorate_kernel::Group;
 use quorate_transport::certs::client_api::ServerTlsFiles;
 use quorate_wal::durable_files::write_file;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::certs::security;
 use crate::keys;
@@ -40,7 +40,7 @@ pub struct Config {
     pub election: String,
     /// Maximum size of all keys and values, including the revision history, as in 500MiB. Defaults
     /// to 2GiB; at most 8GiB.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "exact_size")]
     pub quota: Option<ByteSize>,
     /// The directory of peer certificates from `quorate certs`. May be omitted for a group on one
     /// machine.
@@ -59,7 +59,8 @@ pub struct Config {
     /// outside the log, to test corruption detection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub corrupt_state: Option<PathBuf>,
-    /// For tests of old age: the counters of a new group and of each process start here, below 2^62.
+    /// For tests of old age: the counters of a new group and of each process start here, below
+    /// 2^62.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub age: Option<u64>,
     /// Parameters of the protocol, as for `--set`.
@@ -133,6 +134,14 @@ fn heartbeat() -> String {
 
 fn election() -> String {
     "1s".into()
+}
+
+/// Writes a size with a unit if that loses nothing, and otherwise in bytes.
+fn exact_size<S: Serializer>(size: &Option<ByteSize>, to: S) -> Result<S::Ok, S::Error> {
+    match size {
+        Some(size) if size.to_string().parse() != Ok(*size) => to.serialize_u64(size.0),
+        _ => size.serialize(to),
+    }
 }
 
 impl Config {

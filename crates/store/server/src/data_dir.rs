@@ -45,7 +45,7 @@ pub(crate) fn log_dir(settings: &Settings) -> PathBuf {
 
 /// Returns the file that records the log's batch count. It lies next to the data directory, so that
 /// it survives if that is emptied, replaced or not mounted.
-fn high_water_file(data: &Path) -> Option<PathBuf> {
+pub(crate) fn high_water_file(data: &Path) -> Option<PathBuf> {
     let name = data.file_name()?.to_string_lossy();
     Some(data.with_file_name(format!("{name}.batches")))
 }

@@ -15,7 +15,7 @@ use quorate_wal::LockedDirectory;
 use tempfile::{NamedTempFile, TempPath};
 
 use crate::config::MEMBER_SLOTS_MAX;
-use crate::data_dir::{LOG_DIR, is_log_dir};
+use crate::data_dir::{LOG_DIR, high_water_file, is_log_dir};
 use crate::keys::{PUBLIC_KEYS_FILE, read_public_keys};
 use crate::kv::{KvSetup, KvStateMachine};
 use crate::replication::{ElectionTiming, LogCommand, LogProtocol, SigningKeys};
@@ -35,6 +35,8 @@ pub struct InitialStore {
 #[derive(Debug)]
 pub struct DataFolder {
     log: PathBuf,
+    /// The number of batches that the log is known to have had.
+    high_water_mark: Option<u64>,
     keys: Option<Arc<SigningKeys>>,
 }
 
@@ -47,6 +49,8 @@ pub struct FolderReport {
     pub is_gateway: bool,
     /// The last revision that it knew to be committed. The store also has the rest of its log.
     pub committed: i64,
+    /// True if the file beside the folder shows that the log was once longer.
+    pub is_rolled_back: bool,
 }
 
 impl InitialStore {
@@ -71,7 +75,13 @@ impl DataFolder {
             return Ok(None);
         }
         let public = public.exists().then(|| read_public_keys(&public)).transpose()?;
-        Ok(Some(Self { log, keys: public.map(|it| SigningKeys::without_secret(it).into()) }))
+        let mark = high_water_file(path).and_then(|file| fs::read_to_string(file).ok());
+        let high_water_mark = mark.and_then(|text| text.trim().parse().ok());
+        Ok(Some(Self {
+            log,
+            high_water_mark,
+            keys: public.map(|it| SigningKeys::without_secret(it).into()),
+        }))
     }
 
     /// Returns true if the folder is of a group on Simplex.
@@ -122,7 +132,8 @@ impl DataFolder {
         }
         into.store = Store::clone(&shared.store());
         let is_gateway = self.keys.as_ref().is_some_and(|keys| !keys.public.is_member(process));
-        Ok(FolderReport { process, is_gateway, committed })
+        let is_rolled_back = self.high_water_mark > Some(read.logs().own().batches);
+        Ok(FolderReport { process, is_gateway, committed, is_rolled_back })
     }
 }
 

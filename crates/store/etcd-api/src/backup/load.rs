@@ -81,6 +81,8 @@ fn read(from: impl Read + Seek, bytes: u64, like: &Store) -> Result<Store, Error
     let revision = |row: &[u8]| read_revision(row).map(|(at, _)| at.main);
     BoltReader::open(from, bytes)?.for_each_entry(|bucket, key, value| {
         let accepted = match (bucket, key) {
+            // A restore has raised the revision to here, and has compacted up to it.
+            (KEY, _) if value.is_empty() => Some(()),
             (KEY, _) => read_change(key, value).and_then(|change| builder.change(change)),
             (LEASE, _) => {
                 let lease = LeaseRow::decode(value).ok();

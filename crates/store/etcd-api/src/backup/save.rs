@@ -3,11 +3,11 @@
 use std::fs::File;
 use std::io::{self, BufWriter};
 
-use quorate_mvcc::Store;
+use quorate_mvcc::{Revision, Store};
 
 use crate::backup::auth_buckets::user_tables;
 use crate::backup::bolt::BoltWriter;
-use crate::backup::bucket_rows::{KEY, change_row, tables};
+use crate::backup::bucket_rows::{KEY, change_row, revision_row, tables};
 
 /// Writes `store` to an empty file as a bbolt database, without the trailing hash.
 ///
@@ -15,11 +15,16 @@ use crate::backup::bucket_rows::{KEY, change_row, tables};
 /// Fails if the file cannot be written.
 pub fn save(to: &File, store: &Store) -> io::Result<()> {
     let mut file = BoltWriter::new(BufWriter::new(to))?;
-    let mut keys = file.bucket();
+    let (mut keys, mut last) = (file.bucket(), 1);
     store.for_each_change(|change| {
+        last = change.at.main;
         let (key, value) = change_row(&change);
         keys.put(key, value)
     })?;
+    // etcd's tools take the revision from the last row, and mark a raised one by an empty row.
+    if last < store.revision() {
+        keys.put(revision_row(Revision { main: store.revision(), sub: 0 }), Vec::new())?;
+    }
     keys.finish(KEY)?;
     for (name, rows) in tables(store).into_iter().chain(user_tables(store.users())) {
         let mut table = file.bucket();

@@ -270,8 +270,8 @@ impl SegmentReference {
         if slots.is_empty() { from.invalid() } else { Ok(Self { offset, length, digest, slots }) }
     }
 
-    /// Reads the segment, or returns `None` if the file is damaged. `count` gets each change that is
-    /// retained, and returns the cumulative garbage, which is `garbage` before the first.
+    /// Reads the segment, or returns `None` if the file is damaged. `count` gets each change that
+    /// is retained, and returns the cumulative garbage, which is `garbage` before the first.
     pub(super) fn load(
         &self,
         file: &Arc<ExtentAllocator>,

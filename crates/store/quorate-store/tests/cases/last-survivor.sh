@@ -10,4 +10,7 @@ at 0 get treasure --consistency s | grep -x gold || exit
 quorate-store backup --from 127.0.0.1:$port b.db | grep '1 key' || exit
 quorate-store restore g/p0 --data new 2>&1 | grep 'end it first' || exit
 stop
-quorate-store restore g/p0 --data new | grep '1 key'
+quorate-store restore g/p0 --data new --quota 1075MiB | grep '1 key' && grep -x 'quota = 1127219200' new/p0.toml || exit
+# The disk has lost the end of the log.
+echo 1000 >g/p0.batches
+quorate-store restore g/p0 --data short | grep 'has lost its end'

@@ -78,7 +78,7 @@ fn last_survivor() {
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "needs etcdctl, etcdutl"]
 fn restore_twice() {
     case("restore-twice");
 }

@@ -57,7 +57,8 @@ impl PeerMessage {
 pub struct ByzantineFaults {
     keys: Arc<SigningKeys>,
     transfer: StateTransfer,
-    /// The encoded offer of the snapshot that is due or the latest. All correct members have the same.
+    /// The encoded offer of the snapshot that is due or the latest. All correct members have the
+    /// same.
     offer: LogCommand,
     /// True if a snapshot became due before the store had reached the one before it.
     is_behind: bool,

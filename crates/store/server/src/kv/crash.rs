@@ -62,8 +62,8 @@ pub struct CrashFaults {
     /// The last term in which this member was elected, and the term of its lease timers.
     elected_term: u64,
     timers_term: u64,
-    /// The number of the last lease query. It starts at random in each incarnation, so a late answer
-    /// to an earlier one matches no query.
+    /// The number of the last lease query. It starts at random in each incarnation, so a late
+    /// answer to an earlier one matches no query.
     last_query: u64,
     unsent_queries: Vec<(u64, LeaseId, bool)>,
     forwarded_queries: BTreeMap<u64, Sender<Option<LeaseTtl>>>,
@@ -253,8 +253,8 @@ impl FaultModel<Raft<LogCommand>> for CrashFaults {
 mod tests {
     use super::*;
 
-    /// A follower queries a lease, restarts, and queries another. The late answer to the first query
-    /// must not reach the second client.
+    /// A follower queries a lease, restarts, and queries another. The late answer to the first
+    /// query must not reach the second client.
     #[test]
     fn an_answer_does_not_cross_a_restart() {
         let (before, now, leader) = (5 << 32, 9 << 32, Process(0));

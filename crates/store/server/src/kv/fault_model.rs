@@ -14,7 +14,8 @@ use super::member::Member;
 use super::pending_requests::BarrierWaiter;
 use crate::replication::LogCommand;
 
-/// All that the state machine does in one way if members only crash, and in another if they may lie.
+/// All that the state machine does in one way if members only crash, and in another if they may
+/// lie.
 pub trait FaultModel<P: Protocol>: Debug + 'static {
     /// True if a snapshot travels with the protocol's message, and one sender is believed.
     const TRUSTS_SNAPSHOTS: bool;
@@ -49,8 +50,8 @@ pub trait FaultModel<P: Protocol>: Debug + 'static {
     /// Sees an output of `term` when all before it is applied.
     fn on_apply(&mut self, _member: &mut Member, _output: &LogOutput<LogCommand>, _term: u64) {}
 
-    /// Returns the command for which the entry of the next slot stands. `None` changes no key, and an
-    /// error is the answer to its client.
+    /// Returns the command for which the entry of the next slot stands. `None` changes no key, and
+    /// an error is the answer to its client.
     fn admit(
         &self,
         member: &mut Member,

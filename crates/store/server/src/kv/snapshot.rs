@@ -128,7 +128,8 @@ pub(super) struct Snapshots {
 }
 
 impl<L: LogProtocol> KvStateMachine<L> {
-    /// Takes the snapshot for `stable` as soon as the store has applied exactly the compacted slots.
+    /// Takes the snapshot for `stable` as soon as the store has applied exactly the compacted
+    /// slots.
     pub(super) fn await_snapshot(&mut self, stable: &L::Stable) {
         let missed = self.snapshots.due.replace(L::compacted(stable));
         self.snapshots.taken = None;

@@ -139,8 +139,8 @@ pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
     /// Returns whether `record` compacts the log.
     fn compacts_log(record: &RecordOf<Self>) -> bool;
 
-    /// Returns the stable state of a log that starts from a snapshot, with its counters at `age`. All
-    /// `n` processes of a new group have it, so none ever needs earlier entries.
+    /// Returns the stable state of a log that starts from a snapshot, with its counters at `age`.
+    /// All `n` processes of a new group have it, so none ever needs earlier entries.
     fn bootstrap(n: u16, age: u64) -> Self::Stable;
 
     /// Returns the configuration in which the volatile counters start at `age`, for tests.

@@ -35,8 +35,8 @@ const READS: Parameter = Parameter {
 const RECORDS: Parameter = Parameter {
     key: "records",
     values: &["paper", "store"],
-    text: "what is written to the disk. store: also the commit index, a while after it rises; and an \
-        entry refers to the process's own commands in place of repeating them",
+    text: "what is written to the disk. store: also the commit index, a while after it rises; and \
+        an entry refers to the process's own commands in place of repeating them",
 };
 
 const TRANSFER: Parameter = Parameter {
