@@ -32,6 +32,7 @@ pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
 /// # Errors
 /// If the question is invalid.
 pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
+    Budget::begin();
     let answer = || {
         let (asked, note) = with_example(Experiment::new(catalogue, question)?)?;
         let mut evidence = gather(&asked)?;

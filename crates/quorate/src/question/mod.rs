@@ -10,6 +10,7 @@ mod values;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use quorate_kernel::{Faults, Group, Links, Process, Timing};
@@ -405,6 +406,13 @@ impl Question {
     }
 }
 
+/// The resident bytes of this process when the latest question was asked.
+static MEMORY_BEFORE: AtomicU64 = AtomicU64::new(0);
+
+fn resident_bytes() -> u64 {
+    memory_stats::memory_stats().map_or(0, |it| it.physical_mem as u64)
+}
+
 impl Budget {
     /// Returns the number of threads to use. WebAssembly has only one.
     pub fn threads(&self) -> usize {
@@ -417,9 +425,16 @@ impl Budget {
         self.memory.map_or(4 << 30, |bytes| bytes.0)
     }
 
-    /// Returns true if this process has more memory than that.
+    /// Returns true if this process has more memory than that. The default does not count what it
+    /// had before the question, as a notebook may.
     pub(crate) fn is_memory_full(&self) -> bool {
-        memory_stats::memory_stats().is_some_and(|it| it.physical_mem as u64 > self.memory_bytes())
+        let before = if self.memory.is_none() { MEMORY_BEFORE.load(Relaxed) } else { 0 };
+        resident_bytes().saturating_sub(before) > self.memory_bytes()
+    }
+
+    /// Notes the memory that this process has before a question.
+    pub(crate) fn begin() {
+        MEMORY_BEFORE.store(resident_bytes(), Relaxed);
     }
 
     /// Returns true if work that has taken `time` has no time or no memory left.
