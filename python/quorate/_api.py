@@ -63,6 +63,12 @@ class Group:
         object.__setattr__(process, "_quorate", step)
         return process
 
+    def blank(self, step: Step) -> Any:
+        """Returns an instance that has not started, and has only what `__init__` gives it."""
+        process = self.process({}, step)
+        process.__init__()
+        return process
+
     def note_sent(self, message: _core.Frozen) -> None:
         if len(self._sent) < SENT_MAX:
             self._sent.add(message)
@@ -332,7 +338,7 @@ class Rounds(Base):
     - `rounds(self)` returns the number of rounds.
     - `start(self, value)` sets the attributes. `value` is `None` at a lieutenant.
     - `send(self, round)` returns the message for all processes, or `None` for silence. With the
-      signature `send(self, round, to)` it is called for each receiver. It changes no attribute.
+      signature `send(self, round, to)` it is called for each receiver.
     - `receive(self, round, inbox)` changes attributes, and may call `self.decide`.
 
     Rounds count from 1. A traitor sends every value of the return type of `send`, or nothing. An
@@ -407,9 +413,12 @@ class Protocol(Base):
 
     def choose(self, options: Iterable[T]) -> T:
         """Returns one of the options at random. A search tries them all."""
-        step, listed = self._quorate, list(options)
+        step = self._quorate
         if isinstance(options, set | frozenset):
-            listed.sort(key=lambda option: step.freeze("option", option))
+            options = sorted(
+                set(options), key=lambda it: step.freeze("option", it).with_plain_ints()
+            )
+        listed = list(options)
         if not listed:
             raise ValueError("there is no option to choose")
         return listed[step.draw(len(listed), None)]

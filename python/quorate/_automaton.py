@@ -15,6 +15,7 @@ from ._counts import Count, Oracle
 from ._declaration import Declaration
 from ._driver import Driver
 from ._errors import ProtocolError
+from ._objects import Record, attributes_of
 from ._threshold import alphabet
 from ._values import Value
 
@@ -44,8 +45,9 @@ class _Reader:
         self.driver = Driver(subject, 2, 0, len(values), None, self.oracle)
         self.states: dict[_core.Frozen, int] = {}
         self.paths = 0
-        blank = self.driver.process({}, Step(self.driver, "messages", 0, ()))
         with subject.refusing_exceptions("messages"):
+            step = Step(self.driver, "messages", 0, ())
+            blank = self.constant("__init__", lambda: self.driver.blank(step))
             steps = range(subject.cls.phase_rounds)
             self.messages = self.constant("messages", lambda: [alphabet(blank, it) for it in steps])
         if max(map(len, self.messages)) > MESSAGES_MAX:
@@ -88,9 +90,9 @@ class _Reader:
         )
         if error:
             raise ProtocolError(f"on some path {name} raises {error}")
-        before, attributes = codec.thaw(state), codec.thaw(after)
+        before, attributes = codec.thaw(state), attributes_of(codec, after)
         # As in the engines, an attribute that held a value still does.
-        for key, now in attributes.items():
+        for key, now in codec.thaw(after).items():
             is_value = type(now) is int and 0 <= now < len(self.values)
             if is_value and isinstance(before.get(key), Value):
                 attributes[key] = Value(now)
@@ -125,7 +127,7 @@ class _Reader:
         return ", ".join(field(*it) for it in self.subject.codec.thaw(state).items())
 
     def read(self) -> dict[str, Any]:
-        cls, empty = self.subject.cls, self.subject.codec.freeze({})
+        cls, empty = self.subject.cls, self.subject.codec.freeze(Record())
 
         def start(value: int) -> Any:
             return self.constant("start", lambda: self.call("start", -1, empty, (Value(value),))[0])

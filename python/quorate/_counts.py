@@ -11,6 +11,8 @@ from collections.abc import Iterable
 from fractions import Fraction
 from typing import Any, NoReturn
 
+from ._errors import ProtocolError, caller
+
 #: An unknown of `automaton.rs`: its position in that enum, its name, and its index.
 Unknown = tuple[int, str, int]
 N, F, PHASE, IS_KING = (0, "n", 0), (1, "f", 0), (2, "phase", 0), (3, "is-king", 0)
@@ -65,15 +67,19 @@ def _constant(number: Any) -> int | Fraction:
     if isinstance(number, int | Fraction):
         return number
     if isinstance(number, float):
-        return Fraction(str(number))
+        # A float that was rounded has about 53 significant bits, and one such as 0.75 has few.
+        if math.isfinite(number) and Fraction(number).denominator <= COEFFICIENT_MAX:
+            return Fraction(number)
+        message = f"The float {number} is inexact, so Python would round this threshold."
+        raise ProtocolError(f"{message} Divide last: write n / 3, not n * (1 / 3).", caller())
     raise TypeError("a count can be multiplied and divided only by a number, not by a count")
 
 
 class Count:
     """A number that depends on the size of the group, such as n, f or a number of votes.
 
-    It has `+`, `-`, comparisons, and `*`, `/` and `//` by a number. All are exact: `0.7 * n` is
-    seven tenths of n. It cannot become an `int`, an index, a text or part of the state.
+    It has `+`, `-`, comparisons, and `*`, `/` and `//` by a number. All are exact, so a float
+    such as 0.7 is refused. It cannot become an `int`, an index, a text or part of the state.
     """
 
     __slots__ = ("__constant", "__oracle", "__terms")
@@ -100,7 +106,7 @@ class Count:
         numbers: list[int | Fraction] = [self.__constant, *self.__terms.values()]
         scale = math.lcm(*(Fraction(it).denominator for it in numbers))
         if any(abs(int(it * scale)) > COEFFICIENT_MAX for it in numbers):
-            (self.__oracle or Oracle()).fail("a factor exceeds 2^31: write n / 3, not n * (1 / 3)")
+            (self.__oracle or Oracle()).fail("a factor exceeds 2^31")
         terms = [
             [name if kind < 4 else {name: index}, int(coefficient * scale)]
             for (kind, name, index), coefficient in sorted(self.__terms.items())

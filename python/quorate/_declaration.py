@@ -12,7 +12,8 @@ from typing import Any
 from ._api import Base, Durable, Protocol, Rounds
 from ._errors import Cancelled, Error, Place, ProtocolError, QuestionError
 from ._inspection import Inspection
-from ._objects import Unfreezable, new_codec
+from ._objects import Record, Unfreezable, new_codec
+from ._order import Orders
 from ._problems import ALIASES, PROBLEMS, default_promises
 from ._threshold import ThresholdRounds, check_class
 
@@ -51,6 +52,7 @@ class Declaration:
             check_class(cls, self.problem)
         self.inspection = Inspection(cls)
         self.codec = new_codec(thing for thing, _ in self.inspection.shared.values())
+        self.orders = Orders(self.codec, self.inspection.needs_exact_types)
         self.is_signed = not self.inspection.attributes.keys().isdisjoint(("sign", "countersign"))
         self.has_own_lies = callable(getattr(cls, "lies", None))
         self.sends_to_each = self.in_rounds and _takes(cls.send, 3)
@@ -99,13 +101,16 @@ class Declaration:
         cls = self.cls
         for base in cls.__mro__:
             own = set() if base in (Base, Rounds, Protocol, object) else vars(base).keys()
-            for name in own & {"__init__", "__new__", "__post_init__"}:
-                message = f"{name} is never called. Set the attributes in start()."
-                raise ProtocolError(message, self.head(name))
+            if "__new__" in own:
+                message = "__new__ is never called. Set the attributes in __init__() or start()."
+                raise ProtocolError(message, self.head("__new__"))
             if "__slots__" in own and vars(base)["__slots__"]:
                 raise ProtocolError(
                     f"Attributes in {base.__name__}.__slots__ would be lost. Remove it."
                 )
+        if not _takes(cls.__init__, 1):
+            message = "__init__ gets no arguments. It can read self.me, self.n and self.f."
+            raise ProtocolError(message, self.head("__init__"))
         optional = {"on_timer"} | ({"on_input"} if self.problem == "unspecified" else set())
         optional |= set() if PROBLEMS[self.problem].has_inputs else {"on_input"}
         for name, parameters in (_ROUNDS if self.in_rounds else _PROTOCOL).items():
@@ -130,7 +135,7 @@ class Declaration:
             )
         self.durable_names = list(first)
         try:
-            self.durable = self.codec.freeze(first)
+            self.durable = self.codec.freeze(Record(first))
         except Unfreezable as error:
             raise ProtocolError(f"A durable attribute holds {error.what}. {error.advice}") from None
 

@@ -11,8 +11,8 @@ from typing import Any
 from . import _core
 from ._api import Step
 from ._errors import Place, ProtocolError
-from ._handlers import Call, Handlers, Result
-from ._objects import Unfreezable, descendants, parts
+from ._handlers import Call, Handlers
+from ._objects import Record, Unfreezable
 
 
 def _executed_lines(
@@ -70,7 +70,7 @@ def unfreezable_state(
     if not isinstance(error, Unfreezable):
         message = f"self.{name} is nested ever more deeply. Bound it, or keep it flat."
     else:
-        verb = "holds" if list(parts(attributes[name])) else "is"
+        verb = "holds" if len(handlers.codec.walk(attributes[name])) > 1 else "is"
         message = f"self.{name} {verb} {error.what}, which a state cannot hold. {error.advice}"
     return ProtocolError(message, _last_mention(handlers, lines, [name]))
 
@@ -80,7 +80,9 @@ def _aliased(handlers: Handlers, attributes: dict[str, Any], thing: Any) -> str:
         return f"self.{name}" if attributes[name] is thing else f"a part of self.{name}"
 
     names = [
-        name for name, it in attributes.items() if any(part is thing for part in descendants(it))
+        name
+        for name, it in attributes.items()
+        if any(part is thing for part in handlers.codec.walk(it))
     ]
     kind, shared = type(thing).__name__, handlers.subject.inspection.shared.get(id(thing))
     if not names:
@@ -94,20 +96,12 @@ def _aliased(handlers: Handlers, attributes: dict[str, Any], thing: Any) -> str:
     return text if text.startswith("self") else f"A{text[1:]}"
 
 
-def changed_by_send(handlers: Handlers, call: Call, attributes: dict[str, Any]) -> ProtocolError:
-    before, freeze = handlers.codec.thaw(call.state), handlers.codec.freeze
-    changed = (
-        name
-        for name in {**before, **attributes}
-        if freeze((name in before, before.get(name)))
-        != freeze((name in attributes, attributes.get(name)))
-    )
-    lines = _executed_lines(
-        handlers, call, lambda now: bool(_error_of(handlers, now)) or freeze(now) != call.state
-    )
-    return ProtocolError(
-        f"send changed self.{next(changed)}. Change the state in receive.", lines[-1]
-    )
+def changed_by_send(handlers: Handlers, call: Call) -> ProtocolError:
+    def is_changed(now: dict[str, Any]) -> bool:
+        return bool(_error_of(handlers, now)) or handlers.codec.freeze(Record(now)) != call.state
+
+    message = "In ThresholdRounds, send cannot change the state. Change it in receive."
+    return ProtocolError(message, _executed_lines(handlers, call, is_changed)[-1])
 
 
 def changed_others(handlers: Handlers, call: Call) -> ProtocolError:
@@ -122,71 +116,3 @@ def nondeterministic(handlers: Handlers, call: Call) -> ProtocolError:
         "those, and self.choose for chance.",
         handlers.subject.head(call.handler),
     )
-
-
-def _normalised(handlers: Handlers, result: Result) -> Result:
-    """Sorts the effects whose order no run can observe. The sort is stable."""
-    state, effects, draws, exception = result
-    listed, freeze = handlers.codec.thaw(effects), handlers.codec.freeze
-    is_fifo = handlers.subject.is_fifo
-    has_broadcast = any(effect[0] == "broadcast" for effect in listed)
-
-    def key(effect: tuple[Any, ...]) -> _core.Frozen:
-        if effect[0] == "output":
-            return freeze(("output",))
-        if effect[0] in ("set_timer", "cancel_timer"):
-            return freeze(("timer", effect[1]))
-        if is_fifo:
-            return freeze(("send", None if has_broadcast else effect[1]))
-        return freeze(effect)
-
-    return state, freeze(tuple(sorted(listed, key=key))), draws, exception
-
-
-def _agree(one: Result, other: Result) -> bool:
-    if one[3] and other[3]:
-        return one[2] == other[2]
-    is_equal = one[0].equals_as_ints(other[0]) and one[1].equals_as_ints(other[1])
-    return is_equal and one[2:] == other[2:]
-
-
-def reconcile(
-    handlers: Handlers,
-    run: Callable[[Call, dict[str, Any], Any], tuple[Result, int]],
-    call: Call,
-    first: Result,
-    others: dict[int, Result],
-) -> Result:
-    """Returns the result of a step whose runs in other orders differ harmlessly, or refuses it."""
-    handlers.subject.inspection.check_shared(call.handler)
-    thaw, result = handlers.codec.thaw, _normalised(handlers, first)
-
-    def differs(other: Result) -> bool:
-        return not _agree(result, _normalised(handlers, other))
-
-    order = next((order for order, other in others.items() if differs(other)), 0)
-    if not order:
-        return result
-
-    def differs_with(name: str | None = None, order_of_arguments: int = 0) -> bool:
-        attributes = thaw(call.state)
-        if name:
-            attributes[name] = thaw(call.state, order)[name]
-        return differs(run(call, attributes, thaw(call.arguments, order_of_arguments))[0])
-
-    has_order = _has_order(thaw(call.state), thaw(call.arguments))
-    if not has_order or any(differs_with() for _ in range(20)):
-        raise nondeterministic(handlers, call)
-    names = list(filter(differs_with, thaw(call.state)))
-    culprit = f"self.{names[0]}" if names else "a set or dict"
-    if not names and differs_with(order_of_arguments=order):
-        culprit += " in the message"
-    message = f"The result depends on the order of {culprit}. Use sorted(), min() or max()."
-    raise ProtocolError(
-        message, _last_mention(handlers, _executed_lines(handlers, call), names[:1])
-    )
-
-
-def _has_order(attributes: dict[str, Any], arguments: Any) -> bool:
-    things = descendants((*attributes.values(), arguments))
-    return any(isinstance(thing, set | frozenset | dict) for thing in things)

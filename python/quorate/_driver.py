@@ -1,11 +1,8 @@
-"""Runs one step of a Python class: thaws the state, calls the handler, and freezes the result.
-
-Each step is run again with its sets and dictionaries in other orders. If the results
-differ, `_diagnosis.py` finds out why.
-"""
+"""Runs one step of a Python class: thaws the state, calls the handler, and freezes the result."""
 
 from __future__ import annotations
 
+import functools
 import inspect
 import os
 import re
@@ -19,7 +16,8 @@ from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError
 from ._handlers import Call, Handlers, Result
 from ._lies import MessageType
-from ._objects import Unfreezable, other_orders
+from ._objects import Record, Unfreezable
+from ._order import Trials
 
 #: The number of steps that are kept, to be run once more after the question.
 AUDITED_MAX = 200
@@ -48,7 +46,7 @@ class Driver(Handlers):
         counts = []
         for me in range(self.n):
             with self.subject.refusing_exceptions("rounds"):
-                counts.append(self.process({}, Step(self, "rounds", me, ())).rounds())
+                counts.append(self.blank(Step(self, "rounds", me, ())).rounds())
         count = counts[0]
         if type(count) is not int or not 0 < count < 65535 or counts.count(count) < self.n:
             message = (
@@ -59,31 +57,35 @@ class Driver(Handlers):
 
     def step(self, *arguments: Any) -> tuple[Any, ...]:
         """Returns the `Result` of a `Call`, and what the handler has read. The engines call it."""
-        call, thaw = Call(*arguments), self.codec.thaw
+        call = Call(*arguments)
         if call.handler == "lies":
             return self._lies(call)
-        result, reads = self.run(call, thaw(call.state), thaw(call.arguments))
-        self.subject.inspection.check_shared(call.handler)
-        longest = max(call.state.longest_dict(1), call.arguments.longest_dict(0))
-        differing = {}
-        for order in other_orders(longest):
-            other, more = self.run(call, thaw(call.state, order), thaw(call.arguments, order))
-            reads |= more
-            if other != result:
-                differing[order] = other
-        if differing:
-            result = _diagnosis.reconcile(self, self.run, call, result, differing)
-        else:
-            self._steps += 1
-            if len(self._audited) < AUDITED_MAX:
-                self._audited.append((call, result))
-            elif self._steps % 64 == 0:
-                self._audited[self._steps // 64 % AUDITED_MAX] = (call, result)
+        result, reads = self._in_every_order(call)
+        self._steps += 1
+        if len(self._audited) < AUDITED_MAX:
+            self._audited.append((call, result))
+        elif self._steps % 64 == 0:
+            self._audited[self._steps // 64 % AUDITED_MAX] = (call, result)
         return *result, reads
 
-    def run(self, call: Call, attributes: dict[str, Any], arguments: Any) -> tuple[Result, int]:
-        step = Step(self, call.handler, call.me, call.choices)
-        process, freeze = self.process(attributes, step), self.codec.freeze
+    def _in_every_order(self, call: Call) -> tuple[Result, int]:
+        subject, reads = self.subject, 0
+
+        def run(thawed: Any) -> Result:
+            nonlocal reads
+            step = Step(self, call.handler, call.me, call.choices)
+            result = self.run(call, self.process(thawed[0], step), thawed[1])
+            subject.inspection.check_shared(call.handler)
+            reads |= step.reads
+            return result
+
+        frozen = self.codec.freeze((call.state, call.arguments))
+        trials = Trials(subject.orders, run, frozen, self.join)
+        return trials.result(lambda: subject.head(call.handler)), reads
+
+    def run(self, call: Call, process: Any, arguments: Any, is_plain: bool = False) -> Result:
+        """Calls a handler once. A process that `is_plain` is never copied, and may have aliases."""
+        step, freeze = process._quorate, self.codec.freeze
         try:
             self.invoke(call, process, arguments)
         except (ProtocolError, Cancelled):
@@ -91,15 +93,19 @@ class Driver(Handlers):
         except BaseException as error:
             if step.refusal:
                 raise step.refusal from None
-            return (call.state, freeze(()), step.draws, self._describe(error)), step.reads
+            return call.state, freeze(()), step.draws, self._describe(error)
         if step.refusal:
             raise step.refusal
         try:
-            state = freeze(process.__dict__, True)
+            state = freeze(Record(process.__dict__), not is_plain)
         except (Unfreezable, _core.Aliased, _core.TooDeep) as error:
             raise _diagnosis.unfreezable_state(self, call, process.__dict__, error) from None
-        if call.handler == "send" and state != call.state:
-            raise _diagnosis.changed_by_send(self, call, process.__dict__)
+        if (
+            call.handler == "send"
+            and self.subject.only_counts
+            and call.state.join(state) != call.state
+        ):
+            raise _diagnosis.changed_by_send(self, call)
         if call.handler == "start" and self._last and not self.subject.in_rounds:
             self._check_first_round(process.__dict__.get("round"))
         for others in step.lists_of_others:
@@ -110,7 +116,7 @@ class Driver(Handlers):
             if name not in process.__dict__:
                 place = self.subject.inspection.attributes.get(name, [None])[0]
                 raise ProtocolError(f"self.{name} is durable, so it cannot be deleted.", place)
-        return (state, freeze(tuple(step.effects)), step.draws, None), step.reads
+        return state, freeze(tuple(step.effects)), step.draws, None
 
     def _check_first_round(self, round: Any) -> None:
         is_first = "round" not in self.subject.durable_names
@@ -134,7 +140,13 @@ class Driver(Handlers):
         return text
 
     def _lies(self, call: Call) -> tuple[Any, ...]:
-        to, traitors, received = self.codec.thaw(call.arguments)
+        lies = functools.partial(self._list_lies, call)
+        if self.subject.has_own_lies:
+            return self.subject.orders.call(lies, call.arguments, self.subject.head("lies"))
+        return lies(self.codec.thaw(call.arguments))
+
+    def _list_lies(self, call: Call, thawed: Any) -> tuple[Any, ...]:
+        to, traitors, received = thawed
         subject, step = self.subject, Step(self, "lies", call.me, ())
         if subject.has_own_lies:
             given = {"round": call.round, "to": to, "received": list(received or ())}
@@ -142,7 +154,7 @@ class Driver(Handlers):
                 lies = subject.cls.lies
                 names = list(inspect.signature(lies).parameters)[1:]
                 arguments = map(given.get, names if given.keys() >= {*names} else ("round", "to"))
-                messages = list(lies(self.process({}, step), *arguments))
+                messages = list(lies(self.blank(step), *arguments))
             step.reads = READS_ME
         else:
             with subject.refusing_exceptions("send" if subject.in_rounds else "on_message"):
@@ -156,7 +168,7 @@ class Driver(Handlers):
         if self._message_type is None:
             in_rounds = self.subject.in_rounds
             handler = getattr(self.subject.cls, "send" if in_rounds else "on_message")
-            self._message_type = MessageType(handler, self)
+            self._message_type = MessageType(handler, self, self.subject.is_graded)
         return self._message_type
 
     def audit(self, is_violated: bool) -> None:
@@ -166,8 +178,7 @@ class Driver(Handlers):
         of the lies must hold all that correct processes send.
         """
         for call, result in reversed(self._audited):
-            again, _ = self.run(call, self.codec.thaw(call.state), self.codec.thaw(call.arguments))
-            if again != result:
+            if self._in_every_order(call)[0] != result:
                 raise _diagnosis.nondeterministic(self, call)
         if self._message_type:
             for message in map(self.codec.thaw, sorted(self._sent)):

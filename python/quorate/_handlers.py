@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
@@ -9,6 +10,8 @@ from . import _core, _threshold
 from ._api import Group, Inbox
 from ._counts import Oracle
 from ._declaration import Declaration
+from ._objects import Record
+from ._order import Different
 
 
 class Call(NamedTuple):
@@ -52,9 +55,59 @@ class Handlers(Group):
         )
         self.subject = subject
 
+    def join(self, one: Result, other: Result, is_exact: bool) -> Result:
+        """Returns a result that stands for both, or raises `Different`.
+
+        Unless it `is_exact`, the two may differ in the order of lists in states and messages.
+        """
+        if one[2] != other[2] or bool(one[3]) != bool(other[3]):
+            raise Different
+        if one == other or one[3]:
+            return one
+        state = one[0].join(other[0])
+        effects = self._join_effects(one[1], other[1], is_exact or self.subject.is_fifo)
+        if state is None or is_exact and (state, effects) != one[:2]:
+            raise Different
+        return state, effects, one[2], None
+
+    def _join_effects(self, one: _core.Frozen, other: _core.Frozen, is_fifo: bool) -> _core.Frozen:
+        """Joins effects. Only those of one timer, one FIFO link, or the outputs have an order."""
+        thaw, freeze = self.codec.thaw, self.codec.freeze
+        has_broadcast = any(thaw(it.parts()[0]) == "broadcast" for it in one.parts())
+
+        def channel(effect: _core.Frozen) -> tuple[str, Any]:
+            name, operand = thaw(effect.parts()[0]), effect.with_plain_ints().parts()[1:2]
+            if name in ("send", "broadcast"):
+                return "link", None if has_broadcast or self.in_rounds else operand
+            return ("timer", operand) if name.endswith("_timer") else ("output", None)
+
+        def join(ours: _core.Frozen, theirs: _core.Frozen, is_sent: bool) -> _core.Frozen | None:
+            if not is_sent:
+                return ours if ours.join(theirs) == ours else None
+            parts = tuple(map(_core.Frozen.join, ours.parts(), theirs.parts()))
+            return freeze(parts) if all(parts) else None
+
+        unmatched, joined = collections.defaultdict(list), []
+        for effect in other.parts():
+            unmatched[freeze(channel(effect))].append(effect)
+        for effect in one.parts():
+            key = channel(effect)
+            is_sent, queue = key[0] == "link", unmatched[freeze(key)]
+            next_ones = queue if is_sent and not is_fifo else queue[:1]
+            joins = [join(effect, it, is_sent) for it in next_ones]
+            joined.append(effect if effect in joins else next(filter(None, joins), None))
+            if joined[-1] is None:
+                raise Different
+            del queue[joins.index(joined[-1])]
+        if any(unmatched.values()):
+            raise Different
+        return freeze(tuple(joined))
+
     def invoke(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> None:
         """Calls a handler. Its effects are recorded in its step."""
         step = process._quorate
+        if call.handler == "start":
+            process.__init__()
         # An attribute may have the name of a handler.
         handler = getattr(type(process), call.handler)
         if self.subject.only_counts and call.handler == "receive":
@@ -70,6 +123,6 @@ class Handlers(Group):
             sent = ((to, handler(process, call.round, to)) for to in self.processes)
             place = self.subject.head("send")
             sent = ((to, step.message(it, place)) for to, it in sent if it is not None)
-            step.effects.append(("send", dict(sent)))
+            step.effects.append(("send", Record(sent)))
         elif (message := handler(process, call.round)) is not None:
             step.effects.append(("broadcast", step.message(message, self.subject.head("send"))))

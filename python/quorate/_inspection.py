@@ -21,7 +21,7 @@ from typing import Any, NamedTuple
 
 from ._api import DECLARATIONS, Durable
 from ._errors import Place, ProtocolError, is_library
-from ._objects import has_equality, parts, slots_of
+from ._objects import has_equality, slots_of
 
 _CHOOSE = "Write self.choose([0, 1]) in a Protocol: both are then searched."
 _CLOCK = "A process has no clock. Write self.set_timer(name, ms=100) in a Protocol."
@@ -94,6 +94,8 @@ class Inspection:
         self.attributes: dict[str, list[Place]] = collections.defaultdict(list)
         #: The mutable objects that all processes share, by address.
         self.shared: dict[int, tuple[Any, Use]] = {}
+        #: Whether the code may tell a subclass of `dict` or `set` from its base, or bypass it.
+        self.needs_exact_types = False
         self._copies: list[tuple[Any, Any, Use]] = []
         self._slots: list[tuple[Any, str, Any, Use]] = []
         self._visited: dict[int, Any] = {}
@@ -131,6 +133,7 @@ class Inspection:
         if id(thing) in self._visited or isinstance(thing, int | str | None | Durable):
             return
         self._visited[id(thing)] = thing
+        self.needs_exact_types |= thing is type
         self._refuse_forbidden(thing, use)
         if isinstance(thing, types.FunctionType):
             self._visit_function(thing, use)
@@ -143,7 +146,7 @@ class Inspection:
             if isinstance(thing, _CONTAINERS):
                 self.shared[id(thing)] = (thing, use)
                 self._copies.append((thing, copy.copy(thing), use))
-            for part in list(parts(thing)):
+            for part in [*thing, *(thing.values() if isinstance(thing, Mapping) else ())]:
                 self._visit(part, use)
         elif not isinstance(thing, types.ModuleType):
             self._visit_instance(thing, use)
@@ -237,6 +240,8 @@ class Inspection:
                 self._visit_import(target, Use(name, target, place))
             elif operation.endswith(("_ATTR", "_METHOD")):
                 self.attributes[target].append(place)
+                is_unbound = loaded is dict and target != "fromkeys"
+                self.needs_exact_types |= is_unbound or target == "__class__"
                 thing = getattr(module, target, None) if module else None
             if thing is not None:
                 self._visit_use(thing, Use(name, shown, place), module)

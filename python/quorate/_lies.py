@@ -15,7 +15,8 @@ from typing import Any
 from ._api import Group
 from ._errors import Place, ProtocolError
 from ._inspection import closure
-from ._objects import descendants, undeclared_attributes
+from ._objects import undeclared_attributes
+from ._order import MESSAGES
 from ._values import Process, Signed, Value, signed
 
 #: The greatest number of different lies to one process.
@@ -39,11 +40,14 @@ class MessageType:
     Raises `ProtocolError` if it is missing or has too many values.
     """
 
-    def __init__(self, handler: Any, group: Group) -> None:
+    def __init__(self, handler: Any, group: Group, is_graded: bool) -> None:
         handler = inspect.unwrap(handler)
         self.n, self.f, self.values = group.n, group.f, group.values
         self.codec, in_rounds = group.codec, group.in_rounds
         self.place: Place = (handler.__code__.co_filename, handler.__code__.co_firstlineno)
+        #: The types that stand for the values. An assignment's traitors know no other numbers.
+        self.value_types = (Value, int) if is_graded else (Value,)
+        self.or_lies = "" if is_graded else " Or list the lies in a method lies()."
         self.names = closure(handler)
         parameter = "return" if in_rounds else list(inspect.signature(handler).parameters)[-1]
         self.where = "the result of send" if in_rounds else f"the parameter {parameter}"
@@ -77,13 +81,13 @@ class MessageType:
     def lies(self, traitors: Iterable[Process], received: Any) -> list[Any]:
         """Returns every message of the type that traitors can make of what they have received."""
         self.traitors = sorted(traitors)
-        self.chains = [part for part in descendants(received) if isinstance(part, Signed)]
+        self.chains = [part for part in self.codec.walk(received) if isinstance(part, Signed)]
         return self._all(self.annotation, self.where, 0)
 
     def _limit(self, count: int, where: str) -> None:
         if count > LIES_MAX:
             message = f"A traitor has more than {LIES_MAX:,} choices for {where}."
-            raise ProtocolError(f"{message} Take a smaller type, or write lies().", self.place)
+            raise ProtocolError(f"{message} Take a smaller type.{self.or_lies}", self.place)
 
     def _product(self, options: list[list[Any]], where: str) -> Iterable[tuple[Any, ...]]:
         self._limit(math.prod(map(len, options)), where)
@@ -96,7 +100,7 @@ class MessageType:
             return self._all(part, where, depth + 1)
 
         leaves: dict[Any, list[Any]] = {
-            Value: list(map(Value, range(self.values))),
+            **dict.fromkeys(self.value_types, list(map(Value, range(self.values)))),
             Process: list(map(Process, range(self.n))),
             bool: [False, True],
             type(None): [None],
@@ -104,7 +108,7 @@ class MessageType:
         }
         if depth > 20:
             message = f"A traitor cannot try every value of {where}, whose type contains itself."
-            raise ProtocolError(f"{message} Write lies().", self.place)
+            raise ProtocolError(f"{message} Take a flat type.{self.or_lies}", self.place)
         if kind in leaves:
             return leaves[kind]
         if kind is typing.Union:
@@ -117,7 +121,11 @@ class MessageType:
         if kind is dict and arguments:
             values = inner(arguments[1])
             entries = [[(), *(((key, it),) for it in values)] for key in inner(arguments[0])]
-            return [dict(itertools.chain(*chosen)) for chosen in self._product(entries, where)]
+            tables = [sum(chosen, ()) for chosen in self._product(entries, where)]
+            if MESSAGES not in self.codec.ordered:
+                return list(map(dict, tables))
+            self._limit(sum(math.factorial(len(it)) for it in tables), where)
+            return [dict(order) for it in tables for order in itertools.permutations(it)]
         if kind is Signed and arguments:
             return self._chains(arguments[0], inner(arguments[0]), where)
         if isinstance(kind, enum.EnumMeta) and not issubclass(kind, enum.Flag):
@@ -127,11 +135,11 @@ class MessageType:
             options = [inner(part, f"{kind.__name__}.{name}") for name, part in fields.items()]
             return [_record(kind, fields, chosen) for chosen in self._product(options, where)]
         name = getattr(kind, "__name__", str(kind))
-        instead = {"int": "Literal[1, 2]", "str": 'Literal["yes", "no"]'}
+        instead = {"int": "q.Value, q.Process or Literal[1, 2]", "str": 'Literal["yes", "no"]'}
         instead_of_others = "a set, a dict or a tuple of fixed length, with the types of its parts"
         raise ProtocolError(
             f"A traitor cannot try every {name} in {where}. "
-            f"Write {instead.get(name, instead_of_others)}, or lies().",
+            f"Write {instead.get(name, instead_of_others)}.{self.or_lies}",
             self.place,
         )
 
@@ -150,7 +158,7 @@ class MessageType:
 
     def check_attributes(self, message: Any) -> None:
         """Refuses a message of a correct process that holds more than a lie of its type would."""
-        for part in descendants(message):
+        for part in self.codec.walk(message):
             for name in undeclared_attributes(part):
                 text = f"{type(part).__name__}.{name} is no field, so a traitor's messages lack it."
                 raise ProtocolError(f"{text} Declare it as a field, or as a property.", self.place)
@@ -160,13 +168,13 @@ class MessageType:
         if not self._has(self.annotation, message):
             raise ProtocolError(
                 f"A correct process sends {message!r}, which is not of the type of {self.where}. "
-                "A traitor would never try it. Widen the annotation.",
+                "A traitor would never try it. Widen the annotation, as with Literal[2, 3].",
                 self.place,
             )
 
     def _has(self, annotation: Any, value: Any) -> bool:
         kind, arguments = _parts(annotation)
-        sizes = {Value: self.values, Process: self.n, bool: 2}
+        sizes = {**dict.fromkeys(self.value_types, self.values), Process: self.n, bool: 2}
         if kind in sizes:
             return isinstance(value, int) and 0 <= value < sizes[kind]
         if kind is typing.Literal:

@@ -11,7 +11,7 @@ import types
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from . import _core
+from . import _core, _watched
 from ._counts import Count, Votes
 from ._values import Process, Value
 
@@ -31,7 +31,7 @@ class Unfreezable(Exception):
         self.what = f"{'an' if name[0].lower() in 'aeio' else 'a'} {name}"
         self.advice = "Use int, str, tuple, list, set, dict, an Enum or a dataclass."
         if isinstance(thing, float):
-            self.advice = "Use int, Fraction or None."
+            self.what, self.advice = "a NaN", "It does not equal itself. Use None."
         elif isinstance(thing, collections.defaultdict):
             self.what = "a defaultdict whose factory uses outer variables"
             self.advice = "Use a dict with setdefault."
@@ -47,43 +47,14 @@ class Unfreezable(Exception):
             self.advice = "Write sorted(...) or set(...) around it."
 
 
-def _reversed_set(base: Any) -> type:
-    """Returns a subclass of `set` or `frozenset` that iterates backwards, as do its results."""
-
-    def keeping_class(name: str) -> Callable[..., Any]:
-        def method(self: Any, *others: Any) -> Any:
-            result = getattr(base, name)(self, *others)
-            return result if result is NotImplemented else type(self)(result)
-
-        return method
-
-    def pop(self: Any) -> Any:
-        last = next(iter(self)) if self else base.pop(self)
-        self.remove(last)
-        return last
-
-    names = ["copy", "union", "intersection", "difference", "symmetric_difference"]
-    names += [f"__{side}{name}__" for name in ("or", "and", "sub", "xor") for side in ("", "r")]
-    members: dict[str, Any] = {name: keeping_class(name) for name in names}
-    members["__iter__"] = lambda self: reversed(list(base.__iter__(self)))
-    members["__slots__"] = ()
-    return type(base.__name__, (base,), {**members, **({"pop": pop} if base is set else {})})
+class Record(dict[Any, Any]):
+    """Attributes by name. It is frozen without any order, and thawed as a plain dict."""
 
 
-REVERSED_SETS = (_reversed_set(set), _reversed_set(frozenset))
-
-
-#: The order in which the sets and dictionaries of a thawed object iterate backwards.
-REVERSED = -1
-
-#: The greatest number of rotations that are tried.
-ROTATIONS_MAX = 4
-
-
-def other_orders(longest_dict: int) -> list[int]:
-    """Returns the orders to try besides the sorted one. Reversal keeps a middle entry in place."""
-    rotations = min(longest_dict - 1, ROTATIONS_MAX) if longest_dict > 2 else 0
-    return [REVERSED, *range(1, rotations + 1)]
+def attributes_of(codec: _core.Codec, state: _core.Frozen) -> Record:
+    """Returns the attributes of a frozen state, each still frozen."""
+    parts = state.parts()
+    return Record(zip(map(codec.thaw, parts[::2]), parts[1::2], strict=True))
 
 
 class _Registry:
@@ -103,8 +74,10 @@ class _Registry:
     def restore(self, name: str, content: Any) -> Any:
         return self.restorers[name](content)
 
-    def reduce(self, thing: Any) -> Reduced:
+    def reduce(self, thing: Any, keeps_order: bool) -> Reduced:
         cls = type(thing)
+        if keeps_order and cls in _watched.DICTS.values():
+            thing._report()
         if cls not in self.reducers:
             self.reducers[cls] = self.reducer(thing)
         return self.reducers[cls](thing)
@@ -122,6 +95,11 @@ class _Registry:
             return lambda named: self.constant(named, f"{named.__name__}#class")
         if isinstance(example, collections.UserDict) and cls.__module__ == _API:
             return lambda inbox: (None, inbox.data, False)
+        if cls is float:
+            return self.reduce_float
+        cls = cls.__base__ if cls in _watched.DICTS.values() else cls
+        if cls is dict:
+            return lambda watched: (None, _entries(watched), True)
         if cls is collections.defaultdict:
             return self.reduce_defaultdict
         is_record = isinstance(example, tuple) and hasattr(cls, "_fields")
@@ -134,17 +112,29 @@ class _Registry:
         name = self.name(cls, cls.__name__, restore)
         return lambda thing: (name, content(thing), is_mutable)
 
+    def reduce_float(self, number: float) -> Reduced:
+        if number != number:
+            raise Unfreezable(number)
+        return self.name(number.hex(), f"{number}#float", lambda _: number), None, False
+
     def reduce_defaultdict(self, table: collections.defaultdict[Any, Any]) -> Reduced:
         factory = table.default_factory
         is_function = isinstance(factory, types.FunctionType) and not factory.__closure__
         if not (is_function or factory is None or isinstance(factory, type)):
             raise Unfreezable(table)
         key = ("defaultdict", getattr(factory, "__code__", factory) if is_function else factory)
-        name = self.name(key, "defaultdict", lambda items: collections.defaultdict(factory, items))
-        return name, dict(table), True
+        name = self.name(
+            key, "defaultdict", lambda it: _watched.converted(it, collections.defaultdict, factory)
+        )
+        return name, _entries(table), True
 
 
 Form = tuple[Callable[[Any], Any], Callable[[Any], Any], bool]
+
+
+def _entries(table: dict[Any, Any]) -> dict[Any, Any]:
+    """Returns a plain copy of a dict. A watched one does not notice that."""
+    return dict(dict.items(table))
 
 
 def _fields_of(record: Any) -> tuple[Any, ...]:
@@ -166,7 +156,7 @@ def slots_of(cls: type) -> list[str]:
 
 def _attributes(thing: Any, slots: list[str]) -> dict[str, Any]:
     """Returns what an instance holds, in its dictionary and in the slots of its class."""
-    attributes = dict(getattr(thing, "__dict__", ()))
+    attributes = Record(getattr(thing, "__dict__", ()))
     for name in slots:
         if hasattr(thing, name):
             attributes[name] = getattr(thing, name)
@@ -180,11 +170,11 @@ def _standard_form(cls: Any) -> Form | None:
         "builtins.str": (lambda it: tuple(map(ord, it)), lambda it: "".join(map(chr, it)), False),
         "builtins.bytes": (tuple, bytes, False),
         "builtins.range": (lambda it: (it.start, it.stop, it.step), lambda it: range(*it), False),
-        "collections.Counter": (dict, cls, True),
+        "collections.Counter": (_entries, lambda it: _watched.converted(it, cls), True),
         "collections.OrderedDict": (lambda it: list(it.items()), cls, True),
         "collections.deque": (lambda it: (list(it), it.maxlen), lambda it: cls(*it), True),
         "fractions.Fraction": (lambda it: it.as_integer_ratio(), lambda it: cls(*it), False),
-        "types.SimpleNamespace": (lambda it: dict(vars(it)), lambda it: cls(**it), True),
+        "types.SimpleNamespace": (lambda it: Record(vars(it)), lambda it: cls(**it), True),
     }
     return forms.get(f"{cls.__module__}.{cls.__name__}")
 
@@ -225,22 +215,12 @@ def new_codec(shared: Iterable[Any]) -> _core.Codec:
     registry = _Registry()
     addresses = [id(thing) for thing in shared]
     return _core.Codec(
-        (Process, Value), REVERSED_SETS, registry.reduce, registry.restore, addresses
+        (Process, Value),
+        (*_watched.SETS.values(), Record),
+        registry.reduce,
+        registry.restore,
+        addresses,
     )
-
-
-#: The objects that hold no data of a protocol.
-_ATOMS = (int, str, enum.Enum, type, types.ModuleType, types.FunctionType, types.MethodType)
-
-
-def parts(thing: Any) -> Iterable[Any]:
-    """Returns the objects that a container or an instance holds directly."""
-    if isinstance(thing, dict | types.MappingProxyType):
-        return [*thing.keys(), *thing.values()]
-    if isinstance(thing, tuple | list | set | frozenset | collections.deque):
-        return thing
-    cls: type = type(thing)
-    return () if isinstance(thing, _ATOMS) else _attributes(thing, slots_of(cls)).values()
 
 
 def undeclared_attributes(thing: Any) -> list[str]:
@@ -250,14 +230,3 @@ def undeclared_attributes(thing: Any) -> list[str]:
         return []
     fields = {field.name for field in dataclasses.fields(cls)} | {"__orig_class__"}
     return sorted(_attributes(thing, slots_of(cls)).keys() - fields)
-
-
-def descendants(thing: Any) -> Iterator[Any]:
-    """Yields an object and all that it holds, each once."""
-    seen, stack = set(), [thing]
-    while stack:
-        thing = stack.pop()
-        if id(thing) not in seen:
-            seen.add(id(thing))
-            yield thing
-            stack.extend(parts(thing))

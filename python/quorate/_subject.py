@@ -16,7 +16,6 @@ from ._declaration import Declaration, listed_names, refuse_coroutine
 from ._driver import Driver, growth_error
 from ._errors import ProtocolError
 from ._inspection import returns_value
-from ._objects import other_orders
 
 #: If a search is inconclusive and an attribute has had this many counts, that is the reason.
 SUSPICIOUS_COUNTS = 100
@@ -39,6 +38,15 @@ class Subject(Declaration):
         self.drivers.append(Driver(self, n, f, values, rounds))
         return self.drivers[-1]
 
+    def keep_order(self, holders: list[str]) -> bool:
+        """Prepares to ask again with these dicts in order, if that is new. `class.rs` calls it."""
+        if self.codec.ordered.issuperset(holders):
+            return False
+        self.codec.ordered.update(holders)
+        self.drivers.clear()
+        self._read_durable()
+        return True
+
     def conclude(
         self, outcome: str, counter: tuple[str, int] | None, raised: str | None
     ) -> list[str]:
@@ -58,6 +66,8 @@ class Subject(Declaration):
                 notes.append("Traitors sent only what lies() returns.")
             elif self.is_signed:
                 notes.append("Traitors made chains of up to f + 1 signatures.")
+        if self.orders.has_sampled and outcome != "violated":
+            notes.append("Some sets had too many orders to try them all. sorted() gives them one.")
         shown = (it for text, it in self.tracebacks.items() if raised and text in raised)
         self.traceback = next(shown, None)
         return [*notes, self.traceback] if self.traceback else notes
@@ -70,6 +80,7 @@ class Invariant:
         cls, place = subject.cls, subject.head(method)
         self._subject, self._method, self._function = subject, method, getattr(cls, method)
         self.name = method.removeprefix("invariant_").replace("_", "-")
+        self._place = place
         refuse_coroutine(self._function, place)
         parameters = list(inspect.signature(self._function).parameters)
         if parameters[:1] == ["self"] or len(parameters) not in (1, 2):
@@ -106,8 +117,8 @@ class Invariant:
             else subject.cls
         )
 
-    def _failure(self, driver: Driver, state: _core.Frozen, order: int) -> str | None:
-        states, messages = self._subject.codec.thaw(state, order)
+    def _failure(self, driver: Driver, state: Any) -> str | None:
+        states, messages = state
         processes = []
         for me, attributes in enumerate(states):
             if attributes is not None:
@@ -131,10 +142,7 @@ class Invariant:
     def check(self, n: int, f: int, state: _core.Frozen) -> str | None:
         """Returns why the invariant fails in a global state, or `None`."""
         driver = next(it for it in reversed(self._subject.drivers) if (it.n, it.f) == (n, f))
-        failure = self._failure(driver, state, 0)
+        judge = functools.partial(self._failure, driver)
+        failure = self._subject.orders.call(judge, state, self._place, key=bool)
         self._subject.inspection.check_shared(self._method)
-        others = (self._failure(driver, state, it) for it in other_orders(state.longest_dict(3)))
-        if any((other is None) != (failure is None) for other in others):
-            message = f"{self._method} depends on the order of a set or dict. Use sorted()."
-            raise ProtocolError(message, self._subject.head(self._method))
         return failure

@@ -90,7 +90,7 @@ def check_class(cls: Any, problem: str) -> None:
 
 def alphabet(process: Any, step: int) -> list[Any]:
     """Returns the distinct messages of a step. They do not depend on the state."""
-    blank, messages = process._quorate.group.process({}, process._quorate), []
+    blank, messages = process._quorate.group.blank(process._quorate), []
     for message in type(process).messages(blank, step):
         if message is not None and message not in messages:
             messages.append(message)
@@ -125,7 +125,7 @@ def receive(process: Any, round: int, inbox: Inbox) -> None:
     if oracle:
         counts = [oracle.unknown((4, "count", at)) for at in range(len(messages))]
         number = oracle.unknown(PHASE) * cls.phase_rounds + step + 1
-        blank = current.group.process({}, current)
+        blank = current.group.blank(current)
         last = Count(0) + cls.phases(blank) * cls.phase_rounds
         is_king = Count(0) if king is None else oracle.unknown(IS_KING)
     else:

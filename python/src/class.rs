@@ -13,6 +13,7 @@ use quorate::verdict::Note;
 use quorate::{Catalogue, CatalogueEntry, Error, Method, Progress, Question, Verdict};
 use quorate_simulator::watchdog::watch;
 
+use crate::codec::{MESSAGES, OrderObserved};
 use crate::entry::entry;
 use crate::failure::Failure;
 use crate::session::{Session, lock};
@@ -79,7 +80,7 @@ impl Class {
         catalogue: &Catalogue,
         question: &Question,
     ) -> Result<(Verdict, Vec<String>), Failure> {
-        let (catalogue, mut question) = (catalogue.clone(), question.clone());
+        let mut question = question.clone();
         if flips_bits(&question) {
             let text = "a Python object has no layout in bits: leave out flips and protect";
             return Err(Error::question(text).into());
@@ -87,7 +88,8 @@ impl Class {
         self.session.must_be_finite.store(question.method == Method::Check, Ordering::Relaxed);
         // Handlers take turns on Python's lock, so more threads seldom help.
         question.budget.threads.get_or_insert(1);
-        self.answer(question.model.fifo, || {
+        self.answer(catalogue, question.model.fifo, |catalogue| {
+            let (catalogue, question) = (catalogue.clone(), question.clone());
             let budget = question.budget.clone();
             let ask = move || quorate::ask_unwatched(&catalogue, &question);
             // Attaching once keeps the thread's state in Python. Otherwise each step makes one.
@@ -103,21 +105,78 @@ impl Class {
         trace: &Trace,
     ) -> Result<(Verdict, Vec<String>), Failure> {
         let is_fifo = trace.header.time.as_ref().is_some_and(|time| time.fifo);
-        self.answer(is_fifo, || quorate::replay(catalogue, trace))
+        self.answer(catalogue, is_fifo, |catalogue| quorate::replay(catalogue, trace))
     }
 
+    /// Does `work`, and begins anew whenever further dicts turn out to need their order.
     fn answer(
         &self,
+        catalogue: &Catalogue,
         is_fifo: bool,
-        work: impl FnOnce() -> quorate::Result<Verdict>,
+        work: impl Fn(&Catalogue) -> quorate::Result<Verdict>,
     ) -> Result<(Verdict, Vec<String>), Failure> {
         if is_fifo {
             Python::attach(|py| self.subject.setattr(py, "is_fifo", true))?;
         }
-        let verdict = match in_session(&self.session, work) {
-            Err(Failure::Library(Error::Unfinished(why))) => return Err(self.give_up(why)),
-            result => result?,
+        let mut catalogue = catalogue.clone();
+        loop {
+            let answer = self.supervised(|| work(&catalogue)).and_then(|verdict| {
+                let notes = self.conclude(&verdict)?;
+                verdict.trace().map_or(Ok(()), |trace| self.repeat(&catalogue, trace))?;
+                Ok((verdict, notes))
+            });
+            match answer {
+                Err(failure) if self.keep_order(&failure)? => self.session.resume(),
+                answer => return answer,
+            }
+            catalogue.add(self.entry()?);
+        }
+    }
+
+    /// Keeps the order of further dicts, and returns true, if that may avoid the failure.
+    fn keep_order(&self, failure: &Failure) -> PyResult<bool> {
+        let keep = |holders: Vec<String>| {
+            Python::attach(|py| {
+                self.subject.call_method1(py, "keep_order", (holders,))?.extract(py)
+            })
         };
+        match failure {
+            Failure::Python(error) => {
+                Python::attach(|py| match error.is_instance_of::<OrderObserved>(py) {
+                    true => keep(error.value(py).getattr("args")?.extract()?),
+                    false => Ok(false),
+                })
+            }
+            Failure::Library(Error::Unfinished(_) | Error::Defect(_)) => Ok(false),
+            Failure::Library(_) if self.session.must_be_finite.load(Ordering::Relaxed) => Ok(false),
+            // A script or a trace may name a message with a dict that is not sorted.
+            Failure::Library(_) => keep(vec![MESSAGES.into()]),
+        }
+    }
+
+    fn supervised(
+        &self,
+        work: impl FnOnce() -> quorate::Result<Verdict>,
+    ) -> Result<Verdict, Failure> {
+        match in_session(&self.session, work) {
+            Err(Failure::Library(Error::Unfinished(why))) => Err(self.give_up(why)),
+            result => result,
+        }
+    }
+
+    /// Repeats a run on plain Python objects. It fails if they take any other step.
+    fn repeat(&self, catalogue: &Catalogue, trace: &Trace) -> Result<(), Failure> {
+        let run = Python::attach(|py| {
+            py.import("quorate._plain")?.call_method0("PlainRun").map(Bound::unbind)
+        })?;
+        *lock(&self.session.plain_run) = Some(Arc::new(run));
+        let repeated = self.supervised(|| quorate::replay(catalogue, trace));
+        *lock(&self.session.plain_run) = None;
+        repeated.map(drop)
+    }
+
+    /// Checks what a verdict rests on, and returns the notes that only a class has.
+    fn conclude(&self, verdict: &Verdict) -> PyResult<Vec<String>> {
         let raised = verdict.requirements.iter().find(|it| it.required.name == "no-exception");
         let because = raised.and_then(|it| Some(&it.witness.as_ref()?.because));
         let facts = (verdict.outcome.word(), self.session.largest_counter(), because);
@@ -128,8 +187,7 @@ impl Class {
             Note::RoundsUnreached => Some("Protocol::round is self.round"),
             _ => None,
         });
-        let notes = translated.map(|text| format!("In Python, {text}.")).chain(own).collect();
-        Ok((verdict, notes))
+        Ok(translated.map(|text| format!("In Python, {text}.")).chain(own).collect())
     }
 
     /// Cancels the handlers that still run. Python's error has the line at which one was.

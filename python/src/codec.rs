@@ -13,6 +13,15 @@ use crate::tree::{Kind, Tree};
 
 create_exception!(_core, Aliased, PyException, "A mutable object, the argument, occurs twice.");
 create_exception!(_core, TooDeep, PyException, "An object is nested too deeply, or in itself.");
+create_exception!(
+    _core,
+    OrderObserved,
+    PyException,
+    "The dicts of these holders need their order."
+);
+
+/// The holder of all that is in no attribute, such as a message. See `_order.py`.
+pub(crate) const MESSAGES: &str = "";
 
 /// The greatest depth of a tree.
 const DEPTH_MAX: usize = 200;
@@ -27,20 +36,16 @@ pub(crate) struct Frozen(pub(crate) Tree);
 
 #[pymethods]
 impl Frozen {
-    /// Returns the length of the longest dictionary below the first `levels` levels.
-    fn longest_dict(&self, levels: usize) -> usize {
-        fn longest(tree: &Tree, levels: usize) -> usize {
-            let counts = levels == 0 && tree.kind() == Some(Kind::Dict);
-            let below =
-                tree.children().iter().map(|child| longest(child, levels.saturating_sub(1)));
-            below.fold(if counts { tree.entries().len() } else { 0 }, usize::max)
-        }
-        longest(&self.0, levels)
+    fn parts(&self) -> Vec<Self> {
+        self.0.children().iter().cloned().map(Self).collect()
     }
 
-    /// Returns true if the two differ at most in the subclasses of their integers.
-    fn equals_as_ints(&self, other: &Self) -> bool {
-        self.0.with_plain_ints() == other.0.with_plain_ints()
+    fn with_plain_ints(&self) -> Self {
+        Self(self.0.with_plain_ints())
+    }
+
+    fn join(&self, other: &Self) -> Option<Self> {
+        self.0.join(&other.0).map(Self)
     }
 }
 
@@ -69,9 +74,13 @@ impl IntClass {
 pub(crate) struct Codec {
     process: IntClass,
     value: IntClass,
-    /// The subclasses of `set` and `frozenset` that iterate backwards.
-    reversed_sets: [Py<PyAny>; 2],
-    /// Maps an object to its class's name, its content, and whether it is mutable.
+    /// The watched subclasses of `set` and `frozenset`, and the class `Record`.
+    containers: [Py<PyAny>; 3],
+    /// The holders whose dicts keep their order of insertion.
+    #[pyo3(get)]
+    ordered: Py<PySet>,
+    /// Maps an object, and whether order is kept, to its class's name, its content, and whether
+    /// it is mutable.
     reduce: Py<PyAny>,
     /// Maps a class's name and a content to an object.
     restore: Py<PyAny>,
@@ -79,16 +88,38 @@ pub(crate) struct Codec {
     shared: FxHashSet<usize>,
 }
 
-/// The state of one call of `freeze`.
+/// The one walk over Python objects.
 struct Freezer<'c, 'py> {
     codec: &'c Codec,
     /// The addresses of the mutable objects met so far, or `None` if they may occur twice.
     seen: Option<FxHashSet<usize>>,
-    /// Temporary objects are kept, so that no address is used again.
-    temporaries: Vec<Bound<'py, PyAny>>,
+    /// The objects met so far. They are kept, so that no address is used again.
+    visited: Vec<Bound<'py, PyAny>>,
+    /// Whether the dicts of the present holder keep their order.
+    keeps_order: bool,
 }
 
-impl<'py> Freezer<'_, 'py> {
+impl<'c, 'py> Freezer<'c, 'py> {
+    fn new(py: Python<'py>, codec: &'c Codec, is_state: bool) -> PyResult<Self> {
+        let keeps_order = codec.ordered.bind(py).contains(MESSAGES)?;
+        Ok(Self {
+            codec,
+            seen: is_state.then(FxHashSet::default),
+            visited: Vec::new(),
+            keeps_order,
+        })
+    }
+
+    fn record(&mut self, record: &Bound<'py, PyDict>, depth: usize) -> PyResult<Tree> {
+        let (outer, mut children) = (self.keeps_order, Vec::new());
+        for (name, value) in record {
+            self.keeps_order = self.codec.ordered.bind(record.py()).contains(&name)?;
+            children.extend([self.freeze(&name, depth + 1)?, self.freeze(&value, depth + 1)?]);
+        }
+        self.keeps_order = outer;
+        Ok(Tree::node(Kind::Record, children))
+    }
+
     fn note_mutable(&mut self, object: &Bound<'py, PyAny>) -> PyResult<()> {
         let address = object.as_ptr() as usize;
         let is_shared = self.codec.shared.contains(&address);
@@ -104,7 +135,7 @@ impl<'py> Freezer<'_, 'py> {
         children: impl Iterator<Item = Bound<'py, PyAny>>,
         depth: usize,
     ) -> PyResult<Tree> {
-        if depth == DEPTH_MAX {
+        if depth >= DEPTH_MAX {
             return Err(TooDeep::new_err(()));
         }
         let children = children.map(|child| self.freeze(&child, depth + 1));
@@ -112,9 +143,14 @@ impl<'py> Freezer<'_, 'py> {
     }
 
     fn freeze(&mut self, object: &Bound<'py, PyAny>, depth: usize) -> PyResult<Tree> {
-        let Codec { process, value, reversed_sets: [set, frozenset], .. } = self.codec;
+        let Codec { process, value, containers: [set, frozenset, record], .. } = self.codec;
         let is = |class: &Py<PyAny>| object.get_type_ptr().cast() == class.as_ptr();
-        let members = || object.try_iter()?.collect::<PyResult<Vec<_>>>().map(Vec::into_iter);
+        // Copying a watched set does not count as reading its order.
+        let members = || -> PyResult<_> {
+            let copy = object.py().get_type::<PySet>().call1((object,))?;
+            Ok(copy.cast_into::<PySet>()?.into_iter())
+        };
+        self.visited.push(object.clone());
         if object.is_none() {
             return Ok(Tree::None);
         } else if let Ok(text) = object.cast_exact::<PyString>() {
@@ -135,7 +171,10 @@ impl<'py> Freezer<'_, 'py> {
             return self.node(Kind::Tuple, tuple.iter(), depth);
         } else if let Ok(dict) = object.cast_exact::<PyDict>() {
             self.note_mutable(object)?;
-            return self.node(Kind::Dict, dict.iter().flat_map(<[_; 2]>::from), depth);
+            let kind = if self.keeps_order { Kind::OrderedDict } else { Kind::Dict };
+            return self.node(kind, dict.iter().flat_map(<[_; 2]>::from), depth);
+        } else if is(record) {
+            return self.record(object.cast()?, depth);
         } else if let Ok(list) = object.cast_exact::<PyList>() {
             self.note_mutable(object)?;
             return self.node(Kind::List, list.iter(), depth);
@@ -147,13 +186,12 @@ impl<'py> Freezer<'_, 'py> {
         } else if let Ok(frozen) = object.cast_exact::<Frozen>() {
             return Ok(frozen.get().0.clone());
         }
-        let reduced = self.codec.reduce.bind(object.py()).call1((object,))?;
+        let reduced = self.codec.reduce.bind(object.py()).call1((object, self.keeps_order))?;
         let (name, content, is_mutable): (Bound<'_, PyAny>, Bound<'_, PyAny>, bool) =
             reduced.extract()?;
         if is_mutable {
             self.note_mutable(object)?;
         }
-        self.temporaries.push(reduced);
         match name.is_none() {
             true => self.freeze(&content, depth),
             false => self.node(Kind::Object, [name, content].into_iter(), depth),
@@ -161,37 +199,63 @@ impl<'py> Freezer<'_, 'py> {
     }
 }
 
-impl Codec {
-    fn object<'py>(&self, py: Python<'py>, tree: &Tree, order: i32) -> PyResult<Bound<'py, PyAny>> {
-        let children = || {
-            let all = tree.children().iter().map(|child| self.object(py, child, order));
-            all.collect::<PyResult<Vec<_>>>()
-        };
-        let [set, frozenset] = &self.reversed_sets;
+/// The state of one call of `thaw`.
+struct Thawer<'c, 'py> {
+    codec: &'c Codec,
+    py: Python<'py>,
+    arrange: Option<Bound<'py, PyAny>>,
+}
+
+impl<'py> Thawer<'_, 'py> {
+    fn thaw(&self, tree: &Tree, holder: &str) -> PyResult<Bound<'py, PyAny>> {
+        let Self { codec, py, .. } = *self;
         match (tree, tree.kind()) {
             (Tree::Bool(truth), _) => truth.into_bound_py_any(py),
             (Tree::Int(number), _) => number.into_bound_py_any(py),
-            (Tree::Process(process), _) => self.process.instance(py, process.0),
-            (Tree::Value(value), _) => self.value.instance(py, value.0),
+            (Tree::Process(process), _) => codec.process.instance(py, process.0),
+            (Tree::Value(value), _) => codec.value.instance(py, value.0),
             (Tree::Text(text), _) => Ok(PyString::intern(py, text).into_any()),
             (_, None) => Ok(py.None().into_bound(py)),
-            (_, Some(Kind::Tuple)) => Ok(PyTuple::new(py, children()?)?.into_any()),
-            (_, Some(Kind::List)) => Ok(PyList::new(py, children()?)?.into_any()),
-            (_, Some(Kind::Set)) if order < 0 => set.bind(py).call1((children()?,)),
-            (_, Some(Kind::Set)) => Ok(PySet::new(py, children()?)?.into_any()),
-            (_, Some(Kind::FrozenSet)) if order < 0 => frozenset.bind(py).call1((children()?,)),
-            (_, Some(Kind::FrozenSet)) => Ok(PyFrozenSet::new(py, children()?)?.into_any()),
-            (_, Some(Kind::Object)) => self.restore.bind(py).call1(PyTuple::new(py, children()?)?),
-            (_, Some(Kind::Dict)) => {
-                let (dict, entries) = (PyDict::new(py), tree.entries());
-                for at in 0..entries.len() {
-                    let rotated = usize::try_from(order).map(|by| (at + by) % entries.len());
-                    let [key, value] = &entries[rotated.unwrap_or(entries.len() - 1 - at)];
-                    dict.set_item(self.object(py, key, order)?, self.object(py, value, order)?)?;
+            (_, Some(kind)) => {
+                let object = self.container(kind, tree, holder)?;
+                let is_unordered = match kind {
+                    Kind::Set | Kind::FrozenSet | Kind::UnorderedTuple | Kind::UnorderedList => {
+                        true
+                    }
+                    Kind::Dict => tree.entries().len() > 1,
+                    Kind::Tuple | Kind::List | Kind::Record | Kind::OrderedDict | Kind::Object => {
+                        false
+                    }
+                };
+                match &self.arrange {
+                    Some(arrange) if is_unordered => arrange.call1((object, holder)),
+                    _ => Ok(object),
                 }
-                Ok(dict.into_any())
             }
         }
+    }
+
+    fn container(&self, kind: Kind, tree: &Tree, holder: &str) -> PyResult<Bound<'py, PyAny>> {
+        let Self { codec, py, .. } = *self;
+        let children = || {
+            let all = tree.children().iter().map(|child| self.thaw(child, holder));
+            all.collect::<PyResult<Vec<_>>>()
+        };
+        Ok(match kind {
+            Kind::Tuple | Kind::UnorderedTuple => PyTuple::new(py, children()?)?.into_any(),
+            Kind::List | Kind::UnorderedList => PyList::new(py, children()?)?.into_any(),
+            Kind::Set => PySet::new(py, children()?)?.into_any(),
+            Kind::FrozenSet => PyFrozenSet::new(py, children()?)?.into_any(),
+            Kind::Object => codec.restore.bind(py).call1(PyTuple::new(py, children()?)?)?,
+            Kind::Record | Kind::Dict | Kind::OrderedDict => {
+                let dict = PyDict::new(py);
+                for [key, value] in tree.entries() {
+                    let holder = if kind == Kind::Record { key.text() } else { holder };
+                    dict.set_item(self.thaw(key, holder)?, self.thaw(value, holder)?)?;
+                }
+                dict.into_any()
+            }
+        })
     }
 }
 
@@ -200,32 +264,41 @@ impl Codec {
     #[new]
     fn new(
         ints: [Bound<'_, PyAny>; 2],
-        reversed_sets: [Py<PyAny>; 2],
+        containers: [Py<PyAny>; 3],
         reduce: Py<PyAny>,
         restore: Py<PyAny>,
         shared: Vec<usize>,
     ) -> PyResult<Self> {
+        let ordered = PySet::empty(ints[0].py())?.unbind();
         let [process, value] = ints.map(IntClass::new);
         let (process, value, shared) = (process?, value?, shared.into_iter().collect());
-        Ok(Self { process, value, reversed_sets, reduce, restore, shared })
+        Ok(Self { process, value, containers, ordered, reduce, restore, shared })
     }
 
     /// Freezes `object`. If it `is_state`, no mutable object may occur twice or be shared.
     #[pyo3(signature = (object, is_state = false))]
     fn freeze(&self, object: &Bound<'_, PyAny>, is_state: bool) -> PyResult<Frozen> {
-        let seen = is_state.then(FxHashSet::default);
-        Freezer { codec: self, seen, temporaries: Vec::new() }.freeze(object, 0).map(Frozen)
+        Freezer::new(object.py(), self, is_state)?.freeze(object, 0).map(Frozen)
     }
 
-    /// Makes a new object. A positive `order` rotates its dictionaries by that many entries. With a
-    /// negative one, they and its sets iterate backwards.
-    #[pyo3(signature = (frozen, order = 0))]
+    /// Returns `object` and all that it holds, up to the first part that cannot be frozen.
+    fn walk<'py>(&self, object: &Bound<'py, PyAny>) -> PyResult<Vec<Bound<'py, PyAny>>> {
+        let mut freezer = Freezer::new(object.py(), self, false)?;
+        match freezer.freeze(object, 0) {
+            Err(error) if !error.is_instance_of::<PyException>(object.py()) => Err(error),
+            _ => Ok(freezer.visited),
+        }
+    }
+
+    /// Makes a new object. `arrange` maps each container whose order is unknown, and its holder,
+    /// to the container that takes its place.
+    #[pyo3(signature = (frozen, arrange = None))]
     fn thaw<'py>(
         &self,
         py: Python<'py>,
         frozen: &Frozen,
-        order: i32,
+        arrange: Option<Bound<'py, PyAny>>,
     ) -> PyResult<Bound<'py, PyAny>> {
-        self.object(py, &frozen.0, order)
+        Thawer { codec: self, py, arrange }.thaw(&frozen.0, MESSAGES)
     }
 }

@@ -109,7 +109,7 @@ fn judge(
 #[pymodule]
 mod _core {
     #[pymodule_export]
-    use super::codec::{Aliased, Codec, Frozen, TooDeep};
+    use super::codec::{Aliased, Codec, Frozen, OrderObserved, TooDeep};
     #[pymodule_export]
     use super::{functions::Engine, judge, run_quorate, run_quorate_test};
 }

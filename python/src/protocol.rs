@@ -42,7 +42,7 @@ fn handle<Q: PythonProblem>(
     let table = &cx.config.0;
     let mut call = Call::new(handler, cx.me, &previous.0, arguments);
     call.state[1] = cx.stable().0.clone();
-    let mut step = table.step(call.clone());
+    let mut step = table.step(&call);
     // The handler has guessed each result that it was not given. A wrong guess is run again.
     while let Some(&(options, guess, toss)) = step.draws.get(call.choices.len()) {
         let result = match toss {
@@ -51,10 +51,10 @@ fn handle<Q: PythonProblem>(
         };
         call.choices.push(result);
         if result != guess {
-            step = table.step(call.clone());
+            step = table.step(&call);
         }
     }
-    step.raise();
+    table.take(&call, &step);
     let [before, after] = [&call.state[1], &step.state[1]];
     if before != after {
         let changed = after.entries().iter().filter(|entry| !before.entries().contains(entry));

@@ -1,6 +1,6 @@
 //! Runs a subclass of `quorate.Rounds` on the engines.
 
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use quorate::kernel::{
     ByzantineView, Domain, Group, Inbox, LieSpace, Outgoing, Problem, Process, Rounds, Value, View,
@@ -9,7 +9,7 @@ use quorate::kernel::{
 use crate::problems::{PythonProblem, process};
 use crate::session::lock;
 use crate::state::Attributes;
-use crate::steps::{ByAddress, Call, Handler, StepTable};
+use crate::steps::{ByAddress, Call, Handler, Step, StepTable};
 use crate::symmetry::Symmetry;
 use crate::tree::Tree;
 
@@ -19,6 +19,14 @@ pub(crate) struct RoundsConfig {
     pub(crate) rounds: u16,
     /// It is `None`, and nothing is claimed, until a search has undertaken to check it.
     pub(crate) symmetry: Mutex<Option<Symmetry>>,
+}
+
+impl RoundsConfig {
+    fn take(&self, call: &Call) -> Arc<Step> {
+        let step = self.table.step(call);
+        self.table.take(call, &step);
+        step
+    }
 }
 
 type Config = ByAddress<RoundsConfig>;
@@ -38,15 +46,13 @@ impl<Q: PythonProblem + Problem<Input = Value>> Rounds for Attributes<Q> {
 
     fn start(input: Option<Value>, view: &View<'_, Config>) -> Self {
         let input = vec![input.map_or(Tree::None, Tree::Value)];
-        let step = view.config.0.table.step(Call::new(Handler::Start, view.me, &Tree::None, input));
-        step.raise();
+        let step = view.config.0.take(&Call::new(Handler::Start, view.me, &Tree::None, input));
         Self::new(step.state[0].clone())
     }
 
     fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Tree> {
         let call = Call::new(Handler::Send(round), view.me, &self.0, Vec::new());
-        let step = view.config.0.table.step(call);
-        step.raise();
+        let step = view.config.0.take(&call);
         match step.effects.children().first().map(Tree::children) {
             Some([name, message]) if name.text() == "broadcast" => Outgoing::All(message.clone()),
             Some([_, by_receiver]) => {
@@ -63,10 +69,12 @@ impl<Q: PythonProblem + Problem<Input = Value>> Rounds for Attributes<Q> {
         inbox: &Inbox<'_, Tree>,
         view: &View<'_, Config>,
     ) -> Option<Q::Output> {
-        let mut call = Call::new(Handler::Receive(round), view.me, &self.0, Vec::new());
+        // The engines let no state change in `send`, so its changes take effect here.
+        let sent =
+            view.config.0.take(&Call::new(Handler::Send(round), view.me, &self.0, Vec::new()));
+        let mut call = Call::new(Handler::Receive(round), view.me, &sent.state[0], Vec::new());
         call.inbox = view.group.processes().map(|from| inbox.from(from).cloned()).collect();
-        let step = view.config.0.table.step(call);
-        step.raise();
+        let step = view.config.0.take(&call);
         self.0 = step.state[0].clone();
         step.effects.children().first().map(|effect| Q::output(&effect.children()[1]))
     }

@@ -39,6 +39,8 @@ pub(crate) struct Session {
     error: Mutex<Option<PyErr>>,
     /// The latest line of progress.
     pub(crate) progress: Mutex<String>,
+    /// While a run is repeated, the `PlainRun` of `_plain.py` that gets each of its steps.
+    pub(crate) plain_run: Mutex<Option<Arc<Py<PyAny>>>>,
     /// For each attribute, the different values of its greatest number.
     counts: Mutex<BTreeMap<Arc<str>, FxHashSet<u64>>>,
 }
@@ -46,6 +48,11 @@ pub(crate) struct Session {
 impl Session {
     pub(crate) fn stop(&self) {
         self.is_stopped.store(true, Ordering::Relaxed);
+    }
+
+    /// Lets a session go on that an error has stopped.
+    pub(crate) fn resume(&self) {
+        self.is_stopped.store(false, Ordering::Relaxed);
     }
 
     pub(crate) fn is_stopped(&self) -> bool {

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex};
 
 use pyo3::intern;
 use pyo3::prelude::*;
+use pyo3::types::PyTuple;
 use quorate::Exception;
 use quorate::kernel::{Domain, Group, LieSpace, Process, Setup, SigningKey, Value};
 use rustc_hash::FxHashMap;
@@ -118,13 +119,9 @@ pub(crate) struct Step {
     pub(crate) exception: Option<String>,
 }
 
-impl Step {
-    /// Reports the handler's exception to the engine, if there is one.
-    pub(crate) fn raise(&self) {
-        if let Some(text) = &self.exception {
-            raise(text);
-        }
-    }
+/// Returns the volatile and the durable attributes together.
+fn attributes(state: &[Tree; 2]) -> Tree {
+    Tree::dict(state.iter().flat_map(Tree::entries).cloned())
 }
 
 pub(crate) fn raise(text: &str) -> ! {
@@ -163,7 +160,7 @@ impl StepTable {
     }
 
     /// Returns the step of a call, or `None` if the session has stopped.
-    pub(crate) fn try_step(&self, call: Call) -> Option<Arc<Step>> {
+    pub(crate) fn try_step(&self, call: &Call) -> Option<Arc<Step>> {
         if self.session.is_stopped() {
             return None;
         }
@@ -172,12 +169,12 @@ impl StepTable {
             let mut reads = index.reads.get(&call.handler).into_iter().flatten();
             reads.find_map(|reads| index.by_call.get(&call.projected(*reads))).cloned()
         };
-        known.or_else(|| Some(self.insert(self.session.call(|py| self.run(py, call))?)))
+        known.or_else(|| Some(self.insert(self.session.call(|py| self.run(py, call.clone()))?)))
     }
 
     /// Returns the step of a call. If the session has stopped, the handler fails, so that the
     /// engines end soon.
-    pub(crate) fn step(&self, call: Call) -> Arc<Step> {
+    pub(crate) fn step(&self, call: &Call) -> Arc<Step> {
         self.try_step(call).unwrap_or_else(|| raise("KeyboardInterrupt"))
     }
 
@@ -199,7 +196,24 @@ impl StepTable {
         step
     }
 
-    fn run(&self, py: Python<'_>, call: Call) -> PyResult<Step> {
+    /// Notes that a process takes a step, and reports its exception to the engine.
+    pub(crate) fn take(&self, call: &Call, step: &Step) {
+        let plain_run = lock(&self.session.plain_run).clone();
+        if let Some(run) = plain_run {
+            let (state, effects) = (Frozen(attributes(&step.state)), Frozen(step.effects.clone()));
+            let result = (state, effects, &step.draws, &step.exception);
+            self.session.call(|py| {
+                run.call_method1(py, "repeat", (&self.driver, Self::for_python(py, call)?, result))
+                    .map(drop)
+            });
+        }
+        if let Some(text) = &step.exception {
+            raise(text);
+        }
+    }
+
+    /// Returns the fields of a `Call` of `_handlers.py`.
+    fn for_python<'py>(py: Python<'py>, call: &Call) -> PyResult<Bound<'py, PyTuple>> {
         let (name, round) = match call.handler {
             Handler::Start => (intern!(py, "start"), 0),
             Handler::Send(round) => (intern!(py, "send"), round),
@@ -218,12 +232,14 @@ impl StepTable {
             _ => argument.clone(),
         };
         let arguments = Tree::tuple(call.arguments.iter().map(listed).chain(received));
-        let before = Tree::dict(call.state.iter().flat_map(Tree::entries).cloned());
-        let driver = self.driver.bind(py);
-        let call_arguments =
-            (name, call.me.0, round, Frozen(before.clone()), Frozen(arguments), &call.choices[..]);
+        let state = Frozen(attributes(&call.state));
+        (name, call.me.0, round, state, Frozen(arguments), &call.choices[..]).into_pyobject(py)
+    }
+
+    fn run(&self, py: Python<'_>, call: Call) -> PyResult<Step> {
+        let (driver, before) = (self.driver.bind(py), attributes(&call.state));
         let (state, effects, draws, exception, reads): (Py<Frozen>, Py<Frozen>, _, _, _) =
-            driver.call_method1(intern!(py, "step"), call_arguments)?.extract()?;
+            driver.call_method1(intern!(py, "step"), Self::for_python(py, &call)?)?.extract()?;
         let (state, effects) = (&state.get().0, effects.get().0.clone());
         if let Some((name, what, count)) = self.session.note_growth(state) {
             driver.call_method1("refuse_growth", (&*name, what, count))?;
@@ -261,7 +277,7 @@ impl StepTable {
         let traitors = set(keys.iter().map(|key| Tree::Process(key.owner())).collect());
         let (to, round) = if has_own_lies { (Tree::Process(to), round) } else { (Tree::None, 0) };
         let arguments = vec![to, traitors, set(received.to_vec())];
-        let step = self.try_step(Call::new(Handler::Lies(round), from, &Tree::None, arguments));
+        let step = self.try_step(&Call::new(Handler::Lies(round), from, &Tree::None, arguments));
         let Some(step) = step else { return LieSpace::none() };
         let count = step.effects.children().len() as u32;
         LieSpace::mixed_radix(vec![count], move |at| {

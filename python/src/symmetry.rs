@@ -105,7 +105,7 @@ fn check_step(
     generators: &[(Process, Process, Renaming)],
 ) -> Result<(), Asymmetry> {
     let is_image = |call: Call, by: &Renaming| {
-        let image = announced("a handler", || table.try_step(call)).ok_or(Asymmetry::All)?;
+        let image = announced("a handler", || table.try_step(&call)).ok_or(Asymmetry::All)?;
         let same_result = match (&step.exception, &image.exception) {
             (None, None) => {
                 image.state[0] == step.state[0].renamed(by)

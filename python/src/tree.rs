@@ -33,14 +33,52 @@ pub(crate) enum Kind {
     Set,
     /// Its children are sorted.
     FrozenSet,
-    /// Its children are keys and values in turn, sorted by key.
+    /// The attributes of an object. Its children are names and values in turn, sorted by name.
+    Record,
+    /// A `dict` whose order is forgotten. Its children are keys and values in turn, sorted by key.
     Dict,
+    /// A `dict` in its order of insertion.
+    OrderedDict,
+    /// A tuple that was made of a set, so that its children could be in any other order.
+    UnorderedTuple,
+    /// A list that was made of a set.
+    UnorderedList,
     /// An instance of another class. Its children are the name of the class and its content.
     Object,
 }
 
-const KINDS: [Kind; 6] =
-    [Kind::Tuple, Kind::List, Kind::Set, Kind::FrozenSet, Kind::Dict, Kind::Object];
+const KINDS: [Kind; 10] = [
+    Kind::Tuple,
+    Kind::List,
+    Kind::Set,
+    Kind::FrozenSet,
+    Kind::Record,
+    Kind::Dict,
+    Kind::OrderedDict,
+    Kind::UnorderedTuple,
+    Kind::UnorderedList,
+    Kind::Object,
+];
+
+impl Kind {
+    /// Returns the kind that has the same type in Python, and no order.
+    fn unordered(self) -> Self {
+        match self {
+            Self::Tuple => Self::UnorderedTuple,
+            Self::List => Self::UnorderedList,
+            Self::OrderedDict => Self::Dict,
+            other => other,
+        }
+    }
+
+    /// Returns the number of children that make one item.
+    fn width(self) -> usize {
+        match self {
+            Self::Record | Self::Dict | Self::OrderedDict | Self::Object => 2,
+            _ => 1,
+        }
+    }
+}
 
 /// A shared tree with children.
 #[derive(Clone)]
@@ -99,9 +137,13 @@ impl Tree {
     pub(crate) fn node(kind: Kind, mut children: Vec<Self>) -> Self {
         match kind {
             Kind::Set | Kind::FrozenSet => children.sort_unstable(),
-            Kind::Dict => children.as_chunks_mut::<2>().0.sort_unstable(),
-            Kind::Tuple | Kind::List | Kind::Object => {}
+            Kind::Record | Kind::Dict => children.as_chunks_mut::<2>().0.sort_unstable(),
+            _ => {}
         }
+        Self::unsorted(kind, children)
+    }
+
+    fn unsorted(kind: Kind, children: Vec<Self>) -> Self {
         let add = |all: Summary, one: Summary| Summary {
             has_processes: all.has_processes || one.has_processes,
             has_values: all.has_values || one.has_values,
@@ -118,7 +160,7 @@ impl Tree {
     }
 
     pub(crate) fn dict(entries: impl IntoIterator<Item = [Self; 2]>) -> Self {
-        Self::node(Kind::Dict, entries.into_iter().flatten().collect())
+        Self::node(Kind::Record, entries.into_iter().flatten().collect())
     }
 
     pub(crate) fn kind(&self) -> Option<Kind> {
@@ -167,14 +209,51 @@ impl Tree {
         }
     }
 
-    /// Returns the tree with all subclasses of `int` made plain, as Python's `==` sees it.
+    /// Returns the tree as Python's `==` sees it: integers are plain, and dicts have no order.
     pub(crate) fn with_plain_ints(&self) -> Self {
         match (self.kind(), self.number()) {
             (Some(kind), _) => {
+                let kind = if kind == Kind::OrderedDict { Kind::Dict } else { kind };
                 Self::node(kind, self.children().iter().map(Self::with_plain_ints).collect())
             }
             (None, number) => number.map_or_else(|| self.clone(), Self::Int),
         }
+    }
+
+    /// Returns this tree, with those containers unordered whose order differs in `other`. Returns
+    /// `None` if the two differ in more than order and the subclasses of their integers.
+    pub(crate) fn join(&self, other: &Self) -> Option<Self> {
+        if self == other || self.number().is_some() && self.number() == other.number() {
+            return Some(self.clone());
+        }
+        let (mut kind, length) = (self.kind()?, self.children().len());
+        if kind.unordered() != other.kind()?.unordered() || length != other.children().len() {
+            return None;
+        }
+        let mut unmatched: Vec<_> = other.children().chunks(kind.width()).collect();
+        let mut children = Vec::with_capacity(length);
+        for ours in self.children().chunks(kind.width()) {
+            let mut matches = unmatched.iter().enumerate().filter_map(|(at, theirs)| {
+                let joined = ours.iter().zip(*theirs).map(|(a, b)| a.join(b));
+                Some((at, joined.collect::<Option<Vec<_>>>()?))
+            });
+            let first = matches.next()?;
+            let exact = (first.1 != ours).then(|| matches.find(|(_, it)| it == ours));
+            let (at, joined) = exact.flatten().unwrap_or(first);
+            if at > 0 || other.kind() != Some(kind) {
+                kind = kind.unordered();
+            }
+            unmatched.remove(at);
+            children.extend(joined);
+        }
+        Some(Self::node(kind, children))
+    }
+
+    /// Returns a tree that prints its dicts in their order of insertion. It serves nothing else.
+    fn showing_order(&self) -> Self {
+        let Some(kind) = self.kind() else { return self.clone() };
+        let kind = if kind == Kind::OrderedDict { Kind::Dict } else { kind };
+        Self::unsorted(kind, self.children().iter().map(Self::showing_order).collect())
     }
 
     pub(crate) fn renamed(&self, by: &Renaming) -> Self {
@@ -229,10 +308,12 @@ impl Debug for Tree {
             (Self::Text(text), ..) if is_word(text) => out.write_str(text),
             (Self::Text(text), ..) => write!(out, "{text:?}"),
             (_, None, _) => out.write_str("None"),
-            (_, Some(Kind::Tuple), all) => write_list(out, ["(", ")"], all),
-            (_, Some(Kind::List), all) => write_list(out, ["[", "]"], all),
+            (_, Some(Kind::Tuple | Kind::UnorderedTuple), all) => write_list(out, ["(", ")"], all),
+            (_, Some(Kind::List | Kind::UnorderedList), all) => write_list(out, ["[", "]"], all),
             (_, Some(Kind::Set | Kind::FrozenSet), all) => write_list(out, ["{", "}"], all),
-            (_, Some(Kind::Dict), _) => {
+            // A trace must not depend on the attributes whose order a question has come to keep.
+            (_, Some(Kind::OrderedDict), all) => Self::node(Kind::Dict, all.to_vec()).fmt(out),
+            (_, Some(Kind::Record | Kind::Dict), _) => {
                 out.debug_map().entries(self.entries().iter().map(|[k, v]| (k, v))).finish()
             }
             (_, Some(Kind::Object), all) => {
@@ -252,11 +333,12 @@ impl Debug for Tree {
 impl Message for Tree {
     /// Prints `("vote", 1)` as `vote(1)`, like an instance of a class.
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        let text = match (self.kind(), self.children()) {
+        let shown = self.showing_order();
+        let text = match (shown.kind(), shown.children()) {
             (Some(Kind::Tuple), [tag @ Self::Text(_), rest @ ..]) if !rest.is_empty() => {
                 format!("{tag:?}{}", debug_with_markers(&Self::tuple(rest.iter().cloned())))
             }
-            _ => debug_with_markers(self),
+            _ => debug_with_markers(&shown),
         };
         substitute_names(&text, name)
     }

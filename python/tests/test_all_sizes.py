@@ -30,7 +30,7 @@ class King(q.ThresholdRounds):
 
 class SeventyPercent(King):
     def enough(self, mult):
-        return mult > 0.7 * self.n
+        return mult > 7 * self.n / 10
 
 
 class Rounded(King):
@@ -119,7 +119,7 @@ class CatchesLimit(King):
 
     def enough(self, mult):
         try:
-            return self.n * (1 / 3) > 1.5
+            return self.n * 2**40 > 9 * 2**39
         except OverflowError:
             return super().enough(mult)
 
@@ -147,7 +147,7 @@ class Plain(q.Rounds):
         (Loops, "compares counts over 100 times"),
         (ReadsRounds, "cannot use self.rounds"),
         (ReadsBaseClass, "cannot use n as an int"),
-        (CatchesLimit, "write n / 3"),
+        (CatchesLimit, "a factor exceeds 2"),
         (Plain, "ThresholdRounds"),
     ],
 )

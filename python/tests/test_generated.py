@@ -5,6 +5,8 @@ Rust without symmetry reduction. The interpreters here follow those of the crate
 """
 
 import collections
+import dataclasses
+import enum
 import json
 import os
 import re
@@ -16,6 +18,7 @@ import quorate as q
 
 PROMISES = ["agreement", "irrevocability", "integrity", "termination"]
 BOTTOM = 65535
+COUNT = 5000 if os.environ.get("QUORATE_LONG") else 60
 
 
 def parse(text):
@@ -46,8 +49,53 @@ def parse(text):
     return item()
 
 
-def in_rounds(table):
-    class Generated(q.Rounds):
+@dataclasses.dataclass(frozen=True, slots=True)
+class Slotted:
+    content: object
+
+
+class Inherited(Slotted):
+    pass
+
+
+class Simple:
+    __slots__ = ("content",)
+
+    def __init__(self, content):
+        self.content = content
+
+
+Named = collections.namedtuple("Named", "content")
+Number = enum.Enum("Number", {f"N{it}": q.Value(it) for it in range(8)} | {"BOTTOM": BOTTOM})
+
+#: How a value is wrapped in states and messages, and how it is unwrapped.
+STYLES = {
+    "plain": (lambda it: it, lambda it: it),
+    "dataclass with slots": (Slotted, lambda it: it.content),
+    "inheritance": (Inherited, lambda it: it.content),
+    "object with slots": (Simple, lambda it: it.content),
+    "named tuple": (Named, lambda it: it.content),
+    "enum": (Number, lambda it: it.value),
+    "dict by key": (lambda it: {"z": it, "a": None}, lambda it: it["z"]),
+    "dict by order": (lambda it: {"z": it, "a": None}, lambda it: next(iter(it.values()))),
+}
+
+
+def holder(wrap, unwrap):
+    class Holder:
+        @property
+        def value(self):
+            return unwrap(self.wrapped)
+
+        @value.setter
+        def value(self, value):
+            self.wrapped = wrap(value)
+
+    return Holder
+
+
+def in_rounds(table, wrap, unwrap):
+    class Generated(holder(wrap, unwrap), q.Rounds):
         promises = PROMISES
 
         def rounds(self):
@@ -73,13 +121,13 @@ def in_rounds(table):
                     sends = to == p
                 case ("Next",):
                     sends = to == (self.me + 1) % self.n
-            return self.value if sends else None
+            return self.wrapped if sends else None
 
         def lies(self, round, to):
-            return map(q.Value, range(table.lies))
+            return [wrap(q.Value(it)) for it in range(table.lies)]
 
         def receive(self, round, inbox):
-            rule, received = table.rules[round - 1], list(inbox.values())
+            rule, received = table.rules[round - 1], list(map(unwrap, inbox.values()))
             is_unanimous = len(set(received)) < 2
             match rule.update:
                 case ("Keep",):
@@ -97,7 +145,7 @@ def in_rounds(table):
                 case ("Unanimous" | "First",):
                     value = [*received, self.value][0]
                 case "Follow", p:
-                    value = inbox.get(p, self.value)
+                    value = unwrap(inbox.get(p, self.wrapped))
             self.value, self.changed = value, value != self.value
             self.count += len(received) if rule.decide[0] == "IfCounted" else 0
             match rule.decide:
@@ -121,8 +169,8 @@ def in_rounds(table):
     return Generated
 
 
-def on_a_network(table, restarts):
-    class Generated(q.Protocol):
+def on_a_network(table, restarts, wrap, unwrap):
+    class Generated(holder(wrap, unwrap), q.Protocol):
         promises = PROMISES
         stored, marked = (q.durable(None), q.durable(False)) if restarts else (None, False)
 
@@ -136,13 +184,15 @@ def on_a_network(table, restarts):
 
         def on_message(self, sender, message):
             if message[0] not in self.ignored:
-                self.react(("Message", message[0]), sender, *message[1:])
+                self.react(("Message", message[0]), sender, unwrap(message[1]), message[2])
 
         def on_timer(self, name):
             self.react(("Timer", name), self.me, self.value, 0)
 
         def lies(self, to):
-            return [(kind, q.Value(it), 0) for kind in table.lies for it in range(table.values)]
+            return [
+                (kind, wrap(q.Value(it)), 0) for kind in table.lies for it in range(table.values)
+            ]
 
         def react(self, trigger, *event):
             for at, rule in enumerate(table.rules):
@@ -218,7 +268,7 @@ def on_a_network(table, restarts):
                     self.value = self.value if self.stored is None else self.stored
                 case "Send", target, kind:
                     for to in self.receivers(target, sender):
-                        self.send(to, (kind, self.value, self.count))
+                        self.send(to, (kind, self.wrapped, self.count))
                 case "SetTimer", timer:
                     self.set_timer(timer, 3 + 2 * timer)
                 case "CancelTimer", timer:
@@ -248,20 +298,25 @@ def on_a_network(table, restarts):
     return Generated
 
 
-@pytest.mark.skipif("QUORATE_EXAMPLES" not in os.environ, reason="needs the examples: run test.sh")
-def test_generated_protocols_get_the_verdicts_that_they_get_in_rust():
-    count = 5000 if os.environ.get("QUORATE_LONG") else 60
+@pytest.fixture(scope="module")
+def lines():
     program = os.path.join(os.environ["QUORATE_EXAMPLES"], "generated_verdicts")
-    lines = subprocess.check_output([program, "0", str(count)], text=True).splitlines()
-    compared = collections.Counter()
-    for case in map(json.loads, lines):
+    return subprocess.check_output([program, "0", str(COUNT)], text=True).splitlines()
+
+
+@pytest.mark.skipif("QUORATE_EXAMPLES" not in os.environ, reason="needs the examples: run test.sh")
+@pytest.mark.parametrize("name", STYLES)
+def test_generated_protocols_get_the_verdicts_that_they_get_in_rust(name, lines):
+    style, share = STYLES[name], 1 if name == "plain" else 4
+    count, compared = COUNT // share, collections.Counter()
+    for case in map(json.loads, lines[: len(lines) // share]):
         if case["verdict"] is None:
             continue
         table = parse(case["table"])
         options = {key: it for key, it in case["question"].items() if key != "method"}
         restarts = options.get("max-restarts", 0) > 0
         is_in_rounds = type(table).__name__ == "RoundRuleTable"
-        cls = in_rounds(table) if is_in_rounds else on_a_network(table, restarts)
+        cls = in_rounds(table, *style) if is_in_rounds else on_a_network(table, restarts, *style)
         try:
             ours = q.check(cls, **options).requirements
         except q.ProtocolError as error:

@@ -147,10 +147,8 @@ CASES = {
         "one Queue",
     ),
     "others": (in_rounds(receive="self.others.pop()  # here"), "self.others cannot be changed"),
-    "middle of a dict": (
-        in_rounds(
-            start="self.v = {0: 0, 1: 1, 2: 1}", receive="self.x = [*self.v.values()][1]  # here"
-        ),
+    "middle of a set": (
+        in_rounds(start="self.v = {0, 1, 2}", receive="self.x = [*self.v][1]  # here"),
         "depends on the order of self.v",
     ),
     "durable in start": (in_rounds(start="self.x = q.durable(0)  # here"), "outside any method"),
@@ -173,19 +171,16 @@ CASES = {
         "depends on the order of self.seen",
     ),
     "pop": (in_rounds(receive="self.any = self.seen.copy().pop()  # here"), "order of self.seen"),
-    "order of a dict": (
-        in_rounds(
-            start="self.votes = {'a': 0, 'b': 1}", receive="self.x = list(self.votes)[0]  # here"
-        ),
-        "depends on the order of self.votes",
+    "type of a set": (
+        in_rounds(parameter="):  # here", receive="self.x = type(self.seen) is set"),
+        "isinstance()",
     ),
-    "float": (in_rounds(start="self.rate = 0.5  # here"), "self.rate is a float"),
+    "NaN": (in_rounds(start="self.rate = float('nan')  # here"), "self.rate is a NaN"),
     "function": (in_rounds(start="self.next = [self.send]  # here"), "self.next holds a function"),
     "view": (in_rounds(receive="self.votes = inbox.values()  # here"), "Write sorted(...)"),
-    "float in a message": (in_rounds(annotation=":  # here", send="return 0.5"), "holds a float"),
-    "send changes the state": (
-        in_rounds(send="self.sent = True  # here"),
-        "send changed self.sent",
+    "function in a message": (
+        in_rounds(annotation=":  # here", send="return min"),
+        "holds a function",
     ),
     "decision in send": (in_rounds(send="self.decide(0)  # here"), "Do that in receive"),
     "endless lies": (
@@ -214,7 +209,7 @@ CASES = {
         in_rounds(start="try:\n    self.n = 0  # here\nexcept Exception:\n    pass"),
         "self.n is given",
     ),
-    "constructor": (in_rounds(members="def __init__(self): pass  # here"), "never called"),
+    "constructor": (in_rounds(members="def __init__(self, n): pass  # here"), "no arguments"),
     "generator": (in_rounds(parameter="):  # here", receive="yield"), "would never run"),
     "counter": (ping_pong("self.count += 1  # here"), "self.count has 10,000 values so far"),
     "growing list": (
@@ -245,6 +240,19 @@ HARMLESS = {
     "copy of the others": in_rounds(start="self.peers = self.others\nself.peers.pop()"),
     "logging": in_rounds(top="import logging\nlog = logging.getLogger()", receive="log.debug('x')"),
     "loop over a set": in_rounds(receive="self.sum = sum(value for value in self.seen)"),
+    "order of a dict": in_rounds(
+        start="self.v = {2: 0, 0: 1, 1: 1}", receive="assert list(self.v) == [2, 0, 1]"
+    ),
+    "list of a set": in_rounds(send="return tuple(self.seen)", receive="self.all = [*self.seen]"),
+    "floats": in_rounds(
+        start="self.x = float('inf'), 0.1, -0.0", receive="assert str(self.x) == '(inf, 0.1, -0.0)'"
+    ),
+    "constructor": in_rounds(
+        members="def __init__(self): self.half = self.n / 2", receive="assert self.half == 1.5"
+    ),
+    "send changes the state": in_rounds(
+        start="self.sent = 0", send="self.sent += 1", receive="assert self.sent == round"
+    ),
     "stored inbox": in_rounds(receive="self.inbox = inbox"),
     "library containers": in_rounds(
         top="import collections as c, enum, fractions\nclass Phase(enum.Enum):\n    ONE = 1\n"
