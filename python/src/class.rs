@@ -88,6 +88,12 @@ impl Class {
         self.session.must_be_finite.store(question.method == Method::Check, Ordering::Relaxed);
         // Handlers take turns on Python's lock, so more threads seldom help.
         question.budget.threads.get_or_insert(1);
+        let mut catalogue = catalogue.clone();
+        // The number of a lie may stand for any order of a dict.
+        let is_numbered = |it: &Event| matches!(it, Event::Lie { content: Lie::Index(_), .. });
+        if question.script.iter().any(is_numbered) {
+            self.keep_order(&mut catalogue, vec![MESSAGES.into()])?;
+        }
         self.answer(catalogue, question.model.fifo, |catalogue| {
             let (catalogue, question) = (catalogue.clone(), question.clone());
             let budget = question.budget.clone();
@@ -105,53 +111,57 @@ impl Class {
         trace: &Trace,
     ) -> Result<(Verdict, Vec<String>), Failure> {
         let is_fifo = trace.header.time.as_ref().is_some_and(|time| time.fifo);
-        self.answer(catalogue, is_fifo, |catalogue| quorate::replay(catalogue, trace))
+        self.answer(catalogue.clone(), is_fifo, |catalogue| quorate::replay(catalogue, trace))
     }
 
     /// Does `work`, and begins anew whenever further dicts turn out to need their order.
     fn answer(
         &self,
-        catalogue: &Catalogue,
+        mut catalogue: Catalogue,
         is_fifo: bool,
         work: impl Fn(&Catalogue) -> quorate::Result<Verdict>,
     ) -> Result<(Verdict, Vec<String>), Failure> {
         if is_fifo {
             Python::attach(|py| self.subject.setattr(py, "is_fifo", true))?;
         }
-        let mut catalogue = catalogue.clone();
         loop {
             let answer = self.supervised(|| work(&catalogue)).and_then(|verdict| {
                 let notes = self.conclude(&verdict)?;
                 verdict.trace().map_or(Ok(()), |trace| self.repeat(&catalogue, trace))?;
                 Ok((verdict, notes))
             });
-            match answer {
-                Err(failure) if self.keep_order(&failure)? => self.session.resume(),
-                answer => return answer,
+            let Some(holders) = answer.as_ref().err().and_then(|it| self.needing_order(it)) else {
+                return answer;
+            };
+            if !self.keep_order(&mut catalogue, holders)? {
+                return answer;
             }
-            catalogue.add(self.entry()?);
         }
     }
 
-    /// Keeps the order of further dicts, and returns true, if that may avoid the failure.
-    fn keep_order(&self, failure: &Failure) -> PyResult<bool> {
-        let keep = |holders: Vec<String>| {
-            Python::attach(|py| {
-                self.subject.call_method1(py, "keep_order", (holders,))?.extract(py)
-            })
-        };
+    /// Returns the holders of the dicts whose order may avoid a failure.
+    fn needing_order(&self, failure: &Failure) -> Option<Vec<String>> {
         match failure {
-            Failure::Python(error) => {
-                Python::attach(|py| match error.is_instance_of::<OrderObserved>(py) {
-                    true => keep(error.value(py).getattr("args")?.extract()?),
-                    false => Ok(false),
-                })
-            }
-            Failure::Library(Error::Unfinished(_) | Error::Defect(_)) => Ok(false),
-            Failure::Library(_) if self.session.must_be_finite.load(Ordering::Relaxed) => Ok(false),
+            Failure::Python(error) => Python::attach(|py| {
+                error.value(py).cast::<OrderObserved>().ok()?.getattr("args").ok()?.extract().ok()
+            }),
+            Failure::Library(Error::Unfinished(_) | Error::Defect(_)) => None,
+            Failure::Library(_) if self.session.must_be_finite.load(Ordering::Relaxed) => None,
             // A script or a trace may name a message with a dict that is not sorted.
-            Failure::Library(_) => keep(vec![MESSAGES.into()]),
+            Failure::Library(_) => Some(vec![MESSAGES.into()]),
         }
+    }
+
+    /// Renews the entry, so that these holders keep their order. Returns false if they did before.
+    fn keep_order(&self, catalogue: &mut Catalogue, holders: Vec<String>) -> PyResult<bool> {
+        let is_new = Python::attach(|py| {
+            self.subject.call_method1(py, "keep_order", (holders,))?.is_truthy(py)
+        })?;
+        if is_new {
+            self.session.resume();
+            catalogue.add(self.entry()?);
+        }
+        Ok(is_new)
     }
 
     fn supervised(

@@ -3,9 +3,10 @@
 //! A step is stored under what its handler has read. If that was not `self.me`, it serves every
 //! process. If it was only the message of one sender, it serves every inbox with that message.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use pyo3::intern;
 use pyo3::prelude::*;
@@ -117,6 +118,21 @@ pub(crate) struct Step {
     pub(crate) draws: Vec<Draw>,
     /// The exception that the handler raised, with its place.
     pub(crate) exception: Option<String>,
+    lies: OnceLock<Vec<Tree>>,
+}
+
+impl Step {
+    /// Returns the lies as scripts number them. Further orders of their dicts come last, so that a
+    /// number means the same whether or not messages keep their order.
+    fn lies(&self) -> &[Tree] {
+        self.lies.get_or_init(|| {
+            let (mut first, mut further) = (BTreeMap::new(), Vec::new());
+            for lie in self.effects.children().iter().rev() {
+                further.extend(first.insert(lie.with_plain_dicts(Tree::node), lie.clone()));
+            }
+            first.into_values().chain(further).collect()
+        })
+    }
 }
 
 /// Returns the volatile and the durable attributes together.
@@ -251,7 +267,7 @@ impl StepTable {
             )
         };
         let (state, reads) = ([part(false), part(true)], Reads::normalised(reads));
-        Ok(Step { call, reads, state, effects, draws, exception })
+        Ok(Step { call, reads, state, effects, draws, exception, lies: OnceLock::new() })
     }
 
     /// Turns a plain `int` into the equal `Value` if its attribute held one before. Otherwise
@@ -280,9 +296,7 @@ impl StepTable {
         let step = self.try_step(&Call::new(Handler::Lies(round), from, &Tree::None, arguments));
         let Some(step) = step else { return LieSpace::none() };
         let count = step.effects.children().len() as u32;
-        LieSpace::mixed_radix(vec![count], move |at| {
-            step.effects.children()[at[0] as usize].clone()
-        })
+        LieSpace::mixed_radix(vec![count], move |at| step.lies()[at[0] as usize].clone())
     }
 }
 

@@ -249,11 +249,11 @@ impl Tree {
         Some(Self::node(kind, children))
     }
 
-    /// Returns a tree that prints its dicts in their order of insertion. It serves nothing else.
-    fn showing_order(&self) -> Self {
+    /// Returns the tree with its ordered dicts made ordinary. `node` may sort them, or not.
+    pub(crate) fn with_plain_dicts(&self, node: fn(Kind, Vec<Self>) -> Self) -> Self {
         let Some(kind) = self.kind() else { return self.clone() };
         let kind = if kind == Kind::OrderedDict { Kind::Dict } else { kind };
-        Self::unsorted(kind, self.children().iter().map(Self::showing_order).collect())
+        node(kind, self.children().iter().map(|it| it.with_plain_dicts(node)).collect())
     }
 
     pub(crate) fn renamed(&self, by: &Renaming) -> Self {
@@ -331,9 +331,9 @@ impl Debug for Tree {
 }
 
 impl Message for Tree {
-    /// Prints `("vote", 1)` as `vote(1)`, like an instance of a class.
+    /// Prints `("vote", 1)` as `vote(1)`, like an instance of a class. A dict shows its order.
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        let shown = self.showing_order();
+        let shown = self.with_plain_dicts(Self::unsorted);
         let text = match (shown.kind(), shown.children()) {
             (Some(Kind::Tuple), [tag @ Self::Text(_), rest @ ..]) if !rest.is_empty() => {
                 format!("{tag:?}{}", debug_with_markers(&Self::tuple(rest.iter().cloned())))

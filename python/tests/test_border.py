@@ -126,6 +126,18 @@ def test_a_traitor_sends_a_dict_in_every_order():
     assert verdict.violated == q.replay(Trusting, verdict).violated == ["termination"]
 
 
+@pytest.mark.parametrize("claim", ["list(m) != [1, 0]", "m != {1: True}"])
+def test_a_saved_lie_is_the_same_whether_or_not_its_order_matters(write, claim):
+    path = write(f"""
+        class P(q.Protocol):
+            faults = "byzantine"
+            def on_input(self, value): pass
+            def on_message(self, sender, m: dict[q.Value, bool]): assert {claim}
+    """)
+    quorate("check", path, "-n", 2, "-f", 1, "--trace", saved := path.with_name("run.toml"))
+    assert quorate("run", saved, "-q").stdout.startswith("violated: no-exception")
+
+
 def test_the_order_of_a_list_of_a_set_must_not_matter_later(write):
     source = in_rounds(send="return list(self.seen)", receive="self.x = inbox[self.me][0]")
     with pytest.raises(q.ProtocolError, match="order of a part of a message"):

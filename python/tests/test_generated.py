@@ -323,8 +323,8 @@ def test_generated_protocols_get_the_verdicts_that_they_get_in_rust(name, lines)
             assert "so far" in error.message, case
             continue
         # A Python class promises no earlier deadline than its last round.
-        for line in case["verdict"]["requirements"][:-1]:
-            if line["name"] == "deadline":
+        for line in case["verdict"]["requirements"]:
+            if line["name"] in ("deadline", "no-panic"):
                 continue
             pair = {line["verdict"], ours[line["name"]]}
             assert pair != {"holds", "violated"}, (line["name"], case["seed"], options)
