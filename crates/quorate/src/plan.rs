@@ -9,12 +9,12 @@ use quorate_checker::network::{DEFAULT_TIMEOUTS, SearchScope};
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{DefaultSearch, Faults, Group, Timing};
 
-use crate::engine::{NetworkRunner, RoundsRunner};
-use crate::error::Result;
+use crate::engine::{NetworkRunner, RoundsRunner, check_unscripted, tight_groups};
+use crate::error::{Result, refuse};
 use crate::evidence::{Evidence, Scope, Source, Stop};
 use crate::experiment::{Experiment, Unclaimed};
 use crate::judge::{is_proved, needs_asynchrony, violations};
-use crate::question::{Bounds, Method, Question};
+use crate::question::{Bounds, Method, Question, Search};
 use crate::script::{Event, Strategy};
 
 /// The largest group on a network that is searched if no bounds are given.
@@ -138,6 +138,7 @@ pub fn plan(asked: &Experiment) -> Result<Vec<Job>> {
     match asked.question.method {
         Method::Run => return only(Engine::Run),
         Method::Sweep => return only(Engine::Sweep),
+        Method::Check if asked.question.search.guided.is_some() => return guided(asked),
         Method::Check if asked.question.is_about_all_sizes() => return only(Engine::AllSizes),
         Method::Check => {}
     }
@@ -151,12 +152,35 @@ pub fn plan(asked: &Experiment) -> Result<Vec<Job>> {
     Ok(jobs)
 }
 
+/// Leaves out the exhaustive search, and refuses what only that can honour.
+fn guided(asked: &Experiment) -> Result<Vec<Job>> {
+    let Question { bounds, search, .. } = &asked.question;
+    let (engines, is_bounded) = if asked.network.is_some() {
+        check_unscripted(asked)?;
+        (&[Engine::Sample, Engine::Portfolio][..], asked.is_bounded())
+    } else {
+        RoundsRunner::new(asked)?.check_searchable()?;
+        let has_other_faults = asked.flips > 0 || asked.fault_model().is_lossy();
+        (&[Engine::Sample][..], has_other_faults || *bounds != Bounds::default())
+    };
+    if is_bounded || *search != (Search { guided: search.guided, ..Search::default() }) {
+        refuse!("guided" => "only a search of every run can answer this question: leave out \
+            --guided, or the options that bound or steer that search");
+    }
+    Ok(engines.iter().map(|engine| job(When::Clean, *engine, asked)).collect())
+}
+
 /// Searches the group, and its neighbours if it is open: not every error shows in the smallest.
 fn in_rounds(asked: &Experiment) -> Result<Vec<Job>> {
     let (descriptor, Group { n, f }) = (&asked.descriptor, asked.group);
-    RoundsRunner::new(asked)?.check_searchable()?;
+    let runner = RoundsRunner::new(asked)?;
+    runner.check_searchable()?;
     if !asked.is_open() {
-        return Ok(vec![job(When::Clean, Engine::Rounds, asked)]);
+        // Against several traitors in a large group, the search may never come to an end.
+        let is_large = asked.faults == Faults::Byzantine && f > 1 && n > SEARCHED_UNASKED;
+        let sample = (is_large && asked.is_user_defined).then_some(Engine::Sample);
+        let engines = sample.into_iter().chain([Engine::Rounds]);
+        return Ok(engines.map(|engine| job(When::Clean, engine, asked)).collect());
     }
     let is_slow = |it: Group| descriptor.slow_groups.iter().any(|(n, f)| it.n >= *n && it.f >= *f);
     let fits = |it: &Group| {
@@ -184,7 +208,16 @@ fn in_rounds(asked: &Experiment) -> Result<Vec<Job>> {
         if descriptor.slow_groups.contains(&(n, f)) { Engine::Sample } else { Engine::Rounds };
     let others =
         questions.into_iter().map(|it| Ok(job(When::Clean, Engine::Rounds, &asked.with(it)?)));
-    [Ok(job(When::Clean, engine, asked))].into_iter().chain(others).collect()
+    // If one fault more needs a larger group, that gets random runs. The catalogue has its tests.
+    let may_grow =
+        asked.is_user_defined && near.iter().all(|it| it.f <= f) && !runner.lists_many_lies();
+    let larger = tight_groups(asked)
+        .into_iter()
+        .filter(|it| may_grow && it.f > f && fits(it))
+        .filter_map(|it| asked.with(asked.question.clone().group(it)).ok())
+        .filter(|it| RoundsRunner::new(it).is_ok())
+        .map(|it| Ok(job(When::Clean, Engine::Sample, &it)));
+    [Ok(job(When::Clean, engine, asked))].into_iter().chain(others).chain(larger).collect()
 }
 
 /// Searches within the bounds that are given, and the defaults of the others.

@@ -14,14 +14,11 @@ use crate::job::{EVENT_WORK, Finding, FoundBy, Job, JobResult, Method, RUN_EVENT
 use crate::lasso::NormalForm;
 use crate::policy::{Policy, Swarm};
 use crate::random::Random;
-use crate::schedule::{Ending, Replay, Schedule};
+use crate::schedule::{Ending, MINIMISE_WORK, Replay, Schedule};
 use crate::view::{Phase, ViewEnd, run_view};
 
 /// A campaign ends when this many views in a row have shown nothing new.
 const SATURATION: u64 = 500;
-
-/// The work that minimising a run may take.
-const MINIMISE_WORK: u64 = 5_000_000;
 
 /// The simulator gets one part in this many of the work, to judge liveness after kept states.
 const SIMULATOR_SHARE: u64 = 10;
@@ -271,13 +268,7 @@ impl Campaign<'_> {
 
     fn unsafe_run(&mut self, path: &Path, requirement: usize) -> Finding {
         let (schedule, _) = self.schedule(path);
-        // Another requirement may be violated earlier in the view.
-        let requirement = schedule.replay(&mut self.execution).violated.unwrap_or(requirement);
-        let work_max = self.execution.transitions.work + MINIMISE_WORK;
-        let fails = &mut |_: &mut Execution<'_>, it: &Replay| it.violated == Some(requirement);
-        let schedule = schedule.minimise(&mut self.execution, work_max, fails);
-        let plan = schedule.replay(&mut self.execution).plan(&self.execution, &Ending::Prefix);
-        Finding { plan, requirement, found_by: FoundBy::Views }
+        schedule.finding(&mut self.execution, requirement, FoundBy::Views)
     }
 
     fn stuck_run(&mut self, path: &Path) -> Option<Finding> {

@@ -28,11 +28,15 @@ pub struct Job<'a> {
     pub is_stopped: &'a dyn Fn() -> bool,
 }
 
-/// How a job searches. All but the first and the last search by views.
+/// How a job searches. All but the first three and the last search by views.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Method {
     /// The simulator's random runs, with seeds from that of the job on.
     RandomRuns,
+    /// Short random walks with few timeouts and restarts. They judge only safety.
+    Walks,
+    /// Such walks with the group split in two halves. Each half hears one copy of each traitor.
+    SplitBrain,
     /// It goes on from kept states, under a random mix of the model's faults.
     MixedFaults,
     /// It goes on from kept states, under few faults: late or lost kinds of message, and either
@@ -52,6 +56,8 @@ pub enum Method {
 pub enum FoundBy {
     /// The simulator's random run with the plan's seed. It has not been minimised.
     RandomRun,
+    /// A random walk. It has been minimised.
+    Walk,
     /// The search by views. Unless the run is endless, it has been minimised.
     Views,
     /// A scheduler that sees the common coin. From the cycle on, it has such a run for every

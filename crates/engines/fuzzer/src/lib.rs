@@ -5,6 +5,8 @@
 //! show something new are kept, and the search goes on from them. Of a protocol it knows only the
 //! handlers, [`Protocol::round`](quorate_kernel::Protocol::round) and the `Debug` text of messages.
 //!
+//! Short random walks, also with the group split in two, complement it.
+//!
 //! It proves nothing. What it finds is a plan for the simulator, which confirms and draws it.
 
 mod adversary;
@@ -21,6 +23,7 @@ mod run;
 mod schedule;
 mod transitions;
 mod view;
+mod walk;
 
 pub use job::{Finding, FoundBy, Job, JobResult, Method};
 pub use random::Random;

@@ -1,4 +1,4 @@
-//! Does a job, by random runs or by campaigns.
+//! Does a job, by random runs, by walks or by campaigns.
 
 use quorate_kernel::Timing;
 
@@ -6,6 +6,7 @@ use crate::adversary::Adversary;
 use crate::campaign::run_campaigns;
 use crate::execution::NODES_MAX;
 use crate::job::{EVENT_WORK, Finding, FoundBy, Job, JobResult, Method, RUN_EVENTS_MAX};
+use crate::walk::run_walks;
 
 /// The work of drawing and judging one random run.
 const RUN_WORK: u64 = 100;
@@ -15,12 +16,13 @@ const PREFIX_EVENTS: u64 = 3_000;
 
 impl Job<'_> {
     /// Does the job. Without traitors, the methods with twins search under few faults instead.
-    /// Random runs replace a search by views if the model bounds all delays or has over 16 nodes.
+    /// Random runs replace the other methods if the model bounds all delays or has over 16 nodes.
     pub fn run(&self, method: Method) -> JobResult {
         let Adversary { timing, traitors, .. } = Adversary::of(&self.instance.plan_generator);
         let has_views =
             timing != Timing::Synchronous && self.instance.group.size() + traitors <= NODES_MAX;
         match has_views && method != Method::RandomRuns {
+            true if matches!(method, Method::Walks | Method::SplitBrain) => run_walks(self, method),
             true => run_campaigns(self, method),
             false if method == Method::CoinGame => JobResult::default(),
             false => self.random_runs(),

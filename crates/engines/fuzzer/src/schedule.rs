@@ -9,7 +9,11 @@ use quorate_simulator::semantics::FaultEvent;
 use quorate_simulator::{MessageOutcome, NEVER, RunPlan, ScheduledRequest};
 
 use crate::execution::{Action, Execution, GlobalState, InitialConfig, LoggedStep, Repeated};
+use crate::job::{Finding, FoundBy};
 use crate::transitions::{Draw, Id, Transition};
+
+/// The work that minimising a run may take.
+pub(crate) const MINIMISE_WORK: u64 = 5_000_000;
 
 /// A run from the boot of all nodes on.
 #[derive(Clone)]
@@ -89,6 +93,22 @@ impl Schedule {
             }
         }
         replay
+    }
+
+    /// Returns the minimised run of a schedule that violates a safety requirement.
+    pub(crate) fn finding(
+        self,
+        execution: &mut Execution<'_>,
+        requirement: usize,
+        found_by: FoundBy,
+    ) -> Finding {
+        // Another requirement may be violated earlier.
+        let requirement = self.replay(execution).violated.unwrap_or(requirement);
+        let work_max = execution.transitions.work + MINIMISE_WORK;
+        let fails = &mut |_: &mut Execution<'_>, it: &Replay| it.violated == Some(requirement);
+        let schedule = self.minimise(execution, work_max, fails);
+        let plan = schedule.replay(execution).plan(execution, &Ending::Prefix);
+        Finding { plan, requirement, found_by }
     }
 
     /// Removes steps for as long as `fails` holds of the replay (Zeller, Hildebrandt 2002), or

@@ -13,6 +13,7 @@ mod rounds;
 mod rounds_search;
 mod scripted_adversary;
 mod shards;
+mod splitting_adversary;
 mod sweep;
 mod traitors;
 mod variations;
@@ -25,6 +26,7 @@ pub use self::network::NetworkRunner;
 pub use self::network_run::Pending;
 pub use self::rounds::{RoundsRunner, erase_inputs};
 pub(crate) use self::sweep::SWEEP_RUNS;
+pub(crate) use self::variations::tight_groups;
 use crate::all_sizes;
 use crate::engine::portfolio::Portfolio;
 use crate::error::{Result, refuse};
@@ -102,7 +104,7 @@ fn search_budget(experiment: &Experiment, after_violation: Duration) -> SearchBu
 }
 
 /// Refuses what no search of every run can honour: too many processes, or single events.
-fn check_unscripted(experiment: &Experiment) -> Result<()> {
+pub(crate) fn check_unscripted(experiment: &Experiment) -> Result<()> {
     let n = experiment.group.n;
     if n > SEARCHED_MAX {
         refuse!("n" => "a search of every run takes at most {SEARCHED_MAX} processes, not {n}: \

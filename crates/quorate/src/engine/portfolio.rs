@@ -17,7 +17,7 @@ use quorate_protocols::claim_applies;
 use quorate_simulator::{SweepProgress, run_in_parallel};
 
 use crate::engine::NetworkRunner;
-use crate::engine::variations::draw_variation;
+use crate::engine::variations::{draw_variation, tight_groups};
 use crate::error::Result;
 use crate::evidence::{Evidence, Finding, Source, Stop};
 use crate::experiment::{Experiment, Required};
@@ -59,10 +59,19 @@ const DEEP_BYZANTINE: [Batch; 5] = [
     Batch { jobs: 1, method: Method::MixedFaults, work: 600_000, group: &[4] },
 ];
 
-/// The first job. It ends at once for a protocol without a common coin, so its work is not counted.
+/// The first drawn job. It ends at once for a protocol without a common coin, so its work is not counted.
 const COIN_GAME: Batch = Batch { jobs: 1, method: Method::CoinGame, work: 30_000_000, group: &[0] };
 
-/// The work of all other jobs without `--budget`: five to ten seconds of one core.
+/// The work of splitting one group in two.
+const SPLIT_WORK: u64 = 400_000;
+
+/// The work of the random walks after an exhaustive search: a second or two.
+const WALKS_WORK: u64 = 10_000_000;
+
+/// The same if they take the place of that search.
+const GUIDED_WALKS_WORK: u64 = 300_000_000;
+
+/// The work of all other drawn jobs without `--budget`: five to ten seconds of one core.
 const USUAL_WORK: u64 = 34_000_000;
 
 /// The budget for which `check` does as much work as without one.
@@ -85,6 +94,15 @@ pub(super) struct Portfolio<'a> {
     pub(super) earlier: &'a [Evidence],
 }
 
+/// What a thread gives to a job.
+struct Worker<'w> {
+    /// The position of the job among all.
+    index: u64,
+    /// The runner of the question itself.
+    own: Option<&'w NetworkRunner<'w>>,
+    is_stopped: &'w dyn Fn() -> bool,
+}
+
 /// A job that has ended.
 struct Finished {
     index: u64,
@@ -96,8 +114,9 @@ struct Finished {
 
 impl Portfolio<'_> {
     pub(super) fn run(&self) -> Result<Evidence> {
-        let (pass, budget) = (self.pass(), &self.experiment.question.budget);
-        let jobs = self.jobs(&pass, budget.budget.unwrap_or(USUAL_BUDGET));
+        let (walks, pass, budget) = (self.walks(), self.pass(), &self.experiment.question.budget);
+        let drawn = self.jobs(&pass, self.work(budget.budget));
+        let jobs = walks.len() as u64 + drawn;
         let (next, first_violated, stopped) =
             (AtomicU64::new(0), AtomicU64::new(jobs), OnceLock::new());
         let work = |progress: &SweepProgress| {
@@ -108,17 +127,22 @@ impl Portfolio<'_> {
                     .then_some(Stop::HALT)
                     .or(self.experiment.is_time_up().then_some(Stop::TIME))
             };
-            let mut finished = Vec::new();
+            // The jobs of the question itself share the steps that an interpreter has memoised.
+            let (own, mut finished) = (NetworkRunner::new(self.experiment).ok(), Vec::new());
             loop {
                 let index = next.fetch_add(1, Relaxed);
                 let is_needless = || index >= first_violated.load(Relaxed);
                 if is_needless() || stopped.get().is_some() {
                     return finished;
                 }
-                let batch = index
-                    .checked_sub(1)
-                    .map_or(COIN_GAME, |at| pass[(at % pass.len() as u64) as usize]);
-                let job = self.run_job(index, batch, &|| is_needless() || stop().is_some());
+                let is_stopped = || is_needless() || stop().is_some();
+                let worker = Worker { index, own: own.as_ref(), is_stopped: &is_stopped };
+                let job = match walks.get(index as usize) {
+                    Some((experiment, batch)) => {
+                        self.search(&worker, experiment, *batch, &mut self.random(!index))
+                    }
+                    None => self.draw_and_search(&worker, index - walks.len() as u64, &pass),
+                };
                 if job.as_ref().is_some_and(|job| job.result.finding.is_some()) {
                     first_violated.fetch_min(index, Relaxed);
                 }
@@ -137,11 +161,33 @@ impl Portfolio<'_> {
             return self.violation(&job.experiment, found);
         }
         // A short budget plans fewer jobs than a plain check has.
-        let is_short = jobs < self.jobs(&pass, USUAL_BUDGET);
+        let is_short = drawn < self.jobs(&pass, self.work(None));
         Ok(Evidence {
             stopped: stopped.into_inner().or(is_short.then_some(Stop::TIME)),
             ..self.coverage(&finished)
         })
+    }
+
+    /// Returns the jobs that come before the drawn ones: each tight group is split in two, and the
+    /// question gets random walks. The catalogue is left to its own tests.
+    fn walks(&self) -> Vec<(Experiment, Batch)> {
+        let asked = self.experiment;
+        if !asked.is_user_defined {
+            return Vec::new();
+        }
+        let batch = |method, work| Batch { jobs: 1, method, work, group: &[] };
+        let own = (!self.is_proved).then(|| asked.clone());
+        let others = tight_groups(asked)
+            .into_iter()
+            .filter(|group| asked.is_open() && *group != asked.group)
+            .filter_map(|group| asked.with(asked.question.clone().group(group)).ok());
+        let split = own.clone().into_iter().chain(others);
+        let work =
+            asked.question.search.guided.map_or(WALKS_WORK, |_| asked.share_of(GUIDED_WALKS_WORK));
+        let walks = batch(Method::Walks, work);
+        (split.map(|it| (it, batch(Method::SplitBrain, SPLIT_WORK))))
+            .chain(own.map(|it| (it, walks)))
+            .collect()
     }
 
     /// Returns the jobs that are repeated until the work is done. The more parameters a protocol
@@ -162,26 +208,38 @@ impl Portfolio<'_> {
         batches.flat_map(|batch| (0..batch.jobs).map(move |_| batch)).collect()
     }
 
-    /// Returns the number of jobs, whose work is proportional to the budget.
-    fn jobs(&self, pass: &[Batch], budget: Duration) -> u64 {
-        let divisor = match (self.is_proved, self.experiment.is_open()) {
-            (false, _) => 1,
-            (true, true) => PROVED_DIVISOR,
-            (true, false) => return 0,
-        };
-        let work = USUAL_WORK / divisor / USUAL_BUDGET.as_millis() as u64
-            * budget.min(BUDGET_MAX).as_millis() as u64;
+    /// Returns the work of the drawn jobs. It is proportional to `--guided`, or else to the budget.
+    fn work(&self, budget: Option<Duration>) -> u64 {
+        let usual = USUAL_WORK / if self.is_proved { PROVED_DIVISOR } else { 1 };
+        match budget.filter(|_| self.experiment.question.search.guided.is_none()) {
+            Some(budget) => {
+                usual / USUAL_BUDGET.as_millis() as u64 * budget.min(BUDGET_MAX).as_millis() as u64
+            }
+            None => self.experiment.share_of(usual),
+        }
+    }
+
+    /// Returns the number of drawn jobs that fit into `work`.
+    fn jobs(&self, pass: &[Batch], work: u64) -> u64 {
+        if self.is_proved && !self.experiment.is_open() {
+            return 0;
+        }
         let per_pass: u64 = pass.iter().map(|job| job.work).sum();
         let mut left = work % per_pass;
         let fits = |job: &&Batch| left.checked_sub(job.work).map(|rest| left = rest).is_some();
         1 + work / per_pass * pass.len() as u64 + pass.iter().take_while(fits).count() as u64
     }
 
+    fn random(&self, job: u64) -> Random {
+        Random::new(Random::new(self.experiment.seed()).bits() ^ job)
+    }
+
     /// Draws the question of a job and searches it. Returns `None` if the protocol refuses all
     /// draws.
-    fn run_job(&self, index: u64, batch: Batch, is_stopped: &dyn Fn() -> bool) -> Option<Finished> {
-        let asked = self.experiment;
-        let mut random = Random::new(Random::new(asked.seed()).bits() ^ index);
+    fn draw_and_search(&self, worker: &Worker<'_>, job: u64, pass: &[Batch]) -> Option<Finished> {
+        let (asked, mut random) = (self.experiment, self.random(job));
+        let batch =
+            job.checked_sub(1).map_or(COIN_GAME, |at| pass[(at % pass.len() as u64) as usize]);
         (0..DRAWS_MAX).find_map(|_| {
             let varies = asked.is_open() && batch.method != Method::CoinGame;
             let drawn =
@@ -190,37 +248,42 @@ impl Portfolio<'_> {
                 Some(drawn) => without_unclaimed_restarts(asked.with(drawn).ok()?, &mut random)?,
                 None => Some(asked.clone()).filter(|_| !self.is_proved)?,
             };
-            let runner = NetworkRunner::new(&experiment).ok()?;
-            let job = quorate_fuzzer::Job {
-                instance: &runner.instance.as_dyn(),
-                runner: &*runner.simulator(),
-                judged: if experiment.question == asked.question {
-                    u64::MAX
-                } else {
-                    claimed(&runner)?
-                },
-                seed: random.bits() >> 32,
-                work: batch.work,
-                handler_cost: experiment.code.handler_cost,
-                is_stopped,
-            };
-            let last = |name| self.earlier.last().and_then(|evidence| evidence.finding(name));
-            let tested = match job.judged
-                & mask(&runner, |it| matches!(last(it.name), Some(Finding::Vacuous)))
-            {
+            self.search(worker, &experiment, batch, &mut random)
+        })
+    }
+
+    /// Does one job. Returns `None` if the protocol refuses its question, or claims nothing for it.
+    fn search(
+        &self,
+        worker: &Worker<'_>,
+        experiment: &Experiment,
+        batch: Batch,
+        random: &mut Random,
+    ) -> Option<Finished> {
+        let is_own = experiment.question == self.experiment.question;
+        let runner = if is_own { worker.own? } else { &NetworkRunner::new(experiment).ok()? };
+        let job = quorate_fuzzer::Job {
+            instance: &runner.instance.as_dyn(),
+            runner: &*runner.simulator(),
+            judged: if is_own { u64::MAX } else { claimed(runner)? },
+            seed: random.bits() >> 32,
+            work: batch.work,
+            handler_cost: experiment.code.handler_cost,
+            is_stopped: worker.is_stopped,
+        };
+        let last = |name| self.earlier.last().and_then(|evidence| evidence.finding(name));
+        let tested =
+            match job.judged & mask(runner, |it| matches!(last(it.name), Some(Finding::Vacuous))) {
                 wanted if wanted == 0 || batch.method != Method::RandomRuns || self.is_proved => 0,
                 wanted => job.runner.tested(&job.runner.plan(job.seed), wanted),
             };
-            let tested = (0..)
-                .zip(&runner.required)
-                .filter(|(at, _)| tested >> at & 1 == 1)
-                .map(|(_, it)| *it);
-            Some(Finished {
-                index,
-                experiment: experiment.clone(),
-                result: job.run(batch.method),
-                tested: tested.collect(),
-            })
+        let tested =
+            (0..).zip(&runner.required).filter(|(at, _)| tested >> at & 1 == 1).map(|(_, it)| *it);
+        Some(Finished {
+            index: worker.index,
+            experiment: experiment.clone(),
+            result: job.run(batch.method),
+            tested: tested.collect(),
         })
     }
 
@@ -234,6 +297,7 @@ impl Portfolio<'_> {
             FoundBy::RandomRun => {
                 (&runner.minimised(&found.plan, found.requirement), Source::Random)
             }
+            FoundBy::Walk => (&found.plan, Source::Random),
             FoundBy::Views => (&found.plan, Source::Views),
             FoundBy::CoinGame => (&found.plan, Source::CoinGame),
         };

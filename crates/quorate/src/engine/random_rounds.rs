@@ -1,18 +1,28 @@
-//! Random runs in synchronous rounds, used to cross-check a violation-free search and to sample
-//! messages for Byzantine processes to send.
+//! Random runs in synchronous rounds. They cross-check a search, stand in for one that is too
+//! large, and sample messages for Byzantine processes to send.
 
 use quorate_catalogue::run;
 use quorate_checker::ScriptedRun;
-use quorate_kernel::any::{AnyMessage, AnyRounds};
-use quorate_kernel::{Faults, Outgoing, Process, ProcessSet, Value};
+use quorate_kernel::any::{AnyData, AnyMessage, AnyRounds};
+use quorate_kernel::{Outgoing, Process, ProcessSet, Value};
 use quorate_simulator::add_lies;
 use quorate_simulator::semantics::{RandomAdversary, RoundAdversary, RoundEngine, RoundFault};
 
+use crate::engine::splitting_adversary::SplittingAdversary;
 use crate::engine::{RoundsRunner, erase_inputs};
 
 /// The number of random runs from which messages are sampled for Byzantine processes to send, if
 /// the protocol declares none.
 const LIE_SAMPLE_RUNS: u64 = 32;
+
+/// The most runs that are made to minimise one.
+const MINIMISE_RUNS: usize = 500;
+
+/// The most lies of the usual group for which those of larger groups are listed.
+const FEW_LIES: u64 = 64;
+
+/// A run, with the index of the first requirement that it violates.
+type Violation = (ScriptedRun<AnyRounds>, usize);
 
 /// A random adversary that collects the messages sent, for Byzantine processes to reuse. It aborts
 /// the run if the protocol declares Byzantine messages of its own.
@@ -66,8 +76,7 @@ impl RoundsRunner<'_> {
     /// the messages sent in a sample of runs, with every value substituted. Built-in protocols are
     /// covered by tests.
     pub(super) fn generic_lies(&self) -> Option<Vec<AnyMessage>> {
-        let has_traitors = self.model.faults == Faults::Byzantine && self.model.faulty_max > 0;
-        if !self.experiment.is_user_defined || !has_traitors {
+        if !self.experiment.is_user_defined || !self.has_traitors() {
             return None;
         }
         let mut lies = Vec::new();
@@ -83,19 +92,67 @@ impl RoundsRunner<'_> {
         Some(lies)
     }
 
-    /// Executes the random run derived from `seed`. If it violates a requirement, returns the run
-    /// with the index of the first violated one.
-    ///
-    /// # Errors
-    /// If a sampled fault is not allowed by the model.
-    pub(crate) fn random_violation(
+    /// Returns true if an interpreter lists every lie, and a larger group may have too many.
+    pub(crate) fn lists_many_lies(&self) -> bool {
+        let size = || {
+            let SplittingAdversary { inputs, traitors, .. } = SplittingAdversary::new(self, 0);
+            let from = traitors.iter().next()?;
+            let (to, inputs) = (self.experiment.group.others(from).next()?, erase_inputs(&inputs));
+            let mut world =
+                RoundEngine::start(self.arena(), self.model.clone(), &inputs, traitors, None)
+                    .ok()?;
+            world.send_phase(&[]).ok()?;
+            world.with_lie_space(from, to, |space| space.size())
+        };
+        self.has_traitors()
+            && self.experiment.code.handler_cost > 1
+            && (self.experiment.descriptor.signed || size().is_none_or(|size| size > FEW_LIES))
+    }
+
+    /// Returns the first requirement that a run violates, or an error if it leaves the model.
+    fn violated(
         &self,
-        seed: u64,
-    ) -> Result<Option<(ScriptedRun<AnyRounds>, usize)>, String> {
+        inputs: &[Option<AnyData>],
+        faulty: &ProcessSet,
+        adversary: &mut dyn RoundAdversary<AnyRounds>,
+    ) -> Result<Option<usize>, String> {
+        let done = run(self.arena(), &self.model, inputs, faulty.clone(), adversary, None)?;
+        Ok(done.check(&self.monitors).iter().position(|one| one.violation.is_some()))
+    }
+
+    /// Makes the run with independent random faults that `seed` selects.
+    pub(super) fn random_violation(&self, seed: u64) -> Result<Option<Violation>, String> {
         let (mut adversary, inputs, faulty) = self.sample_setup(seed);
         let inputs = erase_inputs(&inputs);
-        let done = run(self.arena(), &self.model, &inputs, faulty.clone(), &mut adversary, None)?;
-        let violated = done.check(&self.monitors).iter().position(|one| one.violation.is_some());
+        let violated = self.violated(&inputs, &faulty, &mut adversary)?;
         Ok(violated.map(|at| (ScriptedRun { inputs, faulty, script: adversary.script }, at)))
+    }
+
+    /// Makes the run with splitting traitors that `seed` selects.
+    pub(super) fn split_violation(&self, seed: u64) -> Result<Option<Violation>, String> {
+        let mut adversary = SplittingAdversary::new(self, seed);
+        let (inputs, faulty) = (erase_inputs(&adversary.inputs), adversary.traitors.clone());
+        let violated = self.violated(&inputs, &faulty, &mut adversary)?;
+        Ok(violated.map(|at| (ScriptedRun { inputs, faulty, script: adversary.script }, at)))
+    }
+
+    /// Removes the faults that the violation does not need, one at a time.
+    pub(super) fn minimised(
+        &self,
+        mut found: ScriptedRun<AnyRounds>,
+        requirement: usize,
+    ) -> ScriptedRun<AnyRounds> {
+        // Without an earlier lie, the traitors may lack a signature for a later one.
+        if self.experiment.descriptor.signed {
+            return found;
+        }
+        for at in (0..found.script.faults.len()).rev().take(MINIMISE_RUNS) {
+            let mut script = found.script.clone();
+            script.faults.remove(at);
+            if self.violated(&found.inputs, &found.faulty, &mut script) == Ok(Some(requirement)) {
+                found.script = script;
+            }
+        }
+        found
     }
 }

@@ -6,16 +6,16 @@ use std::time::{Duration, Instant};
 
 use quorate_catalogue::search;
 use quorate_checker::{RoundsSearchResult, RoundsSearchStats, SearchBudget, SearchProgress};
+use quorate_fuzzer::Random;
 use quorate_kernel::any::AnyRounds;
-use quorate_kernel::{Faults, Process, ProcessSet, Rounds as _, Value};
+use quorate_kernel::{Faults, Rounds as _};
 use quorate_simulator::semantics::RoundSetup;
 use quorate_trace::validator::CounterexampleKind;
 
-use crate::engine::scripted_adversary::ScriptedAdversary;
-use crate::engine::{RoundsRunner, check_unscripted, erase_inputs, search_budget};
+use crate::engine::{RoundsRunner, check_unscripted, search_budget};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Limit, Scope, Source, Stop};
-use crate::experiment::{Experiment, Required};
+use crate::experiment::Required;
 use crate::progress::searching;
 use crate::question::{Adversary, Bounds, Question};
 use crate::run::Run;
@@ -26,7 +26,7 @@ use crate::verdict::{Note, SearchStatistics};
 const AFTER_VIOLATION: Duration = Duration::from_secs(20);
 
 /// The number of random runs made when the state space is too large to search.
-const FALLBACK_RUNS: u64 = 2_000;
+const SAMPLE_RUNS: u64 = 2_000;
 
 /// Up to this many steps, a user's protocol is searched without trusting its declared symmetry.
 const UNREDUCED_STEPS_MAX: u64 = 2_000_000;
@@ -119,7 +119,8 @@ impl RoundsRunner<'_> {
         if answer.findings.is_empty() {
             match answer.stopped {
                 None => self.cross_check(transitions, is_assumed, &mut evidence)?,
-                Some(_) => self.sample_traitors(&mut evidence)?,
+                Some(_) if self.has_traitors() => self.add_samples(&mut evidence)?,
+                Some(_) => {}
             }
         }
         let was_missed = evidence.findings.len() > answer.findings.len();
@@ -221,41 +222,31 @@ impl RoundsRunner<'_> {
     /// Makes random runs of a group that is too large to search.
     pub(super) fn sample(&self) -> Result<Evidence> {
         let mut evidence = Evidence::new(self.experiment);
-        self.sample_traitors(&mut evidence)?;
+        self.add_samples(&mut evidence)?;
         if evidence.findings.is_empty() && evidence.statistics.runs > 0 {
             evidence.findings.extend(self.required.iter().map(|it| (*it, Finding::Sampled)));
         }
         Ok(Evidence { stopped: self.experiment.is_time_up().then_some(Stop::TIME), ..evidence })
     }
 
-    fn has_traitors(&self) -> bool {
+    pub(super) fn has_traitors(&self) -> bool {
         self.model.faults == Faults::Byzantine && self.model.faulty_max > 0
     }
 
-    /// Makes runs with random traitors until one has a violation.
-    fn sample_traitors(&self, evidence: &mut Evidence) -> Result<()> {
-        for seed in
-            (1..=FALLBACK_RUNS).take_while(|_| self.has_traitors() && !self.experiment.is_time_up())
-        {
-            let drawn = with_random_traitors(self.experiment, seed);
-            let (inputs, faulty) =
-                (erase_inputs(&drawn.run_inputs()), drawn.traitors.iter().map(|it| it.0).collect());
-            let done = quorate_catalogue::run(
-                self.arena(),
-                &self.model,
-                &inputs,
-                faulty,
-                &mut ScriptedAdversary::new(&drawn),
-                None,
-            );
-            evidence.statistics.runs = seed;
-            if let Some(index) = done
-                .map_err(Error::Defect)?
-                .check(&self.monitors)
-                .iter()
-                .position(|it| it.violation.is_some())
-            {
-                evidence.findings.push(self.violation(self.follow(&drawn)?, index, Source::Random));
+    /// Makes random runs until one has a violation. In three of four, traitors split the group.
+    fn add_samples(&self, evidence: &mut Evidence) -> Result<()> {
+        let experiment = self.experiment;
+        let mut random = Random::new(experiment.seed());
+        let runs = experiment.share_of(SAMPLE_RUNS);
+        for run in (1..=runs).take_while(|_| !experiment.is_time_up()) {
+            evidence.statistics.runs = run;
+            let found = match self.has_traitors() && run % 4 > 0 {
+                true => self.split_violation(random.bits()),
+                false => self.random_violation(random.bits()),
+            };
+            if let Some((found, requirement)) = found.map_err(Error::Defect)? {
+                let run = self.replay(&self.minimised(found, requirement))?;
+                evidence.findings.push(self.violation(run, requirement, Source::Random));
                 break;
             }
         }
@@ -291,30 +282,4 @@ impl RoundsRunner<'_> {
         evidence.example = Some(Arc::new(example));
         Ok(())
     }
-}
-
-/// Returns the experiment with up to f traitors, their strategies and the inputs drawn from `seed`.
-fn with_random_traitors(experiment: &Experiment, seed: u64) -> Experiment {
-    let (mut drawn, group) = (experiment.clone(), experiment.group);
-    drawn.question.subject.seed = Some(seed);
-    // Multiplicative hashing spreads seeds and indices over the group. Lies have their own
-    // generator.
-    let below = |key: u16, bound: u16| {
-        let mixed = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15)
-            ^ u64::from(key).wrapping_mul(0xD1B5_4A32_D192_ED03);
-        ((mixed.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 33) % u64::from(bound)) as u16
-    };
-    if drawn.traitors.is_empty() {
-        let (mut seen, strategy) =
-            (ProcessSet::new(), [Strategy::Random, Strategy::Equivocate][seed as usize % 2]);
-        let all = (0..4 * group.n)
-            .map(|key| Process(below(key, group.n)))
-            .filter(|who| seen.insert(*who));
-        drawn.traitors.extend(all.take(group.f.into()).map(|who| (who, strategy)));
-    }
-    let input = |who: Process| {
-        experiment.proposes(who).then(|| Value(below(1000 + who.0, experiment.domain.size)))
-    };
-    drawn.inputs.get_or_insert_with(|| group.processes().map(input).collect());
-    drawn
 }

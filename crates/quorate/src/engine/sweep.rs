@@ -56,8 +56,8 @@ impl NetworkRunner<'_> {
         let simulator = self.simulator();
         let events = |seed| simulator.run(&simulator.plan(seed), SAMPLE_RUN_EVENTS).outcome.events;
         let mean = (0..PILOTS).map(events).sum::<u64>().div_ceil(PILOTS);
-        let swept =
-            self.run_seeds(SAMPLE_RUNS.min(SAMPLE_EVENTS / mean.max(1)), SAMPLE_RUN_EVENTS)?;
+        let runs = self.experiment.share_of(SAMPLE_RUNS.min(SAMPLE_EVENTS / mean.max(1)));
+        let swept = self.run_seeds(runs, SAMPLE_RUN_EVENTS)?;
         let mut evidence = self.evidence(swept);
         let sweep = evidence.statistics.sweep.take();
         if let Some(SweepStatistics { tally, .. }) =

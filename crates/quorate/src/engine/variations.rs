@@ -10,6 +10,9 @@ use crate::question::{Question, Values};
 /// How many processes more than the default a drawn group may have.
 const MORE_PROCESSES: u16 = 2;
 
+/// The size of the largest tight group.
+const PROCESSES_MAX: u16 = 16;
+
 /// Returns a variation of the question. It keeps every option
 /// that is set. The protocol may still refuse its combination of parameters.
 ///
@@ -66,6 +69,17 @@ fn claims_in_other_models(experiment: &Experiment) -> Vec<&Claim> {
         is_new
     };
     experiment.descriptor.claims.iter().filter(|it| it.is_promise()).filter(&mut is_new).collect()
+}
+
+/// Returns the smallest groups that tolerate the usual number of faults, and one fault more. A
+/// threshold that is right for n = 3f + 1 or for f = 1 may be wrong for the others.
+pub(crate) fn tight_groups(experiment: &Experiment) -> Vec<Group> {
+    let smallest = |f: u16| {
+        let groups = (experiment.group.n.max(f + 1)..=PROCESSES_MAX).map(move |n| Group { n, f });
+        let admitted = groups.filter(|group| (experiment.descriptor.bound.admits)(*group));
+        admitted.take(usize::from(MORE_PROCESSES) + 1)
+    };
+    [experiment.group.f, experiment.group.f + 1].into_iter().flat_map(smallest).collect()
 }
 
 /// Returns the groups near `usual`, from `fewest` processes on.

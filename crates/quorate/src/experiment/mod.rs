@@ -243,6 +243,11 @@ impl Experiment {
         self.started.checked_add(self.question.budget.budget?)
     }
 
+    /// Returns the share of the `usual` work that `--guided` asks for, or else all of it.
+    pub(crate) fn share_of(&self, usual: u64) -> u64 {
+        usual * u64::from(self.question.search.guided.unwrap_or(100)) / 100
+    }
+
     pub(crate) fn is_time_up(&self) -> bool {
         self.deadline().is_some_and(|deadline| Instant::now() >= deadline)
     }
@@ -364,6 +369,7 @@ fn check_keys(question: &Question) -> Result<()> {
         ("timer-ratio", bounds.timer_ratio.map(u16::from), TIMER_RATIO_MAX.into()),
         ("undecided", search.undecided, 2_000),
         ("probabilities", search.probabilities, 64),
+        ("guided", search.guided, u16::MAX),
         ("threads", budget.threads, 1_024),
     ];
     for (key, given, max) in ranges {

@@ -201,6 +201,11 @@ sections! {
         all_sizes: bool = "",
         /// Find the weakest bound n >= af + b that is proved, and a run just below it
         weakest_bound: bool = "",
+        /// Make only random and guided searches, with this share of the usual work
+        ///
+        /// It is for groups that are too large to search, and proves nothing. Unlike with --budget,
+        /// the answer does not depend on the machine.
+        guided: Option<u16> = "PERCENT",
         /// Compare states by 128-bit fingerprints [default: 64 bits]
         wide_fingerprints: bool = "",
         /// Explore every order of deliveries, even where they commute
