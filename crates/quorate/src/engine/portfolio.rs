@@ -59,7 +59,8 @@ const DEEP_BYZANTINE: [Batch; 5] = [
     Batch { jobs: 1, method: Method::MixedFaults, work: 600_000, group: &[4] },
 ];
 
-/// The first drawn job. It ends at once for a protocol without a common coin, so its work is not counted.
+/// The first drawn job. It ends at once for a protocol without a common coin, so its work is not
+/// counted.
 const COIN_GAME: Batch = Batch { jobs: 1, method: Method::CoinGame, work: 30_000_000, group: &[0] };
 
 /// The work of splitting one group in two.
