@@ -59,6 +59,8 @@ class Test:
     expect: str | None
     max_rounds: int | None
     max_messages: int | None
+    #: Whether the runs of this sweep must depend on a coin.
+    is_randomised: bool
     options: dict[str, Any]
 
 
@@ -106,7 +108,13 @@ def _read_test(table: Any, where: str) -> Test:
         raise FileError(f'{where}: expect is "violated" or "no-violation", not {expect!r}')
     if not all(limit is None or _is_number(limit) for limit in limits):
         raise FileError(f"{where}: max-rounds and max-messages are numbers")
-    return Test(name, points, command, expect, limits[0], limits[1], options)
+    is_randomised = options.pop("randomised", False)
+    if is_randomised is not False and (is_randomised, command) != (True, "sweep"):
+        raise FileError(f'{where}: write randomised = true, beside command = "sweep"')
+    if "budget" in options:
+        raise FileError(f"{where}: with a budget, points depend on the load: take guided or runs")
+    expect = expect or ("no-violation" if "guided" in options else None)
+    return Test(name, points, command, expect, limits[0], limits[1], is_randomised, options)
 
 
 def read_assignment(path: str | os.PathLike[str]) -> Assignment:

@@ -43,10 +43,13 @@ class TestResult:
     max_points: float
     report: str = ""
     svg: str | None = None
+    #: Whether Quorate cannot check the solution as it is written. It may still be right.
+    refused: bool = False
 
     @property
-    def points(self) -> float:
-        return self.max_points if self.passed else 0
+    def points(self) -> float | None:
+        """The points, or `None` if the solution is refused."""
+        return None if self.refused else self.max_points if self.passed else 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -57,8 +60,14 @@ class Grade:
     tests: list[TestResult]
 
     @property
-    def points(self) -> float:
-        return sum(test.points for test in self.tests)
+    def refused(self) -> bool:
+        """Whether some test has no verdict, so that a person must look at the solution."""
+        return any(test.refused for test in self.tests)
+
+    @property
+    def points(self) -> float | None:
+        """The points, or `None` if the solution is refused."""
+        return None if self.refused else sum(test.points or 0 for test in self.tests)
 
     @property
     def max_points(self) -> float:
@@ -66,14 +75,16 @@ class Grade:
 
     @property
     def first_failure(self) -> TestResult | None:
-        return next((test for test in self.tests if not test.passed), None)
+        """The first refusal, or else the first test that has failed."""
+        failures = (it for it in self.tests if not it.passed and it.refused == self.refused)
+        return next(failures, None)
 
     def gradescope(self) -> dict[str, Any]:
-        """Returns the content of Gradescope's `results.json`."""
+        """Returns the content of Gradescope's `results.json`. What is refused has no score."""
         tests = [
             {
                 "name": test.name,
-                "score": test.points,
+                **({} if test.refused else {"score": test.points}),
                 "max_score": test.max_points,
                 "status": "passed" if test.passed else "failed",
                 "output": test.report,
@@ -81,6 +92,8 @@ class Grade:
             }
             for test in self.tests
         ]
+        if self.refused:
+            return {"output": _summary(self), "tests": tests}
         return {"score": self.points, "tests": tests}
 
 
@@ -182,15 +195,12 @@ def grade(assignment: StrPath, solution: StrPath) -> Grade:
 
 def _grade(assignment: StrPath, read: Assignment, solution: StrPath) -> Grade:
     lines, reason = _run_worker(assignment, read, Path(solution))
-    if lines and "fatal" in lines[0]:
-        lines = [{"report": lines[0]["fatal"], "svg": lines[0].get("svg")}] * len(read.tests)
     lines += [{"report": reason}] * (len(read.tests) - len(lines))
     results = []
     for test, line in zip(read.tests, lines, strict=False):
         report = str(line.get("report", ""))
-        results.append(
-            TestResult(test.name, line.get("passed") is True, test.points, report, line.get("svg"))
-        )
+        passed, refused = line.get("passed") is True, line.get("refused") is True
+        results.append(TestResult(test.name, passed, test.points, report, line.get("svg"), refused))
     return Grade(os.fspath(solution), results)
 
 
@@ -229,6 +239,10 @@ def _summary(grade: Grade) -> str:
     return failure.report.partition("\n")[0] if failure else ""
 
 
+def _score(result: Grade | TestResult) -> str:
+    return "refused" if result.refused else f"{result.points:g} / {result.max_points:g}"
+
+
 def _csv(grades: dict[str, Grade]) -> str:
     import csv
 
@@ -242,18 +256,17 @@ def _csv(grades: dict[str, Grade]) -> str:
         ["student", "points", "max_points", *(cell(it.name) for it in tests), "first_failure"]
     )
     for name, it in grades.items():
-        points = [
-            f"{number:g}" for number in (it.points, it.max_points, *(t.points for t in it.tests))
-        ]
+        numbers = (it.points, it.max_points, *(test.points for test in it.tests))
+        points = ["refused" if number is None else f"{number:g}" for number in numbers]
         table.writerow([cell(name), *points, cell(_summary(it))])
     return out.getvalue()
 
 
 def _json(grades: dict[str, Grade]) -> str:
     def row(name: str, grade: Grade) -> dict[str, Any]:
-        keys = ("name", "passed", "points", "max_points", "report")
+        keys = ("name", "passed", "refused", "points", "max_points", "report")
         tests = [{key: getattr(test, key) for key in keys} for test in grade.tests]
-        totals = {"points": grade.points, "max_points": grade.max_points}
+        totals = {"refused": grade.refused, "points": grade.points, "max_points": grade.max_points}
         return {"student": name, "file": grade.file, **totals, "tests": tests}
 
     rows = [row(name, grade) for name, grade in grades.items()]
@@ -264,9 +277,8 @@ def _text(grades: dict[str, Grade]) -> str:
     width = max(map(len, ["student", *grades]))
     lines = [f"{'student':{width}}  {'points':>9}  first failure"]
     for name, grade in grades.items():
-        points = f"{grade.points:g} / {grade.max_points:g}"
         summary = "".join(it for it in _summary(grade) if it.isprintable())
-        lines.append(f"{name:{width}}  {points:>9}  {summary}".rstrip())
+        lines.append(f"{name:{width}}  {_score(grade):>9}  {summary}".rstrip())
     if len(grades) == 1:
         lines += ["", _feedback(*grades.values()).rstrip()]
     return "\n".join(lines) + "\n"
@@ -274,7 +286,7 @@ def _text(grades: dict[str, Grade]) -> str:
 
 def _feedback(grade: Grade) -> str:
     """Returns a student's report: the points of each test, and each different failure once."""
-    lines = [f"{it.points:g} / {it.max_points:g}  {it.name}\n" for it in grade.tests]
+    lines = [f"{_score(it)}  {it.name}\n" for it in grade.tests]
     failures = {it.report: it.name for it in reversed(grade.tests) if not it.passed}
     lines += [f"\n== {name}\n\n{report.rstrip()}\n" for report, name in reversed(failures.items())]
     return "".join(lines)

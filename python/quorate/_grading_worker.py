@@ -8,22 +8,29 @@ from __future__ import annotations
 import json
 import math
 import sys
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from . import _engine
 from ._assignment import Assignment, Test, read_assignment
-from ._errors import Error, ProtocolError
+from ._errors import Error, ProtocolError, UnfinishedError
 from ._loading import load
 from ._subject import Subject
+from ._values import Value
 
 _PASSING = {"check": "proved", "sweep": "no-violation", "run": "holds"}
+
+_NO_COIN = """not randomised: no run depends on the result of self.choose or self.common_coin
+
+Without a coin, some fair run never decides (Fischer, Lynch, Paterson 1985).
+"""
 
 
 class Failed(Exception):
     """A test has failed. The arguments are the report and the picture."""
 
 
-def _limit_resources(assignment: Assignment) -> None:
+def limit_resources(assignment: Assignment) -> None:
     if sys.platform != "win32":
         import resource
 
@@ -35,19 +42,39 @@ def _limit_resources(assignment: Assignment) -> None:
             resource.setrlimit(kind, (limit, limit))
 
 
+def _with_stuck_coins(cls: Any) -> type:
+    """Returns a subclass that draws as often as the class, and always gets the first result."""
+
+    def choose(self: Any, options: Iterable[Any]) -> Any:
+        listed = sorted(options, key=repr) if isinstance(options, set | frozenset) else [*options]
+        cls.choose(self, listed)
+        return listed[0]
+
+    def common_coin(self: Any, toss: int) -> Value:
+        cls.common_coin(self, toss)
+        return Value(0)
+
+    members = {"choose": choose, "common_coin": common_coin, "__module__": cls.__module__}
+    return type(cls.__name__, (cls,), members)
+
+
 class Grader:
     def __init__(self, assignment: Assignment, file: str) -> None:
         self.assignment, self.file = assignment, file
-        self.cls = load(file, None, prefer_subclass=True)
+        try:
+            self.cls = load(file, None, prefer_subclass=True)
+        except ProtocolError as error:
+            # An error with a context is Python's own, and no refusal.
+            raise (Failed(str(error), None) if error.__context__ else error) from None
         subject = Subject(self.cls, file, {**assignment.overrides, "bound": "n > f"})
         if subject.in_rounds != assignment.in_rounds:
             base = "Rounds" if assignment.in_rounds else "Protocol"
-            raise ProtocolError(f"This assignment asks for a subclass of quorate.{base}.")
+            raise Failed(f"This assignment asks for a subclass of quorate.{base}.", None)
         if subject.has_own_lies:
             message = (
                 "A solution may not choose its traitors' lies. Annotate the type of its messages."
             )
-            raise ProtocolError(message, subject.head("lies"))
+            raise Failed(str(ProtocolError(message, subject.head("lies"))), None)
 
     def ask(self, command: str, options: dict[str, Any], passing: list[str]) -> tuple[Subject, Any]:
         overrides, options = self.assignment.question(options)
@@ -91,37 +118,56 @@ class Grader:
                     text = f"too costly: {used} {what} without faults, and {limit} are allowed\n"
                     raise Failed(f"{text}\nreproduce: {report['reproduce']}\n", None)
 
+    def check_coin(self, test: Test, sweep: dict[str, Any]) -> None:
+        """Repeats a sweep with coins that are stuck. If they matter, some run is different."""
+        overrides, options = self.assignment.question({**test.options, "no-minimise": True})
+        subject = Subject(_with_stuck_coins(self.cls), self.file, overrides)
+        try:
+            stuck = _engine.ask("sweep", subject, options).json["sweep"]
+        except ProtocolError:
+            return  # A handler tosses until it gets another result.
+        if all(stuck[key] == sweep[key] for key in ("events", "rounds", "messages", "ms")):
+            raise Failed(_NO_COIN, None)
+
     def check(self, test: Test) -> None:
         if test.max_rounds is not None or test.max_messages is not None:
             self.check_limits(test)
         passing = (
             ["violated"] if test.expect == "violated" else [_PASSING[test.command], test.expect]
         )
-        if test.expect == "no-violation" and "budget" in test.options:
-            passing.append("inconclusive")
-        self.ask(test.command, test.options, [outcome for outcome in passing if outcome])
+        _, report = self.ask(test.command, test.options, [it for it in passing if it])
+        if test.is_randomised:
+            self.check_coin(test, report["sweep"])
+
+
+def _result(error: Failed | Error) -> dict[str, Any]:
+    if isinstance(error, Failed):
+        return {"report": error.args[0], "svg": error.args[1]}
+    if isinstance(error, UnfinishedError):
+        return {"report": str(error)}
+    return {"report": f"refused: {error}", "refused": True}
+
+
+def results(assignment: Assignment, solution: str) -> Iterator[dict[str, Any]]:
+    """Makes the tests in this process, and yields the result of each."""
+    try:
+        grader = Grader(assignment, solution)
+        grader.check_basics()
+    except (Failed, Error) as error:
+        yield from [_result(error)] * len(assignment.tests)
+        return
+    for test in assignment.tests:
+        try:
+            grader.check(test)
+            yield {"passed": True}
+        except (Failed, Error) as error:
+            yield _result(error)
 
 
 def main() -> None:
-    assignment_file, solution, results = sys.argv[1:]
+    assignment_file, solution, results_file = sys.argv[1:]
     assignment = read_assignment(assignment_file)
-    _limit_resources(assignment)
-    with open(results, "w", encoding="utf-8") as out:
-
-        def write(**result: Any) -> None:
+    limit_resources(assignment)
+    with open(results_file, "w", encoding="utf-8") as out:
+        for result in results(assignment, solution):
             print(json.dumps(result), file=out, flush=True)
-
-        try:
-            grader = Grader(assignment, solution)
-            grader.check_basics()
-        except (Failed, Error) as error:
-            text, svg = error.args if isinstance(error, Failed) else (str(error), None)
-            return write(fatal=text, svg=svg)
-        for test in assignment.tests:
-            try:
-                grader.check(test)
-                write(passed=True)
-            except Failed as failure:
-                write(passed=False, report=failure.args[0], svg=failure.args[1])
-            except Error as error:
-                write(passed=False, report=str(error))

@@ -2,14 +2,19 @@
 
 import csv
 import json
+import os
 import re
+import subprocess
 import sys
 
 import pytest
-from conftest import ASSIGNMENTS, quorate
+from conftest import ASSIGNMENTS, ROOT, quorate
 
 import quorate as q
+from quorate._assignment import read_assignment
+from quorate._grading_worker import results
 
+IS_LONG = bool(os.environ.get("QUORATE_LONG"))
 FLOOD_SET = ASSIGNMENTS / "flood-set" / "assignment.toml"
 RIGHT = ASSIGNMENTS / "flood-set" / "right" / "sets.py"
 
@@ -30,10 +35,57 @@ def test_a_right_solution_gets_all_points(file):
 
 @each("*/wrong/*.py")
 def test_a_wrong_solution_fails_as_its_first_line_says(file):
-    grade = q.grade(file.parents[1] / "assignment.toml", file)
-    named = re.match(r'"""Violates ([\w-]+)', file.read_text())
-    expected = rf"^(  also )?violated: ([\w-]+, )*{named[1]}\b" if named else "too costly"
-    assert any(re.search(expected, test.report, re.M) for test in grade.tests), grade
+    assignment = file.parents[1] / "assignment.toml"
+    if IS_LONG:
+        table = json.loads(quorate("grade", assignment, file, "--format", "json").stdout)
+        tests = table["solutions"][0]["tests"]
+    else:
+        # These are made one by one, up to the failure.
+        tests = results(read_assignment(assignment), str(file))
+    verb, what = re.match(r'"""(Violates|Is) ([\w -]+):', file.read_text()).groups()
+    expected = rf"^(  also )?violated: ([\w-]+, )*{what}\b" if verb == "Violates" else f"^{what}"
+    assert any(re.search(expected, test.get("report", ""), re.M) for test in tests)
+
+
+def mutate(*arguments):
+    command = [sys.executable, ROOT / "python" / "tests" / "mutants.py", *arguments]
+    return subprocess.run(command, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.skipif(not IS_LONG, reason="it takes minutes")
+@each("*/assignment.toml")
+def test_no_mutant_with_all_points_breaks_in_longer_checks(file):
+    result = mutate(file.parent)
+    assert result.returncode == 0 and ": 100 mutants" in result.stdout, result.stdout
+
+
+def test_mutants_show_the_gap_of_a_weak_assignment(tmp_path):
+    (tmp_path / "right").mkdir()
+    (tmp_path / "right" / "sets.py").write_text(RIGHT.read_text())
+    test = '[[test]]\nname = "two"\npoints = 1\nn = 2\nf = 1'
+    (tmp_path / "assignment.toml").write_text(f'model = "rounds"\n{test}')
+    result = mutate(tmp_path, "--count", "15")
+    assert result.returncode == 1 and "gap: sets.py" in result.stdout
+
+
+@pytest.mark.parametrize(
+    ("coin", "is_random"),
+    [
+        ("self.common_coin(self.round)", True),
+        ("self.choose({0, 1}) ^ self.choose(range(4)) % 2", True),
+        ("(self.choose([0, 1]) if self.round % 2 == 0 else self.me % 2)", True),
+        ("self.choose([1, 1])", False),
+        ("self.round % 2", False),
+    ],
+)
+def test_a_coin_counts_if_the_runs_depend_on_it(coin, is_random, write, tmp_path):
+    head, *tests = (ASSIGNMENTS / "ben-or" / "assignment.toml").read_text().split("[[test]]")
+    tests = [it for it in tests if IS_LONG or "randomised" in it]
+    (tmp_path / "a.toml").write_text("[[test]]".join([head, *tests]))
+    source = (ASSIGNMENTS / "ben-or" / "right" / "two-phases.py").read_text()
+    file = write(source.replace("self.choose([0, 1])", coin))
+    text = quorate("grade", tmp_path / "a.toml", file).stdout
+    assert re.search(r"protocol +(\d+) / \1\n" if is_random else "not randomised", text), text
 
 
 @each("*/skeleton.py")
@@ -77,6 +129,18 @@ def test_solutions_that_misbehave_get_no_points_and_harm_no_other(write, tmp_pat
     assert json.loads((students / "sets.results.json").read_text())["score"] == 10
 
 
+def test_a_refusal_is_no_number_of_points_in_any_format(write, tmp_path):
+    file = write("import random\n" + receiving("random.random()"))
+    text = quorate("grade", FLOOD_SET, file, "--out", tmp_path).stdout
+    assert re.search(r"protocol +refused  refused: protocol.py:\d+", text) and "0 / " not in text
+    (row,) = csv.DictReader((tmp_path / "grades.csv").read_text().splitlines())
+    assert row["points"] == row["three values"] == "refused"
+    (row,) = json.loads((tmp_path / "grades.json").read_text())["solutions"]
+    assert all(it["refused"] and it["points"] is None for it in [row, *row["tests"]])
+    row = json.loads((tmp_path / "students" / "protocol.results.json").read_text())
+    assert all("refused" in it["output"] and "score" not in it for it in [row, *row["tests"]])
+
+
 def test_a_solution_cannot_change_what_is_required(write):
     source = (ASSIGNMENTS / "flood-set" / "wrong" / "f-rounds.py").read_text()
     weakened = write(source + "    faults, promises, problem = 'none', ['termination'], None")
@@ -89,6 +153,8 @@ def test_a_solution_cannot_change_what_is_required(write):
         ("seconds", "second", "did you mean seconds"),
         ("points = 3", "", "needs a name, points"),
         ("values = 3", "vaules = 3", "vaules"),
+        ("values = 3", 'budget = "5s"', "depend on the load"),
+        ("values = 3", "randomised = true", "sweep"),
         ("f = 1", "f = 3", "f must be below n"),
         ('"termination"', '"terminates"', "no requirement"),
     ],

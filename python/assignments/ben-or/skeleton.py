@@ -2,9 +2,8 @@
 
 No timer may be used, so a process can wait for at most n - f messages. All must decide the same
 proposed value, with probability 1. Toss a coin with self.choose([0, 1]). Keep the number of the
-round in self.round, counted from 1: the search stops when it passes 1. A message can arrive before
-the input does, and before its round has begun. A process must stop some time after it has decided,
-so tell the others.
+round in self.round, counted from 1. A message can arrive before the input does, and before its
+round has begun. A process must stop some time after it has decided, so tell the others.
 """
 
 import quorate as q

@@ -2,7 +2,7 @@
 
 All loyal lieutenants must decide the same order, and it must be the commander's if he is loyal. A
 loyal commander decides his own. A traitor can send anything to anybody, or nothing. You may use two
-rounds.
+rounds. They cannot suffice against two traitors, so check your solution with -f 1.
 """
 
 import quorate as q

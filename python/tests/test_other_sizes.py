@@ -1,0 +1,46 @@
+"""A plain check finds thresholds that are right only for the smallest group."""
+
+import os
+
+import pytest
+from conftest import ASSIGNMENTS, ROOT, quorate
+
+IBFT = ROOT / "python" / "tests" / "cases" / "ibft.py"
+KING = ASSIGNMENTS / "phase-king"
+#: The short form leaves out the exhaustive search of the smallest group.
+SHORT = [] if os.environ.get("QUORATE_LONG") else ["--guided", 1]
+
+
+def headline(*arguments):
+    return quorate("check", *arguments).stdout.partition("\n")[0]
+
+
+def test_a_traitor_splits_five_into_two_quorums_of_three():
+    line = headline(f"{IBFT}:TwoFPlusOne", *SHORT)
+    assert line.startswith("violated: agreement") and "n = 5, f = 1" in line
+
+
+def test_quorums_that_meet_in_a_correct_process_cannot_be_split():
+    assert headline(f"{IBFT}:Right", *SHORT).startswith("no-violation" if SHORT else "proved")
+
+
+@pytest.mark.parametrize(("name", "n"), [("plus-one", 9), ("four-rounds", 9), ("two-thirds", 10)])
+def test_a_plain_check_in_rounds_reaches_two_traitors(name, n):
+    line = headline(KING / "wrong" / f"{name}.py")
+    assert line.startswith("violated: agreement") and f"n = {n}, f = 2" in line
+
+
+def test_a_large_group_is_split_before_it_is_searched():
+    assert headline(KING / "wrong" / "quorum.py", "-n", 10, "-f", 2).startswith("violated")
+
+
+def test_guided_searches_prove_nothing():
+    assert headline(KING / "right" / "counter.py", "--guided", 5).startswith("no-violation in 100")
+
+
+@pytest.mark.parametrize(
+    "question", ["paxos --max-crashes 0", "om --max-flips 1", "om --all-sizes"]
+)
+def test_guided_searches_refuse_what_they_would_ignore(question):
+    result = quorate("check", *question.split(), "--guided", 1)
+    assert result.returncode == 2 and "leave out --guided" in result.stderr
