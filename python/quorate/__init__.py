@@ -21,6 +21,7 @@ from ._counts import Count, Votes
 from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError, UnfinishedError
 from ._grading import Grade, TestResult, grade, homework_tests
 from ._questions import check, judge, replay, run, sweep
+from ._roles import action, parameter, role
 from ._threshold import ThresholdRounds
 from ._values import ABORT, ATTACK, COMMIT, RETREAT, Message, Process, Signed, Value
 from ._verdict import Verdict
@@ -49,12 +50,15 @@ __all__ = [
     "Value",
     "Verdict",
     "Votes",
+    "action",
     "check",
     "durable",
     "grade",
     "homework_tests",
     "judge",
+    "parameter",
     "replay",
+    "role",
     "run",
     "sweep",
 ]

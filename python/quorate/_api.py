@@ -6,6 +6,7 @@ import collections
 import dataclasses
 import sys
 from collections.abc import Callable, Iterable, Sequence, ValuesView
+from fractions import Fraction
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, TypeVar
 
 from . import _core
@@ -34,7 +35,10 @@ SENT_MAX = 200_000
 class Group:
     """What all steps of a class in one group have in common."""
 
-    cls: Any
+    #: The class of each process. Those in roles come last.
+    classes: list[Any]
+    #: The value of each parameter and role, by the address of its declaration.
+    constants: dict[int, Any]
     codec: _core.Codec
     problem: str
     in_rounds: bool
@@ -47,8 +51,9 @@ class Group:
     _last: int | None
 
     def __post_init__(self) -> None:
-        self.processes = [Process(number) for number in range(self.n)]
-        self._sent: set[_core.Frozen] = set()
+        self.processes = [Process(number) for number in range(len(self.classes))]
+        #: The messages that were sent to each class.
+        self._sent: dict[type, set[_core.Frozen]] = {cls: set() for cls in self.classes}
 
     @property
     def last(self) -> int:
@@ -56,9 +61,9 @@ class Group:
             raise ProtocolError("rounds() cannot use self.last.", caller())
         return self._last
 
-    def process(self, attributes: dict[str, Any], step: Step) -> Any:
-        """Returns a new instance of the class."""
-        process: Any = object.__new__(self.cls)
+    def process(self, attributes: dict[str, Any], step: Step, cls: Any = None) -> Any:
+        """Returns a new instance of `cls`, or else of the class of the step's process."""
+        process: Any = object.__new__(cls or self.classes[step.me])
         object.__setattr__(process, "__dict__", attributes)
         object.__setattr__(process, "_quorate", step)
         return process
@@ -69,9 +74,9 @@ class Group:
         process.__init__()
         return process
 
-    def note_sent(self, message: _core.Frozen) -> None:
-        if len(self._sent) < SENT_MAX:
-            self._sent.add(message)
+    def note_sent(self, message: _core.Frozen, to: int) -> None:
+        if len(sent := self._sent[self.classes[to]]) < SENT_MAX:
+            sent.add(message)
 
 
 class Step:
@@ -79,7 +84,8 @@ class Step:
 
     def __init__(self, group: Group, handler: str, me: int, choices: Sequence[int]) -> None:
         self.group, self.handler, self.me, self.choices = group, handler, me, choices
-        self.reads = 0
+        # The name of a process tells its role.
+        self.reads = READS_ME if len(group.classes) > group.n else 0
         self.draws: list[tuple[int, int, int | None]] = []
         self.effects: list[tuple[Any, ...]] = []
         self.lists_of_others: list[list[Process]] = []
@@ -104,14 +110,15 @@ class Step:
             self.refuse(f"In ThresholdRounds, a handler cannot use {name}. Use counts.")
         return self.group
 
-    def message(self, message: Any, place: Place | None = None) -> _core.Frozen:
+    def message(self, message: Any, place: Place | None = None, to: int = 0) -> _core.Frozen:
         frozen = self.freeze("message", message, place)
-        self.group.note_sent(frozen)
+        self.group.note_sent(frozen, to)
         return frozen
 
     def process(self, process: Any) -> Process:
-        if not isinstance(process, int) or not 0 <= process < self.read_size("a process").n:
-            raise ValueError(f"{process!r} is no process: they are p0 to p{self.group.n - 1}")
+        count = len(self.read_size("a process").processes)
+        if not isinstance(process, int) or not 0 <= process < count:
+            raise ValueError(f"{process!r} is no process: they are p0 to p{count - 1}")
         return self.group.processes[process]
 
     def draw(self, options: int, toss: int | None) -> int:
@@ -264,7 +271,7 @@ class Base:
     __slots__ = ("__dict__", "_quorate")
     _quorate: Step
 
-    #: The problem that is solved. `None` leaves only the invariants.
+    #: The problem that is solved. With `None`, the predicates of the class state it.
     problem: ClassVar[str | None] = "consensus"
     #: The faults that are tolerated: "none", "crash", "omission", "general-omission", "byzantine".
     faults: ClassVar[str] = "crash"
@@ -272,7 +279,7 @@ class Base:
     bound: ClassVar[str] = "n > f"
     #: The requirements that are checked. The default depends on the problem.
     promises: ClassVar[Sequence[str] | None] = None
-    #: The attributes that the invariants read. The default is all.
+    #: The attributes that the predicates may read. If all are durable, they see crashed processes.
     watch: ClassVar[Sequence[str] | None] = None
 
     def __init_subclass__(cls, **options: Any) -> None:
@@ -306,15 +313,19 @@ class Base:
 
     @given
     def others(self) -> list[Process]:
-        """All processes but this one, in order."""
+        """The n processes without this one, in order."""
         me, step = self.me, self._quorate
-        step.lists_of_others.append([it for it in step.group.processes if it != me])
+        step.lists_of_others.append([it for it in step.group.processes[: step.group.n] if it != me])
         return step.lists_of_others[-1]
 
     def decide(self, value: Any) -> None:
         """Decides a value: a list for interactive consistency, and a set for lattice agreement."""
         step = self._quorate
         step.output("decide", PROBLEMS[step.group.problem].decision(value, step.group.n))
+
+    def output(self, value: Any) -> None:
+        """Appends `(self.me, value)` to the `outputs` that predicates see, if `problem` is None."""
+        Base.decide(self, value)
 
     def follow(self, leader: int) -> None:
         """Names the leader that this process now follows, in leader election."""
@@ -382,6 +393,8 @@ class Protocol(Base):
     fifo: ClassVar[bool] = False
     #: The time after the last fault within which a random run must meet its liveness requirements.
     recovery_ms: ClassVar[int] = 1000
+    #: A plain class whose methods are the operations. The problem is then their linearizability.
+    sequential: ClassVar[type | None] = None
 
     if TYPE_CHECKING:
         on_input: Callable[..., None]
@@ -394,10 +407,10 @@ class Protocol(Base):
     def send(self, to: int, message: Any) -> None:
         """Sends a copy of `message`, as it is now, to one process."""
         step = self._quorate
-        step.effects.append(("send", step.process(to), step.message(message)))
+        step.effects.append(("send", step.process(to), step.message(message, to=to)))
 
     def broadcast(self, message: Any) -> None:
-        """Sends a copy of `message` to all processes, this one included."""
+        """Sends a copy of `message` to the n processes, this one included. Roles get none."""
         self._quorate.effects.append(("broadcast", self._quorate.message(message)))
 
     def set_timer(self, name: Any, ms: float) -> None:
@@ -405,11 +418,13 @@ class Protocol(Base):
         if not 0 <= ms <= 86_400_000:
             raise ValueError(f"a timer runs between 0 ms and a day, not {ms} ms")
         step = self._quorate
-        step.effects.append(("set_timer", step.freeze("name", name), round(ms * 1000)))
+        step.effects.append(("set_timer", step.freeze("name", with_ints(name)), round(ms * 1000)))
 
     def cancel_timer(self, name: Any) -> None:
         """Stops a timer, if it is running."""
-        self._quorate.effects.append(("cancel_timer", self._quorate.freeze("name", name)))
+        self._quorate.effects.append(
+            ("cancel_timer", self._quorate.freeze("name", with_ints(name)))
+        )
 
     def choose(self, options: Iterable[T]) -> T:
         """Returns one of the options at random. A search tries them all."""
@@ -427,7 +442,24 @@ class Protocol(Base):
         """Returns 0 or 1 at random, the same for all processes that name this `toss`."""
         if not isinstance(toss, int) or not 0 <= toss < 2**63:
             raise ValueError(f"a toss is a number from 0 on, not {toss!r}")
+        if self._quorate.handler == "action":
+            self._quorate.refuse("An action cannot toss the common coin. Do that in a handler.")
         return Value(self._quorate.draw(2, int(toss)))
+
+    def invoke(self, method: str, *arguments: Any) -> None:
+        """Begins an operation of `sequential`. One that is still pending may yet take effect."""
+        step = self._quorate
+        if not isinstance(method, str) or not hasattr(step.group.classes[0].sequential, method):
+            step.refuse(f"Set sequential to a class that has the method {method!r}.")
+        step.output("invoke", (method, arguments))
+
+    def respond(self, result: Any = None) -> None:
+        """Ends the pending operation of this process with its result."""
+        self._quorate.output("invoke", (with_ints(result),))
+
+    def fail(self) -> None:
+        """Ends the pending operation of this process, and claims that it has had no effect."""
+        self._quorate.output("invoke", ())
 
     def deliver(self, sender: int, value: int, number: int = 1) -> None:
         """Delivers a multicast: the `number`-th of `sender`, counted from 1."""
@@ -453,6 +485,13 @@ class Protocol(Base):
     def trust(self, process: int) -> None:
         """Trusts a process again, in failure detection."""
         self._quorate.output("suspect", (False, self._quorate.process(process)))
+
+
+def with_ints(thing: Any) -> Any:
+    """Turns whole floats and fractions into the equal `int`, also within tuples and lists."""
+    if type(thing) in (tuple, list):
+        return type(thing)(map(with_ints, thing))
+    return int(thing) if isinstance(thing, float | Fraction) and thing % 1 == 0 else thing
 
 
 def _count(number: Any, bits: int) -> int:

@@ -15,6 +15,7 @@ from ._inspection import Inspection
 from ._objects import Record, Unfreezable, new_codec
 from ._order import Orders
 from ._problems import ALIASES, PROBLEMS, default_promises
+from ._roles import Parameter, RoleClass, declared, read_roles, takes
 from ._threshold import ThresholdRounds, check_class
 
 _FAULTS = ("none", "crash", "omission", "general-omission", "byzantine")
@@ -24,18 +25,10 @@ _ROUNDS = {"rounds": "", "start": "value", "send": "round", "receive": "round, i
 _PROTOCOL = {"start": "", "on_input": "value", "on_message": "sender, message", "on_timer": "name"}
 
 
-def _takes(function: Any, count: int) -> bool:
-    try:
-        inspect.signature(function).bind(*range(count))
-    except (TypeError, ValueError):
-        return False
-    return True
-
-
 class Declaration:
     """A class under test, for one question. `declaration.rs` reads its attributes.
 
-    `overrides` replaces what the class declares, and then its invariants are not checked.
+    `overrides` replaces what the class declares, and the class in its "properties" the predicates.
     """
 
     def __init__(self, cls: Any, name: str, overrides: dict[str, Any] | None = None) -> None:
@@ -45,17 +38,19 @@ class Declaration:
         self.name, self._overrides = name, overrides or {}
         self.title = (cls.__doc__ or "a Python class").strip().partition("\n")[0]
         self.in_rounds, self.is_graded = issubclass(cls, Rounds), bool(overrides)
+        self._read_roles()
         self._read_declarations()
-        self._check_handlers()
+        for role in (self.members, *self.roles):
+            self._check_handlers(role)
         self.only_counts = issubclass(cls, ThresholdRounds)
         if self.only_counts:
             check_class(cls, self.problem)
-        self.inspection = Inspection(cls)
+        self.inspection = Inspection(*self.classes)
         self.codec = new_codec(thing for thing, _ in self.inspection.shared.values())
         self.orders = Orders(self.codec, self.inspection.needs_exact_types)
         self.is_signed = not self.inspection.attributes.keys().isdisjoint(("sign", "countersign"))
         self.has_own_lies = callable(getattr(cls, "lies", None))
-        self.sends_to_each = self.in_rounds and _takes(cls.send, 3)
+        self.sends_to_each = self.in_rounds and takes(cls.send, 3)
         self._read_durable()
         #: Whether links are FIFO, by the class or by the question.
         self.is_fifo = self.fifo
@@ -72,11 +67,39 @@ class Declaration:
             )
         return value
 
+    def _read_roles(self) -> None:
+        self.members, (self.roles, self.constants) = RoleClass(self.cls), read_roles(self.cls)
+        self.classes = [self.cls, *(it.cls for it in self.roles)]
+        self.parameters = {key: it for key, it in self.constants.items() if type(it) is Parameter}
+        self.parameter_texts = [(key, list(it.values)) for key, it in self.parameters.items()]
+        for name in self.constants.keys() & {
+            "each",
+            "processes",
+            "messages",
+            "outputs",
+            *dir(Base),
+        }:
+            raise ProtocolError(f"A parameter or a role cannot be called {name}. Rename it.")
+        if self.in_rounds and (self.roles or self.members.actions):
+            raise ProtocolError("Roles and actions need a subclass of quorate.Protocol.")
+        for role in self.roles:
+            for name in declared(role.cls, Durable):
+                raise ProtocolError(f"The {role.name} never fail. Set {name} in their start().")
+
     def _read_declarations(self) -> None:
         problem = self._declared("problem", [*PROBLEMS, *ALIASES])
         self.problem: str = ALIASES.get(problem, problem)
-        self.has_inputs = PROBLEMS[self.problem].has_inputs and hasattr(self.cls, "on_input")
-        self.has_many_inputs = PROBLEMS[self.problem].has_many_inputs and not self.in_rounds
+        sequential = None if self.is_graded else getattr(self.cls, "sequential", None)
+        if sequential is not None:
+            if not isinstance(sequential, type) or problem not in (None, Base.problem):
+                raise ProtocolError("Set sequential to a class, and leave out problem.")
+            self.problem = "linearizable-object"
+        self.has_own_problem = self.problem in ("unspecified", "linearizable-object")
+        if self.roles and not self.has_own_problem:
+            raise ProtocolError(f"The problem {problem} has no roles. Write problem = None.")
+        has_handler = any(it.has_inputs for it in (self.members, *self.roles))
+        self.has_inputs = PROBLEMS[self.problem].has_inputs and has_handler
+        self.has_many_inputs = PROBLEMS[self.problem].has_many_inputs and has_handler
         if self.in_rounds and not PROBLEMS[self.problem].in_rounds:
             raise ProtocolError(f"The problem {self.problem} needs a subclass of quorate.Protocol.")
         self.faults = self._declared("faults", _FAULTS)
@@ -97,8 +120,8 @@ class Declaration:
         usual = default_promises(self.problem, self.faults, self.in_rounds)
         self.promises = listed_names(promises) if promises is not None else usual
 
-    def _check_handlers(self) -> None:
-        cls = self.cls
+    def _check_handlers(self, role: RoleClass) -> None:
+        cls = role.cls
         for base in cls.__mro__:
             own = set() if base in (Base, Rounds, Protocol, object) else vars(base).keys()
             if "__new__" in own:
@@ -108,27 +131,29 @@ class Declaration:
                 raise ProtocolError(
                     f"Attributes in {base.__name__}.__slots__ would be lost. Remove it."
                 )
-        if not _takes(cls.__init__, 1):
+        if not takes(cls.__init__, 1):
             message = "__init__ gets no arguments. It can read self.me, self.n and self.f."
             raise ProtocolError(message, self.head("__init__"))
-        optional = {"on_timer"} | ({"on_input"} if self.problem == "unspecified" else set())
+        optional = {"on_timer"} | ({"on_input", "on_message"} if self.has_own_problem else set())
         optional |= set() if PROBLEMS[self.problem].has_inputs else {"on_input"}
-        for name, parameters in (_ROUNDS if self.in_rounds else _PROTOCOL).items():
+        handlers = dict(_ROUNDS if self.in_rounds else _PROTOCOL)
+        if self.has_own_problem and role.has_inputs and not role.takes_value:
+            handlers["on_input"] = ""
+        for name, parameters in [*handlers.items(), *((name, "") for name, _ in role.actions)]:
             handler, count = getattr(cls, name, None), len(parameters.split()) + 1
             wanted = f"def {name}({', '.join(filter(None, ['self', parameters]))})"
             if handler is None and name in optional:
                 continue
             if not callable(handler):
                 raise ProtocolError(f"{cls.__name__} lacks a handler. Write {wanted}.")
-            if not (_takes(handler, count) or name == "send" and _takes(handler, 3)):
+            if not (takes(handler, count) or name == "send" and takes(handler, 3)):
                 raise ProtocolError(
-                    f"{name} has the wrong parameters. Write {wanted}.", self.head(name)
+                    f"{name} has the wrong parameters. Write {wanted}.", head(handler)
                 )
-            refuse_coroutine(handler, self.head(name))
+            refuse_coroutine(handler, head(handler))
 
     def _read_durable(self) -> None:
-        members = {name: inspect.getattr_static(self.cls, name) for name in dir(self.cls)}
-        first = {name: it.first for name, it in members.items() if isinstance(it, Durable)}
+        first = {name: it.first for name, it in sorted(declared(self.cls, Durable).items())}
         if first and self.in_rounds:
             raise ProtocolError(
                 "In rounds no process restarts. Use an ordinary attribute, not durable."
@@ -141,8 +166,7 @@ class Declaration:
 
     def head(self, method: str) -> Place:
         """Returns the first line of a method."""
-        code = getattr(inspect.unwrap(getattr(self.cls, method, print)), "__code__", None)
-        return (code.co_filename, code.co_firstlineno) if code else (self.name, 0)
+        return head(getattr(self.cls, method, print), self.name)
 
     def function_at(self, place: Place) -> str | None:
         """Returns the method that contains a line."""
@@ -166,6 +190,12 @@ class Declaration:
             ]
             message = f"{method} raised {type(error).__name__}: {error}"
             raise ProtocolError(message, own[-1] if own else self.head(method)) from error
+
+
+def head(function: Any, file: str = "") -> Place:
+    """Returns the first line of a function, or else line 0 of `file`."""
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    return (code.co_filename, code.co_firstlineno) if code else (file, 0)
 
 
 def listed_names(names: Any) -> list[str]:

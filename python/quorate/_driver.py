@@ -10,14 +10,14 @@ import traceback
 from typing import Any
 
 from . import _core, _diagnosis
-from ._api import READS_ME, Step
+from ._api import READS_ME, Step, with_ints
 from ._counts import Oracle
 from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError
 from ._handlers import Call, Handlers, Result
 from ._lies import MessageType
 from ._objects import Record, Unfreezable
-from ._order import Trials
+from ._order import Different, Trials
 
 #: The number of steps that are kept, to be run once more after the question.
 AUDITED_MAX = 200
@@ -34,11 +34,12 @@ class Driver(Handlers):
         values: int,
         last: int | None,
         oracle: Oracle | None = None,
+        settings: dict[str, Any] | None = None,
     ) -> None:
-        super().__init__(subject, n, f, values, last, oracle)
+        super().__init__(subject, n, f, values, last, oracle, settings or {})
         self.rounds = self._count_rounds() if subject.in_rounds and not oracle else 0
         self._last = last or self.rounds
-        self._message_type: MessageType | None = None
+        self._message_types: dict[type, MessageType] = {}
         self._audited: list[tuple[Call, Result]] = []
         self._steps = 0
 
@@ -60,6 +61,10 @@ class Driver(Handlers):
         call = Call(*arguments)
         if call.handler == "lies":
             return self._lies(call)
+        if call.handler == "operation":
+            place = self.subject.head("sequential")
+            effects = self.subject.orders.call(self._operate, call.arguments, place)
+            return call.state, effects, [], None, 0
         result, reads = self._in_every_order(call)
         self._steps += 1
         if len(self._audited) < AUDITED_MAX:
@@ -67,6 +72,16 @@ class Driver(Handlers):
         elif self._steps % 64 == 0:
             self._audited[self._steps // 64 % AUDITED_MAX] = (call, result)
         return *result, reads
+
+    def _operate(self, thawed: Any) -> _core.Frozen:
+        """Returns the sequential object after an operation, and the result."""
+        method, arguments, thing = thawed
+        with self.subject.refusing_exceptions(method):
+            thing = self.subject.cls.sequential() if thing is None else thing
+            result = getattr(thing, method)(*arguments)
+            frozen = self.codec.freeze((self.codec.freeze(thing, True), with_ints(result)))
+        self.subject.inspection.check_shared(method)
+        return frozen
 
     def _in_every_order(self, call: Call) -> tuple[Result, int]:
         subject, reads = self.subject, 0
@@ -79,9 +94,24 @@ class Driver(Handlers):
             reads |= step.reads
             return result
 
+        def join(one: Result, other: Result, is_exact: bool) -> Result:
+            nonlocal reads
+            if one[1] != other[1] and not subject.in_rounds:
+                # A process handles its messages to itself in order.
+                reads |= READS_ME
+                own = (self._sent_to(call.me, it[1]) for it in (one, other))
+                if not all(map(_core.Frozen.join, *own)):
+                    raise Different
+            return self.join(one, other, is_exact)
+
         frozen = self.codec.freeze((call.state, call.arguments))
-        trials = Trials(subject.orders, run, frozen, self.join)
+        trials = Trials(subject.orders, run, frozen, join)
         return trials.result(lambda: subject.head(call.handler)), reads
+
+    def _sent_to(self, process: int, effects: _core.Frozen) -> list[_core.Frozen]:
+        heads = (["broadcast"], ["send", process])
+        parts = map(_core.Frozen.parts, effects.parts())
+        return [message for *head, message in parts if list(map(self.codec.thaw, head)) in heads]
 
     def run(self, call: Call, process: Any, arguments: Any, is_plain: bool = False) -> Result:
         """Calls a handler once. A process that `is_plain` is never copied, and may have aliases."""
@@ -110,9 +140,9 @@ class Driver(Handlers):
             self._check_first_round(process.__dict__.get("round"))
         for others in step.lists_of_others:
             is_kept = any(others is attribute for attribute in process.__dict__.values())
-            if not is_kept and others != [it for it in self.processes if it != call.me]:
+            if not is_kept and others != [it for it in self.processes[: self.n] if it != call.me]:
                 raise _diagnosis.changed_others(self, call)
-        for name in self.subject.durable_names:
+        for name in self.subject.durable_names if call.me < self.n else ():
             if name not in process.__dict__:
                 place = self.subject.inspection.attributes.get(name, [None])[0]
                 raise ProtocolError(f"self.{name} is durable, so it cannot be deleted.", place)
@@ -158,18 +188,18 @@ class Driver(Handlers):
             step.reads = READS_ME
         else:
             with subject.refusing_exceptions("send" if subject.in_rounds else "on_message"):
-                messages = self._type_of_messages().lies(traitors or (), received)
+                message_type = self._type_of_messages(self.classes[to or 0])
+                messages = message_type.lies(traitors or (), received) if message_type else []
         subject.has_lied = True
         messages = [it for it in messages if it is not None or not subject.in_rounds]
         frozen = {step.freeze("lie", message, subject.head("lies")) for message in messages}
         return call.state, self.codec.freeze(frozen), [], None, step.reads
 
-    def _type_of_messages(self) -> MessageType:
-        if self._message_type is None:
-            in_rounds = self.subject.in_rounds
-            handler = getattr(self.subject.cls, "send" if in_rounds else "on_message")
-            self._message_type = MessageType(handler, self, self.subject.is_graded)
-        return self._message_type
+    def _type_of_messages(self, receiver: type) -> MessageType | None:
+        handler = getattr(receiver, "send" if self.subject.in_rounds else "on_message", None)
+        if handler and receiver not in self._message_types:
+            self._message_types[receiver] = MessageType(handler, self, self.subject.is_graded)
+        return self._message_types.get(receiver)
 
     def audit(self, is_violated: bool) -> None:
         """Checks what a verdict rests on, after the question.
@@ -180,11 +210,11 @@ class Driver(Handlers):
         for call, result in reversed(self._audited):
             if self._in_every_order(call)[0] != result:
                 raise _diagnosis.nondeterministic(self, call)
-        if self._message_type:
-            for message in map(self.codec.thaw, sorted(self._sent)):
-                self._message_type.check_attributes(message)
+        for receiver, message_type in self._message_types.items():
+            for message in map(self.codec.thaw, sorted(self._sent[receiver])):
+                message_type.check_attributes(message)
                 if not is_violated:
-                    self._message_type.check_sent(message)
+                    message_type.check_sent(message)
 
     def refuse_growth(self, name: str, what: str, count: int) -> None:
         raise growth_error(self.subject, name, what, count)

@@ -72,7 +72,7 @@ class ProtocolError(Error):
         self.lineno: int | None = place[1] if place else None
 
     def __str__(self) -> str:
-        if self.filename is None or self.lineno is None:
+        if self.filename is None or not self.lineno:
             return self.message
         source = linecache.getline(self.filename, self.lineno).strip()
         text = f"{os.path.basename(self.filename)}:{self.lineno}: {self.message}"

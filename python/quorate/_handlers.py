@@ -12,6 +12,7 @@ from ._counts import Oracle
 from ._declaration import Declaration
 from ._objects import Record
 from ._order import Different
+from ._values import Process
 
 
 class Call(NamedTuple):
@@ -40,9 +41,17 @@ class Handlers(Group):
         values: int,
         last: int | None,
         oracle: Oracle | None,
+        settings: dict[str, Any],
     ) -> None:
+        #: The role of each process, and the value of each parameter.
+        self.roles, self.settings = [subject.members] * n, settings
+        values_of = dict(settings)
+        for role in subject.roles:
+            values_of[role.name] = tuple(Process(len(self.roles) + at) for at in range(role.count))
+            self.roles += [role] * role.count
         super().__init__(
-            cls=subject.cls,
+            classes=[role.cls for role in self.roles],
+            constants={id(subject.constants[name]): it for name, it in values_of.items()},
             codec=subject.codec,
             problem=subject.problem,
             in_rounds=subject.in_rounds,
@@ -108,8 +117,15 @@ class Handlers(Group):
         step = process._quorate
         if call.handler == "start":
             process.__init__()
+        name, role = call.handler, self.roles[call.me]
+        if name == "action":
+            name, arguments = arguments[0], ()
+        elif name == "on_input" and not role.has_inputs:
+            step.refuse(f"p{call.me} has no on_input. Write - for its input.")
+        elif name == "on_input" and not role.takes_value:
+            arguments = ()
         # An attribute may have the name of a handler.
-        handler = getattr(type(process), call.handler)
+        handler = getattr(type(process), name)
         if self.subject.only_counts and call.handler == "receive":
             _threshold.receive(process, call.round, Inbox(arguments, step))
         elif self.subject.only_counts and call.handler == "send":

@@ -84,8 +84,10 @@ class Inspection:
     Raises `ProtocolError` if that could make a verdict false.
     """
 
-    def __init__(self, cls: type) -> None:
-        methods = (member for base in cls.__mro__ for member in vars(base).values())
+    def __init__(self, *classes: type) -> None:
+        methods = (
+            member for cls in classes for base in cls.__mro__ for member in vars(base).values()
+        )
         own = (method for method in methods if isinstance(method, types.FunctionType))
         own = (method for method in own if not method.__module__.startswith(f"{__package__}._"))
         #: The files of the class, which are the user's even if they are installed.
@@ -99,7 +101,10 @@ class Inspection:
         self._copies: list[tuple[Any, Any, Use]] = []
         self._slots: list[tuple[Any, str, Any, Use]] = []
         self._visited: dict[int, Any] = {}
-        self._visit(cls, Use("", cls.__name__, ("", 0)))
+        #: Whether the code has an `assert` or a `raise`.
+        self.can_raise = False
+        for cls in classes:
+            self._visit(cls, Use("", cls.__name__, ("", 0)))
 
     def is_own(self, file: str) -> bool:
         # The methods that dataclasses generate come from "<string>".
@@ -222,6 +227,7 @@ class Inspection:
         loaded: Any = _UNKNOWN
         for instruction, place in _instructions(code):
             operation, target = instruction.opname, instruction.argval
+            self.can_raise |= operation == "RAISE_VARARGS"
             is_outer = "DEREF" in operation and target in code.co_freevars
             if operation.startswith(("STORE", "DELETE")) and (is_outer or "GLOBAL" in operation):
                 kind = "outer variable" if is_outer else "global"

@@ -42,7 +42,7 @@ class MessageType:
 
     def __init__(self, handler: Any, group: Group, is_graded: bool) -> None:
         handler = inspect.unwrap(handler)
-        self.n, self.f, self.values = group.n, group.f, group.values
+        self.n, self.f, self.values = len(group.classes), group.f, group.values
         self.codec, in_rounds = group.codec, group.in_rounds
         self.place: Place = (handler.__code__.co_filename, handler.__code__.co_firstlineno)
         #: The types that stand for the values. An assignment's traitors know no other numbers.

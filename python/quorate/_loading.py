@@ -11,6 +11,7 @@ from pathlib import Path
 
 from ._api import Protocol, Rounds
 from ._errors import Error, FileError, ProtocolError, QuestionError
+from ._roles import Role, declared
 
 
 def _execute(path: Path) -> types.ModuleType:
@@ -51,6 +52,8 @@ def load(file: str, name: str | None, prefer_subclass: bool = False) -> type:
     if name in classes:
         return classes[name or ""]
     own = list({it: None for it in classes.values() if it.__module__ == module.__name__})
+    roles = [role.cls for it in own for role in declared(it, Role).values()]
+    own = [it for it in own if declared(it, Role) or not any(it in role.__mro__ for role in roles)]
     if len(own) > 1:
         own = [it for it in own if hasattr(it, "receive") or hasattr(it, "on_message")] or own
     if prefer_subclass:

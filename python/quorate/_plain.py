@@ -35,8 +35,8 @@ class _CopyingStep(Step):
         super().__init__(driver, call.handler, call.me, call.choices)
         self.copies: dict[Frozen, Any] = {}
 
-    def message(self, message: Any, place: Place | None = None) -> Frozen:
-        frozen = super().message(message, place)
+    def message(self, message: Any, place: Place | None = None, to: int = 0) -> Frozen:
+        frozen = super().message(message, place, to)
         self.copies[frozen] = _copy(message)
         return frozen
 

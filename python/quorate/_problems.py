@@ -78,6 +78,9 @@ PROBLEMS = {
         has_inputs=False,
     ),
     "leader-election": Problem("eventual-leadership", "follow", liveness="", has_inputs=False),
+    "linearizable-object": Problem(
+        "linearizability", "invoke", liveness="", in_rounds=False, has_many_inputs=True
+    ),
     "unspecified": Problem("", decision=lambda value, n: value, liveness="", has_many_inputs=True),
 }
 

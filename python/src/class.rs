@@ -127,7 +127,13 @@ impl Class {
         loop {
             let answer = self.supervised(|| work(&catalogue)).and_then(|verdict| {
                 let notes = self.conclude(&verdict)?;
-                verdict.trace().map_or(Ok(()), |trace| self.repeat(&catalogue, trace))?;
+                let reached = verdict.notes.iter().filter_map(|note| match note {
+                    Note::Reached { run, .. } => run.trace.as_ref(),
+                    _ => None,
+                });
+                for trace in verdict.trace().into_iter().chain(reached) {
+                    self.repeat(&catalogue, trace)?;
+                }
                 Ok((verdict, notes))
             });
             let Some(holders) = answer.as_ref().err().and_then(|it| self.needing_order(it)) else {

@@ -2,7 +2,8 @@
 
 use pyo3::prelude::*;
 use quorate::kernel::{
-    Bound as Resilience, Claim, Description, Faults, Links, Parameter, Problem, Timing,
+    Bound as Resilience, Claim, Description, Faults, Group, Inputs, Links, Parameter, Problem,
+    Process, Timing,
 };
 use quorate::problems::{AtomicCommitment, Generals};
 use quorate::question::Keyword;
@@ -28,6 +29,12 @@ pub(crate) struct Declaration {
     resilience: u16,
     /// Whether a process can be given several inputs.
     has_many_inputs: bool,
+    has_own_problem: bool,
+    /// The class itself, as the role of the n processes.
+    members: Role,
+    pub(crate) roles: Vec<Role>,
+    /// The name and the values of each parameter. The first is the default.
+    parameter_texts: Vec<(String, Vec<String>)>,
     pub(crate) recovery_ms: u64,
     pub(crate) has_inputs: bool,
     pub(crate) in_rounds: bool,
@@ -35,11 +42,32 @@ pub(crate) struct Declaration {
     pub(crate) has_own_lies: bool,
     /// The durable attributes with their first values.
     pub(crate) durable: Py<Frozen>,
-    /// Maps n, f, the number of values and the user's number of rounds to a `Driver`.
+    /// Maps n, f, the numbers of values and of rounds, and the settings to a `Driver`.
     pub(crate) driver: Py<PyAny>,
 }
 
-/// The one parameter of a class.
+/// A `RoleClass` of `_roles.py`.
+#[derive(FromPyObject)]
+pub(crate) struct Role {
+    name: String,
+    count: u16,
+    has_inputs: bool,
+    reads_inputs: bool,
+    /// The name of each action, and whether it is fair.
+    pub(crate) actions: Vec<(String, bool)>,
+}
+
+impl Role {
+    fn inputs(&self) -> Inputs {
+        match (self.has_inputs, self.reads_inputs) {
+            (false, _) => Inputs::None,
+            (true, false) => Inputs::Unread,
+            (true, true) => Inputs::Values,
+        }
+    }
+}
+
+/// The parameter of a class that can be given several inputs.
 pub(crate) const EACH: Parameter =
     Parameter { key: "each", values: &["1"], text: "how often each process is given its value" };
 
@@ -48,8 +76,18 @@ impl Declaration {
         self.durable.get().0.attribute(name.text()).is_some()
     }
 
+    pub(crate) fn role_of(&self, who: Process, members: Group) -> &Role {
+        let mut others = self.roles.iter().flat_map(|it| std::iter::repeat_n(it, it.count.into()));
+        who.0.checked_sub(members.n).and_then(|at| others.nth(at.into())).unwrap_or(&self.members)
+    }
+
     pub(crate) fn parameters(&self) -> &'static [Parameter] {
-        if self.has_many_inputs { &[EACH] } else { &[] }
+        let own = self.parameter_texts.iter().map(|(key, values)| Parameter {
+            key: leak(key),
+            values: Vec::from_iter(values.iter().map(|it| leak(it))).leak(),
+            text: "a parameter of the class",
+        });
+        Vec::from_iter(own.chain(self.has_many_inputs.then_some(EACH))).leak()
     }
 
     pub(crate) fn description(&self) -> Description {
@@ -66,6 +104,17 @@ impl Declaration {
             let claim = Claim::new(name, Faults::Byzantine, Resilience::ANY);
             claim.timed(Timing::Asynchronous).over(Links::Lossy).with_restarts()
         };
+        let parameters = self.parameters();
+        let ranges =
+            parameters.iter().map(|it| match it.key == EACH.key && !self.has_own_problem {
+                true => (it.key, &["2", "3"][..]),
+                false => (it.key, &it.values[1..]),
+            });
+        let roles = self.roles.iter().map(|it| quorate::kernel::Role {
+            name: leak(&it.name),
+            count: it.count,
+            inputs: it.inputs(),
+        });
         Description {
             claims: promises.iter().filter(|_| self.is_graded).map(in_every_model).collect(),
             title: leak(&self.title),
@@ -74,11 +123,18 @@ impl Declaration {
             links: Links::from_word(&self.links).unwrap_or(usual.links),
             duplicates: self.links != "tcp",
             fifo: self.fifo,
-            ranges: if self.has_many_inputs { &[("each", &["2", "3"])] } else { &[] },
-            restarts: !self.durable.get().0.children().is_empty(),
+            ranges: Vec::from_iter(ranges.filter(|it| !it.1.is_empty())).leak(),
+            roles: Vec::from_iter(roles).leak(),
+            inputs: if self.has_own_problem && !self.in_rounds {
+                self.members.inputs()
+            } else {
+                usual.inputs
+            },
+            restarts: self.faults != Faults::None.name()
+                && !self.durable.get().0.children().is_empty(),
             bound,
             promises,
-            parameters: self.parameters(),
+            parameters,
             one_input: self.problem == Generals::NAME,
             default_input: (self.problem == AtomicCommitment::NAME)
                 .then_some(AtomicCommitment::COMMIT),

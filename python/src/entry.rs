@@ -5,19 +5,19 @@ use std::sync::{Arc, Mutex};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use quorate::CatalogueEntry;
-use quorate::kernel::any::State;
 use quorate::kernel::{Problem, Requirement, Setup, Value};
 use quorate::problems::{
     AtomicCommitment, Consensus, CoordinatedAttack, FailureDetection, Generals,
-    InteractiveConsistency, LatticeAgreement, LeaderElection, Multicast, ReplicatedLog,
-    Unspecified,
+    InteractiveConsistency, LatticeAgreement, LeaderElection, Linearizable, Multicast,
+    ReplicatedLog, Unspecified,
 };
 
 use crate::automaton::symbolic_code;
 use crate::declaration::{Declaration, EACH};
-use crate::invariants::Invariant;
 use crate::problems::PythonProblem;
+use crate::properties::Property;
 use crate::rounds::RoundsConfig;
+use crate::sequential::Object;
 use crate::session::{Session, lock};
 use crate::state::Attributes;
 use crate::steps::{ByAddress, StepTable};
@@ -36,16 +36,18 @@ fn configure<C: Send + Sync + 'static>(
     finish: fn(StepTable, u16) -> C,
 ) -> impl Fn(&Setup) -> Result<ByAddress<C>, String> + Send + Sync + 'static {
     let (subject, known) = (subject.clone(), Mutex::new(Vec::new()));
+    let parameters = subject.1.parameters();
     move |setup| {
         let (session, declaration) = &subject;
-        setup.check_known(declaration.parameters())?;
+        setup.check_known(parameters)?;
         setup.number(EACH.key, 1, 1, 100)?;
-        let key = (setup.group.n, setup.group.f, setup.domain.size, setup.rounds);
+        let own = Vec::from_iter(setup.settings.iter().filter(|it| it.0 != EACH.key).cloned());
+        let key = (setup.group.n, setup.group.f, setup.domain.size, setup.rounds, own);
         if let Some((_, config)) = lock(&known).iter().find(|(other, _)| *other == key) {
             return Ok(ByAddress::clone(config));
         }
         let made = session.call(|py| {
-            let driver = declaration.driver.bind(py).call1(key)?;
+            let driver = declaration.driver.bind(py).call1(key.clone())?;
             Ok((driver.getattr("rounds")?.extract()?, driver.unbind()))
         });
         let (rounds, driver) = made.ok_or("the question was stopped")?;
@@ -56,28 +58,25 @@ fn configure<C: Send + Sync + 'static>(
     }
 }
 
-fn on_a_network<Q: PythonProblem>(subject: &Subject, all: Vec<Invariant>) -> CatalogueEntry {
-    let configure = configure(subject, |table, _| table);
-    let mut entry = CatalogueEntry::of::<Attributes<Q>>(subject.1.description(), configure);
-    let view = |invariant: &Invariant, state: &State<'_, Attributes<Q>>| {
-        let processes =
-            state.group().processes().map(|p| match (state.process(p), state.stable(p)) {
-                (Some(up), Some(disk)) => invariant.watched([&up.0, &disk.0].into_iter()),
-                (None, Some(disk)) if invariant.sees_disks => {
-                    invariant.watched([&disk.0].into_iter())
-                }
-                _ => Tree::None,
-            });
-        let messages = state.in_flight().filter(|_| invariant.sees_messages).map(|one| {
-            Tree::tuple([Tree::Process(one.from), Tree::Process(one.to), one.message.clone()])
-        });
-        Tree::tuple([Tree::tuple(processes), Tree::tuple(messages)])
-    };
-    all.into_iter().for_each(|one| one.add_to(&mut entry, Arc::clone(&subject.0), view));
+fn with_properties<Q: PythonProblem>(
+    mut entry: CatalogueEntry,
+    subject: &Subject,
+    all: Vec<Property>,
+) -> CatalogueEntry {
+    let nonmembers = entry.descriptor.nonmembers();
+    for one in all {
+        entry.require_property(one.into_kernel::<Q>(Arc::clone(&subject.0), nonmembers));
+    }
     entry
 }
 
-fn in_either_model<Q>(subject: &Subject, all: Vec<Invariant>) -> CatalogueEntry
+fn on_a_network<Q: PythonProblem>(subject: &Subject, all: Vec<Property>) -> CatalogueEntry {
+    let configure = configure(subject, |table, _| table);
+    let entry = CatalogueEntry::of::<Attributes<Q>>(subject.1.description(), configure);
+    with_properties::<Q>(entry, subject, all)
+}
+
+fn in_either_model<Q>(subject: &Subject, all: Vec<Property>) -> CatalogueEntry
 where
     Q: PythonProblem + Problem<Input = Value>,
 {
@@ -89,15 +88,8 @@ where
         rounds,
         symmetry: Mutex::default(),
     });
-    let mut entry = CatalogueEntry::of_rounds::<Attributes<Q>>(subject.1.description(), configure);
-    let view = |invariant: &Invariant, state: &State<'_, Attributes<Q>>| {
-        let watched = |up: &Attributes<Q>| invariant.watched([&up.0].into_iter());
-        let processes =
-            state.group().processes().map(|p| state.process(p).map_or(Tree::None, watched));
-        Tree::tuple([Tree::tuple(processes), Tree::tuple([])])
-    };
-    all.into_iter().for_each(|one| one.add_to(&mut entry, Arc::clone(&subject.0), view));
-    entry
+    let entry = CatalogueEntry::of_rounds::<Attributes<Q>>(subject.1.description(), configure);
+    with_properties::<Q>(entry, subject, all)
 }
 
 /// Returns the entry of a `Subject` of `_subject.py`.
@@ -105,7 +97,7 @@ pub(crate) fn entry(
     session: &Arc<Session>,
     subject: &Bound<'_, PyAny>,
 ) -> PyResult<CatalogueEntry> {
-    let invariants = subject.getattr("invariants")?.extract()?;
+    let properties = subject.getattr("properties")?.extract()?;
     let extract: Option<Py<PyAny>> = subject.getattr("automaton")?.extract()?;
     let subject: Subject = (Arc::clone(session), Arc::new(subject.extract()?));
     let make = match subject.1.problem.as_str() {
@@ -117,12 +109,13 @@ pub(crate) fn entry(
         LatticeAgreement::NAME => in_either_model::<LatticeAgreement>,
         LeaderElection::NAME => in_either_model::<LeaderElection>,
         <Unspecified>::NAME => in_either_model::<Unspecified<Value, Tree>>,
+        <Linearizable<Object>>::NAME => on_a_network::<Linearizable<Object>>,
         Multicast::NAME => on_a_network::<Multicast>,
         FailureDetection::NAME => on_a_network::<FailureDetection>,
         <ReplicatedLog>::NAME => on_a_network::<ReplicatedLog>,
         other => return Err(PyValueError::new_err(format!("{other} is no problem"))),
     };
-    let mut entry = make(&subject, invariants);
+    let mut entry = make(&subject, properties);
     entry.descriptor.signed = subject.1.is_signed;
     entry.code.no_panic = Requirement::no_exception;
     entry.code.handler_cost = HANDLER_COST;

@@ -3,17 +3,18 @@
 
 use std::collections::BTreeSet;
 
-use quorate::kernel::{Problem, Process, Value};
+use quorate::kernel::{Group, Observations, Problem, Process, Value};
 use quorate::problems::{
     AtomicCommitment, Consensus, CoordinatedAttack, Delivery, DetectorOutput, FailureDetection,
     Generals, InteractiveConsistency, LatticeAgreement, LeaderElection, LogOutput, LogRequest,
     Multicast, ReplicatedLog, Unspecified,
 };
 
-use crate::tree::Tree;
+use crate::steps::{ByAddress, StepTable};
+use crate::tree::{Kind, Tree};
 
 /// A problem that a Python class can solve.
-pub(crate) trait PythonProblem: Problem {
+pub(crate) trait PythonProblem: Problem<Output: ToTree> {
     /// Whether its requirements still hold when processes are renamed but outputs are not.
     const HAS_NAMELESS_OUTPUTS: bool = false;
 
@@ -24,6 +25,10 @@ pub(crate) trait PythonProblem: Problem {
     fn value(input: &Self::Input) -> Value;
 
     fn output(tree: &Tree) -> Self::Output;
+
+    fn observations(_: &ByAddress<StepTable>, group: Group) -> Self::Observations {
+        Observations::open(group)
+    }
 }
 
 fn number<T: TryFrom<i64>>(tree: &Tree) -> T {
@@ -108,4 +113,43 @@ impl PythonProblem for ReplicatedLog {
             parts => LogOutput::Noop { slot: number(&parts[0]) },
         }
     }
+}
+
+/// An output as a predicate sees it: the arguments of the method that has made it.
+pub(crate) trait ToTree {
+    fn to_tree(&self) -> Tree;
+}
+
+macro_rules! to_tree {
+    ($($it:ident: $output:ty => $tree:expr;)*) => { $(
+        impl ToTree for $output {
+            fn to_tree(&self) -> Tree {
+                let $it = self;
+                $tree
+            }
+        }
+    )* };
+}
+
+to_tree! {
+    it: Tree => it.clone();
+    it: Process => Tree::Process(*it);
+    it: Value => if *it == Value::BOTTOM { Tree::None } else { Tree::Value(*it) };
+    it: Vec<Value> => Tree::tuple(it.iter().map(Value::to_tree));
+    it: BTreeSet<Value> => Tree::node(Kind::FrozenSet, it.iter().map(Value::to_tree).collect());
+    it: Delivery => {
+        Tree::tuple([it.sender.to_tree(), it.payload.to_tree(), Tree::Int(it.number.into())])
+    };
+    it: DetectorOutput => match it {
+        DetectorOutput::Suspect(p) => Tree::tuple([Tree::Text("suspect".into()), p.to_tree()]),
+        DetectorOutput::Trust(p) => Tree::tuple([Tree::Text("trust".into()), p.to_tree()]),
+    };
+    it: LogOutput => match *it {
+        LogOutput::Command { slot, client, number, payload } => {
+            let command = [client.to_tree(), Tree::Int(number as i64), payload.to_tree()];
+            Tree::tuple([Tree::Int(slot as i64), Tree::tuple(command)])
+        }
+        LogOutput::Noop { slot } => Tree::tuple([Tree::Int(slot as i64), Tree::None]),
+        _ => unreachable!("a class has no other outputs"),
+    };
 }

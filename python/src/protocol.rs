@@ -1,15 +1,22 @@
 //! Runs a subclass of `quorate.Protocol` on the engines.
 
 use quorate::kernel::{
-    ByzantineContext, Context, Domain, Group, LieSpace, Process, Protocol, Request, Setup, Value,
+    Action, ByzantineContext, Context, Domain, Group, LieSpace, Process, Protocol, Request, Setup,
+    Value,
 };
 
 use crate::problems::{PythonProblem, process};
 use crate::state::{Attributes, Disk};
 use crate::steps::{ByAddress, Call, Handler, Step, StepTable};
-use crate::tree::Tree;
+use crate::tree::{Kind, Tree};
 
 type Config = ByAddress<StepTable>;
+
+/// An action with more branches than this counts as enabled.
+const BRANCHES_MAX: usize = 10_000;
+
+/// The suffix that tells an action from a timer of the same name. It is not shown.
+const ACTION: &str = "#action";
 
 /// Returns the attribute `round`, if it is a number.
 fn round_of(state: &[Tree; 2]) -> u32 {
@@ -33,6 +40,40 @@ fn reported_round(reported: u32, call: &Call, step: &Step, bound: Option<u16>) -
     }
 }
 
+fn call_in<Q: PythonProblem>(
+    handler: Handler,
+    arguments: Vec<Tree>,
+    state: &Attributes<Q>,
+    cx: &Context<'_, Attributes<Q>>,
+) -> Call {
+    let mut call = Call::new(handler, cx.me, &state.0, arguments);
+    // A process in a role has no disk.
+    call.state[1] =
+        if cx.me.0 < cx.config.0.group.n { cx.stable().0.clone() } else { Tree::dict([]) };
+    call
+}
+
+/// Returns true if a call changes or sends anything, with some results of its choices.
+fn has_effect(table: &StepTable, call: Call) -> bool {
+    let mut open = vec![call];
+    for _ in 0..BRANCHES_MAX {
+        let Some(call) = open.pop() else { return false };
+        let step = table.step(&call);
+        if step.state != call.state
+            || step.exception.is_some()
+            || !step.effects.children().is_empty()
+        {
+            return true;
+        }
+        let options = step.draws.get(call.choices.len()).map_or(0, |draw| draw.0);
+        open.extend(
+            (0..options)
+                .map(|it| Call { choices: [&call.choices[..], &[it]].concat(), ..call.clone() }),
+        );
+    }
+    true
+}
+
 /// Runs a handler and applies its effects. Returns the state afterwards.
 fn handle<Q: PythonProblem>(
     (handler, arguments): (Handler, Vec<Tree>),
@@ -40,8 +81,7 @@ fn handle<Q: PythonProblem>(
     cx: &mut Context<'_, Attributes<Q>>,
 ) -> Attributes<Q> {
     let table = &cx.config.0;
-    let mut call = Call::new(handler, cx.me, &previous.0, arguments);
-    call.state[1] = cx.stable().0.clone();
+    let mut call = call_in(handler, arguments, previous, cx);
     let mut step = table.step(&call);
     // The handler has guessed each result that it was not given. A wrong guess is run again.
     while let Some(&(options, guess, toss)) = step.draws.get(call.choices.len()) {
@@ -98,7 +138,35 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
     }
 
     fn on_timer(&mut self, timer: Tree, cx: &mut Context<'_, Self>) {
-        *self = handle((Handler::Timer, vec![timer]), self, cx);
+        let class = timer.children().first().filter(|_| timer.kind() == Some(Kind::Object));
+        let call = match class.and_then(|it| it.text().strip_suffix(ACTION)) {
+            Some(name) => (Handler::Action, vec![Tree::Text(name.into())]),
+            None => (Handler::Timer, vec![timer]),
+        };
+        *self = handle(call, self, cx);
+    }
+
+    fn actions(&self, cx: &Context<'_, Self>) -> Vec<Action<Tree>> {
+        let table = &cx.config.0;
+        let is_enabled = |(name, _): &&(String, bool)| {
+            has_effect(table, call_in(Handler::Action, vec![Tree::Text(name[..].into())], self, cx))
+        };
+        let action = |(name, is_fair): &(String, bool)| {
+            let class = Tree::Text(format!("{name}{ACTION}").into());
+            Action { id: Tree::node(Kind::Object, vec![class, Tree::None]), is_fair: *is_fair }
+        };
+        table
+            .declaration
+            .role_of(cx.me, table.group)
+            .actions
+            .iter()
+            .filter(is_enabled)
+            .map(action)
+            .collect()
+    }
+
+    fn observations(config: &Config, group: Group) -> Q::Observations {
+        Q::observations(config, group)
     }
 
     fn domain(config: &Config) -> Domain {

@@ -47,6 +47,11 @@ impl<Q> Fields for Attributes<Q> {
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
         self.0.entries().iter().for_each(|[name, value]| each(leak(name.text()), value));
     }
+
+    fn retain(&mut self, is_read: &dyn Fn(&str) -> bool) {
+        let kept = self.0.entries().iter().filter(|[name, _]| is_read(name.text()));
+        *self = Self::new(Tree::dict(kept.cloned()));
+    }
 }
 
 /// The durable attributes.

@@ -32,6 +32,10 @@ pub(crate) enum Handler {
     Input,
     Message,
     Timer,
+    /// The action that the argument names.
+    Action,
+    /// A method of the sequential class. The effects are the object afterwards, and the result.
+    Operation,
     /// Lists the lies of a round; on a network the round is 0.
     Lies(u16),
 }
@@ -237,6 +241,8 @@ impl StepTable {
             Handler::Input => (intern!(py, "on_input"), 0),
             Handler::Message => (intern!(py, "on_message"), 0),
             Handler::Timer => (intern!(py, "on_timer"), 0),
+            Handler::Action => (intern!(py, "action"), 0),
+            Handler::Operation => (intern!(py, "operation"), 0),
             Handler::Lies(round) => (intern!(py, "lies"), round),
         };
         let received = call.inbox.iter().zip(0..).filter_map(|(message, from)| {
@@ -261,7 +267,9 @@ impl StepTable {
             driver.call_method1("refuse_growth", (&*name, what, count))?;
         }
         let part = |is_durable: bool| {
-            let is_in = |[name, _]: &&[Tree; 2]| self.declaration.is_durable(name) == is_durable;
+            let is_in = |[name, _]: &&[Tree; 2]| {
+                (call.me.0 < self.group.n && self.declaration.is_durable(name)) == is_durable
+            };
             Tree::dict(
                 state.entries().iter().filter(is_in).map(|it| self.still_a_value(it, &before)),
             )
@@ -291,7 +299,9 @@ impl StepTable {
         let Declaration { is_signed, has_own_lies, .. } = *self.declaration;
         let set = |all: Vec<Tree>| if is_signed { Tree::node(Kind::Set, all) } else { Tree::None };
         let traitors = set(keys.iter().map(|key| Tree::Process(key.owner())).collect());
-        let (to, round) = if has_own_lies { (Tree::Process(to), round) } else { (Tree::None, 0) };
+        let depends_on_receiver = has_own_lies || !self.declaration.roles.is_empty();
+        let (to, round) =
+            if depends_on_receiver { (Tree::Process(to), round) } else { (Tree::None, 0) };
         let arguments = vec![to, traitors, set(received.to_vec())];
         let step = self.try_step(&Call::new(Handler::Lies(round), from, &Tree::None, arguments));
         let Some(step) = step else { return LieSpace::none() };

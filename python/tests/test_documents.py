@@ -21,6 +21,16 @@ def test_the_programs_of_a_page_run(page):
     exec(compile("\n".join(blocks), page.name, "exec"), {"__name__": "page"})
 
 
+@pytest.mark.parametrize(
+    "example",
+    python_blocks(ROOT / "docs" / "problems.md"),
+    ids=lambda it: re.findall(r"check.(\w+)", it)[0],
+)
+def test_a_short_example_is_proved_and_its_flaw_is_found_without_options(example):
+    assert len(example.splitlines()) < 45 and re.search(r"check\(\w+\)\.violated", example)
+    exec(compile(example, "problems.md", "exec"), {"__name__": "page", "q": q})
+
+
 def test_the_commands_of_the_guide_print_what_it_shows(tmp_path):
     (tmp_path / "flood.py").write_text(python_blocks(GUIDE)[0])
     steps = re.findall(r"^\$ quorate (.*)\n(.*)", GUIDE.read_text(encoding="utf-8"), re.M)

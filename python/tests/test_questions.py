@@ -85,7 +85,7 @@ def test_a_message_to_no_process_is_a_violation(write):
 @pytest.mark.parametrize("loop", ["while True: pass", "sum(range(10**12))"])
 def test_an_endless_handler_ends_the_command_with_its_event(loop, write):
     path = write((CASES / "one_token.py").read_text().replace("self.tokens += 1", loop))
-    result = quorate("check", path, "-n", 2, "-f", 0, "--budget", "1s")
+    result = quorate("check", path, "-n", 2, "-f", 0, "--budget", "1s", "--require", "no-exception")
     assert result.returncode == 20
     assert "on_message of p1 does not return" in result.stderr and "from p0" in result.stderr
 

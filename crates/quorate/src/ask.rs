@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Source, Stop};
 use crate::experiment::Experiment;
 use crate::judge::{Verdict, judge};
-use crate::plan::plan;
+use crate::plan::{Job, plan};
 use crate::question::{Budget, Labels, Method, Question};
 use crate::run::repeat;
 use crate::verdict::Note;
@@ -57,8 +57,13 @@ fn watched(
 /// # Errors
 /// If an engine cannot honour the question, or two engines disagree.
 pub fn gather(asked: &Experiment) -> Result<Vec<Evidence>> {
+    carry_out(asked, plan(asked)?)
+}
+
+/// Runs those jobs whose conditions hold.
+pub(crate) fn carry_out(asked: &Experiment, jobs: Vec<Job>) -> Result<Vec<Evidence>> {
     let mut evidence: Vec<Evidence> = Vec::new();
-    for job in plan(asked)? {
+    for job in jobs {
         let is_halted = evidence.last().is_some_and(|last| last.stopped == Some(Stop::HALT));
         if !is_halted && job.when.holds(asked, &evidence) {
             evidence.push(job.run(&evidence)?);

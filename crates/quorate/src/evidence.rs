@@ -95,6 +95,8 @@ pub(crate) enum Gap {
     Pending,
     #[display("a trace does not show the global state")]
     NoGlobalState,
+    #[display("a run was found, and could not be repeated with the real durations")]
+    Untimely,
     #[display("beyond this method")]
     BeyondMethod,
     #[display("no proof was found")]

@@ -69,15 +69,15 @@ pub mod prelude {
     pub use quorate_derive::DataInQuorate as Data;
     pub use quorate_kernel::any::{Envelope, State};
     pub use quorate_kernel::{
-        Bound, ByzantineContext, ByzantineView, Context, Cost, DefaultSearch, Description, Domain,
-        Faults, Group, Inbox, LieSpace, Links, Message, Monitor, Observation, Observations,
-        Outgoing, Parameter, Problem, Process, ProcessSet, Protocol, Request, Requirement,
-        RequirementClass, Round, Rounds, RunEnd, Setup, Stable, Stored, Timing, Value, View,
-        Violation, mutants, rules,
+        Action, Bound, ByzantineContext, ByzantineView, Context, Cost, DefaultSearch, Description,
+        Domain, Faults, Group, Inbox, Inputs, LieSpace, Links, Message, Monitor, Observation,
+        Observations, Outgoing, Parameter, Problem, Process, ProcessSet, Protocol, Request,
+        Requirement, RequirementClass, Role, Round, Rounds, RunEnd, Setup, Stable, Stored, Timing,
+        Value, View, Violation, mutants, rules,
     };
     pub use quorate_problems::{
         AtomicCommitment, Consensus, CoordinatedAttack, Generals, InteractiveConsistency,
-        Multicast, ReplicatedLog, Unspecified,
+        Linearizable, Multicast, OperationEvent, ReplicatedLog, Sequential, Unspecified,
     };
 
     pub use quorate_threshold::automaton::{Recipients, Schedule};
@@ -95,7 +95,7 @@ pub use error::{Error, Result};
 pub use evidence::{Evidence, Stop};
 pub use experiment::Experiment;
 pub use judge::{Verdict, judge};
-pub use plan::{Effort, Engine, Job, When, plan};
+pub use plan::{Effort, Engine, FollowUp, Job, When, plan};
 pub use progress::{Progress, ProgressHandler, set_progress_handler};
 pub use question::{Method, Question};
 pub use quorate_catalogue::{Catalogue, CatalogueEntry};

@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
-use quorate_checker::network::{DEFAULT_TIMEOUTS, SearchScope};
-use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{DefaultSearch, Faults, Group, Timing};
+use quorate_checker::network::SearchScope;
+use quorate_kernel::any::{NO_DEADLOCK, is_no_panic};
+use quorate_kernel::{DefaultSearch, Faults, Group, Links, Timing};
 
-use crate::engine::{NetworkRunner, RoundsRunner, check_unscripted, tight_groups};
+use crate::engine::{NetworkRunner, RoundsRunner, check_unscripted, requirements, tight_groups};
 use crate::error::{Result, refuse};
 use crate::evidence::{Evidence, Scope, Source, Stop};
 use crate::experiment::{Experiment, Unclaimed};
@@ -23,6 +23,12 @@ const SEARCHED_UNASKED: u16 = 6;
 const FEW_STATES: u64 = 200_000;
 /// The states after which a search first gives way to the other engines: a few seconds.
 const FIRST_STATES: u64 = 1_000_000;
+/// The bounds on timeouts to which a search of a user's protocol is raised while it stays small.
+const DEEPER_TIMEOUTS: [u8; 5] = [1, 2, 4, 8, 16];
+
+/// The most combinations of a user's parameters that are searched. The others get random runs.
+const SETTINGS_MAX: usize = 16;
+
 /// The time for infinite runs, without a budget.
 const LIVENESS_TIME: Duration = Duration::from_secs(60);
 /// The same for a user's protocol, if neither bounds nor liveness are named.
@@ -58,12 +64,27 @@ pub enum Engine {
     Portfolio,
     /// An eighth of that, of the variations alone.
     Variations,
+    /// A further question about the same protocol.
+    FollowUp(FollowUp),
     /// A run that stays bivalent for so many steps.
     Bivalence(u16),
     /// A proof for every n and f.
     AllSizes,
     /// The same if it takes less than a second, as a note.
     AllSizesNote,
+}
+
+/// Why a further question is asked of a user's protocol.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FollowUp {
+    /// It has no final states, and its requests may wait for each other.
+    Deadlock,
+    /// It claims to be right with other parameters, or with one more process.
+    Variation,
+    /// It says that a run violates the requirement with this name.
+    Reach(&'static str),
+    /// It promises nothing if a process restarts, which its author may have overlooked.
+    Restart,
 }
 
 /// How much a search on a network may do.
@@ -75,6 +96,8 @@ pub struct Effort {
     pub liveness: Option<Duration>,
     /// Whether the answer can do without it, if it has more states than that.
     pub is_optional: bool,
+    /// Whether it drops the bound on timeouts.
+    pub any_timeouts: bool,
 }
 
 /// A condition on the evidence of earlier jobs.
@@ -92,6 +115,8 @@ pub enum When {
     Unanswered,
     /// That, and the last search was small, and was cut off by its bound on timeouts.
     Shallow,
+    /// The same, whatever the size of the last search that was finished.
+    CutOff,
     /// A search has a violation that the network's settling might prevent.
     NeedsGst,
     /// Nothing is violated, and the last search has stopped at the limit that the plan gave it.
@@ -112,12 +137,18 @@ impl When {
             Self::Unanswered => also(Self::ProbeFailed) || also(Self::Unproved),
             Self::Shallow => {
                 let last = earlier.last().and_then(|it| it.statistics.search.as_ref());
-                last.is_some_and(|it| {
-                    it.is_complete && it.is_cut_off && it.states < FEW_STATES / 10
-                }) && also(Self::Unanswered)
+                last.is_some_and(|it| it.states < scaled(asked, FEW_STATES / 10))
+                    && also(Self::CutOff)
             }
-            Self::NeedsGst => search
-                .is_some_and(|it| it.counterexamples().any(|(_, it)| needs_asynchrony(asked, it))),
+            Self::CutOff => {
+                let found = search.and_then(|it| it.statistics.search.as_ref()?.network.as_ref());
+                found.is_some_and(|it| it.stopped.is_none() && it.cut_off.timers)
+                    && also(Self::Unanswered)
+            }
+            Self::NeedsGst => earlier
+                .iter()
+                .flat_map(Evidence::counterexamples)
+                .any(|(_, it)| needs_asynchrony(asked, it)),
             Self::Limited => {
                 best.is_none() && search.is_some_and(|it| it.stopped == Some(Stop::States))
             }
@@ -148,6 +179,9 @@ pub fn plan(asked: &Experiment) -> Result<Vec<Job>> {
         Some(_) => without_bounds(asked)?,
     };
     jobs.extend(rest_of_problem(asked, &jobs));
+    if asked.is_user_defined && !asked.question.files.is_shared() {
+        add_follow_ups(asked, &mut jobs)?;
+    }
     jobs.push(job(When::Clean, Engine::AllSizesNote, asked));
     Ok(jobs)
 }
@@ -272,30 +306,40 @@ fn without_bounds(asked: &Experiment) -> Result<Vec<Job>> {
             job(When::Proved, Engine::Variations, asked),
         ],
     );
-    if asked.descriptor.search.enabled {
+    let is_searched = asked.descriptor.search.enabled || may_deepen(asked);
+    if is_searched {
         runner.check_searchable()?;
     }
-    if !asked.descriptor.search.enabled || asked.group.n > SEARCHED_UNASKED {
+    if !is_searched || asked.group.n > SEARCHED_UNASKED {
         return Ok(jobs.into_iter().chain(beyond).collect());
     }
     let liveness = Some(if asked.is_user_defined { SHORT_LIVENESS_TIME } else { Duration::ZERO });
-    let search = |states, is_optional| Engine::Search(Effort { states, liveness, is_optional });
-    let (first, extra) = (search(Some(FIRST_STATES), false), search(Some(FEW_STATES), true));
-    // What holds under asynchrony holds under partial synchrony, and needs fewer states.
-    let timing =
-        if asked.timing() == Timing::Partial { Timing::Asynchronous } else { asked.timing() };
-    let timeouts = asked.descriptor.search.timers;
-    let narrow = narrowed(asked, timing, timeouts)?;
-    jobs.extend([probe, job(When::ProbeFailed, extra, &narrow), job(When::Clean, first, &narrow)]);
-    let may_deepen = asked.is_user_defined && asked.descriptor.search == DefaultSearch::WHOLE;
-    let deeper = |timing| {
-        (1..=DEFAULT_TIMEOUTS)
-            .filter(|_| may_deepen)
-            .map(move |timeouts| Ok(job(When::Shallow, extra, &narrowed(asked, timing, timeouts)?)))
+    let search = |states, is_optional| {
+        Engine::Search(Effort { states, liveness, is_optional, any_timeouts: false })
     };
-    jobs.extend(deeper(timing).collect::<Result<Vec<_>>>()?);
+    // Who names the group of a problem of their own wants a proof for it.
+    let has_own_problem = asked.descriptor.has_own_problem;
+    let states = if has_own_problem && !asked.is_open() { 2 * FIRST_STATES } else { FIRST_STATES };
+    let has_zones = |timing| asked.is_timed() && timing != Timing::Asynchronous;
+    let (timing, timeouts) = (first_timing(asked), asked.descriptor.search.timers);
+    let narrow = narrowed(asked, timing, timeouts)?;
+    jobs.extend([
+        probe,
+        job(When::ProbeFailed, search(Some(FEW_STATES), true), &narrow),
+        job(When::Clean, search(Some(states), has_zones(timing)), &narrow),
+    ]);
+    if may_deepen(asked) {
+        jobs.extend(deeper(asked)?);
+        // The catalogue's problems need ballots or rounds, which grow with the timeouts.
+        let when = if has_own_problem { When::CutOff } else { When::Shallow };
+        let states = if has_own_problem && !asked.is_open() { FIRST_STATES } else { FEW_STATES };
+        let effort =
+            Effort { states: Some(scaled(asked, states)), any_timeouts: true, ..brief(asked) };
+        jobs.push(job(when, Engine::Search(effort), &narrow));
+    }
     if timing != asked.timing() {
-        jobs.push(job(When::NeedsGst, first, &narrowed(asked, Timing::Partial, timeouts)?));
+        let engine = search(Some(FIRST_STATES), has_zones(Timing::Partial));
+        jobs.push(job(When::NeedsGst, engine, &narrowed(asked, Timing::Partial, timeouts)?));
     }
     jobs.extend(beyond);
     if asked.deadline().is_some() || !asked.is_user_defined && !asked.is_open() {
@@ -304,13 +348,118 @@ fn without_bounds(asked: &Experiment) -> Result<Vec<Job>> {
     Ok(jobs)
 }
 
+/// Returns true for a user's protocol that leaves the bounds of its search to the plan.
+fn may_deepen(asked: &Experiment) -> bool {
+    let own = &asked.descriptor;
+    asked.is_user_defined
+        && (own.search == DefaultSearch::WHOLE || own.default_search.is_none() && asked.is_timed())
+}
+
+/// What holds under asynchrony holds under partial synchrony, and needs fewer states.
+fn first_timing(asked: &Experiment) -> Timing {
+    if asked.timing() == Timing::Partial { Timing::Asynchronous } else { asked.timing() }
+}
+
+/// Returns so many states for each twenty seconds of the budget, and at least once.
+fn scaled(asked: &Experiment, states: u64) -> u64 {
+    states.saturating_mul(
+        asked.question.budget.budget.map_or(1, |time| time.as_secs().div_ceil(20).max(1)),
+    )
+}
+
+/// Returns the effort of a small extra search of the finite runs.
+fn brief(asked: &Experiment) -> Effort {
+    let states = Some(scaled(asked, FEW_STATES));
+    Effort { states, liveness: Some(Duration::ZERO), is_optional: true, any_timeouts: false }
+}
+
+/// Raises the bound on timeouts. The first search has had the infinite runs without that bound.
+fn deeper(asked: &Experiment) -> Result<Vec<Job>> {
+    let narrow = |timeouts| narrowed(asked, first_timing(asked), timeouts);
+    let step = |timeouts| Ok(job(When::Shallow, Engine::Search(brief(asked)), &narrow(timeouts)?));
+    DEEPER_TIMEOUTS.into_iter().map(step).collect()
+}
+
+/// Returns the few small searches that a follow-up question gets.
+pub(crate) fn brief_plan(asked: &Experiment) -> Result<Vec<Job>> {
+    let Question { subject, bounds, .. } = &asked.question;
+    let first = Engine::Search(Effort { liveness: Some(SHORT_LIVENESS_TIME / 3), ..brief(asked) });
+    if asked.network.is_none() {
+        return Ok(vec![job(When::Clean, Engine::Rounds, asked)]);
+    } else if bounds.max_timeouts.is_some() || subject.rounds.is_some() {
+        return Ok(vec![Job { engine: first, ..within_bounds(asked)? }]);
+    }
+    let narrow = narrowed(asked, first_timing(asked), 0)?;
+    Ok([job(When::Clean, first, &narrow)].into_iter().chain(deeper(asked)?).collect())
+}
+
+/// Adds the further questions. Those that can give a shortest violation precede the random runs.
+fn add_follow_ups(asked: &Experiment, jobs: &mut Vec<Job>) -> Result<()> {
+    let (own, question, group) = (&asked.descriptor, &asked.question, asked.group);
+    let follow_up = |purpose, question| {
+        let experiment = asked.with(question).ok().filter(|it| requirements(it).is_ok())?;
+        Some(job(When::Clean, Engine::FollowUp(purpose), &experiment))
+    };
+    let is_plain = question.subject.require.is_empty()
+        && question.search.undecided.or(question.search.probabilities).is_none();
+    let is_searched = jobs.iter().any(|it| matches!(it.engine, Engine::Search(_)));
+    let benign = asked.model().filter(|it| is_searched && it.faults <= Faults::Crash);
+    let mut early = Vec::new();
+    if is_plain
+        && own.has_own_problem
+        && !asked.has_requirement(NO_DEADLOCK)
+        && benign.is_some_and(|it| it.links != Links::Lossy)
+    {
+        early.extend(follow_up(FollowUp::Deadlock, question.clone().max_crashes(0)));
+    }
+    if asked.is_open() && (is_searched || own.in_rounds) {
+        let larger = Some(Group { n: group.n + 1, ..group })
+            .filter(|it| is_searched && own.has_own_problem && (own.bound.admits)(*it));
+        let others =
+            other_settings(asked).into_iter().chain(larger.map(|it| question.clone().group(it)));
+        early.extend(others.filter_map(|it| follow_up(FollowUp::Variation, it)));
+    }
+    let at = jobs.iter().position(|it| it.engine == Engine::Sample).unwrap_or(jobs.len());
+    jobs.splice(at..at, early);
+    let reach =
+        |name| follow_up(FollowUp::Reach(name), question.clone().group(group).require(name));
+    jobs.extend(asked.reachability().filter(|_| is_plain).filter_map(reach));
+    if is_plain && !asked.is_bounded() && benign.is_some_and(|it| !it.restarts) {
+        let safety = requirements(asked)?.0.into_iter().filter(|it| !it.class.is_progress());
+        let once = question.clone().max_crashes(1).max_restarts(1);
+        jobs.extend(follow_up(
+            FollowUp::Restart,
+            safety.fold(once, |all, it| all.require(it.name)),
+        ));
+    }
+    Ok(())
+}
+
+/// Returns the question with the other values that the protocol declares for its parameters.
+fn other_settings(asked: &Experiment) -> Vec<Question> {
+    let mut all = vec![asked.question.clone()];
+    for (key, values) in
+        asked.descriptor.ranges.iter().filter(|it| !asked.question.subject.set.contains_key(it.0))
+    {
+        let more = all.iter().flat_map(|it| values.iter().map(|value| it.clone().set(key, value)));
+        all.extend(Vec::from_iter(more.take(SETTINGS_MAX)));
+    }
+    // Those that change the fewest parameters come first.
+    all.sort_by_key(|it| it.subject.set.len());
+    let is_claimed = |it: &Question| {
+        let settings = Vec::from_iter(it.subject.set.clone());
+        asked.descriptor.claims.iter().all(|it| it.applies_with(&settings) || !it.applies_with(&[]))
+    };
+    all.into_iter().skip(1).filter(is_claimed).take(SETTINGS_MAX).collect()
+}
+
 /// Searches the infinite runs in which no timer fires before GST.
 fn named_liveness(asked: &Experiment) -> Result<Vec<Job>> {
     let bounds = Bounds { max_timeouts: Some(0), ..usual_bounds(asked) };
     let narrow = asked.with(Question { bounds, ..asked.question.clone() })?;
     // The first attempt leaves time for the portfolio.
     let liveness = Some(asked.question.budget.budget.map_or(LIVENESS_TIME, |time| time / 2));
-    let first = Effort { states: Some(FIRST_STATES), liveness, is_optional: false };
+    let first = Effort { states: Some(FIRST_STATES), liveness, ..Effort::default() };
     Ok(vec![
         job(When::Clean, Engine::Search(first), &narrow),
         job(When::Unproved, Engine::Portfolio, asked),
@@ -325,7 +474,11 @@ fn usual_bounds(asked: &Experiment) -> Bounds {
     Bounds {
         max_timeouts: Some(search.timers),
         max_lies: search.lies.filter(|_| has_traitors),
-        max_crashes: has_restarts.then_some(asked.group.f.clamp(1, 100) as u8),
+        max_crashes: asked
+            .question
+            .bounds
+            .max_crashes
+            .or(has_restarts.then_some(asked.group.f.clamp(1, 100) as u8)),
         ..asked.question.bounds.clone()
     }
 }
@@ -343,7 +496,8 @@ fn narrowed(asked: &Experiment, timing: Timing, timeouts: u8) -> Result<Experime
         }
         let inputs = search.inputs.split_terminator(',');
         if let Some(last) = inputs.clone().next_back() {
-            narrow = narrow.inputs(inputs.chain(std::iter::repeat(last)).take(n.into()));
+            narrow =
+                narrow.inputs(inputs.chain(std::iter::repeat(last)).take(asked.everyone().size()));
             // One vector of inputs proves nothing, so late requests are left to the random runs.
             narrow.model.requests_first = true;
         }

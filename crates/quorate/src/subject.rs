@@ -3,13 +3,14 @@
 use std::marker::PhantomData;
 
 use quorate_catalogue::{Catalogue, CatalogueEntry};
-use quorate_kernel::any::{State, StateProperty};
-use quorate_kernel::{Description, Monitor, Problem, Protocol, Requirement};
+use quorate_kernel::any::{Modality, NO_DEADLOCK, Reads, State, StateProperty, Truth};
+use quorate_kernel::{Description, Monitor, Problem, Process, Protocol, Requirement};
 use quorate_protocols::CataloguedRoundProtocol;
 use quorate_threshold::{Extract, SymbolicCode};
 
 use crate::ask::ask;
 use crate::error::{Error, Result};
+use crate::experiment::NEVER;
 use crate::judge::Verdict;
 use crate::question::{Method, Question};
 
@@ -69,11 +70,76 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     /// message, so it visits more states than one that checks only inputs and outputs.
     #[must_use]
     pub fn invariant(
-        mut self,
+        self,
         name: &'static str,
         holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.entry.require_property(StateProperty::invariant(name, holds));
+        self.with(property(name, Modality::Always, move |it, _| {
+            Truth::of(holds(it), "it is false")
+        }))
+    }
+
+    /// Requires an invariant that also sees the outputs so far, in their order. If outputs never
+    /// end, neither does a search.
+    #[must_use]
+    pub fn invariant_with_outputs(
+        self,
+        name: &'static str,
+        holds: impl Fn(&State<'_, P>, &[(Process, &Q::Output)]) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let reads = Reads { fields: None, messages: true, outputs: true };
+        self.with(StateProperty::new(name, Modality::Always, reads, move |state, _| {
+            Truth::of(holds(state, &Vec::from_iter(state.outputs::<Q>())), "it is false")
+        }))
+    }
+
+    /// Says in which states a process may be when nothing can happen any more, as the end labels of
+    /// SPIN do. Any other such state violates `no-deadlock`.
+    #[must_use]
+    pub fn is_final(self, is_final: impl Fn(&P) -> bool + Send + Sync + 'static) -> Self {
+        self.with(of_each(NO_DEADLOCK, Modality::Final, move |it| {
+            Truth::of(is_final(it), "the state is not final")
+        }))
+    }
+
+    /// Says that some run reaches such a state. A check is inconclusive unless one does. The
+    /// requirement `never NAME` gives the shortest such run, or the proof that there is none.
+    #[must_use]
+    pub fn reachable(
+        self,
+        name: &str,
+        holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let name = format!("{NEVER}{name}").leak();
+        self.with(property(name, Modality::Never, move |it, _| Truth::of(!holds(it), "it is true")))
+    }
+
+    /// Requires that in every fair run, a predicate holds from some time on: `<>[]` in TLA+.
+    #[must_use]
+    pub fn eventually_always(
+        self,
+        name: &'static str,
+        holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.with(property(name, Modality::EventuallyAlways, move |it, _| Truth::of(holds(it), "")))
+    }
+
+    /// Requires [`leads_to`](Self::leads_to) of each process on its own, such as that it does not
+    /// starve. A crash ends its waiting.
+    #[must_use]
+    pub fn each_leads_to(
+        self,
+        name: &'static str,
+        trigger: impl Fn(&P) -> bool + Send + Sync + 'static,
+        response: impl Fn(&P) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.with(of_each(name, Modality::LeadsTo, move |it| {
+            Truth::leads_to(trigger(it), response(it))
+        }))
+    }
+
+    fn with(mut self, property: StateProperty) -> Self {
+        self.entry.require_property(property);
         self
     }
 
@@ -82,13 +148,14 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     /// "infinitely often".
     #[must_use]
     pub fn leads_to(
-        mut self,
+        self,
         name: &'static str,
         trigger: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
         response: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.entry.require_property(StateProperty::leads_to(name, trigger, response));
-        self
+        self.with(property(name, Modality::LeadsTo, move |it, _| {
+            Truth::leads_to(trigger(it), response(it))
+        }))
     }
 
     /// Adds a requirement on inputs and outputs to those of the problem.
@@ -140,6 +207,27 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         catalogue.add(self.entry.clone());
         ask(&catalogue, &Question { method, ..question.clone().protocol(self.name()) })
     }
+}
+
+fn property<P: 'static>(
+    name: &'static str,
+    modality: Modality,
+    truth: impl Fn(&State<'_, P>, Option<Process>) -> Truth + Send + Sync + 'static,
+) -> StateProperty {
+    StateProperty::new(name, modality, Reads { messages: true, ..Reads::default() }, truth)
+}
+
+/// Returns a property of each process that is up and honest.
+fn of_each<P: 'static>(
+    name: &'static str,
+    modality: Modality,
+    truth: impl Fn(&P) -> Truth + Send + Sync + 'static,
+) -> StateProperty {
+    let mut property = StateProperty::new(name, modality, Reads::default(), move |state, who| {
+        who.and_then(|who| state.process(who)).map_or(Truth::True, &truth)
+    });
+    property.is_of_each = true;
+    property
 }
 
 impl<P, Q> From<Subject<P, Q>> for CatalogueEntry {

@@ -2,7 +2,7 @@
 
 use quorate_kernel::any::{AnyConfig, AnyData};
 use quorate_kernel::{
-    Cost, Group, Protocol, RecordOf, Request, Setup, TailProbability, Timing, Value,
+    Cost, Group, Problem, Protocol, RecordOf, Request, Setup, TailProbability, Timing, Value,
 };
 
 /// A type-erased message-passing protocol with its configuration. The methods mirror [`Protocol`].
@@ -98,7 +98,8 @@ impl<P: Protocol> ConfiguredProtocol for TypedConfiguredProtocol<P> {
     }
 
     fn needs_simultaneous_start(&self) -> bool {
-        let is_timed = self.timing == Timing::Synchronous || self.round_ticks().is_some();
+        let is_timed = self.timing == Timing::Synchronous && P::Problem::STANDARD
+            || self.round_ticks().is_some();
         is_timed || P::needs_simultaneous_start(&self.config)
     }
 

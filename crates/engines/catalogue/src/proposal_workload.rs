@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use quorate_kernel::any::{AnyConfig, AnyData, AnyProtocol};
-use quorate_kernel::{Group, Process, Setup, Value};
+use quorate_kernel::{Inputs, Process, Setup, Value};
 use quorate_simulator::Workload;
 
 use crate::configured_protocol::ConfiguredProtocol;
@@ -14,10 +14,8 @@ pub enum ProposalSource {
     Fixed(Vec<Option<Value>>),
     /// Each run derives random proposals from its seed. About one run in four forces them all to be
     /// equal.
-    Random {
-        /// The sole proposer, if only one process proposes.
-        only: Option<Process>,
-    },
+    /// The list says what each process can get.
+    Random(Vec<Inputs>),
 }
 
 /// A workload in which processes propose values, which the protocol turns into requests.
@@ -37,11 +35,10 @@ pub struct ProposalWorkload {
 
 impl Workload<AnyProtocol> for ProposalWorkload {
     fn inputs(&self, seed: u64) -> Vec<Option<Value>> {
-        let Setup { group, domain, .. } = self.setup;
         match &self.inputs {
             ProposalSource::Fixed(inputs) => inputs.clone(),
-            ProposalSource::Random { only } => {
-                random_inputs(group, u64::from(domain.size), *only, seed)
+            ProposalSource::Random(kinds) => {
+                random_inputs(kinds, self.setup.domain.size.into(), seed)
             }
         }
     }
@@ -64,13 +61,16 @@ pub fn requests(
     generated.into_iter().map(|one| (one.at_ticks, one.process, one.input)).collect()
 }
 
-fn random_inputs(group: Group, size: u64, only: Option<Process>, seed: u64) -> Vec<Option<Value>> {
+fn random_inputs(kinds: &[Inputs], size: u64, seed: u64) -> Vec<Option<Value>> {
     let mix = |k: u64| {
         let mixed = (seed ^ k << 40).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         (mixed ^ mixed >> 29).wrapping_mul(0xbf58_476d_1ce4_e5b9) >> 32
     };
     let same = mix(1).is_multiple_of(4);
-    let proposes = |p: Process| only.is_none_or(|only| p == only);
-    let value = |p: Process| mix(if same { 2 } else { 3 + u64::from(p.0) }) % size;
-    group.processes().map(|p| proposes(p).then(|| Value(value(p) as u16))).collect()
+    let input = |(kind, who): (&Inputs, u64)| match kind {
+        Inputs::None => None,
+        Inputs::Unread => Some(Value(0)),
+        Inputs::Values => Some(Value((mix(if same { 2 } else { 3 + who }) % size) as u16)),
+    };
+    kinds.iter().zip(0..).map(input).collect()
 }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Debug};
 use std::sync::{Arc, LazyLock};
 
-use quorate_kernel::any::{AnyProblem, StateProperty};
+use quorate_kernel::any::{AnyProblem, Modality, StateProperty};
 use quorate_kernel::{Description, Protocol, Requirement, Setup};
 use quorate_protocols::consensus::mmr::MmrConsensus;
 use quorate_protocols::consensus::paxos::Paxos;
@@ -135,9 +135,12 @@ impl CatalogueEntry {
         self.invariants.push(invariant);
     }
 
-    /// Adds a predicate on global states to the requirements that the protocol claims to satisfy.
+    /// Adds a property of global states. The protocol claims it, unless it asks what can happen.
     pub fn require_property(&mut self, property: StateProperty) {
-        self.require(property.requirement());
+        match property.modality {
+            Modality::Never => self.invariants.push(property.requirement()),
+            _ => self.require(property.requirement()),
+        }
         self.properties.push(property);
     }
 }

@@ -173,6 +173,12 @@ fn admits_any(bound: Bound) -> Result<bool, String> {
 }
 
 fn defaults(descriptor: &ProtocolDescriptor) -> Result<(), String> {
+    if !descriptor.roles.is_empty() && (descriptor.in_rounds || !descriptor.has_own_problem) {
+        return Err("roles need a problem of your own on a network: take invariants".into());
+    }
+    if descriptor.nonmembers() > PROCESSES_MAX || descriptor.roles.iter().any(|it| it.count == 0) {
+        return Err(format!("a role needs a process, and all have at most {PROCESSES_MAX}"));
+    }
     let outside = descriptor.default_input.filter(|value| !Domain::BINARY.contains(*value));
     if let Some(value) = outside {
         return Err(format!(

@@ -12,6 +12,8 @@ pub(crate) struct Adversary {
     pub(crate) may_lose: bool,
     pub(crate) may_duplicate: bool,
     pub(crate) may_restart: bool,
+    /// The number of processes that can fail. They are the first ones.
+    pub(crate) members: u16,
     /// The number of processes that may crash for good, if the faults are crashes.
     pub(crate) crashes: Option<usize>,
     /// The number of traitors. Each has a twin.
@@ -28,6 +30,7 @@ impl Adversary {
             faults,
             faulty_max,
             restarts,
+            nonmembers,
             // Views are untimed.
             delay_ticks: _,
             // Only random runs lose records and flip bits.
@@ -42,6 +45,7 @@ impl Adversary {
             may_lose: links == Links::Lossy,
             may_duplicate: links == Links::Lossy && duplicates,
             may_restart: restarts,
+            members: generator.group.n - nonmembers,
             crashes: (faults == Faults::Crash).then_some(faulty_max.into()),
             traitors: if faults == Faults::Byzantine { traitors } else { 0 },
         }

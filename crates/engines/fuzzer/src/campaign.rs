@@ -94,7 +94,7 @@ impl Campaign<'_> {
             _ => Swarm::partitions(&mut self.random),
         };
         (self.starts, self.boots) = Default::default();
-        let starts = if has_twins { group.size() } else { 1 };
+        let starts = if has_twins { adversary.members.into() } else { 1 };
         group.processes().take(starts).for_each(|traitor| self.add_start(traitor));
         let (pairs, triples) = (Coverage::LocalStates(2), Coverage::LocalStates(3));
         let (coverage, depth) = match self.gst {
@@ -340,7 +340,7 @@ impl Campaign<'_> {
             return None;
         }
         let adversary = self.execution.adversary;
-        let mut crashed: Vec<Process> = self.job.instance.group.processes().collect();
+        let mut crashed: Vec<Process> = (0..adversary.members).map(Process).collect();
         self.random.shuffle(&mut crashed);
         crashed.truncate(adversary.crashes.filter(|_| self.random.chance(5)).unwrap_or(0));
         let loses_messages = adversary.may_lose && self.random.chance(4);

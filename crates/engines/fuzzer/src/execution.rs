@@ -67,7 +67,7 @@ impl InitialConfig {
         let is_mixed = |inputs: &Vec<_>| inputs.iter().any(|input| *input != inputs[0]);
         let inputs = (0..2).map(|_| draw()).find(is_mixed).unwrap_or_else(draw);
         let mut traitors: Vec<Process> =
-            std::iter::once(first).chain(group.others(first)).collect();
+            std::iter::once(first).chain(generator.members().others(first)).collect();
         random.shuffle(&mut traitors[1..]);
         if let Some(named) = &generator.traitors {
             traitors = named.iter().map(|(who, _)| *who).collect();
@@ -319,14 +319,14 @@ impl<'a> Execution<'a> {
                 state.timers.retain(|timer| timer.node != node);
                 let (local, observes_states) =
                     (state.nodes[who.index()].local, self.observes_states);
-                let crashed_at = self.now(state);
+                let (crashed_at, config) = (self.now(state), &self.instance.config);
                 state.steps += 1;
                 self.observe(state, node, Update::Restart, |observations, known, at| {
                     observations.crashed(who, crashed_at);
                     if observes_states {
                         let stable = Some(known.locals[local as usize].stable.clone());
-                        observations
-                            .stepped(who, &Step::<AnyProtocol> { stable, ..Step::hidden() });
+                        let step = Step::<AnyProtocol> { stable, ..Step::hidden() };
+                        observations.stepped(who, &step.projected(who, config));
                     }
                     observations.restarted(who, at);
                 });
@@ -345,6 +345,7 @@ impl<'a> Execution<'a> {
             return;
         }
         let (local, observes_states) = (state.nodes[who.index()].local, self.observes_states);
+        let config = &self.instance.config;
         self.observe(state, node, update, |observations, known, at| {
             let transition = &known.transitions[index as usize];
             for output in &transition.outputs {
@@ -361,8 +362,10 @@ impl<'a> Execution<'a> {
                     sent: transition.sends.iter().map(|(to, id)| (*to, message(*id))).collect(),
                     state: local.state.clone(),
                     stable: Some(local.stable.clone()),
+                    rules: transition.cited,
+                    facts: Vec::new(),
                 };
-                observations.stepped(who, &step);
+                observations.stepped(who, &step.projected(who, config));
             }
         });
     }
@@ -411,6 +414,7 @@ impl<'a> Execution<'a> {
             faulty: state.initial.traitors.clone(),
             byzantine: state.initial.traitors.clone(),
             complete,
+            terminal: false,
             deadline: u64::MAX,
             gst: 0,
             end_time: self.now(state),

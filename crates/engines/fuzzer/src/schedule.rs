@@ -78,6 +78,7 @@ impl Schedule {
                 ignored: Default::default(),
                 cycle_start: None,
                 round_shift: 0,
+                times: Vec::new(),
             },
             sent: Vec::new(),
             timers_set: vec![Vec::new(); self.initial.identities.len()],

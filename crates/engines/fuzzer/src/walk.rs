@@ -7,7 +7,8 @@
 
 use std::rc::Rc;
 
-use quorate_kernel::{Process, TimerCommand};
+use quorate_kernel::any::AnyProtocol;
+use quorate_kernel::{Process, Protocol, TimerCommand};
 use rustc_hash::FxHashSet;
 
 use crate::execution::{
@@ -95,7 +96,7 @@ pub(crate) fn run_walks(job: &Job<'_>, method: Method) -> JobResult {
     let mut execution = Execution::new(job.instance, job.judged, job.handler_cost);
     let (mut random, mut result) = (Random::new(job.seed), JobResult::default());
     let starts = Vec::from_iter((0..STARTS).map(|at| {
-        let traitor = Process(at % job.instance.group.n);
+        let traitor = Process(at % execution.adversary.members);
         let initial = Rc::new(InitialConfig::draw(&mut execution, traitor, &mut random));
         execution.unbooted(&initial)
     }));
@@ -154,7 +155,11 @@ impl Walker<'_> {
         }
         for _ in 0..self.stage.restarts {
             let node = self.random.below(nodes) as u8;
-            if self.execution.adversary.may_restart && !contains(initial.byzantine, node) {
+            let adversary = &self.execution.adversary;
+            if adversary.may_restart
+                && u16::from(node) < adversary.members
+                && !contains(initial.byzantine, node)
+            {
                 walk.pending.push(self.event(node, Action::Restart, false));
             }
         }
@@ -207,6 +212,12 @@ impl Walker<'_> {
         }
     }
 
+    /// Returns true for a timeout that is no spontaneous action.
+    fn is_bounded(&self, event: &Pending) -> bool {
+        let Action::Timeout(id) = event.action else { return false };
+        AnyProtocol::as_action(&self.execution.transitions.data[id as usize]).is_none()
+    }
+
     /// Draws the priority of an event.
     fn event(&mut self, node: u8, action: Action, is_last: bool) -> Pending {
         Pending { is_last, priority: self.random.bits(), node, action }
@@ -215,12 +226,12 @@ impl Walker<'_> {
     /// Takes the event with the highest priority, or the message that must arrive before it.
     fn next(&self, walk: &mut Walk, timeouts_max: usize) -> Option<Pending> {
         let (mut at, chosen) = (walk.pending.iter().enumerate())
-            .filter(|(_, it)| walk.timeouts < timeouts_max || !it.is_timeout())
+            .filter(|(_, it)| walk.timeouts < timeouts_max || !self.is_bounded(it))
             .max_by_key(|(_, it)| (!it.is_last, it.priority))?;
         if chosen.link().is_some() && !self.execution.adversary.may_reorder {
             at = walk.pending.iter().position(|it| it.link() == chosen.link())?;
         }
-        walk.timeouts += usize::from(chosen.is_timeout());
+        walk.timeouts += usize::from(self.is_bounded(chosen));
         Some(walk.pending.remove(at))
     }
 

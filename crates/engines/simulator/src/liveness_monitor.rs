@@ -84,7 +84,7 @@ impl LivenessMonitor {
                         violation: violation.clone(),
                     });
                 }
-                Some(_) if who != Some(p) => {}
+                Some(_) if who != Some(p) && requirement.class != RequirementClass::Response => {}
                 _ => (*wait, self.served[p.index()]) = (None, now),
             }
         }

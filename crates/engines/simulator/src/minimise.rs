@@ -97,7 +97,7 @@ impl<'a> CounterexampleMinimiser<'a> {
             self.drop_from(&mut best, |plan| &mut plan.traitors);
             self.drop_from(&mut best, |plan| &mut plan.omitting);
             // Liveness obligations arise from requests, so a liveness counterexample keeps them.
-            if !self.class.is_liveness() {
+            if !self.class.is_progress() {
                 self.drop_from(&mut best, |plan| &mut plan.requests);
             }
             self.simplify_crashes(&mut best);
@@ -151,7 +151,7 @@ impl<'a> CounterexampleMinimiser<'a> {
     /// Bisects for the earliest end time of a failing run that still shows the violation, which
     /// occurs by time `latest`. Liveness is skipped, since an early end alone would violate it.
     fn end_early(&mut self, best: &mut RunPlan, latest: u64) {
-        if self.class.is_liveness() {
+        if self.class.is_progress() {
             return;
         }
         let (mut too_early, mut end) = (0, best.end_time.min(latest));
@@ -272,7 +272,7 @@ impl<'a> CounterexampleMinimiser<'a> {
     /// requirement. Liveness is skipped, since it may hold only with probability 1 and constant
     /// coins could prevent progress for ever.
     fn default_choices(&mut self, best: &mut RunPlan) {
-        if best.default_choices || self.class.is_liveness() {
+        if best.default_choices || self.class.is_progress() {
             return;
         }
         let mut candidate = best.clone();

@@ -53,6 +53,11 @@ pub struct RunOutcome {
     /// Whether replaying an undamaged disk gave a different state from the one that the process
     /// had.
     pub disk_replay_differs: bool,
+    /// Whether a timer fired before a shorter one that its process had set earlier. Like the next
+    /// field, it is known only if a trace was recorded.
+    pub misorders_timers: bool,
+    /// Whether a timer or a message did not keep to its duration while the network was timely.
+    pub is_untimely: bool,
     first: Vec<Option<(u64, u32)>>,
     last: Vec<u64>,
 }
@@ -66,6 +71,7 @@ impl RunOutcome {
                 faulty: ProcessSet::new(),
                 byzantine: ProcessSet::new(),
                 complete: false,
+                terminal: false,
                 deadline: u64::MAX,
                 gst: 0,
                 end_time: 0,
@@ -89,6 +95,8 @@ impl RunOutcome {
             done_at: None,
             digest: None,
             disk_replay_differs: false,
+            misorders_timers: false,
+            is_untimely: false,
             first: vec![None; group.size()],
             last: vec![0; group.size()],
         }

@@ -153,6 +153,8 @@ pub(crate) struct Simulation<'a, P: Protocol> {
     pub(crate) message_outcomes: Option<BTreeMap<MessageId, MessageOutcome>>,
     /// All timer settings so far, if they are being collected.
     pub(crate) timers_set: Option<Vec<TimerSetting>>,
+    /// When each timer was set, and its duration, by generation. They are kept beside a trace.
+    durations: BTreeMap<u64, (u64, u64)>,
     /// The snapshot of the processes at the start of an infinite counterexample's cycle, to compare
     /// with the end of the run.
     pub(crate) cycle_snapshot: Option<Vec<ProcessSnapshot<P>>>,
@@ -230,6 +232,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             available_lies: None,
             message_outcomes: None,
             timers_set: None,
+            durations: BTreeMap::new(),
             cycle_snapshot: None,
             vacuity_samples: None,
         }
@@ -403,8 +406,8 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         cut: Option<&MidStepCrash>,
     ) {
         if let Some(mut released) = self.handle(who, event, effects, cut) {
-            if cut.is_none() && released.has_timers_or_outputs() {
-                self.release(who, &mut released);
+            if released.has_timers_or_outputs() {
+                self.release(who, &mut released, cut.is_none());
             }
             if released.has_sends() {
                 for (to, message) in released.sends() {
@@ -415,6 +418,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             }
         }
         if self.recorder.is_some() {
+            self.check_overdue();
             let host = &self.nodes[who.index()].host;
             if let (Some(recorder), Some(state)) = (&mut self.recorder, host.state()) {
                 recorder.state(self.now, who, state, host.stable());
@@ -423,14 +427,15 @@ impl<'a, P: Protocol> Simulation<'a, P> {
     }
 
     /// Performs the timer commands and outputs of a step.
-    fn release(&mut self, who: Process, released: &mut ReleasedEffects<'_, P>) {
+    fn release(&mut self, who: Process, released: &mut ReleasedEffects<'_, P>, is_whole: bool) {
         // A traitor's handlers only serve to generate lies, so its outputs are not observed.
         let is_observed = !self.traitors.contains(self.identity(who));
-        for command in released.timers() {
+        for command in released.timers().filter(|_| is_whole) {
             self.apply_timer_command(who, command);
         }
         let mut any = false;
-        for output in released.outputs() {
+        for output in released.outputs().filter(|it| is_whole || P::Problem::precedes_messages(it))
+        {
             any = true;
             if is_observed {
                 if let Some(vacuity_samples) = self.vacuity_samples.as_mut()
@@ -480,6 +485,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         if cited != 0 {
             node.last_rule = (63 - cited.leading_zeros()) as u8;
             self.outcome.cited |= cited;
+            self.step.iter_mut().for_each(|step| step.rules |= cited);
         }
         self.outcome.broken_assumptions += self.annotations.take_broken_count();
         if let Some(digest) = &mut self.digest {

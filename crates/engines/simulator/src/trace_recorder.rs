@@ -139,7 +139,13 @@ impl TraceRecorder {
     /// Records that a timer fired.
     pub fn timer<T: Debug>(&mut self, at: u64, who: Process, timer: &T) {
         let timer = self.text(timer);
-        self.note(at, who, EventKind::Timer { timer });
+        self.note(at, who, EventKind::Timer { timer, spontaneous: false });
+    }
+
+    /// Records that `who` took a spontaneous step.
+    pub fn action<T: Debug>(&mut self, at: u64, who: Process, action: &T) {
+        let timer = self.text(action);
+        self.note(at, who, EventKind::Timer { timer, spontaneous: true });
     }
 
     /// Records that `who` received a request.

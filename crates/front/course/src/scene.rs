@@ -125,7 +125,7 @@ fn view(trace: &Trace, process: u16) -> Vec<(u16, Option<u64>, String)> {
         EventKind::Input { value } | EventKind::Request { request: value, .. } => {
             Some(value.clone())
         }
-        EventKind::Timer { timer } => Some(format!("timer {timer}")),
+        EventKind::Timer { timer, .. } => Some(format!("timer {timer}")),
         EventKind::Choose { chosen, .. } => Some(format!("draws {chosen}")),
         EventKind::Crash { .. } => Some("crash".into()),
         _ => None,

@@ -47,6 +47,12 @@ pub trait Bits: Renamed {
 pub trait Fields {
     /// Calls `each` with the name and the content of every field.
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug));
+
+    /// Forgets the fields that no property reads, if the type can do without them.
+    #[doc(hidden)]
+    fn retain(&mut self, is_read: &dyn Fn(&str) -> bool) {
+        let _ = is_read;
+    }
 }
 
 impl Fields for () {

@@ -5,6 +5,7 @@
 
 use alloc::vec::Vec;
 
+use crate::any::{StateProperty, project};
 use crate::{
     Annotations, Coded, Context, DecodeError, Effects, Group, Inbox, InputOf, Outgoing, Process,
     Protocol, Randomness, Reader, Renamed, Renaming, RoundInput, RoundOutput, Rounds,
@@ -36,12 +37,28 @@ pub struct Step<P: Protocol> {
     pub state: Option<P>,
     /// The stable storage after the step; `None` if the process is Byzantine.
     pub stable: Option<P::Stable>,
+    /// The rules that fired: bit k stands for rule k.
+    pub rules: u64,
+    /// The facts for each property, which [`Step::projected`] computes.
+    pub facts: Vec<u64>,
 }
 
 impl<P: Protocol> Step<P> {
     /// Returns the boot step of a Byzantine process, whose state is hidden from properties.
     pub fn hidden() -> Self {
-        Self { received: None, sent: Vec::new(), state: None, stable: None }
+        let (received, sent, state, stable, rules, facts) = Default::default();
+        Self { received, sent, state, stable, rules, facts }
+    }
+
+    /// Returns what the properties read of a step of `who`. Only this is observed.
+    #[must_use]
+    pub fn projected(mut self, who: Process, config: &P::Config) -> Self {
+        let (properties, rules) = (P::properties(config), core::mem::take(&mut self.rules));
+        if !properties.iter().any(StateProperty::reads_messages) {
+            (self.received, self.sent) = (None, Vec::new());
+        }
+        self.facts = project(properties, (who, rules), &mut self.state, &mut self.stable);
+        self
     }
 }
 

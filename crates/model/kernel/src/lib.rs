@@ -63,11 +63,13 @@ pub use problem::{
     Monitor, Observation, Observations, Problem, Requirement, RequirementClass, RunEnd, Violation,
 };
 pub use protocol::{
-    ByzantineContext, Context, Effects, FirstChoice, InputOf, OWN_MESSAGES_MAX, ObservationsOf,
-    OutputOf, Protocol, Randomness, RecordOf, ReleasedEffects, Stable, Stored, TimerCommand,
+    Action, ByzantineContext, Context, Effects, FirstChoice, InputOf, OWN_MESSAGES_MAX,
+    ObservationsOf, OutputOf, Protocol, Randomness, RecordOf, ReleasedEffects, Stable, Stored,
+    TimerCommand,
 };
 pub use protocol_description::{
-    Bound, Claim, Cost, DefaultSearch, Description, Request, TailProbability, WeakerAssumption,
+    Bound, Claim, Cost, DefaultSearch, Description, Inputs, Request, Role, TailProbability,
+    WeakerAssumption,
 };
 pub use rounds::{
     ByzantineView, Inbox, Message, Outgoing, RoundInput, RoundOutput, Rounds, TypedBroadcasts, View,

@@ -42,6 +42,13 @@ pub trait Problem: Data + Sized {
         crate::humanise(output, name)
     }
 
+    /// Returns true if the output comes before the messages of its step, as the invocation of an
+    /// operation does. A crash within the step then keeps it once the records are stored.
+    fn precedes_messages(output: &Self::Output) -> bool {
+        let _ = output;
+        false
+    }
+
     /// Returns true if the output represents a panic in a handler. Only [`crate::any`] has such
     /// outputs.
     #[doc(hidden)]
@@ -118,6 +125,8 @@ pub struct RunEnd {
     pub byzantine: ProcessSet,
     /// Whether the run is complete, so that all liveness obligations are due.
     pub complete: bool,
+    /// Whether no correct process can take any further step, not even an action that is not fair.
+    pub terminal: bool,
     /// The round or time by which the protocol promises to terminate, given the actual number of
     /// failures; `u64::MAX` if it promises none.
     pub deadline: u64,
@@ -150,6 +159,10 @@ pub enum RequirementClass {
     /// monitor reports a violation if an obligation is pending while [`RunEnd::complete`] is true,
     /// and names the waiting processes as witnesses. Other obligations may arise infinitely often.
     Liveness,
+    /// A leads-to property whose monitor names every process that waits. Each other one is served.
+    Response,
+    /// Freedom from deadlock. The monitor reports a violation only if [`RunEnd::terminal`] is true.
+    Deadlock,
     /// An "eventually always" property, such as a stable leader (Manna, Pnueli 1990): from some
     /// time on the monitor reports no violation. It may report one only if [`RunEnd::complete`] is
     /// true.
@@ -160,7 +173,12 @@ impl RequirementClass {
     /// Returns true for the classes of requirement that only a complete or an infinite run can
     /// violate: liveness and persistence.
     pub fn is_liveness(self) -> bool {
-        matches!(self, Self::Liveness | Self::Persistence)
+        matches!(self, Self::Liveness | Self::Response | Self::Persistence)
+    }
+
+    /// Returns true for liveness and deadlock, which a run could violate by leaving out a request.
+    pub fn is_progress(self) -> bool {
+        self.is_liveness() || self == Self::Deadlock
     }
 }
 

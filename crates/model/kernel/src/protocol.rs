@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::ops::Deref;
 
+use crate::any::StateProperty;
 use crate::setup::standard_domain;
 use crate::{
     Annotations, Bits, Coded, Cost, Data, Description, Domain, ErasedDataDecoder, Fields, Group,
@@ -75,8 +76,14 @@ pub trait Protocol: Data + Bits + Fields {
     /// Handles a message from a process, possibly this process itself.
     fn on_message(&mut self, from: Process, message: Self::Message, cx: &mut Context<'_, Self>);
 
-    /// Handles the expiry of a timer.
+    /// Handles the expiry of a timer, or takes one of the [`actions`](Protocol::actions).
     fn on_timer(&mut self, timer: Self::Timer, cx: &mut Context<'_, Self>) {}
+
+    /// Returns the spontaneous steps that are enabled in this state, such as asking for a lock.
+    /// Each can be taken at any time, and does not count as a timeout.
+    fn actions(&self, cx: &Context<'_, Self>) -> Vec<Action<Self::Timer>> {
+        Vec::new()
+    }
 
     /// Returns the protocol's name, source, system model, claims and rules. By default it is named
     /// after its type, is asynchronous, and must satisfy every requirement of its problem under
@@ -154,8 +161,8 @@ pub trait Protocol: Data + Bits + Fields {
     }
 
     /// Returns true if the claims hold only when every process receives its input before any
-    /// message arrives. Synchronous timing and timed rounds imply this. Otherwise a request can
-    /// arrive at any time.
+    /// message arrives. Timed rounds imply this, and so does synchronous timing for a problem of
+    /// the catalogue. Otherwise a request can arrive at any time.
     fn needs_simultaneous_start(config: &Self::Config) -> bool {
         false
     }
@@ -243,13 +250,35 @@ pub trait Protocol: Data + Bits + Fields {
         None
     }
 
-    /// Returns true if the engine must report the state after every [`Step`](crate::engine::Step),
-    /// because invariants or leads-to properties are being checked.
+    /// Returns the properties of global states that are checked. If there are any, the engine
+    /// reports each [`Step`](crate::engine::Step).
+    #[doc(hidden)]
+    #[inline]
+    fn properties(config: &Self::Config) -> &[StateProperty] {
+        &[]
+    }
+
     #[doc(hidden)]
     #[inline]
     fn observes_states(config: &Self::Config) -> bool {
-        false
+        !Self::properties(config).is_empty()
     }
+
+    /// Returns the action that a timer stands for. Engines keep an enabled action as a timer.
+    #[doc(hidden)]
+    #[inline]
+    fn as_action(timer: &Self::Timer) -> Option<&Action<Self::Timer>> {
+        None
+    }
+}
+
+/// A spontaneous step: a locally controlled action (Lynch, Distributed Algorithms, 8.1).
+#[derive(Clone, Data)]
+pub struct Action<T> {
+    /// What [`Protocol::on_timer`] gets when the step is taken.
+    pub id: T,
+    /// Whether it is taken in the end if it stays enabled (weak fairness). If not, it may never be.
+    pub is_fair: bool,
 }
 
 /// Stable storage: the state that survives a crash, obtained by applying all persisted records in

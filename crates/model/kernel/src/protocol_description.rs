@@ -59,6 +59,29 @@ impl DefaultSearch {
     pub const NONE: Self = Self { enabled: false, ..Self::WHOLE };
 }
 
+/// What a process gets from outside, unless the question gives the inputs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Inputs {
+    /// It gets no request.
+    None,
+    /// It gets a request, and does not read its value. Only 0 is tried.
+    Unread,
+    /// It gets a request with any value.
+    Values,
+}
+
+/// Processes that count towards neither n nor f, such as clients. They never fail, and a broadcast
+/// does not reach them. Only a problem of one's own can have them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Role {
+    /// Their name in a verdict, such as `clients`.
+    pub name: &'static str,
+    /// How many there are.
+    pub count: u16,
+    /// What each gets from outside.
+    pub inputs: Inputs,
+}
+
 /// The description of a protocol: see [`Protocol::describe`](crate::Protocol::describe).
 ///
 /// It is a plain value, and can be made at run time. A text that is computed is given with
@@ -132,6 +155,10 @@ pub struct Description {
     pub special: Option<&'static str>,
     /// Whether only the distinguished process, such as the commander or the sender, has an input.
     pub one_input: bool,
+    /// What the n processes of a network get from outside. Values by default.
+    pub inputs: Inputs,
+    /// The processes of a network beside the n of the group. They are numbered from n, in order.
+    pub roles: &'static [Role],
     /// The protocol's latency in rounds or message delays, as a human-readable formula.
     pub rounds: &'static str,
     /// The number of messages in a failure-free run, as a human-readable formula.
@@ -181,6 +208,8 @@ impl Description {
             ranges: &[],
             special: None,
             one_input: false,
+            inputs: Inputs::Values,
+            roles: &[],
             rounds: "",
             messages: "",
             fields: &[],
@@ -201,6 +230,19 @@ impl Description {
             name.extend(character.to_lowercase());
         }
         Self::new(name.leak())
+    }
+
+    /// Returns what each process gets from outside, with those in roles.
+    pub fn inputs_of(&self, group: Group, special: Process) -> Vec<Inputs> {
+        let member =
+            |who| if self.one_input && who != special { Inputs::None } else { self.inputs };
+        let others = self.roles.iter().flat_map(|role| (0..role.count).map(|_| role.inputs));
+        group.processes().map(member).chain(others).collect()
+    }
+
+    /// Returns the number of processes in all roles.
+    pub fn nonmembers(&self) -> u16 {
+        self.roles.iter().fold(0, |sum, role| sum.saturating_add(role.count))
     }
 
     /// Returns the claim that this protocol satisfies `requirement` in the system model and within

@@ -135,6 +135,19 @@ impl Annotations {
         followed
     }
 
+    /// Returns the rules that `work` fires, or none if the mutant omits one. They are recorded only
+    /// if it `counts`.
+    pub(crate) fn cited_by(&self, counts: bool, work: impl FnOnce()) -> u64 {
+        let before = self.cited.take();
+        work();
+        let cited = self.cited.get();
+        self.cited.set(if counts { before | cited } else { before });
+        match self.mutation {
+            Mutation::OmitRule(index) if cited >> index & 1 == 1 => 0,
+            _ => cited,
+        }
+    }
+
     /// Records that the rule at `index` fired. An index of 64 or more is ignored.
     pub(crate) fn cite(&self, index: u32) {
         self.cited.set(self.cited.get() | 1u64.checked_shl(index).unwrap_or(0));

@@ -23,6 +23,7 @@ mod failure_detection;
 mod interactive_consistency;
 mod lattice;
 mod leader_election;
+mod linearizability;
 mod multicast;
 mod one_shot_problems;
 mod replicated_log;
@@ -36,6 +37,7 @@ pub use failure_detection::{DetectorHistory, DetectorOutput, DowntimeInterval, F
 pub use interactive_consistency::InteractiveConsistency;
 pub use lattice::{LatticeAgreement, LatticeObservations};
 pub use leader_election::{CurrentLeaders, LeaderElection};
+pub use linearizability::{Linearizable, Linearizations, OperationEvent, Sequential};
 pub use multicast::{Delivery, Multicast, MulticastEvent, MulticastHistories};
 pub use one_shot_problems::OneShotObservations;
 pub use replicated_log::{

@@ -44,6 +44,8 @@ pub struct ProtocolDescriptor {
     /// True if the monitor of the protocol's problem must be notified of crashes. See
     /// [`Problem::WATCHES_CRASHES`].
     pub watches_crashes: bool,
+    /// True if the problem is not one of the catalogue. See [`Problem::STANDARD`].
+    pub has_own_problem: bool,
     /// True if the protocol is written as synchronous rounds.
     pub in_rounds: bool,
     /// True if the protocol signs its messages.
@@ -134,6 +136,7 @@ fn descriptor<P: Problem>(mut description: Description, type_name: &str) -> Prot
         requirements: requirements.collect(),
         counts_losses: P::COUNTS_LOSSES,
         watches_crashes: P::WATCHES_CRASHES,
+        has_own_problem: !P::STANDARD,
         in_rounds: false,
         signed: false,
         search: description.default_search.unwrap_or(search),

@@ -313,6 +313,9 @@ pub enum EventKind {
     Timer {
         /// The id of the timer that fired, as display text.
         timer: String,
+        /// Whether this is an action, which a process may take at any time, and no timeout.
+        #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+        spontaneous: bool,
     },
     /// The process wrote records to stable storage.
     Store {

@@ -79,7 +79,7 @@ impl NetworkRunner<'_> {
             });
             !matches!(last, Some((_, FaultEvent::Crash { .. })))
         };
-        let all = vec![Some(Value(0)); self.experiment.group.size()];
+        let all = vec![Some(Value(0)); self.experiment.everyone().size()];
         let targets = self.instance.requests(&all, &[]).into_iter().map(|one| one.process);
         targets.filter(is_up).min()
     }

@@ -1,6 +1,7 @@
 //! Gives a job to its engine, and turns what the engine finds into evidence.
 
 mod checkpoint;
+mod follow_up;
 #[cfg(feature = "hosts")]
 mod hosts;
 mod late_faults;
@@ -65,6 +66,7 @@ impl Job {
                 let is_proved = self.engine == Engine::Variations;
                 Portfolio { experiment, is_proved, earlier }.run()
             }
+            Engine::FollowUp(purpose) => follow_up::run(experiment, purpose),
             Engine::Bivalence(steps) => network()?.bivalent_run(steps.into()),
             Engine::AllSizes => all_sizes::prove(experiment),
             Engine::AllSizesNote => {
@@ -105,7 +107,7 @@ fn search_budget(experiment: &Experiment, after_violation: Duration) -> SearchBu
 
 /// Refuses what no search of every run can honour: too many processes, or single events.
 pub(crate) fn check_unscripted(experiment: &Experiment) -> Result<()> {
-    let n = experiment.group.n;
+    let n = experiment.everyone().n;
     if n > SEARCHED_MAX {
         refuse!("n" => "a search of every run takes at most {SEARCHED_MAX} processes, not {n}: \
             take `quorate run` or `quorate sweep`");

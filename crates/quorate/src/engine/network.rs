@@ -50,7 +50,7 @@ pub(super) fn configure(
     let protocol = experiment.set_up(|| {
         let protocol = (experiment.code.configure)(&setup)?;
         let requests = protocol.requests(&setup, &experiment.run_inputs());
-        match requests.iter().find(|it| it.process.0 >= setup.group.n) {
+        match requests.iter().find(|it| it.process.0 >= experiment.everyone().n) {
             Some(request) => {
                 Err(format!("a request is for {}, {NO_SUCH_PROCESS}", request.process))
             }
@@ -110,9 +110,9 @@ impl<'e> NetworkRunner<'e> {
 
     /// Returns the simulator, which draws and executes the plans of runs.
     pub fn simulator(&self) -> Box<dyn SimulationRunner + '_> {
-        match self.declares_lies {
+        match self.declares_lies && !AnyProtocol::observes_states(&self.instance.config) {
             true => (self.experiment.code.runner)(self.instance.as_dyn()),
-            // Only the type-erased configuration has the sampled lies.
+            // Only the type-erased configuration has the sampled lies and the properties.
             false => self.instance.as_dyn().runner(),
         }
     }
@@ -126,9 +126,9 @@ impl<'e> NetworkRunner<'e> {
 
     /// Returns an empty recorder of a run's events.
     pub fn recorder(&self) -> TraceRecorder {
-        let (Experiment { group, names, .. }, rules) =
+        let (Experiment { names, .. }, rules) =
             (self.experiment, &self.experiment.descriptor.rules);
-        TraceRecorder::new(group.n, names.clone(), rules, self.decides_once())
+        TraceRecorder::new(self.instance.group.n, names.clone(), rules, self.decides_once())
     }
 
     /// Simulates a plan, and records its events.
@@ -246,10 +246,12 @@ impl<'e> NetworkRunner<'e> {
                 .enumerate()
                 .map(|(index, it)| (*it, status(index)))
                 .collect(),
-            processes: experiment.group.processes().map(process).collect(),
+            processes: experiment.everyone().processes().map(process).collect(),
             cost: SynchronousRunCost { rounds, messages, items: messages, bits },
             formula: is_usual.then(|| self.protocol.cost(experiment.group, &plan.inputs)).flatten(),
             fired_rules: outcome.cited,
+            misorders_timers: outcome.misorders_timers,
+            is_untimely: outcome.is_untimely,
             notes: self.notes(plan, &checked),
             trace: None,
         };
@@ -372,7 +374,7 @@ fn instantiate(
     protocol: &Arc<dyn ConfiguredProtocol>,
 ) -> ProtocolInstance<AnyProtocol, ProposalWorkload> {
     let (Experiment { question, traitors, .. }, setup, group) =
-        (experiment, experiment.setup(), experiment.group);
+        (experiment, experiment.setup(), experiment.everyone());
     let generate =
         |inputs: Vec<Option<Value>>| quorate_catalogue::requests(&**protocol, &setup, &inputs);
     // Requests that come whatever the inputs are must not be added again.
@@ -385,9 +387,7 @@ fn instantiate(
         scripted_requests.extend(own.map(|(after, who, input)| (at + after, who, input)));
     }
     let inputs = match experiment.inputs {
-        None if scripted_requests.is_empty() => ProposalSource::Random {
-            only: experiment.descriptor.one_input.then_some(experiment.distinguished),
-        },
+        None if scripted_requests.is_empty() => ProposalSource::Random(experiment.input_kinds()),
         _ => ProposalSource::Fixed(experiment.run_inputs()),
     };
     let (recovery_ticks, mut scripted) = (protocol.recovery_ticks(group), network.scripted.clone());

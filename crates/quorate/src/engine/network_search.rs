@@ -4,14 +4,17 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_checker::network::{
-    LOSSES_MAX, NetworkSearchOptions, NetworkSearchResult, SearchFindings, SearchScope,
+    Durations, LOSSES_MAX, NetworkSearchOptions, NetworkSearchResult, SearchFindings, SearchScope,
     TIMER_RATIO_GROUP_MAX,
 };
 use quorate_checker::{SearchBudget, StopReason, network as checker};
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{Faults, Links, ProcessSet, Timing, Value, substitute_names};
+use quorate_kernel::{
+    Faults, Inputs, Links, ProcessSet, RequirementClass, Timing, Value, substitute_names,
+};
 use quorate_simulator::semantics::{ByzantineStrategy, FaultEvent};
 use quorate_simulator::{CheckedRun, RunBounds, RunPlan};
+use quorate_trace::EventKind;
 use quorate_trace::validator::CounterexampleKind;
 
 use crate::engine::{NetworkRunner, check_unscripted, checkpoint, search_budget};
@@ -46,6 +49,16 @@ const RUN_EVENTS: u64 = 2_000;
 /// The cost of starting a random run, in events, as charged to the event budget of the cross-check.
 const RUN_COST: u64 = 20;
 
+/// The steps of a run at which an extra search stops, since a counter or a queue may grow for ever.
+const SHORT_DEPTH: u32 = 200;
+
+/// The time for a state with a zone, as a multiple of that for another.
+const ZONE_COST: u64 = 4;
+
+/// The states and the time for infinite runs after which a search with durations first gives way.
+const TIMED_STATES: u64 = 400_000;
+const TIMED_LIVENESS: Duration = Duration::from_secs(5);
+
 /// The number of honest copies that play one traitor as twins.
 const COPIES: u8 = 2;
 
@@ -53,11 +66,11 @@ impl NetworkRunner<'_> {
     /// Refuses the models and the events that the checker cannot honour.
     pub(crate) fn check_searchable(&self) -> Result<()> {
         let (descriptor, model) = (&self.experiment.descriptor, &self.network.model);
-        // A search has no time. It can model synchrony only if no timer is faster than a message.
+        // An untimed search can model synchrony only if no timer is faster than a message.
         let waits = descriptor.timing == Timing::Synchronous
             && !descriptor.in_rounds
             && descriptor.search.enabled;
-        if model.timing == Timing::Synchronous && !waits {
+        if model.timing == Timing::Synchronous && !waits && !self.experiment.is_timed() {
             refuse!("timing" =>
                 "`check` does not model time on a network: take --timing partial or \
                 asynchronous, or sample runs with `quorate sweep {}`, which keeps every bound on \
@@ -75,7 +88,7 @@ impl NetworkRunner<'_> {
         check_unscripted(self.experiment)
     }
 
-    fn scope(&self) -> Result<SearchScope> {
+    fn scope(&self, durations: Durations) -> Result<SearchScope> {
         let (experiment, model) = (self.experiment, &self.network.model);
         let Question { subject, bounds, search, .. } = &experiment.question;
         let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio } =
@@ -86,8 +99,11 @@ impl NetworkRunner<'_> {
         let is_endless = !experiment.descriptor.in_rounds;
         scope.timeouts_max = max_timeouts.or(scope.timeouts_max.filter(|_| is_endless));
         scope.rounds = subject.rounds.filter(|_| is_endless).map(u32::from);
-        if model.timing == Timing::Synchronous {
-            (scope.has_gst, scope.timeouts_max) = (true, Some(0));
+        scope.durations = durations;
+        match (model.timing, durations) {
+            (Timing::Synchronous, Durations::Exact) => scope.has_gst = false,
+            (Timing::Synchronous, _) => (scope.has_gst, scope.timeouts_max) = (true, Some(0)),
+            _ => {}
         }
         scope.crashes = max_crashes.unwrap_or(scope.crashes);
         scope.restarts = max_restarts.unwrap_or(scope.restarts);
@@ -112,9 +128,11 @@ impl NetworkRunner<'_> {
         }
         scope.twin_copies = if self.has_twins(&scope)? { COPIES } else { 0 };
         scope.reduce_order = !search.no_reduction;
-        scope.symmetry = !search.no_symmetry;
+        scope.symmetry = !search.no_symmetry && durations == Durations::Ignored;
         scope.per_sender = self.is_per_sender();
-        let has_ratio = scope.has_gst && experiment.group.n <= TIMER_RATIO_GROUP_MAX;
+        let has_ratio = scope.has_gst
+            && durations == Durations::Ignored
+            && experiment.everyone().n <= TIMER_RATIO_GROUP_MAX;
         if scope.has_gst && !has_ratio && timer_ratio.is_some() {
             refuse!("timer-ratio" =>
                 "--timer-ratio takes at most {TIMER_RATIO_GROUP_MAX} processes: leave it out");
@@ -155,10 +173,22 @@ impl NetworkRunner<'_> {
             && self.required.iter().all(|it| self.protocol.per_sender().contains(&it.name))
     }
 
-    fn options(&self, effort: Effort) -> Result<NetworkSearchOptions> {
+    fn options(&self, effort: Effort, durations: Durations) -> Result<NetworkSearchOptions> {
         self.check_searchable()?;
         let (experiment, group, mut scope) =
-            (self.experiment, self.experiment.group, self.scope()?);
+            (self.experiment, self.instance.group, self.scope(durations)?);
+        scope.timeouts_max.take_if(|_| effort.any_timeouts);
+        scope.merges_repeats = scope.fifo
+            && scope.duplicates
+            && scope.links == Links::Lossy
+            && !scope.has_gst
+            && experiment.is_timed()
+            && durations != Durations::Exact
+            && self.required.iter().all(|it| !it.class.is_progress());
+        if experiment.is_user_defined && effort.states.is_some() {
+            scope.depth_max = Some(if effort.is_optional { SHORT_DEPTH } else { 10 * SHORT_DEPTH });
+            scope.step_cost = if effort.is_optional { experiment.code.handler_cost } else { 0 };
+        }
         let faulty = match &experiment.traitors[..] {
             [] => {
                 scope.faulty_sets(group, &self.network.model, experiment.descriptor.watches_crashes)
@@ -166,13 +196,19 @@ impl NetworkRunner<'_> {
             named => vec![(named.iter().map(|(who, _)| *who).collect(), ProcessSet::new())],
         };
         let values: Vec<Value> = experiment.domain.values().collect();
-        let proposers = if experiment.descriptor.one_input { 1 } else { group.n.into() };
+        let kinds = experiment.input_kinds();
+        let proposers = kinds.iter().filter(|it| **it == Inputs::Values).count() as u32;
         let inputs = match values.len().checked_pow(proposers) {
             _ if experiment.inputs.is_some() || experiment.has_requests() => {
                 vec![experiment.run_inputs()]
             }
             Some(..=INPUT_VECTORS_MAX) => {
-                checker::all_inputs(group, &values, &|who| experiment.proposes(who))
+                let mut all = checker::all_inputs(group, &values, &|who| {
+                    kinds[who.index()] == Inputs::Values
+                });
+                let each = all.iter_mut().flat_map(|inputs| inputs.iter_mut().zip(&kinds));
+                each.filter(|it| *it.1 == Inputs::Unread).for_each(|it| *it.0 = Some(Value(0)));
+                all
             }
             _ => refuse!("there are too many inputs to search them all: give one with --inputs"),
         };
@@ -183,7 +219,9 @@ impl NetworkRunner<'_> {
             values,
             faulty,
             budget: SearchBudget {
-                steps_max: effort.states,
+                steps_max: effort
+                    .states
+                    .map(|it| it / if durations == Durations::Exact { ZONE_COST } else { 1 }),
                 liveness_time: effort.liveness,
                 ..budget
             },
@@ -224,9 +262,50 @@ impl NetworkRunner<'_> {
         checkpoint::check_accepted(files, &result.findings).map(|()| result)
     }
 
+    /// Searches with as much of the durations as the answer needs. They cost states.
     pub(super) fn search(&self, effort: Effort) -> Result<Evidence> {
+        let has_liveness = self.required.iter().any(|it| it.class.is_liveness());
+        match self.experiment.timing() {
+            _ if !self.experiment.is_timed() => self.search_with(effort, Durations::Ignored),
+            Timing::Synchronous => self.search_with(effort, Durations::Exact),
+            Timing::Partial if has_liveness => self.search_after_gst(effort),
+            _ => match self.search_with(effort, Durations::Ignored)? {
+                found if found.counterexamples().any(|(_, it)| it.run.misorders_timers) => {
+                    self.search_with(effort, Durations::Ordered)
+                }
+                found => Ok(found),
+            },
+        }
+    }
+
+    /// If the zones are too many, messages are assumed to be faster than timers. The verdict then
+    /// says so. A violation counts only with the real durations.
+    fn search_after_gst(&self, effort: Effort) -> Result<Evidence> {
+        let first = Effort {
+            states: effort.states.or(Some(TIMED_STATES)),
+            liveness: Some(effort.liveness.unwrap_or(Duration::MAX).min(TIMED_LIVENESS)),
+            ..effort
+        };
+        let timed = self.search_with(first, Durations::Exact)?;
+        let is_open = timed.findings.is_empty()
+            || timed.findings.iter().any(|(_, it)| matches!(it, Finding::Open(_)));
+        if !is_open
+            || effort.is_optional
+            || timed.counterexamples().count() > 0
+            || timed.stopped == Some(Stop::HALT)
+        {
+            return Ok(timed);
+        }
+        match self.search_with(effort, Durations::Ignored)? {
+            untimed if untimed.counterexamples().count() == 0 => Ok(untimed),
+            _ if effort.states.is_some() => Ok(timed),
+            _ => self.search_with(effort, Durations::Exact),
+        }
+    }
+
+    fn search_with(&self, effort: Effort, durations: Durations) -> Result<Evidence> {
         let (experiment, mut options, started) =
-            (self.experiment, self.options(effort)?, Instant::now());
+            (self.experiment, self.options(effort, durations)?, Instant::now());
         let NetworkSearchResult { findings: found, plans } = self.explore(&mut options)?;
         let mut evidence = Evidence::new(experiment);
         // The checker reports all of its limits on work as time.
@@ -287,6 +366,21 @@ impl NetworkRunner<'_> {
     /// Lets the simulator repeat a run of the checker.
     fn replay(&self, found: &checker::Counterexample, plan: &RunPlan) -> Finding {
         let (mut run, steps) = (self.record(plan), found.run.steps.len());
+        if !found.run.times.is_empty() {
+            if run.is_untimely {
+                return Finding::Open(Gap::Untimely);
+            }
+            // A script needs no timeouts if the timers give the same run by themselves.
+            let natural = self.record(&RunPlan {
+                timers: [].into(),
+                end_time: found.run.times[steps - 1] + 1,
+                ..plan.clone()
+            });
+            let required = self.required[found.requirement];
+            if !required.class.is_progress() && natural.violates(required.name) {
+                run = natural;
+            }
+        }
         let (source, note) = match found.run.cycle_start {
             Some(prefix) => (
                 Source::Cycle(steps - prefix),
@@ -295,7 +389,20 @@ impl NetworkRunner<'_> {
             None => (Source::Shortest(steps), Note::Shortest(steps)),
         };
         run.notes = vec![note];
-        let fair_until = plan.cycle_start.or(found.complete.then_some(u64::MAX));
+        let mut events = run.trace.iter().flat_map(|trace| &trace.events);
+        if self.experiment.is_timed()
+            && self.experiment.timing() != Timing::Synchronous
+            && events.any(|it| matches!(it.kind, EventKind::Timer { spontaneous: false, .. }))
+        {
+            run.notes.push(if found.run.times.is_empty() {
+                Note::Untimely
+            } else {
+                Note::EarlyTimers
+            });
+        }
+        // The simulator itself sees that nothing is left to do in a deadlock.
+        let is_deadlock = self.required[found.requirement].class == RequirementClass::Deadlock;
+        let fair_until = plan.cycle_start.or((found.complete && !is_deadlock).then_some(u64::MAX));
         let ending = fair_until.map_or(CounterexampleKind::Prefix, CounterexampleKind::Fair);
         Finding::Violated(Counterexample { run: Arc::new(run), ending, source })
     }
@@ -382,7 +489,9 @@ impl NetworkRunner<'_> {
             Faults::Byzantine if !plan.traitors.is_empty() => {
                 "its traitor sends what is not among the protocol's lies"
             }
-            _ if found.uses_timestamps => "it depends on durations",
+            _ if found.uses_timestamps || options.scope.durations != Durations::Ignored => {
+                "it depends on durations"
+            }
             _ if self.experiment.is_user_defined && options.is_split() => {
                 "senders are not independent"
             }
@@ -454,7 +563,8 @@ impl NetworkRunner<'_> {
 
     /// Finds a run that stays bivalent, as in the proof of Fischer, Lynch and Paterson.
     pub(super) fn bivalent_run(&self, steps: usize) -> Result<Evidence> {
-        let (experiment, options) = (self.experiment, self.options(Effort::default())?);
+        let (experiment, options) =
+            (self.experiment, self.options(Effort::default(), Durations::Ignored)?);
         let Some(found) = checker::find_bivalent_plan(&self.instance.as_dyn(), &options, steps)
         else {
             let stopped = (options.budget.deadline <= Some(Instant::now())).then_some(Stop::TIME);

@@ -280,10 +280,17 @@ impl Portfolio<'_> {
             };
         let tested =
             (0..).zip(&runner.required).filter(|(at, _)| tested >> at & 1 == 1).map(|(_, it)| *it);
+        let mut result = job.run(batch.method);
+        // The guided searches know no durations.
+        result.finding.take_if(|found| {
+            let run = || runner.record(&found.plan);
+            let run = (experiment.is_timed() && found.found_by != FoundBy::RandomRun).then(run);
+            run.is_some_and(|run| run.misorders_timers || run.is_untimely)
+        });
         Some(Finished {
             index: worker.index,
             experiment: experiment.clone(),
-            result: job.run(batch.method),
+            result,
             tested: tested.collect(),
         })
     }
@@ -371,5 +378,5 @@ fn claimed(runner: &NetworkRunner<'_>) -> Option<u64> {
         .instance
         .plan_generator
         .late_requests
-        .then(|| judged & mask(runner, |it| !it.class.is_liveness()))
+        .then(|| judged & mask(runner, |it| !it.class.is_progress()))
 }

@@ -247,6 +247,8 @@ impl<'e> RoundsRunner<'e> {
         let run = Run {
             experiment: experiment.clone(),
             plan: None,
+            misorders_timers: false,
+            is_untimely: false,
             requirements: self.required.iter().copied().zip(statuses).collect(),
             processes: group.processes().map(process).collect(),
             cost: done.cost,

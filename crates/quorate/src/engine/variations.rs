@@ -45,7 +45,7 @@ pub(crate) fn draw_variation(
     if random.chance(4) && !experiment.is_user_defined {
         drawn.subject.values = Some(Values::Count(3));
     }
-    if !descriptor.one_input && random.chance(eighths / 3) {
+    if !descriptor.one_input && !descriptor.has_own_problem && random.chance(eighths / 3) {
         let n = drawn.group.n.unwrap_or(experiment.group.n);
         drawn = drawn.inputs((0..n).map(|_| random.pick(&["0", "1", "-"])));
     }

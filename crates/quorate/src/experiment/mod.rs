@@ -1,8 +1,11 @@
 //! A question that is checked against its protocol, with every default filled in.
 
+mod condition;
 mod network;
+mod properties;
 mod requirements;
 mod subject;
+mod waiting;
 
 use quorate_checker::network::TIMER_RATIO_MAX;
 use std::collections::BTreeSet;
@@ -11,15 +14,18 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use quorate_catalogue::{Catalogue, CatalogueEntry};
-use quorate_kernel::any::{Instrumentation, StateProperty};
+use quorate_kernel::any::{Instrumentation, Modality, StateProperty};
 use quorate_kernel::{Domain, Faults, Group, Links, Mutation, Process, Setup, Timing, Value};
 use quorate_protocols::MutantInfo;
 use quorate_simulator::semantics::{FaultModel, SystemModel, UNBOUNDED, ValueNames};
 
+use self::condition::Condition;
+pub use self::condition::NEVER;
 pub use self::network::Network;
 pub(crate) use self::requirements::Selection;
 pub use self::requirements::{Required, Unclaimed};
 pub use self::subject::find_protocol;
+pub(crate) use self::waiting::ALL_SERVED;
 use crate::catch_panics;
 use crate::error::{Error, Result, refuse};
 use crate::question::Keyword as _;
@@ -30,7 +36,11 @@ use crate::script::{Event, Moment, Script, Strategy};
 /// It dereferences to the protocol.
 #[derive(Clone, Debug)]
 pub struct Experiment {
+    declared: Arc<CatalogueEntry>,
+    /// The protocol with the properties that the question adds.
     entry: Arc<CatalogueEntry>,
+    /// The conditions that the question names. Its variations share them.
+    pub(crate) conditions: Vec<Arc<Condition>>,
     /// The question as it was given.
     pub question: Question,
     /// The number of processes and of faults.
@@ -74,7 +84,7 @@ impl Experiment {
     /// If the question or the protocol's description is invalid.
     pub fn new(catalogue: &Catalogue, question: &Question) -> Result<Self> {
         let entry = find_protocol(catalogue, question)?;
-        Self::of(Arc::new(entry.clone()), question.clone(), Instant::now())
+        Self::of(Arc::new(entry.clone()), question.clone(), None)
     }
 
     /// Checks another question about the same protocol. Its budget counts from the same instant.
@@ -82,14 +92,14 @@ impl Experiment {
     /// # Errors
     /// If the question is invalid.
     pub fn with(&self, question: Question) -> Result<Self> {
-        Self::of(Arc::clone(&self.entry), question, self.started)
+        Self::of(Arc::clone(&self.declared), question, Some(self))
     }
 
-    fn of(entry: Arc<CatalogueEntry>, question: Question, started: Instant) -> Result<Self> {
+    fn of(entry: Arc<CatalogueEntry>, question: Question, parent: Option<&Self>) -> Result<Self> {
         check_keys(&question)?;
         let (descriptor, script) = (&entry.descriptor, &question.script);
         let group = subject::group(descriptor, &question.group)?;
-        check_script(script, group)?;
+        check_script(script, group, descriptor.nonmembers())?;
         let names = subject::value_names(descriptor, question.subject.values.as_ref())?;
         let traitors = script.iter().filter_map(|event| match event {
             Event::Traitor { process, strategy } => Some((Process(*process), *strategy)),
@@ -111,7 +121,9 @@ impl Experiment {
             flips: question.model.max_flips.unwrap_or(flips as u16),
             network: None,
             unclaimed: Unclaimed::Nothing,
-            started,
+            started: parent.map_or_else(Instant::now, |it| it.started),
+            conditions: parent.map(|it| it.conditions.clone()).unwrap_or_default(),
+            declared: Arc::clone(&entry),
             entry,
             question,
         };
@@ -119,7 +131,27 @@ impl Experiment {
         new.faults = new.fault_kind()?;
         new.network = new.needs_network().then(|| Network::new(&new)).transpose()?;
         new.unclaimed = new.default_unclaimed();
+        new.add_named_properties()?;
         new.check_properties().map(|()| new)
+    }
+
+    /// Returns the group of the engines: the n processes, and then those in roles.
+    pub fn everyone(&self) -> Group {
+        Group { n: self.group.n + self.descriptor.nonmembers(), ..self.group }
+    }
+
+    /// Returns true if a search respects the durations of timers. The catalogue's protocols claim
+    /// to be right for any, and the other searches here cannot follow them.
+    pub(crate) fn is_timed(&self) -> bool {
+        let Question { bounds, search, files, .. } = &self.question;
+        let has_twins = search.adversary == Some(Adversary::Twins)
+            || self.descriptor.signed && self.faults == Faults::Byzantine;
+        self.is_user_defined
+            && !(search.untimed || self.descriptor.in_rounds || has_twins || files.is_shared())
+            && !self.has_omissions()
+            && self.flips == 0
+            && bounds.timer_ratio.is_none()
+            && search.undecided.or(search.probabilities).is_none()
     }
 
     /// Returns the kind of links, if the question gives or implies one.
@@ -318,12 +350,16 @@ impl Experiment {
     pub fn instrumentation(&self) -> Instrumentation {
         let required = &self.question.subject.require;
         let is_required = |it: &&StateProperty| {
-            required.is_empty() || required.iter().any(|name| name == it.name)
+            required.is_empty() && it.modality != Modality::Never
+                || required.iter().any(|name| name == it.name)
         };
         Instrumentation {
             catch: self.is_user_defined.then_some(catch_panics::catch),
             drops_misaddressed: self.faults == Faults::Byzantine || self.flips > 0,
             lies: None,
+            nonmembers: self.descriptor.nonmembers(),
+            fifo: self.model().is_some_and(|it| it.fifo),
+            settings: self.settings(),
             properties: self.properties.iter().filter(is_required).cloned().collect(),
             keeps_messages: self
                 .model()
@@ -403,7 +439,7 @@ fn check_keys(question: &Question) -> Result<()> {
 }
 
 /// Refuses events that can happen in no run of this group.
-fn check_script(script: &Script, group: Group) -> Result<()> {
+fn check_script(script: &Script, group: Group, nonmembers: u16) -> Result<()> {
     let twins = script.iter().filter(|event| matches!(event, Event::Twin { .. })).count();
     let (mut traitors, mut crashed) = (BTreeSet::new(), BTreeSet::new());
     for event in script.iter() {
@@ -419,9 +455,21 @@ fn check_script(script: &Script, group: Group) -> Result<()> {
                 | Event::Choices { .. }
                 | Event::Timeout { .. }
         );
-        let size = group.size() + if may_name_twin { twins } else { 0 };
+        let size = group.size() + usize::from(nonmembers) + if may_name_twin { twins } else { 0 };
         if let Some(id) = event.processes().into_iter().find(|id| usize::from(*id) >= size) {
             refuse!(key => "there is no p{id}: the processes are p0 to p{}", size - 1);
+        }
+        let failing = match event {
+            Event::Crash { process, .. }
+            | Event::Traitor { process, .. }
+            | Event::Twin { process, .. }
+            | Event::Faulty { process } => Some(*process),
+            Event::Lie { message, .. } | Event::Omit { message } => Some(message.from),
+            Event::OmitReceive { message, .. } => Some(message.to),
+            _ => None,
+        };
+        if let Some(id) = failing.filter(|id| *id >= group.n) {
+            refuse!(key => "p{id} has a role, and never fails: take p0 to p{}", group.n - 1);
         }
         match event {
             Event::Traitor { process, .. } if !traitors.insert(process) => {

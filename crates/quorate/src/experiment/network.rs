@@ -43,7 +43,7 @@ impl Network {
     }
 
     /// Returns true if the network is called synchronous, and the script breaks its bounds on time.
-    pub(crate) fn breaks_synchrony(&self) -> bool {
+    pub(crate) fn breaks_synchrony(&self, counts_timers: bool) -> bool {
         let (
             ScriptedFaults { message_outcomes, fault_events, timers, slow, delay_ticks, .. },
             model,
@@ -61,7 +61,7 @@ impl Network {
         model.timing == Timing::Synchronous
             && (message_outcomes.values().any(is_late)
                 || fault_events.iter().any(|(_, fault)| delays(fault))
-                || !timers.is_empty()
+                || counts_timers && !timers.is_empty()
                 || *slow > Some(Probability::NEVER)
                 || delay_ticks.is_some_and(|(_, max)| max > model.delay_ticks))
     }
@@ -216,6 +216,7 @@ fn model(experiment: &Experiment) -> SystemModel {
         lossy_disks: lossy_disks
             || script.iter().any(|event| matches!(event, Event::Crash { lost_records: 1.., .. })),
         flips_max: experiment.flips,
+        nonmembers: descriptor.nonmembers(),
         protection: protect.unwrap_or_default(),
         ..SystemModel::of(
             experiment.group,

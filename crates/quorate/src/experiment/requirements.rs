@@ -89,7 +89,9 @@ impl Experiment {
             let links = if self.fault_model().is_lossy() { Links::Lossy } else { Links::Strong };
             return SystemAssumptions { links, ..SystemAssumptions::synchronous(group, faults) };
         };
-        let timing = if network.breaks_synchrony() { Timing::Partial } else { model.timing };
+        // A script also times the actions. Only its run shows whether a timer misses its duration.
+        let timing =
+            if network.breaks_synchrony(!self.is_timed()) { Timing::Partial } else { model.timing };
         SystemAssumptions { group, faults, timing, links: model.links, restarts: model.restarts }
     }
 
@@ -115,12 +117,13 @@ impl Experiment {
         if named.is_empty() {
             let here = promised(claims, terms, &settings);
             known.retain(|one| has_deadline || one.name != "deadline");
+            known.retain(|one| self.reachability().all(|name| name != one.name));
             let (claimed, others): (Vec<_>, Vec<_>) =
                 known.into_iter().partition(|one| here.contains(&one.name) || is_claimed(one.name));
             for one in claimed {
                 let counts = match self.unclaimed {
                     Unclaimed::Nothing => false,
-                    Unclaimed::Safety => !one.class.is_liveness(),
+                    Unclaimed::Safety => !one.class.is_progress(),
                     Unclaimed::Elsewhere | Unclaimed::All => true,
                 };
                 if counts || here.contains(&one.name) {
@@ -133,6 +136,20 @@ impl Experiment {
                 monitors.extend(others);
             }
         }
+        let is_empty = monitors.is_empty()
+            && named.is_empty()
+            && !claims.iter().any(|it| is_no_panic(it.requirement));
+        if is_empty
+            && self.is_user_defined
+            && self.question.method != Method::Run
+            && self.reachability().count() == 0
+        {
+            let (name, failure) = (self.descriptor.name, (self.code.no_panic)().name);
+            let remedy = left_out
+                .first()
+                .map_or("give it an invariant".into(), |it| format!("add --require {it}"));
+            refuse!("nothing is required of {name} here: {remedy}, or ask for --require {failure}");
+        }
         if monitors.len() > REQUIREMENTS_MAX {
             refuse!(
                 "at most {REQUIREMENTS_MAX} requirements can be judged at once: name some with \
@@ -141,6 +158,10 @@ impl Experiment {
         }
         monitors.extend(self.is_user_defined.then(self.code.no_panic));
         let required = monitors.iter().map(|&Requirement { name, text, class, .. }| {
+            // A finite asynchronous run is also one before GST.
+            let is_finite = self.is_user_defined && !class.is_progress();
+            let timing = if is_finite { terms.timing.min(Timing::Partial) } else { terms.timing };
+            let terms = SystemAssumptions { timing, ..terms };
             let promised = is_no_panic(name) || is_promised(name, claims, terms, &settings);
             Required { name, text, class, promised, is_claimed: is_claimed(name) }
         });
@@ -153,7 +174,10 @@ impl Experiment {
         mut known: Vec<Requirement<AnyProblem>>,
     ) -> Result<Vec<Requirement<AnyProblem>>> {
         for own @ &Requirement { name, .. } in &self.invariants {
-            if name.is_empty() || name.contains(',') || name.trim() != name {
+            if name.is_empty()
+                || name.contains(',') && !name.starts_with(super::NEVER)
+                || name.trim() != name
+            {
                 refuse!("--require could not name {name:?}: take a name like one-leader");
             }
             if is_no_panic(name) || known.iter().any(|one| one.name == name) {
@@ -161,7 +185,7 @@ impl Experiment {
             }
             known.push(own.clone());
         }
-        for claim in &self.descriptor.claims {
+        for claim in self.descriptor.claims.iter().filter(|it| !is_no_panic(it.requirement)) {
             if let Err(error) = self.find_requirement(&known, claim.requirement) {
                 refuse!("{} promises {:?}, but {error}", self.descriptor.name, claim.requirement);
             }
@@ -177,8 +201,12 @@ impl Experiment {
         let exact = known.iter().find(|one| one.name == name);
         exact.or_else(|| known.iter().find(|one| one.aliases.contains(&name))).ok_or_else(|| {
             let names: Vec<&str> = known.iter().map(|one| one.name).collect();
-            let (problem, all, near) =
-                (self.descriptor.problem, names.join(", "), hint(name, names));
+            let own = &self.descriptor;
+            let (problem, all, near) = (
+                if own.requirements.is_empty() { own.name } else { own.problem },
+                if names.is_empty() { "none".into() } else { names.join(", ") },
+                hint(name, names),
+            );
             Error::key(
                 "require",
                 format!("{problem} has no requirement {name:?}; it has {all}{near}"),

@@ -1,7 +1,7 @@
 //! Finds the protocol, the group, the values and the inputs of a question.
 
 use quorate_catalogue::{Catalogue, CatalogueEntry};
-use quorate_kernel::{Group, Problem as _, Process, Timing, Value};
+use quorate_kernel::{Group, Inputs, Problem as _, Process, Timing, Value};
 use quorate_problems::{AtomicCommitment, CoordinatedAttack};
 use quorate_protocols::{MutantInfo, ProtocolDescriptor};
 use quorate_simulator::semantics::ValueNames;
@@ -153,7 +153,7 @@ impl Experiment {
     }
 
     pub(super) fn given_inputs(&self) -> Result<Option<Vec<Option<Value>>>> {
-        let (descriptor, n) = (&self.descriptor, self.group.size());
+        let (descriptor, n) = (&self.descriptor, self.everyone().size());
         let read = |text: &String| match text == "-" && !descriptor.in_rounds {
             true => Ok(None),
             false => self.value("inputs", text).map(Some),
@@ -175,7 +175,7 @@ impl Experiment {
             _ => {}
         }
         Ok(Some(
-            self.group
+            self.everyone()
                 .processes()
                 .map(|p| inputs[p.index()].filter(|_| self.proposes(p)))
                 .collect(),
@@ -184,13 +184,18 @@ impl Experiment {
 
     /// Returns inputs as a question gives them.
     pub fn input_names(&self, inputs: &[Option<Value>]) -> Vec<String> {
-        let given = self.group.processes().zip(inputs).filter(|(who, _)| self.proposes(*who));
+        let given = self.everyone().processes().zip(inputs).filter(|(who, _)| self.proposes(*who));
         given.map(|(_, input)| input.map_or("-".into(), |value| self.names.of(value))).collect()
     }
 
     /// Returns true if the protocol takes an input at this process.
     pub fn proposes(&self, who: Process) -> bool {
         !self.descriptor.one_input || who == self.distinguished
+    }
+
+    /// Returns what each process can get from outside.
+    pub(crate) fn input_kinds(&self) -> Vec<Inputs> {
+        self.descriptor.inputs_of(self.group, self.distinguished)
     }
 
     pub(crate) fn has_requests(&self) -> bool {
@@ -200,11 +205,13 @@ impl Experiment {
     /// Returns each process's input in a single run. Unless inputs or requests are given, these are
     /// 1 for a commander, or the protocol's default input, or 0, 1, 0, 1, ...
     pub fn run_inputs(&self) -> Vec<Option<Value>> {
+        let kinds = self.input_kinds();
         let usual = |who: Process| match self.descriptor.default_input {
-            _ if self.has_requests() || !self.proposes(who) => None,
+            _ if self.has_requests() || kinds[who.index()] == Inputs::None => None,
+            _ if kinds[who.index()] == Inputs::Unread => Some(Value(0)),
             _ if self.descriptor.one_input => Some(Value(1)),
             default => default.or(Some(Value(who.0 % self.domain.size))),
         };
-        self.inputs.clone().unwrap_or_else(|| self.group.processes().map(usual).collect())
+        self.inputs.clone().unwrap_or_else(|| self.everyone().processes().map(usual).collect())
     }
 }

@@ -14,8 +14,9 @@ use crate::run::{Fault, Run};
 /// Returns true for a whole asynchronous run, if the network was asked to settle. A finite prefix
 /// needs no asynchrony: GST may come after it.
 pub(crate) fn needs_asynchrony(asked: &Experiment, found: &Counterexample) -> bool {
+    // Only a variation of an open question has a model of its own.
     let is_searched = matches!(found.source, Source::Shortest(_) | Source::Cycle(_));
-    is_searched
+    (is_searched || asked.is_timed() && !asked.is_open())
         && found.ending != CounterexampleKind::Prefix
         && asked.timing() == Timing::Partial
         && found.run.experiment.timing() == Timing::Asynchronous
@@ -124,6 +125,7 @@ fn other_model(asked: &Experiment, found: &Counterexample) -> Option<&'static st
         delay_ticks: _,
         faults,
         faulty_max: _,
+        nonmembers: _,
         restarts,
         lossy_disks,
         flips_max,
@@ -166,7 +168,9 @@ fn exceeded_bound(asked: &Experiment, found: &Counterexample) -> Option<&'static
     first_broken([
         (
             "max-timeouts",
-            keeps(timeouts.map(u16::from), &|it| matches!(it, EventKind::Timer { .. })),
+            keeps(timeouts.map(u16::from), &|it| {
+                matches!(it, EventKind::Timer { spontaneous: false, .. })
+            }),
         ),
         (
             "max-crashes",

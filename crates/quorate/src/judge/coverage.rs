@@ -3,7 +3,7 @@
 //! The parts of a question are matched without `..`, so a new field does not compile until it is
 //! compared here.
 
-use quorate_checker::network::SearchScope;
+use quorate_checker::network::{Durations, SearchScope};
 use quorate_kernel::{Faults, Links, Timing};
 use quorate_simulator::RunBounds;
 use quorate_simulator::semantics::SystemModel;
@@ -83,7 +83,8 @@ fn covers_model(asked: &SystemModel, given: &Experiment, scope: &SearchScope) ->
         links,
         fifo,
         duplicates,
-        delay_ticks: _,
+        delay_ticks,
+        nonmembers,
         faults,
         faulty_max,
         restarts,
@@ -98,6 +99,11 @@ fn covers_model(asked: &SystemModel, given: &Experiment, scope: &SearchScope) ->
         && fifo >= scope.fifo
         && (scope.duplicates || !duplicates || links != Links::Lossy)
         && faults == given.faults
+        && nonmembers == scope.nonmembers
+        && (scope.durations != Durations::Exact
+            || delay_ticks == scope.delay_ticks
+                && timing == given.timing
+                && timing != Timing::Asynchronous)
         && faulty_max == scope.faulty_max
         && restarts == given.restarts
         && (scope.lossy_disks || !lossy_disks || scope.crashes == 0)
@@ -108,7 +114,7 @@ fn covers_model(asked: &SystemModel, given: &Experiment, scope: &SearchScope) ->
 fn covers_bounds(asked: &Experiment, scope: &SearchScope, searched: &RunBounds) -> bool {
     let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio } =
         asked.question.bounds;
-    let Search { adversary, fairness, adversarial_coins, .. } = asked.question.search;
+    let Search { adversary, fairness, adversarial_coins, untimed, .. } = asked.question.search;
     let reaches = |searched: Option<u8>, wanted| searched.is_none() || searched >= wanted;
     let (has_restarts, faulty) =
         asked.model().map_or((false, 0), |it| (it.restarts, it.faulty_max));
@@ -120,6 +126,7 @@ fn covers_bounds(asked: &Experiment, scope: &SearchScope, searched: &RunBounds) 
         && Some(scope.restarts) >= max_restarts
         && (asked.is_bounded() || !has_restarts)
         && scope.lies == max_lies
+        && (!untimed || scope.durations == Durations::Ignored)
         && scope.losses == max_losses
         && reaches(scope.timer_ratio, timer_ratio)
         && (scope.twin_copies > 0) == (adversary == Some(Adversary::Twins))

@@ -72,8 +72,24 @@ pub fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict> {
         left_out.retain(|name| *name != more.name);
     }
     let grounds = Grounds { asked: about, evidence: &relevant, violations: &found };
-    let requirements: Vec<Judgment> = required.iter().map(|it| grounds.judgment(it)).collect();
-    let outcome = weakest(asked, &requirements);
+    let mut requirements: Vec<Judgment> = required.iter().map(|it| grounds.judgment(it)).collect();
+    for one in requirements.iter_mut().filter(|it| it.outcome != Outcome::Violated) {
+        if asked
+            .conditions
+            .iter()
+            .any(|it| it.name == one.required.name && it.ambiguous.get().is_some())
+        {
+            one.outcome = Outcome::Inconclusive;
+        }
+    }
+    // A proof may be empty if what the protocol says can happen does not.
+    let is_empty =
+        evidence.iter().flat_map(|it| &it.notes).any(|it| matches!(it, Note::Unreached { .. }));
+    let outcome = if is_empty && shown.is_none() {
+        Outcome::Inconclusive
+    } else {
+        weakest(asked, &requirements)
+    };
     let run = match shown {
         Some((_, _, counterexample)) => Some(Arc::clone(&counterexample.run)),
         None => relevant.iter().find_map(|it| it.example.clone()),
@@ -99,7 +115,18 @@ pub(crate) fn violations<'e>(asked: &Experiment, evidence: &'e [Evidence]) -> Ve
     let all = evidence
         .iter()
         .flat_map(|one| one.counterexamples().map(move |(required, it)| (one, required, it)));
-    let mut all: Vec<Found<'e>> = all.filter(|(_, _, it)| !needs_asynchrony(asked, it)).collect();
+    // A random run that was given up only suggests a violation, so a proof overrules it.
+    let is_overruled = |(one, required, found): &Found<'e>| {
+        let has_proof = |it: &Evidence| {
+            it.finding(required.name).is_some_and(|finding| proves(asked, it, finding))
+        };
+        found.run.notes.iter().any(|it| matches!(it, Note::GivenUp(_)))
+            && required.class.is_liveness()
+            && !one.notes.iter().any(|it| matches!(it, Note::Variation(_)))
+            && evidence.iter().any(has_proof)
+    };
+    let mut all =
+        Vec::from_iter(all.filter(|it| !needs_asynchrony(asked, it.2) && !is_overruled(it)));
     all.sort_by_key(|(_, required, it)| {
         (required.rank(), matches!(it.source, Source::Probe), !is_no_panic(required.name))
     });

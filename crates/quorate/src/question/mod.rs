@@ -130,6 +130,12 @@ sections! {
         /// For generals: the order of the commander alone. On a network, - proposes nothing.
         inputs: Vec<String> = "V,V,...",
         /// Requirements to check [default: all claimed ones]
+        ///
+        /// To ask whether something can happen, require that it never does: 'never rule 3', or
+        /// 'never accepted has 0 then accepted has 1'. A part is `rule ID`, `FIELD = TEXT`,
+        /// `FIELD != TEXT`, `FIELD > NUMBER` (also <, <=, >=) or `FIELD has VALUE`. Parts joined by
+        /// `then` follow each other at one process. Before them, `p1:` names that process, and `2:`
+        /// asks for at least two. `and` joins such clauses.
         require: Vec<String> = "NAME,...",
         /// Seed of all random choices [default: 1]
         seed: Option<u64> = "S",
@@ -212,6 +218,8 @@ sections! {
         no_reduction: bool = "",
         /// Let the adversary choose the results of coin flips in infinite runs [default: random]
         adversarial_coins: bool = "",
+        /// Let any running timer fire, whatever its duration [default: only in the catalogue]
+        untimed: bool = "",
         /// Disable symmetry reduction over processes and values
         no_symmetry: bool = "",
         /// Show a fair run that stays undecided for this many steps

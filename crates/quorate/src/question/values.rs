@@ -67,8 +67,14 @@ pub(crate) fn read_number<T: FromStr + Display>(text: &str, max: T) -> Result<T,
     text.trim().parse().map_err(|_| format!("{text:?} is not a whole number from 0 to {max}"))
 }
 
+/// Splits at the commas that are outside brackets.
 fn read_list(text: &str) -> Vec<String> {
-    text.split(',').map(|item| item.trim().into()).collect()
+    let mut depth = 0;
+    let is_separator = |it: char| {
+        depth += i32::from("([{".contains(it)) - i32::from(")]}".contains(it));
+        it == ',' && depth <= 0
+    };
+    text.split(is_separator).map(|item| item.trim().into()).collect()
 }
 
 impl Field for bool {

@@ -45,6 +45,10 @@ pub struct Run {
     pub(crate) plan: Option<RunPlan>,
     pub(crate) requirements: Vec<(Required, Status)>,
     pub(crate) fired_rules: u64,
+    /// Whether a timer fires before a shorter one that its process has set no later.
+    pub(crate) misorders_timers: bool,
+    /// Whether a timer or a message misses its duration in a timely network.
+    pub(crate) is_untimely: bool,
     pub(crate) notes: Vec<Note>,
 }
 
@@ -182,7 +186,7 @@ impl Run {
             version: quorate_trace::VERSION,
             protocol: descriptor.name.into(),
             problem: descriptor.problem.into(),
-            n: experiment.group.n,
+            n: experiment.everyone().n,
             f: experiment.group.f,
             model: quorate_trace::TraceModel {
                 timing: experiment.timing().name().into(),

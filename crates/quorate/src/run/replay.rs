@@ -77,9 +77,14 @@ fn question_of(Trace { header, footer, .. }: &Trace) -> Result<Question, String>
     Ok(question)
 }
 
-fn on_network(catalogue: &Catalogue, question: Question, time: &TimingAssumptions) -> Result<Run> {
-    let has_one = find_protocol(catalogue, &question)?.descriptor.one_input
-        && time.plan.inputs.iter().any(Option::is_some);
+fn on_network(
+    catalogue: &Catalogue,
+    mut question: Question,
+    time: &TimingAssumptions,
+) -> Result<Run> {
+    let descriptor = &find_protocol(catalogue, &question)?.descriptor;
+    question.group.n = question.group.n.map(|n| n.saturating_sub(descriptor.nonmembers()));
+    let has_one = descriptor.one_input && time.plan.inputs.iter().any(Option::is_some);
     let inputs = time.plan.inputs.iter().filter(|input| input.is_some() || !has_one);
     let links = Links::from_word(&time.links).map_err(Error::question)?;
     let mut question =
@@ -97,7 +102,7 @@ fn on_network(catalogue: &Catalogue, question: Question, time: &TimingAssumption
     experiment.network.iter_mut().for_each(|network| network.model.restarts = restarts);
     let runner = NetworkRunner::new(&experiment)?;
     let mut plan = RunPlan { gst, requests: Vec::new(), ..runner.plan()? };
-    plan.load_record(&time.plan, experiment.group.n).map_err(Error::question)?;
+    plan.load_record(&time.plan, experiment.everyone().n).map_err(Error::question)?;
     let all = runner.instance.requests(&plan.inputs, &plan.twins);
     for &(number, at, process) in &time.plan.requests {
         match all.iter().find(|one| one.number == number && one.process.0 == process) {

@@ -176,10 +176,18 @@ impl Report {
             self.notes.extend((!others.is_empty()).then_some(Note::AlsoSearched(others)));
             self.notes.extend((!left_out.is_empty()).then_some(Note::LeftOut(left_out)));
         }
+        self.notes.extend(self.asked.conditions.iter().flat_map(|it| it.notes()));
         let reproduce = self.reproduce();
         if let Some(trace) = self.run.as_mut().and_then(|run| Arc::make_mut(run).trace.as_mut()) {
             trace.header.reproduce = reproduce;
         }
+    }
+
+    /// Returns true if the script of a synchronous run changes the duration of a timer.
+    fn is_untimely(&self) -> bool {
+        self.asked.is_timed()
+            && self.asked.timing() == Timing::Synchronous
+            && self.run.as_ref().is_some_and(|run| run.is_untimely)
     }
 
     /// Returns the notes without which the outcome would be misunderstood.
@@ -206,7 +214,8 @@ impl Report {
         };
         let idle: Vec<Process> = group.processes().filter(lacks_input).collect();
         let notes = [
-            (subject.assumptions().timing != subject.timing()).then_some(Note::BreaksSynchrony),
+            (subject.assumptions().timing != subject.timing() || self.is_untimely())
+                .then_some(Note::BreaksSynchrony),
             (!idle.is_empty()).then_some(Note::NoInput(idle)),
             subject.mutant.as_ref().map(|mutant| Note::Mutant(mutant.text.to_string())),
             (is_one_size && subject.is_outside_bound()).then_some(match fewest == Some(group.n) {

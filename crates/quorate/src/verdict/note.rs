@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use derive_more::Display;
 use quorate_all_sizes::Sizes;
@@ -11,8 +12,9 @@ use quorate_kernel::{Faults, Group, Process, Timing};
 use quorate_trace::text::{grouped, ms_text, plural};
 
 use crate::engine::SEARCHED_MAX;
-use crate::experiment::Experiment;
+use crate::experiment::{Experiment, NEVER};
 use crate::question::{Keyword, Question};
+use crate::run::Run;
 use crate::script::{Message, Strategy};
 
 /// A fact about a verdict. It displays as a sentence for people; code matches on the variant.
@@ -176,6 +178,38 @@ pub enum Note {
         each(results, ", or ", |it| format!("{} in {} steps", it.0, it.1)))]
     Reachable { after: usize, results: Vec<(String, usize)> },
 
+    #[display(
+        "Messages and clocks can be of any speed here, so the times give only the order. To let \
+         durations count, add --timing synchronous."
+    )]
+    Untimely,
+    #[display(
+        "{_0} never was what the condition names. Among what it was: {}",
+        each(_1, "; ", String::clone)
+    )]
+    NeverMatched(&'static str, BTreeSet<String>),
+    #[display("{_0} was {_1}, which the condition may or may not mean. Write {_0} = {_1}.")]
+    Ambiguous(&'static str, String),
+    #[display("Before GST a clock can have any speed, so a timer set then may fire early.")]
+    EarlyTimers,
+
+    // Follow-up questions.
+    #[display("reached: {}, {how}. To see the run: --require '{name}'", &name[NEVER.len()..])]
+    Reached { name: &'static str, how: String, run: Arc<Run> },
+    #[display("{}: {}. What holds may hold only because of that.",
+        if *is_proved { "no run reaches" } else { "not reached" }, &name[NEVER.len()..])]
+    Unreached { name: &'static str, is_proved: bool },
+    #[display("No restart is promised, and one would break {_0}: {}", _1.command())]
+    BreaksAtRestart(&'static str, Box<Question>),
+    #[display("A request can wait for ever: {_0}. If that is a deadlock, say with is_final where a \
+        run may end. To see it: {}", _1.command())]
+    Unserved(String, Box<Question>),
+    #[display("{} To have that proved, say with is_final where a run may end.",
+        if *_0 { "No deadlock was found." } else { "Freedom from deadlock was not checked." })]
+    NoFinalStates(bool),
+    #[display("Also proved: {_0}")]
+    VariationProved(Box<Question>),
+
     // Random runs.
     #[display("The failing run of seed {seed} was minimised: from {} faults and {} requests to {} \
         and {}.", before.0, before.1, after.0, after.1)]
@@ -268,6 +302,7 @@ impl Note {
                 | Self::SimulatorAgrees(_)
                 | Self::Minimised { .. }
                 | Self::Variations { .. }
+                | Self::VariationProved(_)
         )
     }
 
@@ -282,6 +317,9 @@ impl Note {
                 | Self::BreaksSynchrony
                 | Self::NoInput(_)
                 | Self::NothingFails
+                | Self::Reached { .. }
+                | Self::Unreached { .. }
+                | Self::Ambiguous(..)
         )
     }
 

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use quorate_checker::network::{DecisionProbabilities, NetworkSearchOptions, SearchFindings};
+use quorate_checker::network::{
+    DecisionProbabilities, Durations, NetworkSearchOptions, SearchFindings,
+};
 use quorate_kernel::Faults;
 use quorate_simulator::SweepStats;
 use quorate_simulator::semantics::SynchronousRunCost;
+use quorate_trace::text::ms_text;
 
 use crate::all_sizes::AllSizes;
 use crate::evidence::{Evidence, Finding, Limit, Scope};
@@ -164,6 +167,10 @@ fn bounds(
         }),
         scope.rounds.map(|it| (format!("up to round {it}"), found.cut_off.rounds)),
         found.cut_off.tosses.then(|| ("tosses 0 to 15 of the coin".into(), true)),
+        (scope.durations == Durations::Exact)
+            .then(|| (format!("delays up to {}", ms_text(scope.delay_ticks)), true)),
+        (scope.durations == Durations::Ignored && scope.has_gst && experiment.is_user_defined)
+            .then(|| ("messages faster than timers assumed".into(), true)),
         (scope.twin_copies > 0).then(|| ("twins".into(), true)),
         scope.lies.map(|it| (format!("at most {}", count(it, "lie")), true)),
         scope.timer_ratio.map(|it| (ratio(it), experiment.question.bounds.timer_ratio.is_some())),

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::fmt::{Debug, Display};
 
-use quorate_kernel::{Faults, Links, Timing};
+use quorate_kernel::{Faults, Inputs, Links, Timing};
 use quorate_simulator::semantics::FaultModel;
 use quorate_trace::{EventKind, Outcome, Trace};
 
 use crate::all_sizes::AllSizes;
-use crate::experiment::Experiment;
+use crate::experiment::{Experiment, NEVER};
 use crate::judge::Verdict;
 use crate::question::{Fairness, Method, Question};
 use crate::verdict::note::{count, each, except_for};
@@ -61,16 +61,20 @@ impl Experiment {
                 "the events given",
             ));
             all.push(has(self.has_requests(), "the requests given"));
-            let who = if self.descriptor.one_input {
-                self.distinguished.to_string()
-            } else {
-                "every process".into()
+            let kinds = self.input_kinds();
+            let who = match kinds.contains(&Inputs::None) {
+                true => each((0..).zip(&kinds).filter(|it| *it.1 != Inputs::None), " and ", |it| {
+                    format!("p{}", it.0)
+                }),
+                false => "every process".into(),
             };
+            let values =
+                has(kinds.contains(&Inputs::Values), &format!("{} values, ", self.domain.size));
             all.push(match &self.inputs {
                 Some(inputs) => Some(format!("inputs {}", self.input_names(inputs).join(","))),
                 None => has(
-                    !self.has_requests(),
-                    &format!("{} values, input at {who}", self.domain.size),
+                    !self.has_requests() && !who.is_empty(),
+                    &format!("{}input at {who}", values.unwrap_or_default()),
                 ),
             });
             all.push(has(model.requests_first && self.network.is_some(), "requests first"));
@@ -122,7 +126,12 @@ impl Report {
     pub fn headline(&self) -> String {
         let Statistics { search, all_sizes, runs, .. } = &self.statistics;
         let claim = match (self.violation(), all_sizes, self.outcome) {
-            (Some(it), ..) if it.required.promised => format!(": {}", it.required.name),
+            (Some(it), ..)
+                if it.required.promised && !self.is_untimely()
+                    || it.required.name.starts_with(NEVER) =>
+            {
+                format!(": {}", it.required.name)
+            }
             (Some(it), ..) => format!(" (not promised here): {}", it.required.name),
             (_, Some(all_sizes), _) => self.claim_of_sizes(all_sizes),
             (.., Outcome::Proved) => format!(": {}", self.names(Outcome::Proved).join(", ")),
@@ -185,6 +194,7 @@ impl Report {
                 .is_none()
                 .then(|| format!("n = {}, f = {}", subject.group.n, subject.group.f)),
         );
+        model.extend(subject.descriptor.roles.iter().map(|it| format!("{} {}", it.count, it.name)));
         let is_lossy = subject.assumptions().links == Links::Lossy;
         model.push(match &*self.faults() {
             "none" if subject.faults == Faults::None && subject.assumptions().restarts => {
@@ -226,7 +236,11 @@ impl Report {
             .filter(|it| !it.because.is_empty())
             .map(|it| format!("shown:  {}", it.because));
         let faults = self.trace().filter(|_| self.asked.question.method != Method::Run).map(faults);
-        [format!("broken: {}", required.text)].into_iter().chain(because).chain(faults).collect()
+        let broken = match required.name.starts_with(NEVER) {
+            true => "This can happen.".into(),
+            false => format!("broken: {}", required.text),
+        };
+        [broken].into_iter().chain(because).chain(faults).collect()
     }
 
     /// Returns the outcomes of the requirements that the first line does not settle, with what is

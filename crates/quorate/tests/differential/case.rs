@@ -178,6 +178,7 @@ pub(crate) fn draw_flip(question: &mut Question, codes: &[&str], random: &mut Ra
 /// Turns a check into a sweep of a few short runs.
 pub(crate) fn draw_sweep(question: Question, random: &mut Random) -> Question {
     let mut question = question.method(Method::Sweep).runs(4);
+    question.search.untimed = false;
     question.sweep.keep_going = random.percent(30);
     question.sweep.no_minimise = random.percent(50);
     question.sweep.check_determinism = random.percent(20);

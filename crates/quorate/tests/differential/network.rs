@@ -108,6 +108,8 @@ pub(crate) fn draw<P: GeneratedProblem>(
 fn question_of(model: &mut Parameters, random: &mut Random) -> Question {
     let timing = if model.partial_synchrony { Timing::Partial } else { Timing::Asynchronous };
     let mut question = Question::default().group(model.group).timing(timing).links(model.links);
+    // The reference knows no durations.
+    question.search.untimed = true;
     if model.requests.iter().any(|lists| lists.len() == 1) {
         let inputs =
             Vec::from_iter(model.requests.iter().map(|it| random.pick(it).first().copied()));

@@ -5,6 +5,7 @@ mod all_sizes_beside_search;
 mod common_coin_liveness_attack;
 mod global_state_invariants;
 mod library_api;
+mod own_problems;
 mod unfinished;
 
 /// Returns `long` if `QUORATE_LONG` is set, and otherwise `fast`.

@@ -3,7 +3,7 @@
 use quorate_catalogue::{CatalogueEntry, ProposalSource, ProposalWorkload};
 use quorate_checker::network::SearchScope;
 use quorate_fuzzer::{Job, Method};
-use quorate_kernel::any::{AnyProtocol, Instrumentation, StateProperty};
+use quorate_kernel::any::{AnyProtocol, Instrumentation, Modality, Reads, StateProperty, Truth};
 use quorate_kernel::{
     ByzantineContext, Context, Data, Domain, Faults, Group, LieSpace, Links, Mutation, Process,
     Protocol, Setup, Timing, Value,
@@ -83,10 +83,11 @@ fn arrives_twice(plan_generator: FaultPlanGenerator, method: Method, hangs_in: &
     let entry = CatalogueEntry::of::<Token>(Token::describe(), |setup| Ok(setup.clone()));
     let protocol = (entry.code.configure)(&setup).expect("it takes any setup");
     let own = setup.clone();
-    let once = StateProperty::invariant::<Token>("once", move |state| {
-        may_hang(&own, "invariant");
-        state.processes().all(|one| one.received < 2)
-    });
+    let once =
+        StateProperty::new::<Token>("once", Modality::Always, Reads::default(), move |state, _| {
+            may_hang(&own, "invariant");
+            Truth::of(state.processes().all(|one| one.received < 2), "it came twice")
+        });
     let requirements = vec![once.requirement()];
     let config = protocol.config().with(Instrumentation {
         catch: Some(|call, work| {

@@ -198,9 +198,11 @@ impl<'s> BreadthFirstSearch<'s> {
         expander
     }
 
-    /// Creates a worker's successor generator, with symmetry reduction.
+    /// Creates a worker's successor generator, with symmetry reduction and inclusion of zones.
     fn worker(&self) -> SuccessorGenerator<'s> {
-        self.expander().with_symmetry(self.visited.mask(), self.symmetry)
+        let mut worker = self.expander().with_symmetry(self.visited.mask(), self.symmetry);
+        worker.passed = Some(Default::default());
+        worker
     }
 
     /// Builds the first BFS layer from the initial states and checks the requirements on it.

@@ -158,7 +158,7 @@ impl BoundUsage {
         }
         let [timers, crashes, restarts, flips] = low.to_le_bytes();
         let losses = (high >> 18) as u8 & LOSSES_MAX;
-        Self { timers, crashes, restarts, flips, lies, losses, ..Self::default() }
+        Self { timers, crashes, restarts, flips, lies, losses, lost, ..Self::default() }
     }
 
     pub(crate) fn pack(self) -> [u32; 2] {
@@ -209,7 +209,7 @@ pub(crate) struct ProcessMasks {
     pub(crate) request_first: u64,
     /// The bit set of processes with running timers.
     pub(crate) has_timers: u64,
-    /// The bit set of processes with a pending client request.
+    /// The bit set of processes with a pending client request or an enabled action.
     pub(crate) has_request: u64,
     /// The bit set of Byzantine processes that record the signed messages they receive.
     pub(crate) eavesdroppers: u64,

@@ -160,8 +160,8 @@ impl SearchScope {
             lossy_disks,
             flips_max,
             protection,
-            // The search is untimed.
-            delay_ticks: _,
+            delay_ticks,
+            nonmembers,
         } = *model;
         let crashes = match faults {
             Faults::None | Faults::Byzantine => 0,
@@ -184,6 +184,8 @@ impl SearchScope {
             lossy_disks,
             flips,
             protection,
+            delay_ticks,
+            nonmembers,
             ..Self::of(links)
         }
     }
@@ -200,7 +202,7 @@ impl SearchScope {
         model: &SystemModel,
         observes_crashes: bool,
     ) -> Vec<(ProcessSet, ProcessSet)> {
-        let none = ProcessSet::new;
+        let (none, group) = (ProcessSet::new, Group { n: group.n - self.nonmembers, ..group });
         if model.faults == Faults::Byzantine {
             let sets = sets_up_to(group, model.faulty_max).into_iter();
             return sets.map(|set| (set, none())).collect();

@@ -33,8 +33,8 @@ pub use self::question::findings::LivenessStats;
 pub use self::question::findings::{Counterexample, ExplorationStats, SearchFindings};
 pub use self::question::run::{MessagePassingRun, RunEvent, RunStep, STEP_TICKS, StepEffects};
 pub use self::question::scope::{
-    InitialConfig, LOSSES_MAX, NetworkQuestion, RequestQueue, SearchScope, TIMER_RATIO_GROUP_MAX,
-    TIMER_RATIO_MAX,
+    Durations, InitialConfig, LOSSES_MAX, NetworkQuestion, RequestQueue, SearchScope,
+    TIMER_RATIO_GROUP_MAX, TIMER_RATIO_MAX,
 };
 pub use self::question::symmetry::SymmetryClasses;
 pub use instance_search::{

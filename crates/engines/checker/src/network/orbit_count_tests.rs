@@ -119,6 +119,10 @@ impl DigraphSymmetryFixture {
 }
 
 impl TransitionSystem for DigraphSymmetryFixture {
+    fn zones(&mut self) -> &mut super::model::zone::Zones {
+        unreachable!("the fixture has no time")
+    }
+
     fn waiting(&self, _: usize, _: (u32, RunStatus), _: (u16, u32)) -> LivenessStatus {
         LivenessStatus::default()
     }

@@ -16,6 +16,7 @@ mod requirement_monitoring;
 pub(crate) mod round_shift;
 pub(crate) mod run_reconstruction;
 mod search_coverage;
+mod step_times;
 pub(crate) mod symmetry_tables;
 mod transition_system_impl;
 mod twins;
@@ -26,7 +27,10 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 use quorate_kernel::engine::Step;
-use quorate_kernel::{Annotations, InputOf, ObservationsOf, OutputOf, Process, Protocol, RecordOf};
+use quorate_kernel::{
+    Action, Annotations, InputOf, ObservationsOf, OutputOf, Process, Protocol, RecordOf,
+};
+use quorate_simulator::NEVER;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use self::cycle_detector::LocalCycleDetector;
@@ -38,7 +42,8 @@ use super::model::local_state_info::{LocalStateInfo, ProcessStatus};
 use super::model::partial_order_moves::MacroStepCache;
 use super::model::transition::{EventEndpoints, LocalTransition, ProcessFault};
 use super::model::transition_table::TransitionTable;
-use super::question::scope::{NetworkQuestion, RequestQueue};
+use super::model::zone::Zones;
+use super::question::scope::{Durations, NetworkQuestion, RequestQueue};
 use crate::bit_flips::BitFlipEffectCache;
 
 /// An interner whose ids start at 0.
@@ -71,10 +76,21 @@ pub(crate) struct RunningProcessState<P: Protocol> {
     pub(crate) state: P,
     /// The running timers. Most steps change none, so successive states share the set.
     pub(crate) timers: Arc<BTreeSet<P::Timer>>,
+    /// Their durations in ticks in the order of setting, unless those are ignored. Of the timers of
+    /// one step, the shortest is first.
+    pub(crate) durations: Box<[(u64, P::Timer)]>,
     /// True if the process has never crashed, so that its initial requests precede its other
     /// events.
     pub(crate) never_crashed: bool,
     pub(crate) durable: DurableState<P>,
+}
+
+impl<P: Protocol> RunningProcessState<P> {
+    /// Returns true if a shorter timer must fire before this one.
+    fn is_behind(&self, timer: &P::Timer) -> bool {
+        let at = self.durations.iter().position(|(_, it)| it == timer);
+        at.is_some_and(|at| self.durations[..at].iter().any(|it| it.0 < self.durations[at].0))
+    }
 }
 
 /// The part of a local state that survives a crash.
@@ -203,6 +219,7 @@ pub(crate) struct ProtocolInterner<'q, P: Protocol> {
     pub(crate) moves_cache: MacroStepCache,
     /// The approximate size in bytes of the cached moves of the partial-order reduction.
     pub(crate) moves_cache_bytes: u64,
+    zones: Zones,
 }
 
 impl<'q, P: Protocol> ProtocolInterner<'q, P> {
@@ -230,6 +247,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             config_classes: InitialConfigClasses::of(question),
             moves_cache: MacroStepCache::default(),
             moves_cache_bytes: 0,
+            zones: Zones::default(),
         }
     }
 
@@ -301,6 +319,8 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
         let mut info = LocalStateInfo {
             status: ProcessStatus::Down,
             timers: Box::default(),
+            durations: Box::default(),
+            actions: Box::default(),
             request: None,
             request_first: false,
             crash_stop: false,
@@ -325,11 +345,8 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
                     && !info.crash_stop;
                 info.round = up.state.round();
                 info.request = more.then(|| self.intern_event(ProcessEvent::Request { who }));
-                let timer = |timer: &P::Timer| {
-                    self.intern_event(ProcessEvent::Timer { who, timer: timer.clone() })
-                };
-                info.timers = up.timers.iter().map(timer).collect();
-                if !info.is_twin {
+                self.summarise_timers(who, up, &mut info);
+                if self.may_fail(local_state) {
                     info.faults = self.fault_events(who);
                 }
                 if self.question.scope.twin_copies == 0 && !P::is_signed(self.question.config) {
@@ -348,6 +365,32 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             }
         }
         info
+    }
+
+    fn summarise_timers(
+        &mut self,
+        who: Process,
+        up: &RunningProcessState<P>,
+        info: &mut LocalStateInfo,
+    ) {
+        let mut event =
+            |timer: &P::Timer| self.intern_event(ProcessEvent::Timer { who, timer: timer.clone() });
+        info.timers =
+            up.timers.iter().filter(|it| P::as_action(it).is_none()).map(&mut event).collect();
+        let action = |it| Some(Action { is_fair: P::as_action(it)?.is_fair, id: event(it) });
+        info.actions = up.timers.iter().filter_map(action).collect();
+        info.durations =
+            up.durations.iter().map(|(ticks, it)| (event(it), NEVER.min(*ticks) as i64)).collect();
+    }
+
+    fn has_durations(&self) -> bool {
+        self.question.scope.durations != Durations::Ignored
+    }
+
+    /// Returns false for a twin, and for a process in a role.
+    fn may_fail(&self, local_state: &LocalState<P>) -> bool {
+        local_state.process.0 < self.question.group.n - self.question.scope.nonmembers
+            && !self.is_twin(local_state)
     }
 
     fn fault_events(&mut self, who: Process) -> Box<[(ProcessFault, u32)]> {

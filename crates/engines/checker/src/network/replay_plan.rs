@@ -13,7 +13,7 @@ use super::question::run::{MessagePassingRun, RunEvent, RunStep, STEP_TICKS, Ste
 
 impl MessagePassingRun {
     /// Writes this model-checker run into a simulator plan (a script of deliveries, timeouts and
-    /// faults) that already has its system model and inputs, at one step per millisecond.
+    /// faults) that already has its system model and inputs.
     ///
     /// Traitors are silent except for their scripted lies, unless `twins` is given; then each runs
     /// several copies of the protocol. If `complete` is true, undelivered messages are lost;
@@ -25,7 +25,7 @@ impl MessagePassingRun {
         (complete, traitors_listen): (bool, bool),
         plan: &mut RunPlan,
     ) {
-        let end = ((self.steps.len() + self.final_deliveries.len()) as u64 + 1) * STEP_TICKS;
+        let end = self.time(self.steps.len() + self.final_deliveries.len());
         plan.end_time = if complete { NEVER } else { end };
         plan.link_model.delay_ticks = (1, 1);
         match twins {
@@ -52,7 +52,7 @@ impl MessagePassingRun {
             builder.add_effects(Process(who as u16), boot, 0);
         }
         for (at, one) in self.steps.iter().chain(&self.final_deliveries).enumerate() {
-            builder.step(one, (at as u64 + 1) * STEP_TICKS);
+            builder.step(one, self.time(at));
         }
         builder.plan.requests.extend(self.unanswered().map(|(process, number)| ScheduledRequest {
             number,
@@ -60,7 +60,8 @@ impl MessagePassingRun {
             process,
         }));
         if let Some(cycle) = self.cycle_start {
-            builder.plan.cycle_start = Some((cycle as u64 + 1) * STEP_TICKS - STEP_TICKS / 4);
+            builder.plan.cycle_start =
+                Some(self.time(cycle) - if self.times.is_empty() { STEP_TICKS / 4 } else { 2 });
         }
         // Messages that will be ignored are delivered in a fair run, and where losses may be
         // counted.
@@ -95,6 +96,12 @@ impl MessagePassingRun {
         let unscheduled = if twins.is_some() || traitors_listen { &[] } else { traitors };
         builder.finish((unscheduled, &faulty), complete.then_some(end));
         plan.sort();
+    }
+
+    /// Returns the time of a step, in ticks. One that the run does not have comes just after it.
+    fn time(&self, step: usize) -> u64 {
+        let after = self.times.last().map(|last| last + 1);
+        self.times.get(step).copied().or(after).unwrap_or((step as u64 + 1) * STEP_TICKS)
     }
 
     /// Returns the requests that a crash interrupted and that were not reissued, although their

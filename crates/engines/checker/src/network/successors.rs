@@ -7,9 +7,13 @@ mod message_edits;
 pub(crate) mod partial_order_reduction;
 pub(crate) mod sink;
 mod step_application;
+mod timely;
 mod unreduced_events;
 
+use std::sync::Arc;
 use std::time::Instant;
+
+use rustc_hash::FxHashMap;
 
 use self::message_edits::{MessageSet, Reachability};
 use self::sink::SuccessorSink;
@@ -23,8 +27,9 @@ use super::model::step::{Step, StepKind};
 use super::model::step_coverage::phase;
 use super::model::transition::{LOSABLE, RunStatus};
 use super::model::worker_tables::WorkerTransitionCache;
+use super::model::zone::Zone;
 use super::question::bounds_hit::BoundsHit;
-use super::question::scope::SearchScope;
+use super::question::scope::{Durations, SearchScope};
 use super::question::symmetry::SymmetryClasses;
 use crate::inputs_and_results::{SearchProgress, StopReason};
 
@@ -76,6 +81,8 @@ pub(crate) struct SuccessorGenerator<'s> {
     /// The reason why an expansion was interrupted. If set, some successors were not generated.
     pub(crate) stopped: Option<StopReason>,
     moves: u32,
+    /// The largest zones that were offered with each state, if smaller ones are to be left out.
+    pub(crate) passed: Option<FxHashMap<Fingerprint, Vec<Arc<Zone>>>>,
 }
 
 /// The number of successor moves generated between two checks of the deadline and the stop flags.
@@ -98,6 +105,8 @@ pub(crate) struct SourceStateContext {
     pub(crate) reachability: Reachability,
     /// True if steps update the counts of how often timers were overtaken.
     pub(crate) counts_overtakes: bool,
+    /// True if timers and messages keep to their durations now.
+    pub(crate) is_timely: bool,
     /// Whether a process may crash now, and whether that crash would be permanent.
     pub(crate) crash: (bool, bool),
 }
@@ -138,6 +147,7 @@ impl<'s> SuccessorGenerator<'s> {
             restarts_left: false,
             reachability: Reachability::default(),
             counts_overtakes: false,
+            is_timely: false,
             crash: (false, false),
         };
         let drops_obsolete = tables.system().drops_obsolete();
@@ -162,6 +172,7 @@ impl<'s> SuccessorGenerator<'s> {
             watch: None,
             stopped: None,
             moves: 0,
+            passed: None,
         }
     }
 
@@ -185,9 +196,22 @@ impl<'s> SuccessorGenerator<'s> {
     ) -> StateExpansionResult {
         let state = EncodedGlobalState { words, n: self.n };
         self.enter(state, fingerprint);
+        if self.base.is_timely {
+            self.expand_timely(state, sink)
+        } else {
+            self.expand_untimed(state, sink)
+        }
+    }
+
+    #[inline(always)]
+    fn expand_untimed(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        sink: &mut impl SuccessorSink,
+    ) -> StateExpansionResult {
         let SourceStateContext { masks, links, usage, .. } = self.base;
         let may_reduce = self.scope.reduce_order && masks.eavesdroppers == 0;
-        let is_reduced = may_reduce && !links.fifo && !usage.after_gst;
+        let is_reduced = may_reduce && !links.fifo && !usage.after_gst && !self.base.is_timely;
         if is_reduced || self.drops_obsolete {
             self.fill_inboxes(state);
         }
@@ -213,8 +237,21 @@ impl<'s> SuccessorGenerator<'s> {
         let all_up = masks.down.count_ones() <= u32::from(self.scope.faulty_max);
         let done = !pending.messages && !pending.requests && !pending.timers;
         let is_terminal = done && all_up && (usage.after_gst || !self.scope.has_gst);
-        let end = is_terminal.then(|| (state.observations(), self.status(state, true)));
+        let end = if is_terminal { self.end_of_run(state) } else { None };
         StateExpansionResult { end, cut_off: self.base.cut_off }
+    }
+
+    /// Returns what is checked if a run ends in this state, unless a fair action is enabled.
+    fn end_of_run(&mut self, state: EncodedGlobalState<'_>) -> Option<(u32, RunStatus)> {
+        let mut terminal = true;
+        for at in members(self.base.masks.has_request & !self.base.masks.crash_stop) {
+            let actions = &self.tables.state_info(state.local_states()[at]).actions;
+            if actions.iter().any(|action| action.is_fair) {
+                return None;
+            }
+            terminal &= actions.is_empty();
+        }
+        Some((state.observations(), RunStatus { terminal, ..self.status(state, true) }))
     }
 
     /// Computes the data that all successors of a state share.
@@ -243,6 +280,8 @@ impl<'s> SuccessorGenerator<'s> {
             restarts_left,
             reachability,
             counts_overtakes: usage.after_gst && self.scope.timer_ratio.is_some(),
+            is_timely: self.scope.durations == Durations::Exact
+                && usage.after_gst == self.scope.has_gst,
             crash: (false, false),
         };
         self.base.crash = self.crashes();
@@ -324,7 +363,7 @@ impl<'s> SuccessorGenerator<'s> {
         let is_lost = |event: &u32| event & LOSABLE != 0 && self.is_between_correct(*event);
         let lost =
             u32::from(state.usage().lost || complete && state.messages().iter().any(is_lost));
-        RunStatus { down: down | crash_stop, traitors, complete, lost }
+        RunStatus { down: down | crash_stop, traitors, complete, terminal: false, lost }
     }
 
     /// Generates the successors of all running processes under partial-order reduction, and returns
@@ -339,7 +378,9 @@ impl<'s> SuccessorGenerator<'s> {
         for at in members(masks.up) {
             let correct = masks.loss_flag(at as u16) == 0;
             pending.messages |= self.compound_moves(state, at, sink) && correct;
-            pending.requests |= masks.has_request >> at & 1 == 1 && correct;
+            pending.requests |= masks.has_request >> at & 1 == 1
+                && correct
+                && self.tables.state_info(state.local_states()[at]).request.is_some();
             let running = masks.has_timers >> at & 1 == 1;
             pending.timers |= running && correct;
             // If GST follows, every run continues after it, so the timeout bound truncates nothing.

@@ -89,6 +89,7 @@ pub(crate) fn run_end(
         faulty: faulty.clone(),
         byzantine: if byzantine { faulty.clone() } else { ProcessSet::new() },
         complete,
+        terminal: complete,
         deadline: u64::MAX,
         gst: 0,
         end_time: 0,

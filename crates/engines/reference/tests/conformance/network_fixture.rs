@@ -61,7 +61,7 @@ pub(crate) fn instance(
         workload: ProposalWorkload {
             protocol: protocol.into(),
             setup,
-            inputs: ProposalSource::Random { only: descriptor.one_input.then_some(Process(0)) },
+            inputs: ProposalSource::Random(descriptor.inputs_of(group, Process(0))),
             scripted_requests: Vec::new(),
         },
         mutation: Mutation::None,

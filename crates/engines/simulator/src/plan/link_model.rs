@@ -83,6 +83,7 @@ pub(crate) enum RandomPurpose {
     Lie = 5,
     Omission = 6,
     Swarm = 7,
+    Action = 8,
 }
 
 /// Returns 64 random bits as a pure function of the seed, the purpose and the key.

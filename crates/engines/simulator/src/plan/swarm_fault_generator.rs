@@ -228,6 +228,11 @@ impl FaultPlanGenerator {
         plan
     }
 
+    /// Returns the processes that can fail.
+    pub fn members(&self) -> Group {
+        Group { n: self.group.n - self.model.nonmembers, ..self.group }
+    }
+
     fn link_model(&self, rng: &mut SwarmRng) -> RandomLinkModel {
         let SystemModel {
             timing,
@@ -237,6 +242,7 @@ impl FaultPlanGenerator {
             // These bind `add_failures` and `add_transient_faults`.
             faults: _,
             faulty_max: _,
+            nonmembers: _,
             restarts: _,
             lossy_disks: _,
             flips_max: _,
@@ -277,7 +283,7 @@ impl FaultPlanGenerator {
             0 => rng.below(most as u64 + 1) as usize,
             _ => most,
         };
-        let failing = rng.distinct_processes(self.group, count);
+        let failing = rng.distinct_processes(self.members(), count);
         match self.model.faults {
             Faults::None => {}
             Faults::Crash => {
@@ -317,7 +323,7 @@ impl FaultPlanGenerator {
     /// Adds random crashes that are each followed by a restart.
     fn add_restarts(&self, plan: &mut RunPlan, window: u64, rng: &mut SwarmRng) {
         for _ in 0..rng.pick(&[0, 1, 2, 4, 8]) {
-            let process = rng.process(self.group);
+            let process = rng.process(self.members());
             let at = rng.below(window);
             let down = 1 + rng.below(window / 2);
             plan.fault_events.push((at, self.crash(process, rng)));

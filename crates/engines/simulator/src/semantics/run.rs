@@ -121,6 +121,7 @@ pub fn run_end<R: Rounds>(
         faulty: failed,
         byzantine,
         complete: true,
+        terminal: true,
         deadline,
         gst: 0,
         end_time,

@@ -24,6 +24,8 @@ pub struct SystemModel {
     pub faults: Faults,
     /// The maximum number of permanently faulty processes.
     pub faulty_max: u16,
+    /// The number of processes that never fail, because they are in roles. They are the last ones.
+    pub nonmembers: u16,
     /// Whether crashed processes may restart from stable storage. One that restarts is not faulty.
     pub restarts: bool,
     /// Whether a disk may lose writes that it acknowledged.
@@ -46,6 +48,7 @@ impl SystemModel {
             delay_ticks: 10_000,
             faults,
             faulty_max: if faults == Faults::None { 0 } else { group.f },
+            nonmembers: 0,
             restarts: false,
             lossy_disks: false,
             flips_max: 0,

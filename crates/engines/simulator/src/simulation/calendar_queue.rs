@@ -83,6 +83,11 @@ impl<T> CalendarQueue<T> {
         self.slots.len() - self.free.len()
     }
 
+    /// Returns the queued events, in any order.
+    pub(crate) fn items(&self) -> impl Iterator<Item = &T> {
+        self.slots.iter().flatten()
+    }
+
     /// Schedules `item` at time `at`.
     #[inline(always)]
     pub(crate) fn push(&mut self, at: u64, item: T) {

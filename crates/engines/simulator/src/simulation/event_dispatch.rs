@@ -96,6 +96,7 @@ impl<P: Protocol> Simulation<'_, P> {
         }
         if let Some(recorder) = &mut self.recorder {
             recorder.received(self.now, to, from, event, duplicate);
+            self.outcome.is_untimely |= self.is_overdue(sent_at, self.plan.model.delay_ticks);
         }
         if P::is_signed(self.setup.config) && self.traitors.contains(to) {
             self.traitor_messages.push(message.clone());
@@ -135,9 +136,14 @@ impl<P: Protocol> Simulation<'_, P> {
             return self.held.push(QueuedEvent::Timer { who, timer, generation });
         }
         node.timers.swap_remove(index);
-        self.used.timeouts += u32::from(!self.traitors.contains(who));
+        let action = P::as_action(&timer);
+        self.used.timeouts += u32::from(action.is_none() && !self.traitors.contains(who));
         if let Some(recorder) = &mut self.recorder {
-            recorder.timer(self.now, who, &timer);
+            match action {
+                Some(action) => recorder.action(self.now, who, &action.id),
+                None => recorder.timer(self.now, who, &timer),
+            }
+            self.check_duration(who, generation);
         }
         self.step(who, HandlerEvent::Timer(timer), effects);
     }

@@ -460,6 +460,8 @@ impl<P: Protocol> Simulation<'_, P> {
         let now = self.now;
         let node = &mut self.nodes[who.index()];
         let mut timers = std::mem::take(&mut node.timers);
+        // Those that become due together keep their order.
+        timers.sort_by_key(|(_, due, _)| *due);
         for (timer, due, generation) in &mut timers {
             let earlier = i128::from(*due) - i128::from(ticks);
             *due = earlier.clamp(i128::from(now), i128::from(u64::MAX)) as u64;

@@ -11,7 +11,7 @@ use quorate_kernel::{
 use crate::liveness_monitor::{InfiniteSuffix, LivenessMonitor};
 use crate::plan::RunPlan;
 use crate::run_setup::RunSetup;
-use crate::simulation::Simulation;
+use crate::simulation::{QueuedEvent, Simulation};
 
 /// The maximum number of consecutive steps by silent Byzantine processes, after which their steps
 /// are skipped so that the run can end.
@@ -24,6 +24,7 @@ pub(super) fn monitors<P: Protocol>(
 ) -> Vec<LivenessMonitor> {
     let all = setup.requirements.iter().enumerate();
     let loops = |class| class == RequirementClass::Persistence && plan.cycle_start.is_some();
+    let all = all.filter(|(_, one)| one.class != RequirementClass::Deadlock);
     let watched = all.filter(|(_, one)| !one.is_standard() || loops(one.class));
     watched.map(|(index, _)| LivenessMonitor::new(index, setup.group.size())).collect()
 }
@@ -100,6 +101,7 @@ impl<P: Protocol> Simulation<'_, P> {
         let (step, host) = (self.step.take(), &self.nodes[who.index()].host);
         let (state, stable) = (host.state().cloned(), Some(host.stable().clone()));
         let step = Step { state, stable, ..step.map_or_else(Step::hidden, |step| *step) };
+        let step = step.projected(who, self.setup.config);
         self.observe(who, |observations, _| observations.stepped(who, &step));
     }
 
@@ -166,11 +168,30 @@ impl<P: Protocol> Simulation<'_, P> {
                 .collect::<ProcessSet>(),
             byzantine: self.traitors.clone(),
             complete,
+            terminal: false,
             deadline: self.setup.deadline_ticks.unwrap_or(u64::MAX),
             gst: self.plan.gst,
             end_time: self.now,
             lost: Some(group.processes().any(has_lost)),
         }
+    }
+
+    /// Returns true if nothing is left for a correct process to do, and none must restart.
+    fn is_terminal(&self) -> bool {
+        let group = self.setup.group;
+        let is_correct = |who: Process| who.0 < group.n && self.is_correct_so_far(who);
+        let is_pending = |event: &QueuedEvent<P>| match event {
+            QueuedEvent::Message { id, .. } => is_correct(id.to),
+            QueuedEvent::Request(at) => is_correct(self.plan.requests[*at as usize].process),
+            _ => false,
+        };
+        let correct =
+            || group.processes().filter(|who| is_correct(*who)).map(|who| &self.nodes[who.index()]);
+        self.setup.requirements.iter().any(|it| it.class == RequirementClass::Deadlock)
+            && self.faults_left == 0
+            && group.size() - correct().count() <= self.plan.model.faulty_max.into()
+            && correct().all(|node| node.timers.is_empty() && node.waiting.is_empty())
+            && !self.queue.items().chain(&self.held).any(is_pending)
     }
 
     /// Completes the run's summary at its end. `quiescent` is true if no event was left or the run
@@ -188,7 +209,8 @@ impl<P: Protocol> Simulation<'_, P> {
             _ => Some(InfiniteSuffix::Since(plan.gst.midpoint(self.now))),
         };
         self.check_moment(None);
-        let end = self.end(quiescent || timed_out || returned);
+        let end =
+            RunEnd { terminal: self.is_terminal(), ..self.end(quiescent || timed_out || returned) };
         self.outcome.conclude(|who| end.correct(who));
         (self.outcome.end, self.outcome.quiescent, self.outcome.truncated) =
             (end, quiescent, truncated);

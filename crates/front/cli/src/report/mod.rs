@@ -134,6 +134,7 @@ impl<'v> Answer<'v> {
                 .collect();
             let options = TextOptions { colour, framed: false, ..TextOptions::default() };
             paragraphs.extend(picture(verdict, &options, is_verbose));
+            paragraphs.extend(reached(verdict, &options, is_verbose));
             paragraphs.extend(
                 verdict
                     .run
@@ -186,9 +187,7 @@ pub fn exit_code(verdict: &Verdict) -> u8 {
         (Some(_), _) => exit::NOT_AS_EXPECTED,
         (None, Some(RequirementClass::Safety)) => exit::SAFETY,
         (None, Some(RequirementClass::Validity)) => exit::VALIDITY,
-        (None, Some(RequirementClass::Liveness | RequirementClass::Persistence)) => {
-            exit::TERMINATION
-        }
+        (None, Some(_)) => exit::TERMINATION,
     }
 }
 
@@ -210,6 +209,17 @@ pub(crate) fn picture(verdict: &Verdict, options: &TextOptions, is_whole: bool) 
         }
         None => None,
     }
+}
+
+/// Draws the runs that reach what the protocol says can happen, unless they only guard a proof.
+fn reached(verdict: &Verdict, options: &TextOptions, is_verbose: bool) -> Vec<String> {
+    let drawn = verdict.notes.iter().filter_map(|note| match note {
+        Note::Reached { name, run, .. } if is_verbose || verdict.requirements.len() == 1 => {
+            Some(quorate_diagram::counterexample(run.trace.as_ref()?, name, options))
+        }
+        _ => None,
+    });
+    drawn.collect()
 }
 
 /// Returns the plot that `--plot` asks for, as SVG.

@@ -44,6 +44,11 @@ pub(super) fn run(experiment: &Experiment, args: &UpArgs) -> Result<u8, Failure>
 
 fn run_cluster(experiment: &Experiment, args: &UpArgs, folder: &Path) -> Result<u8, Failure> {
     // The question is validated before any process starts.
+    if !experiment.descriptor.roles.is_empty() {
+        return Err(
+            quorate::Error::question("roles do not run on sockets: take `quorate run`").into()
+        );
+    }
     let runner = NetworkRunner::new(experiment)?;
     runner.plan()?;
     let cluster = random_id()?;

@@ -103,6 +103,7 @@ fn repeat(
         faulty: traitors.clone(),
         byzantine: traitors,
         complete: time.complete,
+        terminal: false,
         deadline: protocol.deadline_ticks(group).unwrap_or(u64::MAX),
         gst: time.gst,
         end_time: time.end_time,
@@ -140,7 +141,7 @@ impl Replay<'_> {
                 self.run.observations.observe(who, at, Observation::Input(input));
                 node.input(input.clone(), at);
             }
-            EventKind::Timer { timer } => {
+            EventKind::Timer { timer, .. } => {
                 let timer = node.timers().find(|one| humanise(one, &name) == *timer)?.clone();
                 node.fire(timer, at);
             }

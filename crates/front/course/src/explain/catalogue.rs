@@ -244,7 +244,8 @@ fn explain_descriptor(descriptor: &ProtocolDescriptor, wanted: &str, out: &mut S
     if !descriptor.aliases.is_empty() {
         let _ = writeln!(out, "also called {}", descriptor.aliases.join(", "));
     }
-    let _ = writeln!(out, "\n  problem   {}", descriptor.problem);
+    let problem = if descriptor.problem == "unspecified" { "its own" } else { descriptor.problem };
+    let _ = writeln!(out, "\n  problem   {problem}");
     let _ = match descriptor.faults {
         Faults::None => writeln!(out, "  tolerates no faults, {}", descriptor.bound.text),
         _ => writeln!(
@@ -256,13 +257,18 @@ fn explain_descriptor(descriptor: &ProtocolDescriptor, wanted: &str, out: &mut S
     };
     let links = format!("{} links", descriptor.links.name());
     let _ = writeln!(out, "  needs     {} timing, {links}", descriptor.timing.name());
-    let _ = writeln!(out, "  takes     {}", latency_text(descriptor));
-    let _ = writeln!(out, "  messages  {}", descriptor.messages);
-    let _ = writeln!(out, "  source    {}", descriptor.source);
+    let takes = if descriptor.rounds.is_empty() { String::new() } else { latency_text(descriptor) };
+    let facts =
+        [("takes", &*takes), ("messages", descriptor.messages), ("source", descriptor.source)];
+    for (name, text) in facts.into_iter().filter(|(_, text)| !text.is_empty()) {
+        let _ = writeln!(out, "  {name:<9} {text}");
+    }
     if !descriptor.idea.is_empty() {
         let _ = writeln!(out, "\nidea\n{}", wrapped(descriptor.idea, "  "));
     }
-    let _ = writeln!(out, "\nrules");
+    if !descriptor.rules.is_empty() {
+        let _ = writeln!(out, "\nrules");
+    }
     let width = descriptor.rules.iter().map(|rule| rule.id.chars().count() + 1).max().unwrap_or(0);
     let width = width.max(6);
     for rule in &descriptor.rules {
@@ -284,9 +290,11 @@ fn explain_descriptor(descriptor: &ProtocolDescriptor, wanted: &str, out: &mut S
     super::museum::explain(descriptor, out);
     let paragraphs: Vec<String> =
         descriptor.notes.split("\n\n").map(|x| wrapped(x, "  ")).collect();
-    let _ = writeln!(out, "\nnotes\n{}", paragraphs.join("\n\n"));
+    if !descriptor.notes.is_empty() {
+        let _ = writeln!(out, "\nnotes\n{}", paragraphs.join("\n\n"));
+    }
     let smallest = descriptor.claims.iter().flat_map(|claim| claim.breaks).next();
-    let verb = if descriptor.in_rounds { "check" } else { "sweep" };
+    let verb = if descriptor.in_rounds || descriptor.has_own_problem { "check" } else { "sweep" };
     let _ = writeln!(out, "\ntry\n  quorate {verb} {wanted}");
     if let Some((n, f)) = smallest {
         let _ = writeln!(out, "  quorate {verb} {wanted} -n {n} -f {f}");

@@ -200,6 +200,9 @@ pub fn list_json(catalogue: &Catalogue) -> Json {
 
 /// Appends the mutants of one protocol to the output of `explain`.
 pub fn explain(descriptor: &ProtocolDescriptor, out: &mut String) {
+    if descriptor.mutant_variants.is_empty() {
+        return;
+    }
     let _ = writeln!(out, "\nmutants (--mutant NAME)");
     let is_handwritten = |mutant: &&MutantInfo| !matches!(mutant.mutation, Mutation::OmitRule(_));
     let width = descriptor

@@ -113,8 +113,9 @@ fn fault_event(scene: &TraceIndex<'_>, event: &Event) -> String {
             format!("restarts with {}", counted(u64::from(*records), "record"))
         }
         EventKind::Pause { ticks } => format!("is paused for {}", clock.duration(*ticks)),
+        EventKind::Timer { timer, spontaneous: true } => format!("takes the action {timer}"),
         // Layered protocols wrap a timer in `Timer` variants. A sole timer is named `()`.
-        EventKind::Timer { timer } => match timer.trim_start_matches("timer ") {
+        EventKind::Timer { timer, .. } => match timer.trim_start_matches("timer ") {
             "()" => "timer fires".into(),
             inner => format!("timer {inner} fires"),
         },

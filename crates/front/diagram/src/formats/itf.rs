@@ -133,7 +133,7 @@ fn event_record(scene: &TraceIndex<'_>, at: usize, event: &Event) -> String {
         EventKind::Pause { .. } => ("pause", None, ""),
         EventKind::Step { .. } => ("clock-step", None, ""),
         EventKind::Drift { .. } => ("clock-drift", None, ""),
-        EventKind::Timer { timer } => ("timer", None, timer.as_str()),
+        EventKind::Timer { timer, .. } => ("timer", None, timer.as_str()),
         EventKind::Store { .. } => ("store", None, ""),
         EventKind::Choose { .. } => ("choose", None, ""),
         EventKind::Toss { coin, .. } => ("toss", None, if *coin { "1" } else { "0" }),

@@ -107,7 +107,7 @@ pub(crate) fn heartbeats(n: u16, beats: u64) -> Trace {
     let advance = |trace: &mut Trace, to| trace.header.time.as_mut().expect("times").end_time = to;
     for beat in 0..beats {
         advance(&mut trace, beat * 20_000);
-        push(&mut trace, 0, EventKind::Timer { timer: "beat".into() });
+        push(&mut trace, 0, EventKind::Timer { timer: "beat".into(), spontaneous: false });
         let in_flight = broadcast(&mut trace, 0, "alive");
         advance(&mut trace, beat * 20_000 + 4_000);
         for (from, to, sent) in in_flight {

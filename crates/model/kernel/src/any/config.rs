@@ -10,7 +10,7 @@ use super::data::{DynData, Erased};
 use super::instrumentation::Instrumentation;
 use super::messages_and_storage::{AnyMessage, AnyRecord, AnyStable};
 use super::problem::{AnyObservations, AnyProblem};
-use super::process_state::{AnyProtocol, typed};
+use super::process_state::{AnyProtocol, typed, update_actions};
 use crate::{
     Context, DecodeError, Domain, ErasedDataDecoder, Group, Protocol, Reader, RecordOf, Requirement,
 };
@@ -101,7 +101,13 @@ impl<P: Protocol> DynConfig for TypedConfig<P> {
     }
 
     fn start(&self, cx: &mut Context<'_, AnyProtocol>) -> AnyProtocol {
-        AnyProtocol::new(typed::<P, _>(cx, P::start))
+        let (state, actions) = typed::<P, _>(cx, |cx| {
+            let state = P::start(cx);
+            let actions = state.actions(cx);
+            (state, actions)
+        });
+        update_actions(cx, &[], &actions);
+        AnyProtocol::new(state)
     }
 
     fn decoder(&self) -> &dyn ErasedDataDecoder {

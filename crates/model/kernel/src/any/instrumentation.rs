@@ -7,13 +7,13 @@
 
 use alloc::format;
 use alloc::string::String;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt::Debug;
 
 use super::call::Call;
 use super::messages_and_storage::AnyMessage;
+use super::state_properties::StateProperty;
 use crate::{
     Bits, Coded, DecodeError, Domain, Fields, Group, LieSpace, Message, Process, Reader, Renamed,
     Renaming, Writer,
@@ -37,26 +37,6 @@ pub const NO_SUCH_PROCESS: &str = "which does not exist";
 /// source location, unless the call [unwinds](Call::unwinds).
 pub type PanicCatcher = fn(Call, &mut dyn FnMut()) -> Result<(), String>;
 
-/// A predicate on the global state of a protocol. Its argument is the run's record of events,
-/// extended with that state and type-erased.
-pub(super) type StatePredicate = Arc<dyn Fn(&dyn Any) -> bool + Send + Sync>;
-
-/// A named property of a protocol's global states: an invariant, or a leads-to property.
-#[derive(Clone)]
-pub struct StateProperty {
-    /// The name under which this invariant or leads-to property is checked and reported.
-    pub name: &'static str,
-    /// The antecedent of a leads-to property, whose consequent is `holds`; `None` for an invariant.
-    pub(super) trigger: Option<StatePredicate>,
-    pub(super) holds: StatePredicate,
-}
-
-impl Debug for StateProperty {
-    fn fmt(&self, out: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        write!(out, "Property({})", self.name)
-    }
-}
-
 /// What the model checker or simulator attaches to a type-erased protocol configuration: panic
 /// catching, the messages that Byzantine processes may send, and properties of global states.
 #[derive(Clone, Default, Debug)]
@@ -75,9 +55,20 @@ pub struct Instrumentation {
     pub properties: Vec<StateProperty>,
     /// True if a message stays in flight after it was received, as on links that can duplicate.
     pub keeps_messages: bool,
+    /// True if links keep the order of their messages.
+    pub fifo: bool,
+    /// The number of processes in roles. They are the last ones of the engines' group.
+    pub nonmembers: u16,
+    /// The parameters that the question sets, for the properties.
+    pub settings: Vec<(String, String)>,
 }
 
 impl Instrumentation {
+    /// Returns the group that the protocol sees.
+    pub(super) fn members(&self, all: Group) -> Group {
+        Group { n: all.n - self.nonmembers, ..all }
+    }
+
     /// Returns the messages that the traitor `from` may send to `to`: those that the engine has
     /// supplied, or else those that the protocol has `declared`.
     pub(super) fn lie_space<'a>(

@@ -193,6 +193,10 @@ impl Fields for AnyStable {
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
         self.0.fields(each);
     }
+
+    fn retain(&mut self, is_read: &dyn Fn(&str) -> bool) {
+        self.change().retain(is_read);
+    }
 }
 
 impl Coded for AnyStable {

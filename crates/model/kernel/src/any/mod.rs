@@ -5,6 +5,7 @@
 //! functions of [`Protocol`](crate::Protocol) that take a configuration.
 
 mod call;
+mod citing;
 mod config;
 mod data;
 mod instrumentation;
@@ -14,6 +15,7 @@ mod problem;
 mod process_state;
 mod protocol;
 mod rounds;
+mod state_observations;
 mod state_properties;
 mod synchronous;
 
@@ -21,8 +23,7 @@ pub use call::Call;
 pub use config::{AnyConfig, DynConfig};
 pub use data::{AnyData, DynData, DynOrdered, Erased};
 pub use instrumentation::{
-    Instrumentation, NO_EXCEPTION, NO_PANIC, NO_SUCH_PROCESS, PanicCatcher, StateProperty,
-    is_no_panic,
+    Instrumentation, NO_EXCEPTION, NO_PANIC, NO_SUCH_PROCESS, PanicCatcher, is_no_panic,
 };
 pub use messages_and_storage::{
     AnyMessage, AnyRecord, AnyStable, DynMessage, DynRecord, DynStable,
@@ -30,4 +31,6 @@ pub use messages_and_storage::{
 pub use problem::{AnyObservations, AnyOutput, AnyProblem, DynObservations, DynOutput};
 pub use process_state::{AnyProtocol, DynProtocol};
 pub use rounds::{AnyRounds, AnyRoundsConfig, DynRounds, DynRoundsConfig};
-pub use state_properties::{Envelope, State};
+pub use state_observations::{Envelope, State};
+pub(crate) use state_properties::project;
+pub use state_properties::{Facts, Modality, NO_DEADLOCK, Reads, StateProperty, Truth};

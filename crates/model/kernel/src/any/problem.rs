@@ -38,6 +38,10 @@ impl Problem for AnyProblem {
         output.0.show(name)
     }
 
+    fn precedes_messages(output: &AnyOutput) -> bool {
+        output.0.precedes_messages()
+    }
+
     fn is_panic(output: &AnyOutput) -> bool {
         Panic::of(output.0.as_any()).is_some()
     }
@@ -56,6 +60,10 @@ pub trait DynOutput: DynData + Renamed {
     fn order(&self, other: &dyn Any) -> Ordering;
     /// Formats the output for display, using `name` to print values.
     fn show(&self, name: &dyn Fn(Value) -> String) -> String;
+    /// See [`Problem::precedes_messages`].
+    fn precedes_messages(&self) -> bool {
+        false
+    }
 }
 
 /// An output of the concrete problem `P`.
@@ -102,6 +110,10 @@ impl<P: Problem> DynOutput for TypedOutput<P> {
 
     fn show(&self, name: &dyn Fn(Value) -> String) -> String {
         P::show(&self.0, name)
+    }
+
+    fn precedes_messages(&self) -> bool {
+        P::precedes_messages(&self.0)
     }
 }
 

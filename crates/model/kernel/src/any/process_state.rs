@@ -9,8 +9,8 @@ use super::instrumentation::Panic;
 use super::messages_and_storage::{AnyMessage, AnyRecord};
 use super::problem::AnyOutput;
 use crate::{
-    Bits, ByzantineContext, Context, Effects, Fields, InputOf, LieSpace, Process, Protocol,
-    RecordOf, TimerCommand,
+    Action, Bits, ByzantineContext, Context, Data, Effects, Fields, InputOf, LieSpace, Process,
+    Protocol, RecordOf, Renamed, Setup, TimerCommand,
 };
 
 /// The type-erased state of one process of a message-passing protocol.
@@ -44,15 +44,19 @@ impl<P: Protocol> DynProtocol for P {
     }
 
     fn input(&mut self, input: &AnyData, cx: &mut Context<'_, AnyProtocol>) {
-        typed::<P, _>(cx, |cx| self.on_input(input.get::<InputOf<P>>().clone(), cx));
+        handle(self, None, cx, |state, cx| state.on_input(input.get::<InputOf<P>>().clone(), cx));
     }
 
     fn message(&mut self, from: Process, message: &AnyMessage, cx: &mut Context<'_, AnyProtocol>) {
-        typed::<P, _>(cx, |cx| self.on_message(from, message.get::<P::Message>().clone(), cx));
+        handle(self, None, cx, |state, cx| {
+            state.on_message(from, message.get::<P::Message>().clone(), cx)
+        });
     }
 
     fn timer(&mut self, timer: &AnyData, cx: &mut Context<'_, AnyProtocol>) {
-        typed::<P, _>(cx, |cx| self.on_timer(timer.get::<P::Timer>().clone(), cx));
+        let action = AnyProtocol::as_action(timer).map(|action| action.id.get::<P::Timer>());
+        let id = action.unwrap_or_else(|| timer.get());
+        handle(self, action, cx, |state, cx| state.on_timer(id.clone(), cx));
     }
 
     fn ignores(&self, from: Process, message: &AnyMessage) -> bool {
@@ -71,6 +75,7 @@ impl<P: Protocol> DynProtocol for P {
     ) -> LieSpace<'a, AnyMessage> {
         let honest = honest.map(|message| message.get::<P::Message>().clone());
         let ByzantineContext { me, group, config, last, keys, .. } = liar;
+        let group = config.additions().members(group);
         let config: &'a P::Config = config.get();
         if liar.received.is_empty() {
             let liar =
@@ -143,6 +148,39 @@ impl AnyProtocol {
     }
 }
 
+/// Runs a handler of a process that is up, which may take one of its actions.
+fn handle<P: Protocol>(
+    state: &mut P,
+    taken: Option<&P::Timer>,
+    cx: &mut Context<'_, AnyProtocol>,
+    handler: impl FnOnce(&mut P, &mut Context<'_, P>),
+) {
+    let (mut before, after) = typed::<P, _>(cx, |cx| {
+        let before = state.actions(cx);
+        handler(state, cx);
+        (before, state.actions(cx))
+    });
+    before.retain(|action| Some(&action.id) != taken);
+    update_actions(cx, &before, &after);
+}
+
+/// Keeps one timer running for each enabled action. Only real processes use its duration.
+pub(super) fn update_actions<T: Data + Ord + Renamed>(
+    cx: &mut Context<'_, AnyProtocol>,
+    before: &[Action<T>],
+    after: &[Action<T>],
+) {
+    let timer = |it: &Action<T>| {
+        AnyData::new(Action { id: AnyData::new(it.id.clone()), is_fair: it.is_fair })
+    };
+    for action in before.iter().filter(|it| !after.contains(it)) {
+        cx.cancel_timer(timer(action));
+    }
+    for action in after.iter().filter(|it| !before.contains(it)) {
+        cx.set_timer(timer(action), Setup::DELAY_TICKS);
+    }
+}
+
 /// Runs a handler of the concrete protocol `P` on a type-erased context, and erases the types of
 /// its effects.
 pub(super) fn typed<P: Protocol, T>(
@@ -153,7 +191,7 @@ pub(super) fn typed<P: Protocol, T>(
     let stable = cx.stable.change().as_any_mut().downcast_mut::<P::Stable>();
     let done = handler(&mut Context {
         me: cx.me,
-        group: cx.group,
+        group: cx.config.additions().members(cx.group),
         config: cx.config.get(),
         stable: stable.expect("the stable storage belongs to the same protocol"),
         effects: &mut effects,
@@ -177,5 +215,9 @@ impl_erased_bits!(AnyProtocol);
 impl Fields for AnyProtocol {
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
         self.0.fields(each);
+    }
+
+    fn retain(&mut self, is_read: &dyn Fn(&str) -> bool) {
+        self.change().retain(is_read);
     }
 }

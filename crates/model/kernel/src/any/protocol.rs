@@ -10,10 +10,11 @@ use super::instrumentation::{Panic, run_guarded};
 use super::messages_and_storage::{AnyMessage, AnyStable};
 use super::problem::{AnyObservations, AnyProblem};
 use super::process_state::AnyProtocol;
-use super::state_properties::StateObservations;
+use super::state_observations::StateObservations;
+use super::state_properties::StateProperty;
 use crate::{
-    ByzantineContext, Context, Domain, ErasedDataDecoder, Group, LieSpace, Process, Protocol,
-    Requirement,
+    Action, ByzantineContext, Context, Domain, ErasedDataDecoder, Group, LieSpace, Process,
+    Protocol, Requirement,
 };
 
 impl Protocol for AnyProtocol {
@@ -45,8 +46,12 @@ impl Protocol for AnyProtocol {
         StateObservations::wrap(observations, group, config.additions())
     }
 
-    fn observes_states(config: &AnyConfig) -> bool {
-        !config.additions().properties.is_empty()
+    fn properties(config: &AnyConfig) -> &[StateProperty] {
+        &config.additions().properties
+    }
+
+    fn as_action(timer: &AnyData) -> Option<&Action<AnyData>> {
+        timer.0.as_any().downcast_ref()
     }
 
     fn requirements(config: &AnyConfig) -> Vec<Requirement<AnyProblem>> {

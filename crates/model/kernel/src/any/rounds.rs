@@ -139,6 +139,10 @@ impl Fields for AnyRounds {
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
         self.0.fields(each);
     }
+
+    fn retain(&mut self, is_read: &dyn Fn(&str) -> bool) {
+        self.change().retain(is_read);
+    }
 }
 
 /// Object-safe form of the functions of [`Rounds`] that take a configuration; backs

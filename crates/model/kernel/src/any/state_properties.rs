@@ -1,366 +1,228 @@
-//! Properties of global states: invariants and leads-to (Lamport, Specifying Systems, 8.2).
-//!
-//! Engines check requirements on observations. For such a property the observations are extended
-//! with the state of each process and the messages in flight. Every step that changes either is
-//! then visible, so no reduction may reorder or hide it (decision 0045).
+//! Properties of global states, in temporal logic (Lamport, Specifying Systems, chapter 8).
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use alloc::{format, vec};
 use core::any::Any;
-use core::cmp::Ordering;
-use core::fmt::Debug;
-use core::marker::PhantomData;
+use core::fmt::{self, Debug};
 
-use super::call::Call;
-use super::data::Erased;
-use super::instrumentation::{
-    Instrumentation, PanicCatcher, StatePredicate, StateProperty, run_unwinding,
-};
-use super::messages_and_storage::{AnyMessage, AnyStable};
-use super::problem::{AnyObservations, AnyOutput, AnyProblem, DynObservations};
-use super::process_state::AnyProtocol;
-use super::rounds::AnyRounds;
-use crate::engine::Step;
-use crate::{
-    Group, Monitor, Observation, Observations, ObservationsOf, Process, Protocol, Renamed,
-    Renaming, Requirement, RequirementClass, RunEnd, Violation, debug_with_markers, simplify_debug,
-};
+use super::problem::{AnyObservations, AnyProblem};
+use super::state_observations::{State, StateObservations};
+use crate::{Fields, Monitor, Process, Requirement, RequirementClass, RunEnd, debug_with_markers};
 
-/// The maximum length in characters of one local state, and of the list of messages in flight, in a
-/// violation report. A longer text is left out.
-const STATE_CHARS_MAX: usize = 120;
+/// The name of the requirement that no run ends in a state that is not final.
+pub const NO_DEADLOCK: &str = "no-deadlock";
 
-/// A global state of a protocol `P`, as an invariant sees it: between two steps, or two rounds.
-#[derive(Debug)]
-pub struct State<'a, P> {
-    observed: &'a StateObservations,
-    protocol: PhantomData<P>,
-}
-
-/// A message in flight.
+/// When the predicate of a property must be true.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Envelope<'a, M> {
-    /// The process that sent the message.
-    pub from: Process,
-    /// The process to which the message is addressed.
-    pub to: Process,
-    /// The content of the message in flight.
-    pub message: &'a M,
+pub enum Modality {
+    /// In every state: it is an invariant.
+    Always,
+    /// The same, for the negation of what should be reachable. It is judged only if it is named.
+    Never,
+    /// At some time after each state in which it is false.
+    LeadsTo,
+    /// From some time on.
+    EventuallyAlways,
+    /// In every state in which nothing can happen any more.
+    Final,
 }
 
-impl<'a, P: 'static> State<'a, P> {
-    /// Returns the number of processes and the number of tolerated faults.
-    pub fn group(&self) -> Group {
-        self.observed.group
-    }
-
-    /// The state of one process; `None` if it is down, Byzantine, or not in the group.
-    pub fn process(&self, who: Process) -> Option<&'a P> {
-        match self.observed.locals.get(who.index())? {
-            LocalState::Network(state, _) => state.as_ref()?.0.as_any().downcast_ref(),
-            LocalState::Rounds(state) => state.as_ref()?.0.as_any().downcast_ref(),
-            LocalState::Unbooted => None,
-        }
-    }
-
-    /// The states of the processes that are up and not Byzantine, in order.
-    pub fn processes(&self) -> impl Iterator<Item = &'a P> {
-        self.group().processes().filter_map(|who| self.process(who))
-    }
+/// The value of a predicate in one state.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Truth {
+    /// It holds. Of a leads-to property, the response holds.
+    True,
+    /// It fails, for this reason. Of a leads-to property, only the trigger holds.
+    False(Arc<str>),
+    /// Neither the trigger nor the response of a leads-to property holds.
+    Neither,
 }
 
-impl<'a, P: Protocol> State<'a, P> {
-    /// Returns the stable storage of a process, even while it is down; `None` if it is Byzantine or
-    /// not in the group.
-    pub fn stable(&self, who: Process) -> Option<&'a P::Stable> {
-        let LocalState::Network(_, stable) = self.observed.locals.get(who.index())? else {
-            return None;
-        };
-        stable.as_ref().map(Erased::get)
+impl Truth {
+    /// Returns the value of a condition, with the reason that is shown if it fails.
+    pub fn of(holds: bool, otherwise: &str) -> Self {
+        if holds { Self::True } else { Self::False(otherwise.into()) }
     }
 
-    /// Returns the messages that honest processes have sent and that have not been received.
-    ///
-    /// A lost message stays in flight, since it is indistinguishable from a slow one. So does a
-    /// message to a Byzantine process. On links that can duplicate, this is the set of all messages
-    /// ever sent, like `msgs` in most TLA+ specifications. Lossy links can duplicate, unless the
-    /// protocol or the question rules that out.
-    pub fn in_flight(&self) -> impl Iterator<Item = Envelope<'a, P::Message>> + use<'a, P> {
-        let all = self.observed.in_flight.iter();
-        all.map(|(from, to, message)| Envelope { from: *from, to: *to, message: message.get() })
-    }
-
-    /// Returns the problem's observations of the inputs and outputs so far.
-    pub fn observations(&self) -> &'a ObservationsOf<P> {
-        self.observed.observations.get()
+    /// Returns the value of a leads-to property.
+    pub fn leads_to(trigger: bool, response: bool) -> Self {
+        if trigger || response { Self::of(response, "") } else { Self::Neither }
     }
 }
 
-fn erase_predicate<P>(
-    holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
-) -> StatePredicate {
-    Arc::new(move |observations| {
-        let observed =
-            observations.downcast_ref().expect("the observations include the global state");
-        holds(&State { observed, protocol: PhantomData })
-    })
+/// What a predicate reads of the global state. A search may reorder the steps that change nothing
+/// of it.
+#[derive(Clone, Debug, Default)]
+pub struct Reads {
+    /// The fields of states and stable storage; `None` for all.
+    pub fields: Option<Vec<String>>,
+    /// Whether it reads the messages in flight.
+    pub messages: bool,
+    /// Whether it reads the outputs so far.
+    pub outputs: bool,
+}
+
+/// A predicate on up to 64 facts about each process, for a protocol whose types are not known.
+pub trait Facts: Send + Sync {
+    /// Returns the rules on which the facts depend: bit k stands for rule k.
+    fn rules(&self) -> u64 {
+        0
+    }
+
+    /// Returns the facts after a step in which `rules` fired. `field` gives the text of a field,
+    /// with [marked](debug_with_markers) values.
+    fn of(&self, who: Process, rules: u64, field: &dyn Fn(&str) -> Option<String>) -> u64;
+
+    /// Returns what is kept of a process's facts. A step that fires no rule and changes no fact
+    /// must not change it.
+    fn remember(&self, _memory: u64, facts: u64) -> u64 {
+        facts
+    }
+
+    /// Evaluates the predicate on the memory of each process.
+    fn truth(&self, memories: &[u64]) -> Truth;
+}
+
+type StateFn = dyn Fn(&dyn Any, Option<Process>) -> Truth + Send + Sync;
+
+#[derive(Clone)]
+enum Predicate {
+    OfState(Reads, Arc<StateFn>),
+    OfFacts(Arc<dyn Facts>),
+}
+
+/// A named property of a protocol's global states.
+#[derive(Clone)]
+pub struct StateProperty {
+    /// The name of its requirement.
+    pub name: &'static str,
+    /// What it says, in one sentence.
+    pub text: &'static str,
+    /// When its predicate must be true.
+    pub modality: Modality,
+    /// Whether it is required of each process on its own. The predicate then gets that process.
+    pub is_of_each: bool,
+    /// Whether it is evaluated only while all processes are up.
+    pub needs_all_up: bool,
+    predicate: Predicate,
+}
+
+impl Debug for StateProperty {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "Property({})", self.name)
+    }
 }
 
 impl StateProperty {
-    /// Creates an invariant: `holds` must be true in every state once all processes have booted.
-    pub fn invariant<P>(
+    /// Creates a property of the states of protocol `P`.
+    pub fn new<P: 'static>(
         name: &'static str,
-        holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
+        modality: Modality,
+        reads: Reads,
+        truth: impl Fn(&State<'_, P>, Option<Process>) -> Truth + Send + Sync + 'static,
     ) -> Self {
-        Self { name, trigger: None, holds: erase_predicate(holds) }
+        let truth = move |observed: &dyn Any, who| truth(&State::of(observed), who);
+        Self::of(name, modality, Predicate::OfState(reads, Arc::new(truth)))
     }
 
-    /// Creates a leads-to property: whenever `trigger` is true, `response` must be true in that
-    /// state or a later one.
-    pub fn leads_to<P>(
-        name: &'static str,
-        trigger: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
-        response: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
-    ) -> Self {
-        Self { name, trigger: Some(erase_predicate(trigger)), holds: erase_predicate(response) }
+    /// Creates a property of facts.
+    pub fn of_facts(name: &'static str, modality: Modality, facts: Arc<dyn Facts>) -> Self {
+        Self::of(name, modality, Predicate::OfFacts(facts))
+    }
+
+    fn of(name: &'static str, modality: Modality, predicate: Predicate) -> Self {
+        let text = match modality {
+            Modality::Always => "this invariant holds in every state",
+            Modality::Never => "this happens in no run",
+            Modality::LeadsTo => "whenever one condition holds, the other holds then or later",
+            Modality::EventuallyAlways => "from some time on, this holds in every state",
+            Modality::Final => "when nothing can happen any more, the state is final",
+        };
+        Self { name, text, modality, is_of_each: false, needs_all_up: false, predicate }
     }
 
     /// Returns the requirement that checks this property. The configuration must list the property
-    /// in [`Instrumentation::properties`].
+    /// in [`Instrumentation::properties`](super::Instrumentation::properties).
     pub fn requirement(&self) -> Requirement<AnyProblem> {
-        let (name, is_invariant) = (self.name, self.trigger.is_none());
-        let monitor = move |observations: &AnyObservations, end: &RunEnd| {
+        let Self { name, text, .. } = *self;
+        let monitor = Monitor::shared(move |observations: &AnyObservations, end: &RunEnd| {
             // After a panic there is no state to check, and `no-panic` reports the violation.
-            let Some(observed) = observations.0.as_any().downcast_ref::<StateObservations>() else {
-                return Ok(());
-            };
-            if !observed.unmet.contains(name) || !(is_invariant || end.complete) {
-                return Ok(());
-            }
-            let what = match is_invariant {
-                true => "it is false at some step, and the run ends in",
-                false => "the second condition has not come in",
-            };
-            Err(Violation {
-                witnesses: Vec::new(),
-                text: format!("{what} {}", observed.describe_state()),
-            })
+            let observed = observations.0.as_any().downcast_ref::<StateObservations>();
+            observed.and_then(|it| it.violation(name, end)).map_or(Ok(()), Err)
+        });
+        let class = match self.modality {
+            Modality::Always | Modality::Never => RequirementClass::Safety,
+            Modality::LeadsTo => RequirementClass::Response,
+            Modality::EventuallyAlways => RequirementClass::Persistence,
+            Modality::Final => RequirementClass::Deadlock,
         };
-        let (class, text) = match is_invariant {
-            true => {
-                (RequirementClass::Safety, "the predicate of this invariant is true in every state")
+        Requirement { name, aliases: &[], text, source: "", class, monitor }
+    }
+
+    /// Returns true if it reads the messages in flight.
+    pub fn reads_messages(&self) -> bool {
+        self.reads().is_some_and(|reads| reads.messages)
+    }
+
+    pub(super) fn reads_outputs(&self) -> bool {
+        self.reads().is_some_and(|reads| reads.outputs)
+    }
+
+    fn reads(&self) -> Option<&Reads> {
+        if let Predicate::OfState(reads, _) = &self.predicate { Some(reads) } else { None }
+    }
+
+    pub(super) fn facts(&self) -> Option<&dyn Facts> {
+        if let Predicate::OfFacts(facts) = &self.predicate { Some(&**facts) } else { None }
+    }
+
+    pub(super) fn truth(
+        &self,
+        observed: &StateObservations,
+        who: Option<Process>,
+        memories: impl Iterator<Item = u64>,
+    ) -> Truth {
+        match &self.predicate {
+            Predicate::OfState(_, truth) => truth(observed, who),
+            Predicate::OfFacts(facts) => facts.truth(&Vec::from_iter(memories)),
+        }
+    }
+}
+
+/// Reduces a process to what the properties read. Returns the facts of each, if any has facts.
+pub(crate) fn project(
+    properties: &[StateProperty],
+    (who, rules): (Process, u64),
+    state: &mut Option<impl Fields>,
+    stable: &mut Option<impl Fields>,
+) -> Vec<u64> {
+    let field = |wanted: &str| {
+        let mut text = None;
+        let mut find = |name: &str, it: &dyn Debug| {
+            if name == wanted {
+                text = Some(debug_with_markers(it));
             }
-            false => (
-                RequirementClass::Liveness,
-                "whenever one condition holds, the other holds then or later",
-            ),
         };
-        Requirement {
-            name,
-            aliases: &[],
-            text,
-            source: "",
-            class,
-            monitor: Monitor::shared(monitor),
-        }
+        stable.iter().for_each(|stable| stable.fields(&mut find));
+        state.iter().for_each(|state| state.fields(&mut find));
+        text
+    };
+    // A step that a crash has cut short has fired no rule.
+    let rules = if state.is_some() { rules } else { 0 };
+    let mut facts = Vec::new();
+    if properties.iter().any(|it| it.facts().is_some()) {
+        facts.extend(
+            properties.iter().map(|it| it.facts().map_or(0, |it| it.of(who, rules, &field))),
+        );
     }
-}
-
-/// The volatile and stable state of one process, as visible to state properties.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-enum LocalState {
-    Unbooted,
-    Network(Option<AnyProtocol>, Option<AnyStable>),
-    Rounds(Option<AnyRounds>),
-}
-
-impl Renamed for LocalState {
-    fn rename(&mut self, by: &Renaming) {
-        match self {
-            Self::Unbooted => {}
-            Self::Network(state, stable) => {
-                state.rename(by);
-                stable.rename(by);
-            }
-            Self::Rounds(state) => state.rename(by),
-        }
+    let fields = || properties.iter().filter_map(|it| Some(&it.reads()?.fields));
+    if fields().next().is_none() {
+        (*state, *stable) = (None, None);
+    } else if fields().all(Option::is_some) {
+        let is_read = |name: &str| fields().flatten().flatten().any(|read| read == name);
+        state.iter_mut().for_each(|state| state.retain(&is_read));
+        stable.iter_mut().for_each(|stable| stable.retain(&is_read));
     }
-}
-
-/// The state properties to check, and whether received messages stay in flight. These settings are
-/// the same in every state of a search, and so are excluded from equality and hashing.
-#[derive(Clone, Debug)]
-struct PropertyCheckSettings {
-    properties: Arc<[StateProperty]>,
-    keeps_messages: bool,
-}
-
-impl PartialEq for PropertyCheckSettings {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
-}
-
-impl Eq for PropertyCheckSettings {}
-
-impl core::hash::Hash for PropertyCheckSettings {
-    fn hash<H: core::hash::Hasher>(&self, _: &mut H) {}
-}
-
-/// A problem's observations, extended with the global state for checking invariants and leads-to
-/// properties.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct StateObservations {
-    observations: AnyObservations,
-    group: Group,
-    locals: Vec<LocalState>,
-    /// The messages in flight as (sender, receiver, message), sorted.
-    in_flight: Vec<(Process, Process, AnyMessage)>,
-    /// The invariants that have been violated, and the leads-to properties that are triggered but
-    /// not yet fulfilled.
-    unmet: BTreeSet<&'static str>,
-    shared: PropertyCheckSettings,
-}
-
-impl StateObservations {
-    /// Wraps the observations so that they track the global state, if there are state properties to
-    /// check.
-    pub(super) fn wrap(
-        observations: AnyObservations,
-        group: Group,
-        instrumentation: &Instrumentation,
-    ) -> AnyObservations {
-        if instrumentation.properties.is_empty() {
-            return observations;
-        }
-        let properties = instrumentation.properties.as_slice().into();
-        let shared =
-            PropertyCheckSettings { properties, keeps_messages: instrumentation.keeps_messages };
-        let (locals, (in_flight, unmet)) =
-            (vec![LocalState::Unbooted; group.size()], Default::default());
-        Erased(Arc::new(Self { observations, group, locals, in_flight, unmet, shared }))
-    }
-
-    fn step(&mut self, who: Process, step: &Step<AnyProtocol>) {
-        self.locals[who.index()] = LocalState::Network(step.state.clone(), step.stable.clone());
-        if let Some((from, message)) =
-            step.received.as_ref().filter(|_| !self.shared.keeps_messages)
-            && let Ok(at) = self.in_flight.binary_search(&(*from, who, message.clone()))
-        {
-            self.in_flight.remove(at);
-        }
-        for (to, message) in &step.sent {
-            let envelope = (who, *to, message.clone());
-            match self.in_flight.binary_search(&envelope) {
-                Ok(_) if self.shared.keeps_messages => {}
-                Ok(at) | Err(at) => self.in_flight.insert(at, envelope),
-            }
-        }
-    }
-
-    /// Formats the local states and the messages in flight for a violation report.
-    fn describe_state(&self) -> String {
-        let one = |(who, local): (Process, &LocalState)| {
-            let state = match local {
-                LocalState::Network(Some(state), _) => simplify_debug(&debug_with_markers(state)),
-                LocalState::Rounds(Some(state)) => simplify_debug(&debug_with_markers(state)),
-                LocalState::Network(None, Some(_)) => "down".into(),
-                _ => "faulty".into(),
-            };
-            // A long state is omitted, because truncating it could split the markers around a
-            // value.
-            let is_long = state.chars().count() > STATE_CHARS_MAX;
-            format!("{who}: {}", if is_long { "(see -v)" } else { &state })
-        };
-        let mut all: Vec<String> = self.group.processes().zip(&self.locals).map(one).collect();
-        let sent = |(from, to, message): &(Process, Process, AnyMessage)| {
-            format!("{} from {from} to {to}", simplify_debug(&debug_with_markers(message)))
-        };
-        let in_flight = self.in_flight.iter().map(sent).collect::<Vec<_>>().join(", ");
-        if (1..=STATE_CHARS_MAX).contains(&in_flight.chars().count()) {
-            all.push(format!("in flight: {in_flight}"));
-        }
-        all.join("; ")
-    }
-}
-
-impl Renamed for StateObservations {
-    fn rename(&mut self, by: &Renaming) {
-        self.observations.rename(by);
-        by.by_process(&mut self.locals);
-        self.in_flight.rename(by);
-        self.in_flight.sort();
-    }
-}
-
-impl DynObservations for StateObservations {
-    fn copy(&self) -> Arc<dyn DynObservations> {
-        Arc::new(self.clone())
-    }
-
-    /// Compares by `Debug` text, since states are not `Ord`. No engine sorts observations on a hot
-    /// path.
-    fn order(&self, other: &dyn Any) -> Ordering {
-        let text = |one: &Self| (one.observations.clone(), format!("{one:?}"));
-        other.downcast_ref().map_or(Ordering::Greater, |other| text(self).cmp(&text(other)))
-    }
-
-    fn wrapped(&self) -> Option<&AnyObservations> {
-        Some(&self.observations)
-    }
-
-    fn catch(&self) -> Option<PanicCatcher> {
-        self.observations.0.catch()
-    }
-
-    fn with_catch(&self, catch: Option<PanicCatcher>) -> AnyObservations {
-        Erased(Arc::new(Self {
-            observations: self.observations.0.with_catch(catch),
-            ..self.clone()
-        }))
-    }
-
-    fn observe(&mut self, who: Process, at: u64, observation: Observation<'_, AnyProblem>) {
-        self.observations.change().observe(who, at, observation);
-    }
-
-    fn crashed(&mut self, who: Process, at: u64) {
-        self.observations.change().crashed(who, at);
-    }
-
-    fn restarted(&mut self, who: Process, at: u64) {
-        self.observations.change().restarted(who, at);
-    }
-
-    fn stepped(&mut self, who: Process, step: &dyn Any) {
-        if let Some(states) = step.downcast_ref::<Vec<Option<AnyRounds>>>() {
-            self.locals = states.iter().cloned().map(LocalState::Rounds).collect();
-        } else {
-            self.step(who, step.downcast_ref().expect("engines run type-erased protocols"));
-        }
-        if self.locals.contains(&LocalState::Unbooted) {
-            return;
-        }
-        for StateProperty { name, trigger, holds } in &*Arc::clone(&self.shared.properties) {
-            let is_true = |predicate: &StatePredicate| {
-                run_unwinding(self.catch(), || Call::Property(name), || predicate(self))
-            };
-            if !is_true(holds) {
-                self.unmet.extend(trigger.as_ref().is_none_or(is_true).then_some(name));
-            } else if trigger.is_some() {
-                self.unmet.remove(name);
-            }
-        }
-    }
-
-    fn complete(&self, _: &dyn Fn(Process) -> bool) -> bool {
-        false
-    }
-
-    fn decision(&self, who: Process) -> Option<(AnyOutput, u64)> {
-        self.observations.decision(who)
-    }
+    facts
 }

@@ -4,12 +4,13 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::call::Call;
+use super::citing::Citing;
 use super::data::AnyData;
 use super::instrumentation::{Panic, run_guarded};
 use super::messages_and_storage::AnyMessage;
 use super::problem::{AnyObservations, AnyOutput, AnyProblem};
 use super::rounds::{AnyRounds, AnyRoundsConfig, AnyView, check_outgoing};
-use super::state_properties::StateObservations;
+use super::state_observations::StateObservations;
 use crate::{
     ByzantineView, Domain, ErasedDataDecoder, Group, Inbox, LieSpace, Outgoing, Process,
     Requirement, Rounds, TypedBroadcasts,
@@ -62,7 +63,7 @@ impl Rounds for AnyRounds {
     }
 
     fn start(input: Option<AnyData>, view: &AnyView<'_>) -> Self {
-        let start = || view.config.0.start(input.as_ref(), view);
+        let start = || Citing::start(view, || view.config.0.start(input.as_ref(), view));
         run_guarded(view.config.additions().catch, || Call::Start(view.me), start)
             .unwrap_or_else(|panic| Self(Arc::new(panic)))
     }

@@ -21,6 +21,7 @@ fn end(faulty: &[Process], byzantine: &[Process]) -> RunEnd {
         faulty: set(faulty),
         byzantine: set(byzantine),
         complete: true,
+        terminal: false,
         deadline: u64::MAX,
         gst: 0,
         end_time: 1_000,

@@ -222,6 +222,7 @@ fn run(
         faulty,
         byzantine: liars,
         complete: true,
+        terminal: false,
         deadline,
         gst,
         end_time: over_at,

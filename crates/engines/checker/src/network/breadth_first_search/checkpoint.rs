@@ -181,7 +181,9 @@ impl<W: Write> CheckpointWriter<W> {
         }
         self.word(coverage.checked.len() as u64)?;
         for (observations, status) in &coverage.checked {
-            let rest = u64::from(status.lost) << 1 | u64::from(status.complete);
+            let rest = u64::from(status.lost) << 2
+                | u64::from(status.terminal) << 1
+                | u64::from(status.complete);
             self.words(&[(*observations).into(), rest, status.down, status.traitors])?;
         }
         Ok(())

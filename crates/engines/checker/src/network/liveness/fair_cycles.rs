@@ -37,6 +37,7 @@ use crate::network::model::step::{Step, StepKind};
 use crate::network::model::transition::{LOSABLE, LivenessStatus, RunStatus};
 use crate::network::model::transition_table::TransitionEffects;
 use crate::network::question::fairness::Fairness;
+use crate::network::question::scope::Durations;
 use crate::network::successors::SuccessorGenerator;
 
 /// An infinite run as a stem from an initial state followed by a cycle. Each step is paired with
@@ -142,8 +143,9 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
         let mut work = self.cyclic_components(&all);
         // Start with the SCCs whose states were found first, because their stems are short.
         work.sort_unstable_by_key(|component| std::cmp::Reverse(component.iter().min().copied()));
-        self.blocks_timers =
-            self.expander.scope.has_gst && work.iter().any(|states| self.blocks_a_timer(states));
+        self.blocks_timers = self.expander.scope.has_gst
+            && self.expander.scope.durations != Durations::Exact
+            && work.iter().any(|states| self.blocks_a_timer(states));
         while let Some(states) = work.pop().filter(|_| wanted != 0) {
             if let Some(stop) = limits.stop_reason(0) {
                 return (found, Some(stop));
@@ -253,7 +255,7 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
     }
 
     fn entry(&mut self, from: u32, step: Step) -> u32 {
-        self.effects(from, step).entry
+        if step.kind.is_local() { self.effects(from, step).entry } else { 0 }
     }
 
     fn effects(&mut self, from: u32, step: Step) -> &TransitionEffects {
@@ -385,7 +387,9 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
         if matches!(step.kind, StepKind::Deliver | StepKind::Timer | StepKind::Request) {
             summary.taken.insert(step.event);
         }
-        summary.renewed.extend(&self.effects(from, step).details.timers_set);
+        if step.kind.is_local() {
+            summary.renewed.extend(&self.effects(from, step).details.timers_set);
+        }
     }
 
     /// Returns the pending events of a state that weak fairness requires to be taken or withdrawn.
@@ -403,6 +407,7 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
             if masks.is_up(who as u16) && masks.loss_flag(who as u16) == 0 {
                 let info = self.expander.tables.state_info(*local_state);
                 tokens.extend(info.timers.iter().copied().chain(info.request));
+                tokens.extend(info.actions.iter().filter(|it| it.is_fair).map(|it| it.id));
             }
         }
         tokens
@@ -422,6 +427,8 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
             .filter(|step| correct(step.process))
             .map(|step| step.event)
             .collect();
+        let tokens = self.tokens(at);
+        enabled.retain(|event| tokens.contains(event));
         for event in state.messages() {
             let info = self.expander.tables.event(*event);
             let waits = self.expander.is_postponed(state, info.to, event & !LOSABLE);

@@ -12,7 +12,7 @@ use crate::inputs_and_results::StopReason;
 use crate::network::global_state_encoding::EncodedGlobalState;
 use crate::network::graph_search_limits::GraphSearchLimits;
 use crate::network::model::fingerprint::Fingerprint;
-use crate::network::model::step::{Step, StepKind};
+use crate::network::model::step::Step;
 use crate::network::model::transition::{InitialState, InternedKind, RunStatus};
 use crate::network::question::bounds_hit::BoundsHit;
 use crate::network::successors::SuccessorGenerator;
@@ -102,7 +102,7 @@ impl StateGraph {
         for (step, words) in &mut next.all {
             let local_state = here[usize::from(step.process)];
             if let Some(normaliser) = normaliser.as_deref_mut()
-                && !matches!(step.kind, StepKind::Gst | StepKind::Lose)
+                && step.kind.is_local()
                 && !normaliser.may_be_lowered(&mut expander.tables, local_state, step.event)
             {
                 return None;

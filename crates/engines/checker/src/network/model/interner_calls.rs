@@ -41,7 +41,8 @@ impl InternerCall {
             InternerCall::LieArgument(local_state) => [7, local_state.into(), 0, 0],
             InternerCall::SignedLies => [8, 0, 0, 0],
             InternerCall::Check(observations, status) => {
-                let rest = pair(observations, status.lost << 1 | u32::from(status.complete));
+                let flags = u32::from(status.terminal) << 1 | u32::from(status.complete);
+                let rest = pair(observations, status.lost << 2 | flags);
                 [5, rest, status.down, status.traitors]
             }
         }
@@ -69,5 +70,11 @@ impl InternerCall {
 
 /// Decodes a run status from a checkpoint or a message between hosts.
 pub(crate) fn decode_status(rest: u64, down: u64, traitors: u64) -> RunStatus {
-    RunStatus { down, traitors, complete: rest & 1 == 1, lost: (rest >> 1) as u32 }
+    RunStatus {
+        down,
+        traitors,
+        complete: rest & 1 == 1,
+        terminal: rest & 2 == 2,
+        lost: (rest >> 2) as u32,
+    }
 }

@@ -1,5 +1,7 @@
 //! A protocol-independent summary of a local state: its status and its enabled events.
 
+use quorate_kernel::Action;
+
 use super::transition::ProcessFault;
 
 /// Whether a process is up, crashed or Byzantine.
@@ -16,6 +18,10 @@ pub(crate) struct LocalStateInfo {
     pub(crate) status: ProcessStatus,
     /// The process's running timers, as the ids of their timeout events.
     pub(crate) timers: Box<[u32]>,
+    /// The same with their durations in ticks, unless those are ignored.
+    pub(crate) durations: Box<[(u32, i64)]>,
+    /// The enabled actions, by the ids of their events.
+    pub(crate) actions: Box<[Action<u32>]>,
     /// The event id of the process's next client request, if any.
     pub(crate) request: Option<u32>,
     /// True if the process's next client request is an initial one, which it must handle before any
@@ -66,7 +72,7 @@ impl LocalStateInfo {
             (self.is_twin || self.is_eavesdropper, state_flags::TRAITOR),
             (self.is_eavesdropper, state_flags::EAVESDROPPER),
             (self.request_first, state_flags::REQUEST_FIRST),
-            (self.request.is_some(), state_flags::HAS_REQUEST),
+            (self.request.is_some() || !self.actions.is_empty(), state_flags::HAS_REQUEST),
             (!self.lies.is_empty(), state_flags::HAS_LIES),
             (!self.timers.is_empty(), state_flags::HAS_TIMERS),
             (!self.faults.is_empty(), state_flags::HAS_FAULTS),

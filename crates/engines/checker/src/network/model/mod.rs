@@ -14,3 +14,4 @@ pub(crate) mod transition_system;
 pub(crate) mod transition_table;
 pub(crate) mod visited_set;
 pub(crate) mod worker_tables;
+pub(crate) mod zone;

@@ -23,7 +23,7 @@ pub(crate) enum StepKind {
     Deliver,
     /// A step in which a message is delivered with flipped bits.
     DeliverCorrupted,
-    /// A step in which the process receives a client request.
+    /// A step in which the process receives a client request, or takes an action.
     Request,
     /// A step in which one of the process's timers fires.
     Timer,
@@ -38,9 +38,18 @@ pub(crate) enum StepKind {
     /// A message in flight is lost. This is an explicit step only if the number of losses is
     /// bounded.
     Lose,
+    /// A message that need not arrive leaves a timely network.
+    Expire,
     /// GST occurs; afterwards there are no crashes, bit flips or message losses, but Byzantine
     /// processes can still lie.
     Gst,
+}
+
+impl StepKind {
+    /// Returns true for a transition of a process, and false for one of the network.
+    pub(crate) fn is_local(self) -> bool {
+        !matches!(self, Self::Lose | Self::Expire | Self::Gst)
+    }
 }
 
 /// A path through the global state graph: an initial state and the steps taken from it.

@@ -120,7 +120,7 @@ pub(crate) struct SymmetryImages {
 
 /// The facts about a run that requirement monitors need besides its inputs and outputs: who is down
 /// or Byzantine, whether it is complete, and whether a message was lost.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct RunStatus {
     /// The bit set of the processes that are down.
     pub(crate) down: u64,
@@ -128,6 +128,8 @@ pub(crate) struct RunStatus {
     pub(crate) traitors: u64,
     /// True if the run is complete, so that all liveness obligations are due.
     pub(crate) complete: bool,
+    /// True if not even an action can be taken.
+    pub(crate) terminal: bool,
     /// Non-zero if a message between correct processes was lost.
     pub(crate) lost: u32,
 }

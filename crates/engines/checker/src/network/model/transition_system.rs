@@ -9,6 +9,7 @@ use super::transition::{
     EventEndpoints, InitialState, InternedKind, LivenessStatus, RunStatus, SymmetryImages,
 };
 use super::transition_table::{CachedTransition, TransitionEffects};
+use super::zone::Zones;
 
 /// A protocol as a transition system over interned ids. Handlers are run on demand.
 pub(crate) trait TransitionSystem: Send {
@@ -81,6 +82,8 @@ pub(crate) trait TransitionSystem: Send {
     /// Returns the id of a local state or event with every round lowered by `by`, which may be
     /// negative.
     fn lower_rounds(&mut self, kind: InternedKind, id: u32, by: i64) -> u32;
+    /// Returns the zones of a timely network.
+    fn zones(&mut self) -> &mut Zones;
     /// Returns the interner calls made so far, if they are logged.
     fn call_log(&self) -> &[LoggedCall] {
         &[]

@@ -1,7 +1,7 @@
 //! Enumerates the fault transitions of one process: crashes within or between steps, restarts and
 //! bit flips.
 
-use quorate_kernel::{Bits, Links, Process, Protocol, RecordOf, Stable};
+use quorate_kernel::{Bits, Links, Problem, Process, Protocol, RecordOf, Stable};
 use quorate_simulator::semantics::{ErrorControlCode, HandlerEvent};
 
 use super::handler_execution::{HandlerEffects, StepExecution};
@@ -29,7 +29,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let mut handlers_done = 0;
         // A crash before the first write differs from a crash before the step only in the
         // observations, or for a state property, since the message is no longer in flight.
-        let is_observable = P::observes_states(self.question.config)
+        let is_observable = self.observes_messages()
             || !self.is_standard()
                 && matches!(event, ProcessEvent::Request { .. } | ProcessEvent::Restart { .. });
         for (at, handler) in execution.handlers.iter().enumerate() {
@@ -61,7 +61,13 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                             written && reached >> self.receiver_of(**event) & 1 == 1
                         }),
                     );
-                    let entries = self.entries(local_state, Some(event), &execution.handlers[..at]);
+                    let mut entries =
+                        self.entries(local_state, Some(event), &execution.handlers[..at]);
+                    let early = handler
+                        .outputs
+                        .iter()
+                        .filter(|it| written && P::Problem::precedes_messages(it));
+                    entries.extend(early.cloned().map(ObservableEvent::Output));
                     all.extend(self.crash_transitions(
                         local_state,
                         survived,
@@ -76,6 +82,10 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             self.write(&mut durable, &handler.records);
         }
         all
+    }
+
+    fn observes_messages(&self) -> bool {
+        P::properties(self.question.config).iter().any(|it| it.reads_messages())
     }
 
     fn receiver_of(&self, event: u32) -> u16 {
@@ -93,7 +103,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let all = handler.sends.iter().fold(0u64, |set, (to, _)| set | 1 << to.0) & !(1 << me.0);
         match self.question.scope.links {
             _ if !written => vec![0],
-            _ if P::observes_states(self.question.config) => subsets(all),
+            _ if self.observes_messages() => subsets(all),
             Links::Strong => subsets(all),
             Links::Reliable | Links::Lossy => vec![all],
         }

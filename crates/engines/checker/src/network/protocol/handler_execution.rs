@@ -1,6 +1,6 @@
 //! Runs protocol handlers to enumerate all outcomes of an event at a process.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use quorate_kernel::{
@@ -121,7 +121,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                 | ProcessEvent::Interrupted { .. }
                 | ProcessEvent::Flip { .. }
         );
-        if is_fault && self.is_twin(local_state) {
+        if is_fault && !self.may_fail(local_state) {
             return Vec::new();
         }
         let (ProcessState::Up(up), event) = (&local_state.state, event) else {
@@ -230,7 +230,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                     &self.requests(local_state).1[usize::from(up.durable.requests_done)];
                 take(self, HandlerEvent::Input(input.clone()), &TransitionChoices::default());
             }
-            ProcessEvent::Timer { timer, .. } => {
+            ProcessEvent::Timer { timer, .. } if !up.is_behind(timer) => {
                 take(self, HandlerEvent::Timer(timer.clone()), &TransitionChoices::default());
             }
             ProcessEvent::Corrupted { event } => {
@@ -342,7 +342,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         if let HandlerEvent::Timer(timer) = &occurrence {
             Arc::make_mut(&mut timers).remove(timer);
         }
-        let mut handlers = Vec::with_capacity(1);
+        let (mut handlers, mut set) = (Vec::with_capacity(1), BTreeMap::new());
         let mut effects = Effects::<P>::default();
         let (mut first, mut queue) = (Some(occurrence), VecDeque::new());
         let mut own = 0..OWN_MESSAGES_MAX;
@@ -365,7 +365,8 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             let mut timers_set = Vec::new();
             for command in released.timers() {
                 match command {
-                    TimerCommand::Set(timer, _) => {
+                    TimerCommand::Set(timer, ticks) => {
+                        set.extend(self.has_durations().then(|| (timer.clone(), ticks)));
                         timers_set.push(timer.clone());
                         Arc::make_mut(&mut timers).insert(timer)
                     }
@@ -382,7 +383,8 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         }
         let state = state.expect("a process that steps is up, or boots");
         let fresh = up.is_some_and(|up| up.never_crashed);
-        let after = RunningProcessState { state, timers, never_crashed: fresh, durable };
+        let durations = durations_after(up, set, &timers);
+        let after = RunningProcessState { state, timers, durations, never_crashed: fresh, durable };
         StepExecution {
             after,
             handlers,
@@ -462,7 +464,11 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             ProcessState::Up(up) => Some(up),
             _ => None,
         };
-        let same = before.filter(|up| up.durable == after.durable && up.timers == after.timers);
+        let same = before.filter(|up| {
+            up.durable == after.durable
+                && up.timers == after.timers
+                && up.durations == after.durations
+        });
         let silent = sends.is_empty() && tosses.is_empty() && entry == 0 && same.is_some();
         let id = if same.is_some_and(|up| up.state == after.state) {
             source
@@ -492,6 +498,23 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             details,
         }
     }
+}
+
+/// Returns the durations of the timers that run after a step which has `set` some.
+fn durations_after<P: Protocol>(
+    before: Option<&RunningProcessState<P>>,
+    set: BTreeMap<P::Timer, u64>,
+    running: &BTreeSet<P::Timer>,
+) -> Box<[(u64, P::Timer)]> {
+    let earlier = before.iter().flat_map(|up| &up.durations);
+    let mut all = Vec::from_iter(earlier.filter(|it| !set.contains_key(&it.1)).cloned());
+    let first_new = all.len();
+    all.extend(set.into_iter().map(|(timer, ticks)| (ticks, timer)));
+    all[first_new..].sort();
+    all.retain(|(_, timer)| running.contains(timer) && P::as_action(timer).is_none());
+    // The order of neighbours with one duration means nothing.
+    all.chunk_by_mut(|a, b| a.0 == b.0).for_each(<[_]>::sort);
+    all.into()
 }
 
 fn clone_occurrence<P: Protocol>(occurrence: &HandlerEvent<P>) -> HandlerEvent<P> {

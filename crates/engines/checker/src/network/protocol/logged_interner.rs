@@ -25,6 +25,7 @@ use crate::network::model::transition_system::TransitionSystem;
 use crate::network::model::transition_table::{
     CachedTransition, TransitionEffects, TransitionTable,
 };
+use crate::network::model::zone::Zones;
 use crate::network::question::symmetry::SymmetryClasses;
 
 /// An interner that logs its calls for checkpoints and replicates them to other hosts.
@@ -331,6 +332,10 @@ impl<P: Protocol> TransitionSystem for LoggedInterner<'_, P> {
         self.interner.cache_moves(key, moves);
     }
 
+    fn zones(&mut self) -> &mut Zones {
+        self.interner.zones()
+    }
+
     fn drops_obsolete(&self) -> bool {
         self.interner.drops_obsolete()
     }
@@ -459,8 +464,10 @@ mod tests {
         let question = test_question(&config);
         let mut logged = LoggedInterner::new(ProtocolInterner::new(&question), true);
         assert!(logged.begin());
-        let (invalid, status) =
-            (u32::MAX, RunStatus { down: !0, traitors: !0, complete: true, lost: 9 });
+        let (invalid, status) = (
+            u32::MAX,
+            RunStatus { down: !0, traitors: !0, complete: true, terminal: true, lost: 9 },
+        );
         for call in [
             InternerCall::Transitions(invalid, 0),
             InternerCall::Transitions(0, invalid),

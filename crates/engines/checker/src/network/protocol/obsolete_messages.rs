@@ -44,7 +44,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
     /// process may need an old message again.
     pub(crate) fn drops_obsolete(&self) -> bool {
         let scope = &self.question.scope;
-        let is_applicable = scope.flips == 0 && !scope.fifo;
+        let is_applicable = scope.flips == 0 && !scope.fifo && !self.has_durations();
         P::has_obsolete_messages(self.question.config)
             && scope.reduce_order
             && is_applicable

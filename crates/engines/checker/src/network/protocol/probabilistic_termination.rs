@@ -39,7 +39,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let waits = |p: &Process| {
             // If p is the only correct process, termination depends only on its decision.
             let down = all & !(1 << p.0);
-            let end = self.run_end(RunStatus { down, traitors: 0, complete: true, lost: 0 });
+            let end = self.run_end(RunStatus { down, complete: true, ..RunStatus::default() });
             termination.check(observations, &end).is_err()
         };
         let undecided = self.question.group.processes().filter(waits);

@@ -86,10 +86,16 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                 }
                 _ => None,
             });
+        let (stable, rules) = (Some(durable.stable.clone()), transition.fired_rules);
+        let seen = |step: Step<P>| step.projected(after.process, self.question.config);
         let step =
-            Step { received, sent: sent.collect(), state, stable: Some(durable.stable.clone()) };
-        let is_no_op = cause.is_some_and(|(before, _)| before == after);
-        (!is_no_op || step.received.is_some() || !step.sent.is_empty()).then_some(step)
+            seen(Step { received, sent: sent.collect(), state, stable, rules, facts: Vec::new() });
+        let Some((LocalState { state: ProcessState::Up(up), .. }, _)) = cause else {
+            return Some(step);
+        };
+        let (state, stable) = (Some(up.state.clone()), Some(up.durable.stable.clone()));
+        (transition.entry != 0 || step != seen(Step { state, stable, ..Step::hidden() }))
+            .then_some(step)
     }
 
     pub(crate) fn run_end(&self, status: RunStatus) -> RunEnd {
@@ -101,6 +107,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             faulty: set(status.down | status.traitors),
             byzantine: set(status.traitors),
             complete: status.complete,
+            terminal: status.terminal,
             deadline: u64::MAX,
             gst: 0,
             end_time: 0,
@@ -160,7 +167,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
 
     /// Returns true if any interned run history ends in a panic. No other monitor sees beyond one.
     pub(crate) fn has_panicked(&self) -> bool {
-        let end = self.run_end(RunStatus { down: 0, traitors: 0, complete: false, lost: 0 });
+        let end = self.run_end(RunStatus::default());
         let mut monitors = self.question.requirements.iter().filter(|one| is_no_panic(one.name));
         monitors.any(|one| {
             self.observation_table.iter().any(|(observed, _)| one.check(observed, &end).is_err())
@@ -177,7 +184,8 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             violated.fold(0u64, |set, (at, _)| set | 1 << at)
         };
         let (now, if_complete) = (violated(false), violated(true));
-        self.liveness_requirements |= now ^ if_complete;
+        self.liveness_requirements |=
+            (now ^ if_complete) & !self.of_class(|it| it == RequirementClass::Deadlock);
         if status.complete { if_complete } else { now }
     }
 
@@ -205,7 +213,11 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                 return waiting.served = u64::MAX;
             };
             let witnesses = end.group.processes().filter(|p| violation.concerns(*p));
-            waiting.waiting |= witnesses.fold(0, |set, p| set | 1 << p.0);
+            let witnesses = witnesses.fold(0, |set, p| set | 1 << p.0);
+            waiting.waiting |= witnesses;
+            if self.question.requirements[requirement].class == RequirementClass::Response {
+                waiting.served |= !witnesses;
+            }
             waiting.served |= u64::from(has_changed && !violation.concerns(who)) << process;
         };
         check(&observations, false);

@@ -7,10 +7,12 @@ use quorate_kernel::{Links, Process, Protocol};
 use quorate_simulator::MessageId;
 
 use super::fifo_delivery_matching::{FifoLinkMessage, renumber};
+use super::step_times::StepTimes;
 use super::{ProcessEvent, ProcessState, ProtocolInterner};
 use crate::network::model::step::{Step, StepKind};
 use crate::network::model::transition::{InitialState, LocalTransition};
 use crate::network::question::run::{MessagePassingRun, RunEvent, RunStep, StepEffects};
+use crate::network::question::scope::Durations;
 
 /// The counters needed to identify messages and timers by sequence number.
 #[derive(Default)]
@@ -33,6 +35,9 @@ struct MessageAndTimerNumbering {
     links: BTreeMap<(Process, Process), Vec<FifoLinkMessage>>,
     /// The messages that traitors have received, in order, as event ids.
     heard: Vec<u32>,
+    /// For each running timer, the step that has set it.
+    set_in: HashMap<u32, usize>,
+    times: StepTimes,
 }
 
 /// Replays `steps` and the final deliveries `last` from an initial state, and returns them as an
@@ -48,32 +53,27 @@ pub(crate) fn reconstruct_run<P: Protocol>(
         initial_config: root.initial_config,
         ..MessageAndTimerNumbering::default()
     };
-    let mut roots = interner.roots_of(root.initial_config as u16).into_iter();
-    let outcomes = roots.find(|(other, _)| other == root).map(|(_, outcomes)| outcomes);
-    let mut boots = Vec::new();
-    for process in (0..local_states.len() as u16).map(Process) {
-        let transitions = interner.first_boot(process, root.initial_config as u16);
-        let booted = outcomes.as_ref().and_then(|all| transitions.get(all[process.index()]));
-        boots.push(booted.map_or_else(StepEffects::default, |transition| {
-            numbering.record(interner, process.0, transition);
-            numbering.note_links(interner, (process, transition), &local_states, 0);
-            effects_of(interner, transition)
-        }));
-    }
+    let scope = &interner.question.scope;
+    let is_timed = scope.durations == Durations::Exact;
+    numbering.times.gst = (is_timed && !scope.has_gst).then_some(0);
+    let boots = numbering.boots(interner, root, &local_states);
     let (mut run_steps, mut ignored) = (Vec::new(), BTreeMap::new());
     for step in steps.iter().chain(last) {
         let at = usize::from(step.process);
         let transition = match step.kind {
-            StepKind::Gst | StepKind::Lose => {
+            kind if !kind.is_local() => {
                 LocalTransition { local_state: local_states[at], ..LocalTransition::default() }
             }
             _ => interner
                 .distinct_transitions(local_states[at], step.event)
                 .swap_remove(step.branch as usize),
         };
+        if is_timed {
+            numbering.time_step(interner, step, &local_states, run_steps.len() + 1);
+        }
         let event_kind = match step.kind {
             StepKind::Gst => RunEvent::Gst,
-            StepKind::Lose => RunEvent::Lose,
+            StepKind::Lose | StepKind::Expire => RunEvent::Lose,
             _ => numbering.describe_event(interner, step, local_states[at]),
         };
         run_steps.push(run_step(interner, step, event_kind, &transition));
@@ -89,10 +89,15 @@ pub(crate) fn reconstruct_run<P: Protocol>(
             ignored.entry(message_id).or_insert(run_steps.len());
         }
     }
-    let scope = &interner.question.scope;
-    if scope.fifo && scope.restarts > 0 && scope.links != Links::Lossy && scope.losses.is_none() {
+    if scope.fifo
+        && scope.restarts > 0
+        && numbering.times.gst != Some(0)
+        && scope.links != Links::Lossy
+        && scope.losses.is_none()
+    {
         numbering.links.iter().for_each(|(link, sent)| renumber(&mut run_steps, *link, sent));
     }
+    let times = if is_timed { numbering.times.solve(run_steps.len()) } else { Vec::new() };
     let last = run_steps.split_off(steps.len());
     MessagePassingRun {
         initial_config: root.initial_config,
@@ -102,7 +107,20 @@ pub(crate) fn reconstruct_run<P: Protocol>(
         ignored,
         cycle_start: None,
         round_shift: 0,
+        times,
     }
+}
+
+/// Returns the event of a step, without a crash or a flipped bit in it.
+fn plain_event<P: Protocol>(interner: &ProtocolInterner<'_, P>, step: &Step) -> u32 {
+    let mut event = step.event;
+    while let Some(
+        ProcessEvent::Interrupted { event: inner, .. } | ProcessEvent::Corrupted { event: inner },
+    ) = interner.events.get_index(event as usize)
+    {
+        event = *inner;
+    }
+    event
 }
 
 fn effects_of<P: Protocol>(
@@ -142,6 +160,73 @@ fn run_step<P: Protocol>(
 }
 
 impl MessageAndTimerNumbering {
+    /// Returns the effects of the boots that lead to an initial state.
+    fn boots<P: Protocol>(
+        &mut self,
+        interner: &mut ProtocolInterner<'_, P>,
+        root: &InitialState,
+        local_states: &[u32],
+    ) -> Vec<StepEffects> {
+        let mut roots = interner.roots_of(root.initial_config as u16).into_iter();
+        let outcomes = roots.find(|(other, _)| other == root).map(|(_, outcomes)| outcomes);
+        let boot = |process: Process| {
+            let transitions = interner.first_boot(process, root.initial_config as u16);
+            let booted = outcomes.as_ref().and_then(|all| transitions.get(all[process.index()]));
+            booted.map_or_else(StepEffects::default, |transition| {
+                self.record(interner, process.0, transition);
+                self.note_links(interner, (process, transition), local_states, 0);
+                effects_of(interner, transition)
+            })
+        };
+        (0..local_states.len() as u16).map(Process).map(boot).collect()
+    }
+
+    /// Notes what the running timers and the messages in flight require of the time of step `now`.
+    fn time_step<P: Protocol>(
+        &mut self,
+        interner: &ProtocolInterner<'_, P>,
+        step: &Step,
+        local_states: &[u32],
+        now: usize,
+    ) {
+        let (scope, taken) = (&interner.question.scope, plain_event(interner, step));
+        for info in local_states.iter().map(|it| interner.info_of(*it)) {
+            for &(timer, ticks) in &info.durations {
+                self.times.lasts(self.set_in[&timer], now, ticks);
+                if step.kind == StepKind::Timer && timer == taken {
+                    self.times.fires(self.set_in[&timer], now, ticks);
+                }
+            }
+            if info.request_first {
+                self.times.lasts(0, now, 0);
+            }
+        }
+        for (&event, numbers) in &mut self.in_flight {
+            let link = interner.event_infos[event as usize];
+            let last = self.arrived.get(&(link.from, link.to)).filter(|_| scope.fifo);
+            // In a set of messages, the latest copy stands for all.
+            let is_set = scope.duplicates && !scope.fifo && !scope.has_gst;
+            let first = last.max(numbers.back().filter(|_| is_set)).copied();
+            numbers.retain(|number| Some(*number) >= first);
+            let receiver = &interner.local_states[local_states[usize::from(link.to)] as usize];
+            if let (Some(oldest), ProcessState::Up(_)) = (numbers.front(), &receiver.state) {
+                let sent = &self.links[&(Process(link.from), Process(link.to))][*oldest as usize];
+                self.times.lasts(sent.sent_after, now, scope.delay_ticks as i64);
+            }
+            match step.kind {
+                StepKind::Gst if scope.links == Links::Lossy => numbers.clear(),
+                StepKind::Expire
+                    if scope.loses_suffixes() && interner.event_infos[taken as usize] == link =>
+                {
+                    numbers.clear()
+                }
+                StepKind::Expire if event == taken => _ = numbers.pop_front(),
+                _ => {}
+            }
+        }
+        self.times.gst = self.times.gst.or((step.kind == StepKind::Gst).then_some(now));
+    }
+
     /// Assigns sequence numbers to the messages that a transition sends and to the timers that it
     /// sets.
     fn record<P: Protocol>(
@@ -174,6 +259,7 @@ impl MessageAndTimerNumbering {
         local_states: &[u32],
         after: usize,
     ) {
+        self.set_in.extend(transition.details.timers_set.iter().map(|timer| (*timer, after)));
         for &event in &transition.sends {
             if let ProcessEvent::Message { from, to, .. } = interner.events[event as usize] {
                 let is_up = matches!(
@@ -219,12 +305,7 @@ impl MessageAndTimerNumbering {
         step: &Step,
         local_state: u32,
     ) -> RunEvent {
-        let mut event = step.event;
-        while let ProcessEvent::Interrupted { event: inner, .. }
-        | ProcessEvent::Corrupted { event: inner } = &interner.events[event as usize]
-        {
-            event = *inner;
-        }
+        let event = plain_event(interner, step);
         match &interner.events[event as usize] {
             ProcessEvent::Message { from, message, .. } if step.kind == StepKind::Lie => {
                 let heard =
@@ -249,9 +330,11 @@ impl MessageAndTimerNumbering {
                 // The search does not distinguish equal messages. Take the oldest, which leaves
                 // most freedom on a FIFO link. After a crash take the newest, because that one must
                 // arrive.
-                let number = match scope.duplicates && (scope.fifo || candidates.len() == 1) {
+                let is_timely = self.times.gst.is_some();
+                let duplicates = scope.duplicates && !(is_timely && scope.has_gst);
+                let number = match duplicates && (scope.fifo || candidates.len() == 1) {
                     true => candidates.front().copied(),
-                    false if self.has_crashed && !scope.fifo => candidates.pop_back(),
+                    false if self.has_crashed && !scope.fifo && !is_timely => candidates.pop_back(),
                     false => candidates.pop_front(),
                 };
                 let number = number.unwrap_or_default();

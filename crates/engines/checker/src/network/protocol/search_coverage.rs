@@ -176,7 +176,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let outputs = outputs_to_try(self.outputs(), names);
         let outputs: Vec<_> = sample(&outputs, SAMPLED_OUTPUTS_MAX).cloned().collect();
         for (observations, traitors) in self.input_only_observations() {
-            let end = self.run_end(RunStatus { down: 0, traitors, complete: false, lost: 0 });
+            let end = self.run_end(RunStatus { traitors, ..RunStatus::default() });
             found |=
                 tested_requirements(requirements, all & !found, (&observations, &end), &outputs);
         }
@@ -185,6 +185,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             (
                 std::cmp::Reverse(*observations),
                 status.complete,
+                status.terminal,
                 status.down,
                 status.traitors,
                 status.lost,

@@ -14,6 +14,8 @@ use crate::network::model::transition::{
 };
 use crate::network::model::transition_system::TransitionSystem;
 use crate::network::model::transition_table::{CachedTransition, TransitionEffects};
+use crate::network::model::zone::Zones;
+use crate::network::question::scope::Durations;
 
 impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
     fn undecided(&self, observations: u32) -> u64 {
@@ -78,6 +80,10 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
         }
     }
 
+    fn zones(&mut self) -> &mut Zones {
+        &mut self.zones
+    }
+
     fn drops_obsolete(&self) -> bool {
         ProtocolInterner::drops_obsolete(self)
     }
@@ -130,7 +136,7 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
     }
 
     fn is_round_invariant(&self) -> bool {
-        P::is_round_invariant(self.question.config)
+        P::is_round_invariant(self.question.config) && !self.has_durations()
     }
 
     fn images(&mut self, from: usize) -> Vec<SymmetryImages> {
@@ -142,7 +148,7 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
         let local_states = self.local_states.len() * (size_of::<LocalState<P>>() + 768);
         let observation_table = self.observation_table.len() * 256;
         let tables = (local_states + observation_table + self.events.len() * 96) as u64;
-        tables + self.moves_cache_bytes + self.symmetry_tables.bytes()
+        tables + self.moves_cache_bytes + self.zones.bytes + self.symmetry_tables.bytes()
     }
 }
 
@@ -207,6 +213,10 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             for before in std::mem::take(&mut all) {
                 for &(index, transition) in &distinct {
                     let Some(coins) = before.coins.with(&transition.tosses) else { continue };
+                    if coins.0 != 0 && self.question.scope.durations == Durations::Exact {
+                        self.is_truncated.set(true);
+                        continue;
+                    }
                     let observations = self.record_boot(before.observations, who, transition.entry);
                     let mut after = PartlyBootedState { observations, coins, ..before.clone() };
                     after.local_states.push(transition.local_state);

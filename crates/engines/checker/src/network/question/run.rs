@@ -29,6 +29,8 @@ pub struct MessagePassingRun {
     pub cycle_start: Option<usize>,
     /// The increase of all rounds, ballots and phases in each iteration of the cycle.
     pub round_shift: u32,
+    /// The time of each step in ticks, if durations count. Otherwise it is empty.
+    pub times: Vec<u64>,
 }
 
 /// One step of a run: an event at a process, its effects, and any fault during it.

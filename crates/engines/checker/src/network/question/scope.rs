@@ -74,6 +74,30 @@ pub struct SearchScope {
     pub timers_await_delivery: bool,
     /// The mutation (deliberate bug) enabled in the protocol.
     pub mutation: Mutation,
+    /// The number of processes that never fail. They are the last ones.
+    pub nonmembers: u16,
+    /// What the durations of timers mean.
+    pub durations: Durations,
+    /// The bound on the delay of a message in a timely network, in ticks.
+    pub delay_ticks: u64,
+    /// How many states a distinct local step counts for, against the limit on states.
+    pub step_cost: u64,
+    /// The number of steps at which the search stops as at that limit.
+    pub depth_max: Option<u32>,
+    /// Whether equal neighbours on a FIFO link with duplicates are one message. That keeps safety.
+    pub merges_repeats: bool,
+}
+
+/// What the durations of timers mean in a search.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Durations {
+    /// Any running timer can fire.
+    Ignored,
+    /// No timer fires before a shorter one that its process has set no later.
+    Ordered,
+    /// That, and the network is timely: after GST if there is one, and otherwise always. Such a
+    /// search follows no common coin, and needs crashes as steps.
+    Exact,
 }
 
 /// The largest number of processes for which the bound on relative timer speeds is tracked.
@@ -89,7 +113,12 @@ impl SearchScope {
     /// Returns true if a crash is indistinguishable from taking no more steps: no process restarts,
     /// and a crashed process's messages need not arrive.
     pub fn crash_is_silence(&self) -> bool {
-        self.restarts == 0 && self.links != Links::Strong
+        self.restarts == 0 && self.links != Links::Strong && self.durations != Durations::Exact
+    }
+
+    /// Returns true if a link that loses a message also loses all later ones.
+    pub(crate) fn loses_suffixes(&self) -> bool {
+        self.fifo && self.links != Links::Lossy && self.restarts == 0 && self.losses.is_none()
     }
 
     /// Returns search settings with the given links, unordered delivery, and no process faults,
@@ -119,6 +148,12 @@ impl SearchScope {
             timer_ratio: None,
             timers_await_delivery: false,
             mutation: Mutation::None,
+            nonmembers: 0,
+            durations: Durations::Ignored,
+            delay_ticks: 0,
+            step_cost: 0,
+            depth_max: None,
+            merges_repeats: false,
         }
     }
 }

@@ -91,6 +91,19 @@ impl SuccessorGenerator<'_> {
         self.tables.message_hash(message)
     }
 
+    /// Returns true if a FIFO link ends with this message after the edits from `start` on.
+    #[cold]
+    fn is_last_on_link(&self, state: &EncodedGlobalState<'_>, start: usize, message: u32) -> bool {
+        let edits = &self.edits[start..];
+        let kept = (0..).zip(state.messages()).filter(|(at, _)| !edits.contains(&(at | REMOVAL)));
+        let all = kept.map(|(_, it)| it).chain(edits.iter().filter(|it| **it & REMOVAL == 0));
+        let link = self.tables.known_event(message);
+        all.fold(
+            None,
+            |last, it| if self.tables.known_event(*it) == link { Some(it) } else { last },
+        ) == Some(&message)
+    }
+
     /// Adds the messages of a transition, and returns their hash on unordered links.
     #[inline(always)]
     fn send(
@@ -174,6 +187,9 @@ impl SuccessorGenerator<'_> {
         for event in &self.tables.effects[effects].sends {
             let to = self.tables.known_event(*event).to;
             let Some(message) = reach.in_flight(*event, to) else { continue };
+            if self.scope.merges_repeats && self.is_last_on_link(state, start, message) {
+                continue;
+            }
             let mut position = self.queue_lengths[link(process, to)] as usize;
             position -= if to == process { consumed_own } else { 0 };
             if reached >> to & 1 == 1 {

@@ -428,6 +428,7 @@ impl SuccessorGenerator<'_> {
         let (local_state, timers_left) = (all.node.local_state, self.timers_left());
         let info = self.tables.state_info(local_state);
         events.extend(info.request.map(|event| own(StepKind::Request, event)));
+        events.extend(info.actions.iter().map(|action| own(StepKind::Request, action.id)));
         let timers = info.timers.iter().filter(|_| timers_left);
         events.extend(timers.map(|event| own(StepKind::Timer, *event)));
         for k in 0..info.faults.len() {

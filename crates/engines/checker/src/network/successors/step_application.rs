@@ -13,6 +13,7 @@ use crate::network::model::fingerprint::{Fingerprint, StateComponent, component_
 use crate::network::model::step::{Step, StepKind};
 use crate::network::model::transition::RunStatus;
 use crate::network::model::transition_table::TransitionEffects;
+use crate::network::question::scope::Durations;
 
 /// Returns the change in a fingerprint if one component of the state changes from `old` to `new`.
 #[inline]
@@ -96,7 +97,9 @@ impl SuccessorGenerator<'_> {
         // After GST, even a timeout without other effects updates the overtaking counters.
         let is_timed = step.kind == StepKind::Timer || !effects.details.timers_set.is_empty();
         // A coin toss changes the state, because its result is then fixed.
-        if self.base.counts_overtakes && is_timed || !effects.tosses.is_empty() {
+        if (self.base.counts_overtakes || self.base.is_timely) && is_timed
+            || !effects.tosses.is_empty()
+        {
             return false;
         }
         // A lie cannot be repeated forever if the number of lies is bounded.
@@ -126,7 +129,10 @@ impl SuccessorGenerator<'_> {
     ) -> Option<([u32; HEADER_WORDS], Fingerprint)> {
         let [observations, old_coins, old_low, old_high] = self.base.header;
         let tosses = &self.tables.effects(at).tosses;
-        if tosses.iter().any(|(toss, _)| *toss >= TOSSES_MAX) {
+        if tosses
+            .iter()
+            .any(|(toss, _)| *toss >= TOSSES_MAX || self.scope.durations == Durations::Exact)
+        {
             self.base.cut_off.tosses = true;
             return None;
         }

@@ -25,7 +25,8 @@ impl SuccessorGenerator<'_> {
             let has_request = self.requests(state, at, sink);
             pending.requests |= has_request && masks.loss_flag(at as u16) == 0;
         }
-        let may = !(usage.after_gst && (pending.messages || pending.requests));
+        let may =
+            self.base.is_timely || !(usage.after_gst && (pending.messages || pending.requests));
         for at in members(masks.up & masks.has_timers) {
             self.timers(state, at, sink, may);
         }
@@ -75,7 +76,9 @@ impl SuccessorGenerator<'_> {
                 if !self.may_skip(&messages[first..index]) {
                     continue;
                 }
-            } else if index > 0 && messages[index - 1] == message {
+            } else if index > 0 && messages[index - 1] == message
+                || self.has_older_copy(messages, message)
+            {
                 continue;
             } else {
                 first = index;
@@ -129,11 +132,20 @@ impl SuccessorGenerator<'_> {
         }
     }
 
+    /// True if a timely network has a copy of the message that may be lost. That one goes first.
+    #[inline]
+    fn has_older_copy(&self, messages: &[u32], message: u32) -> bool {
+        self.base.is_timely
+            && !self.scope.fifo
+            && message & LOSABLE == 0
+            && messages.contains(&(message | LOSABLE))
+    }
+
     /// True if a FIFO link can lose these messages, and deliver the next one.
     fn may_skip(&self, messages: &[u32]) -> bool {
         let has_gaps =
             self.base.links.lossy || self.scope.restarts > 0 || self.scope.losses.is_some();
-        has_gaps && messages.iter().all(|event| event & LOSABLE != 0)
+        has_gaps && !self.base.is_timely && messages.iter().all(|event| event & LOSABLE != 0)
     }
 
     /// Returns true if selective receive postpones a message because it would have no effect now.
@@ -175,14 +187,19 @@ impl SuccessorGenerator<'_> {
         }
     }
 
-    /// Emits the successors in which a process handles its next client request. Returns true if it
-    /// has one.
+    /// Emits the successors in which a process takes an action or handles its next client request.
+    /// Returns true if it has a request.
     pub(crate) fn requests(
         &mut self,
         state: EncodedGlobalState<'_>,
         at: usize,
         sink: &mut impl SuccessorSink,
     ) -> bool {
+        let info = self.tables.state_info(state.local_states()[at]);
+        for k in 0..if info.request_first { 0 } else { info.actions.len() } {
+            let event = self.tables.state_info(state.local_states()[at]).actions[k].id;
+            self.apply_event(state, at as u16, StepKind::Request, event, sink);
+        }
         let Some(event) = self.tables.state_info(state.local_states()[at]).request else {
             return false;
         };

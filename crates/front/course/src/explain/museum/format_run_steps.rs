@@ -89,7 +89,7 @@ fn clause(event: &Event, all: &[Event]) -> Option<String> {
         EventKind::Missed { from, sent } => format!("misses {} from p{from}", message(*sent)),
         EventKind::Unsent { to, message, cause } => format!("{cause}: {message} not to p{to}"),
         EventKind::Lost { from, sent, .. } => format!("loses {} from p{from}", message(*sent)),
-        EventKind::Timer { timer } => format!("timer {}", timer.trim_start_matches("timer ")),
+        EventKind::Timer { timer, .. } => format!("timer {}", timer.trim_start_matches("timer ")),
         EventKind::Store { records } => format!("stores {}", records.join(", ")),
         EventKind::Crash { .. } => "crashes".into(),
         EventKind::Restart { .. } => "restarts".into(),

@@ -237,7 +237,7 @@ impl<'a> TimedLayout<'a> {
                 EventKind::Output { value } => ("output", short_label(value), LabelSide::On),
                 EventKind::Input { value } => ("given", short_label(value), side),
                 EventKind::Request { request, .. } => ("given", short_label(request), side),
-                EventKind::Timer { timer } => {
+                EventKind::Timer { timer, .. } => {
                     ("note", short_label(timer.trim_start_matches("timer ")), side)
                 }
                 EventKind::Restart { records } => {

@@ -1,0 +1,99 @@
+//! Adds the properties that a question names, and that its protocol does not declare.
+
+use std::sync::Arc;
+
+use quorate_kernel::any::{AnyData, AnyRounds, Modality, NO_DEADLOCK, StateProperty};
+use quorate_kernel::{Annotations, Fields, Value, engine};
+
+use super::condition::{Condition, NEVER};
+use super::waiting::{ALL_SERVED, QuietRun, Waiting};
+use crate::error::{Result, refuse};
+use crate::experiment::Experiment;
+
+impl Experiment {
+    pub(super) fn add_named_properties(&mut self) -> Result<()> {
+        for name in self.question.subject.require.clone() {
+            let property = match &*name {
+                _ if self.has_requirement(&name) => continue,
+                NO_DEADLOCK => self.waiting(NO_DEADLOCK)?,
+                ALL_SERVED => self.waiting(ALL_SERVED)?,
+                _ if name.starts_with(NEVER) => {
+                    let condition = self.condition(&name)?;
+                    StateProperty::of_facts(condition.name, Modality::Never, condition)
+                }
+                _ => continue,
+            };
+            Arc::make_mut(&mut self.entry).require_property(property);
+        }
+        Ok(())
+    }
+
+    /// Returns the experiment with predicates that see no crashed process. Their author may not
+    /// have thought of one.
+    pub(crate) fn while_all_are_up(&self) -> Result<Self> {
+        let mut new = self.clone();
+        Arc::make_mut(&mut new.declared)
+            .properties
+            .iter_mut()
+            .for_each(|it| it.needs_all_up = true);
+        new.with(self.question.clone())
+    }
+
+    pub(crate) fn has_requirement(&self, name: &str) -> bool {
+        self.invariants.iter().any(|it| it.name == name)
+            || self.descriptor.requirements.iter().any(|it| it.name == name)
+    }
+
+    /// Returns the names of the requirements that negate what the protocol says can happen.
+    pub fn reachability(&self) -> impl Iterator<Item = &'static str> {
+        self.declared
+            .properties
+            .iter()
+            .filter(|it| it.modality == Modality::Never)
+            .map(|it| it.name)
+    }
+
+    fn condition(&mut self, name: &str) -> Result<Arc<Condition>> {
+        if let Some(known) = self.conditions.iter().find(|it| it.name == name) {
+            return Ok(Arc::clone(known));
+        }
+        let new = Arc::new(Condition::read(name, self, &self.field_names()?)?);
+        self.conditions.push(Arc::clone(&new));
+        Ok(new)
+    }
+
+    /// Returns the fields that the processes have at their start.
+    fn field_names(&self) -> Result<Vec<&'static str>> {
+        let (setup, mut names) = (self.setup(), Vec::new());
+        if let Some(configure) = &self.code.in_rounds {
+            let config = self.set_up(|| configure(&setup))?.config().with(self.instrumentation());
+            let (key, notes) = (engine::signing_key(self.distinguished), Annotations::new(false));
+            let view = engine::view(&key, self.group, &config, 1, &notes);
+            engine::start::<AnyRounds>(Some(AnyData::new(Value(0))), &view)
+                .fields(&mut |name, _| names.push(name));
+        } else {
+            let run = QuietRun::new(self, &*self.set_up(|| (self.code.configure)(&setup))?);
+            names.extend(self.everyone().processes().flat_map(|who| run.fields(who).into_keys()));
+        }
+        names.sort_unstable();
+        names.dedup();
+        Ok(names)
+    }
+
+    fn waiting(&self, name: &'static str) -> Result<StateProperty> {
+        let (protocol, allows_some) =
+            (self.set_up(|| (self.code.configure)(&self.setup()))?, name == NO_DEADLOCK);
+        let may_tell = self.descriptor.has_own_problem && !self.descriptor.in_rounds;
+        let Some(waiting) = may_tell.then(|| Waiting::new(self, &*protocol, allows_some)).flatten()
+        else {
+            refuse!("require" => "{} does not say in which states a run may end: give it is_final, \
+                or require termination if its problem has that", self.descriptor.name);
+        };
+        let mut property = StateProperty::of_facts(name, Modality::Final, Arc::new(waiting));
+        property.text = match allows_some {
+            true => "no run ends while all that make requests wait (is_final can allow that)",
+            false => "no run ends while a request waits",
+        };
+        Ok(property)
+    }
+}

@@ -1,0 +1,176 @@
+//! Finds out how a process shows that it waits, if its protocol declares no final states.
+//!
+//! Each process makes a request in a run in which no other does. The fields that the request sets,
+//! and that are empty again when that run is over, mark a request that is not served.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::convert::Infallible;
+
+use quorate_catalogue::ConfiguredProtocol;
+use quorate_kernel::any::{AnyConfig, AnyData, AnyMessage, AnyProtocol, AnyStable, Facts, Truth};
+use quorate_kernel::engine::{self, HandlerEvent};
+use quorate_kernel::{
+    Annotations, Effects, Fields, FirstChoice, Process, Protocol, TimerCommand, debug_with_markers,
+};
+
+use crate::experiment::Experiment;
+
+/// The name of the requirement that no run ends with a request that is not served.
+pub(crate) const ALL_SERVED: &str = "all-served";
+
+/// The steps after which a run counts as endless.
+const STEPS_MAX: usize = 500;
+
+/// A run without faults, in which messages arrive in order and before any timer fires.
+#[derive(Clone)]
+pub(super) struct QuietRun<'e> {
+    experiment: &'e Experiment,
+    config: AnyConfig,
+    processes: Vec<(Option<AnyProtocol>, AnyStable)>,
+    messages: VecDeque<(Process, Process, AnyMessage)>,
+    /// The running timers and the enabled actions, with their durations.
+    timers: BTreeMap<(Process, AnyData), u64>,
+}
+
+impl<'e> QuietRun<'e> {
+    /// Boots all processes.
+    pub(super) fn new(experiment: &'e Experiment, protocol: &dyn ConfiguredProtocol) -> Self {
+        let (config, all) =
+            (protocol.config().with(experiment.instrumentation()), experiment.everyone());
+        let processes = vec![(None, AnyProtocol::initial_stable(&config)); all.size()];
+        let mut run =
+            Self { experiment, config, processes, messages: [].into(), timers: [].into() };
+        all.processes().for_each(|who| run.step(who, HandlerEvent::Boot));
+        run
+    }
+
+    pub(super) fn fields(&self, who: Process) -> BTreeMap<&'static str, String> {
+        let ((state, stable), mut all) = (&self.processes[who.index()], BTreeMap::new());
+        stable.fields(&mut |name, it| _ = all.insert(name, debug_with_markers(it)));
+        if let Some(state) = state {
+            state.fields(&mut |name, it| _ = all.insert(name, debug_with_markers(it)));
+        }
+        all
+    }
+
+    fn step(&mut self, who: Process, event: HandlerEvent<AnyProtocol>) {
+        let Some((state, stable)) = self.processes.get_mut(who.index()) else { return };
+        if let HandlerEvent::Timer(timer) = &event {
+            self.timers.remove(&(who, timer.clone()));
+        }
+        let notes = Annotations::new(false).with_mutation(self.experiment.mutation());
+        let (place, mut effects) =
+            ((who, self.experiment.everyone(), &self.config), Effects::default());
+        engine::step(place, state, event, stable, &mut effects, &mut FirstChoice, &notes);
+        let Ok(mut released) = effects.store(|_| Ok::<(), Infallible>(()));
+        self.messages.extend(released.sends().map(|(to, message)| (who, to, message)));
+        for command in released.timers() {
+            match command {
+                TimerCommand::Set(timer, ticks) => self.timers.insert((who, timer), ticks),
+                TimerCommand::Cancel(timer) => self.timers.remove(&(who, timer)),
+            };
+        }
+    }
+
+    /// Takes the next step that is none of the `requests`. Returns false if there is none.
+    fn advance(&mut self, requests: &[(Process, AnyData)]) -> bool {
+        let timer = self.timers.iter().filter(|it| !requests.contains(it.0)).min_by_key(|it| it.1);
+        match (self.messages.pop_front(), timer.map(|it| it.0.clone())) {
+            (Some((from, to, message)), _) => self.step(to, HandlerEvent::Message(from, message)),
+            (None, Some((who, timer))) => self.step(who, HandlerEvent::Timer(timer)),
+            (None, None) => return false,
+        }
+        true
+    }
+
+    /// Makes one request, and returns the fields that mark it.
+    fn marks(
+        mut self,
+        who: Process,
+        request: HandlerEvent<AnyProtocol>,
+        requests: &[(Process, AnyData)],
+    ) -> Vec<Mark> {
+        let idle = self.fields(who);
+        self.step(who, request);
+        let mut states = vec![self.fields(who)];
+        while self.advance(requests) {
+            states.push(self.fields(who));
+            if states.len() > STEPS_MAX {
+                return Vec::new();
+            }
+        }
+        let mark = |(field, idle): (&'static str, String)| {
+            let held: Vec<&String> = states.iter().filter_map(|it| it.get(field)).collect();
+            let is_empty = ["0", "{}", "[]", "()"].contains(&&*idle)
+                || is_word(&idle) && !idle.eq_ignore_ascii_case("true");
+            (is_empty && **held.first()? != idle && **held.last()? == idle).then(|| Mark {
+                field,
+                idle,
+                held: held.into_iter().cloned().collect(),
+            })
+        };
+        idle.into_iter().filter_map(mark).collect()
+    }
+}
+
+fn is_word(text: &str) -> bool {
+    text.chars().all(|it| it.is_alphabetic() || it == '_' || it == '-')
+}
+
+/// A field that shows a request until it is served.
+struct Mark {
+    field: &'static str,
+    idle: String,
+    /// What it held meanwhile. Another word, such as "refused", may be an end too.
+    held: BTreeSet<String>,
+}
+
+/// The predicate that not all processes wait, or that none does.
+pub(super) struct Waiting {
+    marks: BTreeMap<Process, Vec<Mark>>,
+    allows_some: bool,
+}
+
+impl Waiting {
+    /// Returns `None` if no process shows its requests.
+    pub(super) fn new(
+        experiment: &Experiment,
+        protocol: &dyn ConfiguredProtocol,
+        allows_some: bool,
+    ) -> Option<Self> {
+        let run = QuietRun::new(experiment, protocol);
+        let actions = Vec::from_iter(
+            run.timers.keys().filter(|it| AnyProtocol::as_action(&it.1).is_some()).cloned(),
+        );
+        let inputs = protocol.requests(&experiment.setup(), &experiment.run_inputs());
+        let inputs = inputs.into_iter().map(|it| (it.process, HandlerEvent::Input(it.input)));
+        let mut marks = BTreeMap::new();
+        for (who, request) in
+            inputs.chain(actions.iter().map(|it| (it.0, HandlerEvent::Timer(it.1.clone()))))
+        {
+            marks.entry(who).or_insert_with(|| run.clone().marks(who, request, &actions));
+        }
+        marks.retain(|_, marks| !marks.is_empty());
+        (!marks.is_empty()).then_some(Self { marks, allows_some })
+    }
+}
+
+impl Facts for Waiting {
+    fn of(&self, who: Process, _: u64, field: &dyn Fn(&str) -> Option<String>) -> u64 {
+        let is_set = |mark: &Mark| {
+            field(mark.field)
+                .is_some_and(|it| it != mark.idle && (!is_word(&it) || mark.held.contains(&it)))
+        };
+        self.marks.get(&who).is_some_and(|marks| marks.iter().all(is_set)).into()
+    }
+
+    fn truth(&self, memories: &[u64]) -> Truth {
+        let waiting = || self.marks.iter().filter(|(who, _)| memories[who.index()] == 1);
+        let names = Vec::from_iter(waiting().map(|(who, _)| who.to_string()));
+        let fields = BTreeSet::from_iter(waiting().flat_map(|it| it.1).map(|mark| mark.field));
+        // A process that is the only one to make requests waits for no other request.
+        let holds = names.len() < if self.allows_some { self.marks.len().max(2) } else { 1 };
+        let (fields, names) = (Vec::from_iter(fields).join(" and "), names.join(" and "));
+        Truth::of(holds, &format!("{fields} stays set at {names}; a request alone clears it"))
+    }
+}

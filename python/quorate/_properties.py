@@ -1,0 +1,258 @@
+"""The predicates of a class: invariants, liveness, final states, and what must be reachable."""
+
+from __future__ import annotations
+
+import difflib
+import functools
+import inspect
+import re
+import sys
+import traceback
+import types
+from collections.abc import Callable
+from typing import Any
+
+from . import _core
+from ._api import Step
+from ._declaration import Declaration, head, listed_names, refuse_coroutine
+from ._driver import Driver
+from ._errors import ProtocolError
+from ._inspection import returns_value
+from ._roles import RoleClass
+
+_METHOD = re.compile(r"(invariant|leads_to|eventually_always|reachable)s?(?:_(\w+))?|is_final")
+
+#: The words that betray a predicate with a wrong name, and the kind that is meant.
+_NEAR = {
+    **dict.fromkeys(["eventually", "stabilises"], "eventually_always"),
+    **dict.fromkeys(["invariant", "inv", "safety", "always"], "invariant"),
+    **dict.fromkeys(["leads", "leadsto", "liveness"], "leads_to"),
+    **dict.fromkeys(["reachable", "reach"], "reachable"),
+    **dict.fromkeys(["final", "isfinal"], "is_final"),
+}
+
+#: The most messages in flight that a predicate gets, for each process.
+MESSAGES_MAX = 500
+
+#: Whether a predicate holds, and why not. It is `None` if neither part of a leads-to holds.
+Truth = tuple[bool | None, str]
+
+#: Maps n, f and the settings to their driver.
+Drivers = Callable[[int, int, list[tuple[str, str]]], Driver]
+
+
+def read_properties(subject: Declaration, drivers: Drivers, given: type | None) -> list[Property]:
+    """Returns the properties of all classes. In grading, only those of `given` count."""
+    holders = {it: it.cls for it in (subject.members, *subject.roles)}
+    methods: dict[str, dict[RoleClass, Any]] = {}
+    for role, cls in ({subject.members: given} if subject.is_graded else holders).items():
+        for name in dir(cls) if cls else ():
+            function = getattr(cls, name, None)
+            is_used = name in subject.inspection.attributes
+            is_property = isinstance(function, property | functools.cached_property)
+            if is_property and _METHOD.fullmatch(name) and not is_used:
+                raise ProtocolError(f"{name} would not be checked. Write it without @property.")
+            if not callable(function) or name.startswith("__"):
+                continue
+            if is_used and not name.startswith("invariant") and _is_helper(function, subject):
+                continue
+            if _METHOD.fullmatch(name):
+                methods.setdefault(name, {})[role] = function
+            elif not is_used and name not in dict(role.actions) and not subject.is_graded:
+                _refuse_near_miss(name, function, role)
+    properties = [Property(subject, drivers, *it) for it in methods.items()]
+    for one in properties:
+        if [it.name for it in properties].count(one.name) > 1:
+            raise ProtocolError(f"Two properties are called {one.name}. Rename one.", one.place)
+    return properties
+
+
+def _known_names(subject: Declaration) -> list[str]:
+    return ["processes", "messages", "outputs", *subject.constants]
+
+
+def _is_helper(function: Any, subject: Declaration) -> bool:
+    """Returns true for a method with arguments of its own, such as `is_final(self, block)`."""
+    names = list(inspect.signature(function).parameters) if inspect.isfunction(function) else []
+    return names[:1] == ["self"] and not {*names[1:]} <= {*_known_names(subject)}
+
+
+def _refuse_near_miss(name: str, function: Any, role: RoleClass) -> None:
+    """Refuses a method that nothing calls, and that seems meant as a predicate or handler."""
+    if not inspect.isroutine(function) or not hasattr(function, "__code__"):
+        return
+    if not role.has_inputs and difflib.get_close_matches(name, ["on_input"], cutoff=0.8):
+        raise ProtocolError(f"{name} is never called. Did you mean on_input?", head(function))
+    words = [it.lower() for it in re.findall(r"[A-Z]?[a-z0-9]+|[A-Z]+", name)]
+    near = {it: _NEAR[to] for it in words for to in difflib.get_close_matches(it, _NEAR, 1, 0.85)}
+    if words[:1] != ["on"] and (near or "processes" in inspect.signature(function).parameters):
+        kind = next(iter(near.values()), "invariant")
+        rest = [it for it in words if it not in {*near, "to"} and kind != "is_final"]
+        message = f"{name} is never called, so nothing is required by it."
+        raise ProtocolError(f"{message} Did you mean {'_'.join([kind, *rest])}?", head(function))
+
+
+def _names_in(functions: list[Any], subject: Declaration) -> set[str]:
+    """Returns the names in some functions, and in those that they seem to call."""
+    names: set[str] = set()
+    while functions:
+        function = inspect.unwrap(functions.pop())
+        codes = [getattr(getattr(function, "fget", function), "__code__", None)]
+        for code in codes:
+            if isinstance(code, types.CodeType) and subject.inspection.is_own(code.co_filename):
+                codes.extend(code.co_consts)
+                for name in {*code.co_names} - names:
+                    names.add(name)
+                    functions.append(getattr(function, "__globals__", {}).get(name))
+                    functions += [getattr(it, name, None) for it in subject.classes]
+    return {name for name in names if not name.startswith("__")}
+
+
+class Property:
+    """The methods with one name, such as `invariant_mutex`. `properties.rs` reads it."""
+
+    def __init__(
+        self, subject: Declaration, drivers: Drivers, method: str, functions: dict[RoleClass, Any]
+    ) -> None:
+        self._subject, self._drivers = subject, drivers
+        self._method, self._functions = method, functions
+        first, matched = next(iter(functions.values())), _METHOD.fullmatch(method)
+        assert matched
+        self.kind, self.place = matched[1] or method, head(first)
+        name = (matched[2] or method).replace("_", "-")
+        self.name = {"is_final": "no-deadlock", "reachable": f"never {name}"}.get(self.kind, name)
+        text = " ".join((first.__doc__ or "").partition("\n\n")[0].split()).rstrip(".")
+        self.text = text if text and self.kind not in ("is_final", "reachable") else None
+        self._parameters = {it: self._read_parameters(it) for it in functions.values()}
+        self._returning = {it for it in functions.values() if returns_value(it)}
+        seen = {name for names in self._parameters.values() for name in names}
+        self.is_of_each = all("self" in names for names in self._parameters.values())
+        self.sees_messages, self.sees_outputs = "messages" in seen, "outputs" in seen
+        self.sees_others = any(it.name in seen for it in (subject.members, *subject.roles))
+        self._watch = listed_names(not subject.is_graded and subject.cls.watch or ())
+        is_on_disk = bool(self._watch) and {*self._watch} <= {*subject.durable_names}
+        self.sees_disks = is_on_disk and not self.is_of_each
+        #: The attributes that it is given, or `None` for all. They grow if it reads another.
+        self.reads: list[str] | None = self._watch or sorted(
+            _names_in([*self._parameters], subject)
+        )
+        self._missed: set[str] = set()
+        self._views = {cls: self._view_class(cls) for cls in subject.classes}
+        self._check()
+
+    def _read_parameters(self, function: Any) -> list[str]:
+        refuse_coroutine(function, head(function))
+        known = _known_names(self._subject)
+        names = list(inspect.signature(function).parameters)
+        if self.kind == "invariant" and names[:1] != ["self"] and not self._subject.constants:
+            # An invariant may call its first two parameters as it likes.
+            for at, name in enumerate(names[:2]):
+                is_known = difflib.get_close_matches(name, ["outputs"]) or name in known
+                names[at] = name if is_known else known[at]
+        if not names or not {*names[names[0] == "self" :]} <= {*known}:
+            message = f"{self._method} takes self, or any of these by name: {', '.join(known)}."
+            raise ProtocolError(f"{message} Rename it if it is no predicate.", head(function))
+        return names
+
+    def _check(self) -> None:
+        subject = self._subject
+        if sys.flags.optimize:
+            raise ProtocolError("python -O skips assert, so no invariant could fail. Leave it out.")
+        if len(self._parameters) > 1 and not self.is_of_each:
+            message = f"Several classes define {self._method}. Give each self, or rename one."
+            raise ProtocolError(message, self.place)
+        if subject.in_rounds and self.sees_messages:
+            message = "Between two rounds no message is in flight. Leave out messages."
+            raise ProtocolError(message, self.place)
+        if subject.in_rounds and self.kind == "is_final":
+            message = "Rounds cannot deadlock. For the last state, write eventually_always."
+            raise ProtocolError(message, self.place)
+        for name in self._watch:
+            if name not in subject.inspection.attributes and name not in subject.durable_names:
+                owner = subject.cls.__name__
+                raise ProtocolError(f"{owner}.watch names {name!r}, which is no attribute.")
+
+    def _view_class(self, cls: type) -> type:
+        """Returns a subclass that notes each attribute that is read and was not given."""
+        methods = {it for it in dir(cls) if hasattr(inspect.getattr_static(cls, it), "__get__")}
+        methods -= {"__dict__", "__reduce_ex__", "__getstate__"}
+
+        def get(process: Any, name: str) -> Any:
+            if self.reads is not None and name not in self.reads and name not in methods:
+                self._missed.add(name)
+            return object.__getattribute__(process, name)
+
+        return type(cls.__name__, (cls,), {"__getattribute__": get})
+
+    def widen(self) -> bool:
+        """Gives it the attributes that it has missed. Returns true if there were any."""
+        missed, self._missed = self._missed, set()
+        if missed and self.reads is not None:
+            reads_all = any(name.startswith("__") for name in missed)
+            self.reads = None if reads_all else [*self.reads, *missed]
+        return bool(missed)
+
+    def evaluate(self, n: int, f: int, settings: Any, who: int | None, view: _core.Frozen) -> Truth:
+        """Evaluates the predicate in a global state, for one process or for all."""
+        judge = functools.partial(self._truth, self._drivers(n, f, settings), who)
+        try:
+            truth = self._subject.orders.call(judge, view, self.place, key=lambda it: it[0])
+        finally:
+            if self._missed and self._watch:
+                message = f"{self._method} reads {min(self._missed)}."
+                raise ProtocolError(f"{message} Add it to watch, or remove watch.", self.place)
+            if self._missed:
+                raise _core.OrderObserved
+        self._subject.inspection.check_shared(self._method)
+        return truth
+
+    def _truth(self, driver: Driver, who: int | None, view: Any) -> Truth:
+        states, messages, outputs = view
+        if len(messages) > MESSAGES_MAX * len(states) and not self._subject.is_graded:
+            message = f"{self._method} gets {len(messages):,} messages, which seem to multiply."
+            raise ProtocolError(f"{message} Bound them, or leave out messages.", self.place)
+        given = {**driver.settings, "messages": list(messages), "outputs": list(outputs)}
+        given |= {role.name: [] for role in driver.roles}
+        steps = []
+        for me, (role, attributes) in enumerate(zip(driver.roles, states, strict=True)):
+            if attributes is not None:
+                steps.append(Step(driver, self._method, me, ()))
+                process = driver.process(attributes, steps[-1], self._views[role.cls])
+                given[role.name].append(process)
+                given |= {"self": process} if me == who else {}
+        if who is not None and ("self" not in given or driver.roles[who] not in self._functions):
+            return True, ""
+        function = self._functions[
+            next(iter(self._functions)) if who is None else driver.roles[who]
+        ]
+        with self._subject.refusing_exceptions(self._method):
+            truth = self._call(function, [given[name] for name in self._parameters[function]])
+        if any(step.effects or step.draws for step in steps):
+            raise ProtocolError(f"{self._method} may only read, not send or choose.", self.place)
+        return truth
+
+    def _call(self, function: Any, arguments: list[Any]) -> Truth:
+        may_assert = self.kind not in ("leads_to", "reachable")
+        try:
+            result = function(*arguments)
+        except AssertionError as error:
+            if not may_assert:
+                raise
+            line = traceback.extract_tb(error.__traceback__)[-1]
+            first = str(error).partition("\n")[0]
+            source = re.sub(r"^def .*?\): ", "", line.line or "")
+            return False, first or source or f"the assertion in line {line.lineno} fails"
+        match self.kind, result:
+            case "leads_to", (bool(trigger), bool(response)):
+                return response if trigger or response else None, ""
+            case "leads_to", _:
+                advice = "Return two bools: whenever the first is true, the second must follow."
+            case kind, bool():
+                return result != (kind == "reachable"), f"{self._method} returned {result}"
+            case _, None if may_assert and function not in self._returning:
+                return True, ""
+            case _:
+                advice = (
+                    f"{'Use assert, or always' if may_assert else 'Always'} return True or False."
+                )
+        raise ProtocolError(f"{self._method} returned {result!r}. {advice}", head(function))

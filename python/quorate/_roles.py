@@ -1,0 +1,156 @@
+"""What a class can declare beside its handlers: actions, roles and parameters."""
+
+from __future__ import annotations
+
+import dis
+import inspect
+import re
+from collections.abc import Callable
+from typing import Any, NoReturn, TypeVar
+
+from ._api import Protocol
+from ._errors import ProtocolError, QuestionError, caller
+
+T = TypeVar("T")
+
+#: The most processes in one role, and the most values of one parameter.
+COUNT_MAX, VALUES_MAX = 16, 1000
+
+
+def action(method: Callable[..., Any] | None = None, *, fair: bool = False) -> Any:
+    """Marks a method of a `Protocol` as a step that a process may take by itself, at any time.
+
+    It is enabled in the states in which it would change, send or output something. If it is `fair`
+    and stays enabled, it is taken in the end. Otherwise it may never be taken.
+    """
+
+    def mark(method: Any) -> Any:
+        if not inspect.isfunction(method) or not isinstance(fair, bool):
+            raise ProtocolError("Write @q.action or @q.action(fair=True) above a method.", caller())
+        vars(method)["_quorate_is_fair"] = fair
+        return method
+
+    return mark if method is None else mark(method)
+
+
+class Constant:
+    """A class attribute whose value is given by the question."""
+
+    def __get__(self, process: Any, owner: type) -> Any:
+        if process is None:
+            return self
+        return process._quorate.read_size("a parameter").constants[id(self)]
+
+    def __set__(self, process: Any, value: Any) -> None:
+        process._quorate.refuse("A parameter or a role cannot be changed. Take another name.")
+
+    def _refuse(self, *_: Any) -> NoReturn:
+        raise ProtocolError("Read a parameter or a role from a process: self.NAME.", caller())
+
+    __bool__ = __eq__ = _refuse
+    __hash__ = object.__hash__
+
+
+class Role(Constant):
+    def __init__(self, cls: type[Protocol], count: int) -> None:
+        self.cls, self.count = cls, count
+
+
+def role(cls: type[Protocol], count: int = 1) -> Any:
+    """Declares `count` processes of another class, which count towards neither n nor f.
+
+    They never fail, and `broadcast` does not reach them. In all classes of the protocol, the
+    attribute is the tuple of their names. These follow the names of the n processes.
+    """
+    is_class = isinstance(cls, type) and issubclass(cls, Protocol)
+    if not is_class or type(count) is not int or not 1 <= count <= COUNT_MAX:
+        message = f"A role has a subclass of q.Protocol, and 1 to {COUNT_MAX} processes."
+        raise ProtocolError(f"{message} Write q.role(Client, 2).", caller())
+    return Role(cls, count)
+
+
+class Parameter(Constant):
+    def __init__(self, values: dict[str, Any]) -> None:
+        self.values = values
+
+    def read(self, name: str, text: str | None) -> Any:
+        """Returns the value that `--set` names, or the default."""
+        if text is None or text in self.values:
+            return self.values[text or next(iter(self.values))]
+        for value in self.values.values():
+            if type(value) is int and re.fullmatch(r"-?[0-9]{1,18}", text):
+                return int(text)
+            if type(value) is bool and text.lower() in ("true", "false", "yes", "no", "1", "0"):
+                return text.lower() in ("true", "yes", "1")
+        raise QuestionError(f"{name} cannot be {text!r}: take {' or '.join(self.values)}")
+
+
+def parameter(*values: Any) -> Any:
+    """Declares a constant with the values for which the protocol is right: several, or a `range`.
+
+    The first is the default. A plain check tries the others too, and `--set NAME=VALUE` picks one.
+    """
+    if len(values) == 1 and isinstance(values[0], range | list | tuple):
+        values = tuple(values[0][: VALUES_MAX + 1])
+    texts = {str(it): it for it in values if type(it) in (int, bool, str, type(None))}
+    are_words = all(re.fullmatch(r"[\w-]+", text) for text in texts)
+    if not (0 < len(texts) == len(values) <= VALUES_MAX and are_words):
+        message = f"A parameter has 1 to {VALUES_MAX} different ints, bools or words."
+        raise ProtocolError(f"{message} Write q.parameter(1, 2, 3).", caller())
+    return Parameter(texts)
+
+
+def declared(cls: type, kind: type[T]) -> dict[str, T]:
+    """Returns the class attributes of one type, in the order in which they were first defined."""
+    members = {name: it for base in reversed(cls.__mro__) for name, it in vars(base).items()}
+    return {name: it for name, it in members.items() if isinstance(it, kind)}
+
+
+def takes(function: Any, count: int) -> bool:
+    try:
+        inspect.signature(function).bind(*range(count))
+    except (TypeError, ValueError):
+        return False
+    return True
+
+
+def _may_read_value(on_input: Any) -> bool:
+    code = getattr(on_input, "__code__", None)
+    if code is None or code.co_argcount < 2 or {"locals", "vars"} & {*code.co_names}:
+        return True
+    operands = (it.argval for it in dis.get_instructions(code) if "ATTR" not in it.opname)
+    return any(code.co_varnames[1] in (it if type(it) is tuple else (it,)) for it in operands)
+
+
+class RoleClass:
+    """The class of some processes. `Role` in `declaration.rs` reads it."""
+
+    def __init__(self, cls: type, name: str = "processes", count: int = 0) -> None:
+        self.cls: Any = cls
+        self.name, self.count = name, count
+        on_input = getattr(cls, "on_input", None)
+        self.has_inputs, self.takes_value = on_input is not None, takes(on_input, 2)
+        self.reads_inputs = self.takes_value and _may_read_value(on_input)
+        # A method that overrides an action is one too.
+        marks = {
+            name: vars(it)["_quorate_is_fair"]
+            for base in reversed(cls.__mro__)
+            for name, it in vars(base).items()
+            if inspect.isfunction(it) and "_quorate_is_fair" in vars(it)
+        }
+        self.actions = [it for it in marks.items() if getattr(cls, it[0]) is not None]
+
+
+def read_roles(cls: type) -> tuple[list[RoleClass], dict[str, Constant]]:
+    """Returns the roles, and all constants. The class of a role gets those of `cls`."""
+    roles, shared = [], declared(cls, Constant)
+    constants = dict(shared)
+    for name, role in declared(cls, Role).items():
+        own = declared(role.cls, Constant)
+        for key, it in own.items():
+            if constants.setdefault(key, it) is not it or key not in shared and type(it) is Role:
+                raise ProtocolError(f"Declare {key} only in {cls.__name__}. Its roles can read it.")
+        added = {key: it for key, it in shared.items() if not hasattr(role.cls, key)}
+        extended = type(role.cls.__name__, (role.cls,), {**added, "__module__": __name__})
+        roles.append(RoleClass(extended, name, role.count))
+    return roles, constants

@@ -1,0 +1,120 @@
+//! Predicates in Python. Each is evaluated once for each distinct tuple of what it reads.
+
+use std::sync::{Arc, Mutex};
+
+use pyo3::prelude::*;
+use quorate::kernel::any::{Modality, Reads, State, StateProperty, Truth};
+use quorate::kernel::{Group, Process};
+use rustc_hash::FxHashMap;
+
+use crate::codec::Frozen;
+use crate::problems::{PythonProblem, ToTree};
+use crate::session::{Session, lock};
+use crate::state::{Attributes, leak};
+use crate::tree::Tree;
+
+/// The number of remembered results of one predicate at which they are forgotten.
+const RESULTS_MAX: usize = 200_000;
+
+/// The size of the largest state whose result is remembered, in nodes.
+const SIZE_MAX: u64 = 500;
+
+/// All that a result depends on: the group, the parameters, the process and what is read.
+type Key = (Group, Vec<(String, String)>, Option<Process>, Tree);
+
+/// A `Property` of `_properties.py`.
+#[derive(FromPyObject)]
+pub(crate) struct Property {
+    name: String,
+    text: Option<String>,
+    kind: String,
+    is_of_each: bool,
+    /// The attributes that it may read; `None` for all.
+    reads: Option<Vec<String>>,
+    sees_others: bool,
+    sees_messages: bool,
+    sees_outputs: bool,
+    sees_disks: bool,
+    /// Maps a `Key` to whether the predicate holds, and why not.
+    evaluate: Py<PyAny>,
+}
+
+impl Property {
+    pub(crate) fn into_kernel<Q: PythonProblem>(
+        self,
+        session: Arc<Session>,
+        nonmembers: u16,
+    ) -> StateProperty {
+        let modality = match &*self.kind {
+            "reachable" => Modality::Never,
+            "leads_to" => Modality::LeadsTo,
+            "eventually_always" => Modality::EventuallyAlways,
+            "is_final" => Modality::Final,
+            _ => Modality::Always,
+        };
+        let reads = Reads {
+            fields: self.reads.clone(),
+            messages: self.sees_messages,
+            outputs: self.sees_outputs,
+        };
+        let (name, text, is_of_each) =
+            (leak(&self.name), self.text.as_deref().map(leak), self.is_of_each);
+        let results = Mutex::<FxHashMap<Key, Truth>>::default();
+        let truth = move |state: &State<'_, Attributes<Q>>, who| {
+            let group = Group { n: state.group().n - nonmembers, ..state.group() };
+            let key = (group, state.settings().to_vec(), who, self.view(state, group, who));
+            let known = lock(&results).get(&key).cloned();
+            known.unwrap_or_else(|| {
+                let (truth, mut results) = (self.truth(&session, &key), lock(&results));
+                if results.len() >= RESULTS_MAX {
+                    results.clear();
+                }
+                if key.3.summary().size <= SIZE_MAX {
+                    results.insert(key, truth.clone());
+                }
+                truth
+            })
+        };
+        let mut property = StateProperty::new(name, modality, reads, truth);
+        (property.text, property.is_of_each) = (text.unwrap_or(property.text), is_of_each);
+        property
+    }
+
+    fn truth(&self, session: &Session, (group, settings, who, view): &Key) -> Truth {
+        let arguments = (group.n, group.f, settings, who.map(|it| it.0), Frozen(view.clone()));
+        match session
+            .call::<(Option<bool>, String)>(|py| self.evaluate.bind(py).call1(arguments)?.extract())
+        {
+            Some((Some(holds), why)) => Truth::of(holds, &why),
+            _ => Truth::Neither,
+        }
+    }
+
+    /// Returns the attributes of each process or `None`, the messages in flight, and the outputs.
+    fn view<Q: PythonProblem>(
+        &self,
+        state: &State<'_, Attributes<Q>>,
+        members: Group,
+        who: Option<Process>,
+    ) -> Tree {
+        let is_read = |[name, _]: &&[Tree; 2]| {
+            self.reads.as_ref().is_none_or(|all| all.iter().any(|one| one == name.text()))
+        };
+        let processes = state.group().processes().map(|p| {
+            let up = state.process(p).map(|it| &it.0);
+            let disk = state.stable(p).filter(|_| p.0 < members.n).map(|it| &it.0);
+            let is_there = up.is_some() || self.sees_disks && disk.is_some();
+            let entries = up.into_iter().chain(disk).flat_map(Tree::entries);
+            match is_there && (self.sees_others || who == Some(p)) {
+                true => Tree::dict(entries.filter(is_read).cloned()),
+                false => Tree::None,
+            }
+        });
+        let messages = state.in_flight().filter(|_| self.sees_messages).map(|one| {
+            Tree::tuple([Tree::Process(one.from), Tree::Process(one.to), one.message.clone()])
+        });
+        let outputs = state.outputs::<Q>().filter(|_| self.sees_outputs);
+        let outputs = outputs.map(|(who, it)| Tree::tuple([Tree::Process(who), it.to_tree()]));
+        Tree::tuple([Tree::tuple(processes), Tree::tuple(messages), Tree::tuple(outputs)])
+    }
+}
