@@ -6,10 +6,14 @@ import dataclasses
 import difflib
 import os
 import sys
+from pathlib import Path
 from typing import Any
 
-from ._errors import FileError
+from ._api import Rounds
+from ._errors import Error, FileError
+from ._loading import load
 from ._problems import PROBLEMS, default_promises
+from ._subject import Subject
 
 if sys.version_info >= (3, 11):
     import tomllib
@@ -20,6 +24,7 @@ else:
 _KEYS: dict[str, Any] = {
     "title": "",
     "problem": "consensus",
+    "properties": "",
     "model": "",
     "faults": "crash",
     "timing": "asynchronous",
@@ -70,10 +75,16 @@ class Assignment:
     in_rounds: bool
     #: What replaces the declarations of a solution.
     overrides: dict[str, Any]
-    basics: str
+    #: The requirements of a run without faults. With `properties` they are all of them.
+    basics: str | None
     seconds: float
     megabytes: int
     tests: list[Test]
+
+    @property
+    def properties(self) -> type | None:
+        """The teacher's class that states the problem, if it is none of the catalogue."""
+        return self.overrides.get("properties")
 
     def question(self, options: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
         """Returns the declarations that replace a solution's, and all options of a question.
@@ -117,6 +128,17 @@ def _read_test(table: Any, where: str) -> Test:
     return Test(name, points, command, expect, limits[0], limits[1], is_randomised, options)
 
 
+def _read_properties(path: Path, name: str, in_rounds: bool) -> type:
+    try:
+        cls = load(str(path.parent / name), None)
+        Subject(cls, name)  # This refuses a predicate with a wrong name.
+    except Error as error:
+        raise FileError(f"{path}: properties: {error}") from None
+    if issubclass(cls, Rounds) != in_rounds:
+        raise FileError(f"{path}: {cls.__name__} in {name} is written for the other model")
+    return cls
+
+
 def read_assignment(path: str | os.PathLike[str]) -> Assignment:
     """Raises `FileError` if the file cannot be read or is no assignment."""
     try:
@@ -138,6 +160,9 @@ def read_assignment(path: str | os.PathLike[str]) -> Assignment:
         ):
             kind = {int: "a positive number", str: "a text", bool: "true or false", list: "a list"}
             raise FileError(f"{path}: {key} must be {kind[type(usual)]}")
+    has_properties = "properties" in table
+    if has_properties and "problem" in table:
+        raise FileError(f"{path}: write either problem or properties")
     table = {**_KEYS, **table}
     choices = {
         "model": ["rounds", "messages"],
@@ -152,6 +177,7 @@ def read_assignment(path: str | os.PathLike[str]) -> Assignment:
     tests = [_read_test(it, f"{path}: test {at}") for at, it in enumerate(table["test"], 1)]
     if not tests or len({test.name for test in tests}) < len(tests):
         raise FileError(f"{path} needs at least one [[test]], and a different name for each")
+    table |= {"problem": "unspecified"} if has_properties else {}
     problem, in_rounds = table["problem"], table["model"] == "rounds"
     if in_rounds and not PROBLEMS[problem].in_rounds:
         raise FileError(f'{path}: the problem {problem} needs model = "messages"')
@@ -159,7 +185,9 @@ def read_assignment(path: str | os.PathLike[str]) -> Assignment:
     overrides["promises"] = table["require"] or default_promises(
         problem, table["faults"], in_rounds
     )
+    if has_properties:
+        overrides["properties"] = _read_properties(Path(path), table["properties"], in_rounds)
     if table["megabytes"] < MEGABYTES_MIN:
         raise FileError(f"{path}: megabytes must be at least {MEGABYTES_MIN}, for Python itself")
     limits = (table["seconds"], int(table["megabytes"]))
-    return Assignment(table["title"], in_rounds, overrides, _BASICS[problem], *limits, tests)
+    return Assignment(table["title"], in_rounds, overrides, _BASICS.get(problem), *limits, tests)

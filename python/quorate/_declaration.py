@@ -108,7 +108,8 @@ class Declaration:
             self.timing = self._declared("timing", ("asynchronous", "partial", "synchronous"))
             self.links = self._declared("links", ("reliable", "strong", "lossy", "tcp"))
             self.fifo = bool(self._declared("fifo", (False, True))) or self.links == "tcp"
-        self.recovery_ms = getattr(Protocol if self.is_graded else self.cls, "recovery_ms", 1000)
+        author = self._overrides.get("properties", Protocol) if self.is_graded else self.cls
+        self.recovery_ms = getattr(author, "recovery_ms", 1000)
         if type(self.recovery_ms) is not int or not 0 < self.recovery_ms <= 86_400_000:
             raise ProtocolError(f"{self.cls.__name__}.recovery_ms must be an int, at most a day.")
         bound = self._overrides.get("bound", self.cls.bound)

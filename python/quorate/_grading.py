@@ -21,7 +21,7 @@ from typing import Any
 from ._api import Protocol, Rounds
 from ._assignment import Assignment, read_assignment
 from ._engine import ask
-from ._errors import FileError, QuestionError, UnfinishedError
+from ._errors import FileError, ProtocolError, QuestionError, UnfinishedError
 from ._subject import Subject
 
 StrPath = str | os.PathLike[str]
@@ -174,13 +174,14 @@ class _Idle(Protocol):
 def _read_and_try(path: StrPath) -> Assignment:
     """Reads an assignment, and tries it on an idle class, so that its mistakes cost no points."""
     assignment = read_assignment(path)
+    idle = assignment.properties or (_IdleInRounds if assignment.in_rounds else _Idle)
     for test in assignment.tests:
         overrides, options = assignment.question({**test.options, "budget": "1ms"})
         try:
-            subject = Subject(_IdleInRounds if assignment.in_rounds else _Idle, "it", overrides)
+            subject = Subject(idle, "it", overrides)
             with contextlib.suppress(UnfinishedError):
                 ask(test.command, subject, options)
-        except QuestionError as error:
+        except (ProtocolError, QuestionError) as error:
             raise FileError(f"{path}: test {test.name!r}: {error}") from None
     return assignment
 

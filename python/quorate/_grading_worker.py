@@ -5,16 +5,20 @@ It writes one line of JSON for each test, so that finished tests count if the pr
 
 from __future__ import annotations
 
+import inspect
 import json
 import math
 import sys
 from collections.abc import Iterable, Iterator
+from pathlib import Path
 from typing import Any
 
 from . import _engine
 from ._assignment import Assignment, Test, read_assignment
 from ._errors import Error, ProtocolError, UnfinishedError
+from ._inspection import Inspection
 from ._loading import load
+from ._roles import Role, declared
 from ._subject import Subject
 from ._values import Value
 
@@ -58,14 +62,42 @@ def _with_stuck_coins(cls: Any) -> type:
     return type(cls.__name__, (cls,), members)
 
 
+def _check_extends(cls: type, given: type) -> None:
+    """Fails unless a solution defines the abstract methods of `given`, and leaves it the rest."""
+    file = inspect.getfile(given)
+    origin = f"{given.__name__} in {Path(file).name}"
+    if not issubclass(cls, given):
+        raise Failed(f"This assignment asks for a subclass of {origin}.", None)
+    uses = Inspection(cls).attributes
+    for name, member in vars(given).items():
+        is_replaced = inspect.getattr_static(cls, name) is not member
+        if name.startswith("_"):
+            is_taken = is_replaced or any(place[0] != file for place in uses[name])
+        else:
+            is_taken = is_replaced and hasattr(member, "__get__")
+        if getattr(member, "__isabstractmethod__", False):
+            if not is_replaced:
+                wanted = f"def {name}{inspect.signature(member)}"
+                raise Failed(f"{cls.__name__} lacks a method. Write {wanted}.", None)
+        elif is_taken and not name.startswith("__"):
+            raise Failed(f"{name} belongs to {origin}. Take another name.", None)
+    if declared(cls, Role).keys() - declared(given, Role).keys():
+        raise Failed("A solution may not add processes with q.role.", None)
+
+
 class Grader:
     def __init__(self, assignment: Assignment, file: str) -> None:
         self.assignment, self.file = assignment, file
+        if given := assignment.properties:
+            # The solution imports the very class that the assignment has loaded.
+            sys.modules[Path(inspect.getfile(given)).stem] = sys.modules[given.__module__]
         try:
             self.cls = load(file, None, prefer_subclass=True)
         except ProtocolError as error:
             # An error with a context is Python's own, and no refusal.
             raise (Failed(str(error), None) if error.__context__ else error) from None
+        if given:
+            _check_extends(self.cls, given)
         subject = Subject(self.cls, file, {**assignment.overrides, "bound": "n > f"})
         if subject.in_rounds != assignment.in_rounds:
             base = "Rounds" if assignment.in_rounds else "Protocol"
@@ -107,7 +139,8 @@ class Grader:
 
     def check_limits(self, test: Test) -> None:
         n = test.options["n"]
-        usual = [[0] * n, [1] * n, [process % 2 for process in range(n)]]
+        usual: list[Any] = [[0] * n, [1] * n, [process % 2 for process in range(n)]]
+        usual = [None] if self.assignment.properties else usual
         for inputs in [test.options["inputs"]] if "inputs" in test.options else usual:
             subject, report = self.run_without_faults(test, inputs)
             rounds = subject.drivers[-1].rounds if subject.in_rounds else report["cost"]["rounds"]
@@ -150,13 +183,19 @@ def _result(error: Failed | Error) -> dict[str, Any]:
 
 def results(assignment: Assignment, solution: str) -> Iterator[dict[str, Any]]:
     """Makes the tests in this process, and yields the result of each."""
+    # A problem of one's own has no basics. Its first test takes their place.
+    passed = 1 if assignment.properties else 0
     try:
         grader = Grader(assignment, solution)
-        grader.check_basics()
+        if assignment.properties:
+            grader.check(assignment.tests[0])
+        else:
+            grader.check_basics()
     except (Failed, Error) as error:
         yield from [_result(error)] * len(assignment.tests)
         return
-    for test in assignment.tests:
+    yield from [{"passed": True}] * passed
+    for test in assignment.tests[passed:]:
         try:
             grader.check(test)
             yield {"passed": True}
