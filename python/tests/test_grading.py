@@ -16,6 +16,7 @@ from quorate._grading_worker import results
 
 IS_LONG = bool(os.environ.get("QUORATE_LONG"))
 FLOOD_SET = ASSIGNMENTS / "flood-set" / "assignment.toml"
+MUTEX = ASSIGNMENTS / "mutual-exclusion" / "assignment.toml"
 RIGHT = ASSIGNMENTS / "flood-set" / "right" / "sets.py"
 
 test_homework = q.homework_tests(FLOOD_SET, RIGHT)
@@ -139,6 +140,70 @@ def test_a_refusal_is_no_number_of_points_in_any_format(write, tmp_path):
     assert all(it["refused"] and it["points"] is None for it in [row, *row["tests"]])
     row = json.loads((tmp_path / "students" / "protocol.results.json").read_text())
     assert all("refused" in it["output"] and "score" not in it for it in [row, *row["tests"]])
+
+
+def test_a_list_made_of_a_set_is_a_right_message(write):
+    source = """
+        import quorate as q
+
+
+        class Flood(q.Rounds):
+            def rounds(self):
+                return self.f + 1
+
+            def start(self, value):
+                self.known = {value}
+
+            def send(self, round):
+                return list(self.known)
+
+            def receive(self, round, inbox):
+                before = len(self.known)
+                for values in inbox.values():
+                    self.known |= set(values)
+                if round == self.last:
+                    self.decide(min(self.known))
+    """
+    assert q.grade(FLOOD_SET, write(source)).points == 10
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "text"),
+    [
+        ("properties import", "quorate import Protocol as", "a subclass of MutualExclusion"),
+        ("def release", "def unlock", "Lock lacks a method. Write def release(self)."),
+        ("def start", "def client_asks", "client_asks belongs to MutualExclusion"),
+        ("def start", "def leads_to_entry", "leads_to_entry belongs to"),
+        ("def start", "max_requests = 0\n    def start", "max_requests belongs to"),
+        ('"""Sets the attributes."""', "self._client_requests = 9", "_client_requests belongs to"),
+        ("def start", "server = q.role(q.Protocol)\n    def start", "may not add processes"),
+        ("def start", "promises = ['mutex']\n    def start", "violated: entry"),
+    ],
+)
+def test_a_solution_must_extend_the_properties_and_leave_them_alone(old, new, text, write):
+    source = (MUTEX.parent / "skeleton.py").read_text().replace(old, new)
+    tests = list(results(read_assignment(MUTEX), str(write(f"import quorate as q\n{source}"))))
+    assert len(tests) == 5 and all(text in it["report"] and "refused" not in it for it in tests)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "text"),
+    [
+        ('"properties.py"', '"missing.py"', "cannot be read"),
+        ("seconds =", 'problem = "consensus"\nseconds =', "either problem or properties"),
+        ('"messages"', '"rounds"', "the other model"),
+        ('"entry"', '"enters"', "no requirement"),
+        ("{ max_requests", "{ requests", "requests"),
+        ("import quorate", "import", "SyntaxError"),
+        ("leads_to_entry(self)", "leads_to_entry(it)", "takes self"),
+        ("invariant_no_starvation", "invarient_no_starvation", "Did you mean"),
+    ],
+)
+def test_a_mistake_in_the_properties_is_not_held_against_students(old, new, text, tmp_path):
+    for name in ("assignment.toml", "properties.py"):
+        (tmp_path / name).write_text((MUTEX.parent / name).read_text().replace(old, new))
+    with pytest.raises(q.FileError, match=text):
+        q.grade(tmp_path / "assignment.toml", MUTEX.parent / "skeleton.py")
 
 
 def test_a_solution_cannot_change_what_is_required(write):

@@ -1,0 +1,25 @@
+"""Violates no-starvation: the lowest name is served first."""
+
+from properties import MutualExclusion
+
+
+class Lock(MutualExclusion):
+    def start(self):
+        self.queue, self.is_free = [], True
+
+    def acquire(self):
+        self.send(0, "request")
+
+    def release(self):
+        self.send(0, "release")
+
+    def on_message(self, sender, message):
+        if message == "request":
+            self.queue = sorted([*self.queue, sender])
+        elif message == "release":
+            self.is_free = True
+        else:
+            self.enter()
+        if self.is_free and self.queue:
+            self.is_free = False
+            self.send(self.queue.pop(0), "grant")
