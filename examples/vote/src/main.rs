@@ -1,7 +1,7 @@
 //! A vote: the chair asks every process, waits for one round trip, and announces the result.
 //!
 //! It has what most protocols need: several kinds of message, a timer, and the bound on delays.
-//! `cargo run -- sweep vote` simulates many runs that respect the bound.
+//! `cargo run -- check vote` tries every timing that respects the bound.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -133,12 +133,11 @@ mod tests {
         Ok(())
     }
 
-    /// `check` does not model delay bounds, so it samples runs instead of claiming a proof.
     #[test]
-    #[ignore = "slow: a check without bounds"]
-    fn it_is_sampled_and_never_proved() -> quorate::Result<()> {
-        let verdict = protocol::<Votes>().check(&Question::new(3, 1))?;
-        assert_eq!(verdict.outcome, Outcome::NoViolation, "{verdict}");
+    fn it_is_proved_for_every_timing_unless_the_chair_is_hasty() -> quorate::Result<()> {
+        let question = Question::new(3, 1);
+        protocol::<Votes>().check(&question)?.assert_proved();
+        protocol::<Votes>().check(&question.mutant("hasty"))?.assert_violated("abort-validity");
         Ok(())
     }
 
