@@ -144,11 +144,6 @@ class Property:
         refuse_coroutine(function, head(function))
         known = _known_names(self._subject)
         names = list(inspect.signature(function).parameters)
-        if self.kind == "invariant" and names[:1] != ["self"] and not self._subject.constants:
-            # An invariant may call its first two parameters as it likes.
-            for at, name in enumerate(names[:2]):
-                is_known = difflib.get_close_matches(name, ["outputs"]) or name in known
-                names[at] = name if is_known else known[at]
         if not names or not {*names[names[0] == "self" :]} <= {*known}:
             message = f"{self._method} takes self, or any of these by name: {', '.join(known)}."
             raise ProtocolError(f"{message} Rename it if it is no predicate.", head(function))
@@ -202,6 +197,7 @@ class Property:
                 message = f"{self._method} reads {min(self._missed)}."
                 raise ProtocolError(f"{message} Add it to watch, or remove watch.", self.place)
             if self._missed:
+                # This makes the engines ask again, as for a dict. `widen` is called before that.
                 raise _core.OrderObserved
         self._subject.inspection.check_shared(self._method)
         return truth

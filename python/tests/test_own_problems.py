@@ -122,6 +122,7 @@ def test_a_plain_check_tries_the_declared_values_of_a_parameter():
         ({"leadsto_top": lambda self: (True, False)}, "Did you mean leads_to_top"),
         ({"isFinal": lambda self: False}, "Did you mean is_final"),
         ({"invariant": lambda self, output: True}, "by name"),
+        ({"invariant": staticmethod(lambda processes, history: not history)}, "by name"),
         ({"leads_to": lambda self: True}, "two bools"),
         ({"reachable": lambda self: None}, "True or False"),
         ({"invariant": lambda self: self.choose([True, False])}, "may only read"),

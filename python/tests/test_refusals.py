@@ -154,7 +154,8 @@ CASES = {
     "durable in start": (in_rounds(start="self.x = q.durable(0)  # here"), "outside any method"),
     "invariant that forgets False": (
         in_rounds(
-            members="@staticmethod  # here\ndef invariant(all):\n    if not all: return True"
+            members="@staticmethod  # here\ndef invariant(processes):\n"
+            "    if not processes: return True"
         ),
         "always return True or False",
     ),
