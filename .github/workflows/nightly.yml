@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lint, tests, faults, clients, databases, lab, python, machines, kubernetes, reference, loads, traitors, fuzz]
+        part: [lint, tests, faults, clients, databases, libraries, lab, python, machines, kubernetes, reference, loads, traitors, fuzz]
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     # The script installs Debian's packages, and makes network namespaces.

@@ -44,7 +44,7 @@ pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdi
 }
 
 /// Does work that calls a user's protocol, and gives it up if a handler never returns.
-fn watched(
+pub(crate) fn watched(
     budget: &Budget,
     work: impl FnOnce() -> Result<Verdict> + Send + 'static,
 ) -> Result<Verdict> {

@@ -19,6 +19,9 @@ pub enum Error {
     /// A scenario or another file cannot be read or written, or is damaged.
     #[error("{0}")]
     File(String),
+    /// The adapter of a library has failed, or contradicts itself.
+    #[error("the adapter {0}")]
+    Adapter(String),
     /// The time ran out before there was any evidence, as it does if a handler never returns.
     #[error("{0}")]
     Unfinished(String),

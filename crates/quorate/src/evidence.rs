@@ -71,6 +71,8 @@ pub(crate) enum Limit {
     SampledLies,
     /// A kind of fault was allowed, and happened in no run.
     AbsentFault,
+    /// The adapter of a library names no states.
+    UnnamedStates,
 }
 
 /// Why an engine can say nothing of a requirement.
@@ -142,6 +144,8 @@ pub(crate) enum Source {
     Random,
     #[display("in a search by views")]
     Views,
+    #[display("in a search by scenes")]
+    Scenes,
     #[display("against the common coin")]
     CoinGame,
     #[display("in a run that was found by counting processes")]

@@ -44,8 +44,11 @@
 //! [`ask()`] has three steps. [`plan()`] lists the [`Job`]s of a question, each job gives
 //! [`Evidence`], and [`judge()`] compares that with what was asked.
 //!
+//! An [`Adapter`] asks the same questions about somebody's library, as it is published.
+//!
 //! With the feature `hosts`, a search can be shared among machines.
 
+mod adapter;
 pub mod all_sizes;
 mod ask;
 mod catch_panics;
@@ -90,6 +93,7 @@ pub mod prelude {
     pub use crate::{Outcome, Question, Script, Verdict, protocol, rounds};
 }
 
+pub use adapter::Adapter;
 pub use ask::{ask, ask_unwatched, check, gather, replay, run, sweep};
 pub use catch_panics::{Exception, contain};
 pub use error::{Error, Result};
@@ -101,6 +105,7 @@ pub use progress::{Progress, ProgressHandler, set_progress_handler};
 pub use question::{Method, Question};
 pub use quorate_catalogue::{Catalogue, CatalogueEntry};
 pub use quorate_kernel as kernel;
+pub use quorate_node as node;
 pub use quorate_problems as problems;
 pub use quorate_protocols as protocols;
 pub use quorate_threshold as threshold;

@@ -77,6 +77,8 @@ pub enum Engine {
     Portfolio,
     /// An eighth of that, of the variations alone.
     Variations,
+    /// Guided searches of a library, whose work is counted in new steps (decision 0057).
+    Library,
     /// A further question about the same protocol.
     FollowUp(FollowUp),
     /// A run that stays bivalent for so many steps.
@@ -200,6 +202,11 @@ pub fn plan(asked: &Experiment) -> Result<Vec<Job>> {
         Method::Run => return only(Engine::Run),
         Method::Sweep => return only(Engine::Sweep),
         Method::Check if asked.question.search.guided.is_some() => return guided(asked),
+        Method::Check if asked.is_library() && asked.is_bounded() => {
+            return Ok(vec![within_bounds(asked)?]);
+        }
+        // The states of real code seldom recur, so no search of all runs gets past an election.
+        Method::Check if asked.is_library() => return guided(asked),
         Method::Check if asked.question.is_about_all_sizes() => return only(Engine::AllSizes),
         Method::Check => {}
     }
@@ -221,7 +228,12 @@ fn guided(asked: &Experiment) -> Result<Vec<Job>> {
     let Question { bounds, search, .. } = &asked.question;
     let (engines, is_bounded) = if asked.network.is_some() {
         check_unscripted(asked)?;
-        (&[Engine::Sample, Engine::Portfolio][..], asked.is_bounded())
+        let engines: &[_] = if asked.is_library() {
+            &[Engine::Library]
+        } else {
+            &[Engine::Sample, Engine::Portfolio]
+        };
+        (engines, asked.is_bounded())
     } else {
         RoundsRunner::new(asked)?.check_searchable()?;
         let has_other_faults = asked.flips > 0 || asked.fault_model().is_lossy();
@@ -309,7 +321,8 @@ fn within_bounds(asked: &Experiment) -> Result<Job> {
         _ => Bounds { max_lies: bounds.max_lies, ..usual_bounds(asked) },
     };
     let mut question = Question { bounds, ..asked.question.clone() };
-    if question.bounds.has_any() && !asked.descriptor.in_rounds {
+    let has_last_round = asked.is_library() && question.subject.set.contains_key("rounds");
+    if question.bounds.has_any() && !asked.descriptor.in_rounds && !has_last_round {
         question.subject.rounds.get_or_insert(USUAL_ROUNDS.min(asked.descriptor.proof.rounds));
     }
     let engine = search.undecided.map_or(Engine::Search(full_effort(asked)), Engine::Bivalence);

@@ -9,7 +9,7 @@ use quorate_simulator::{RunPlan, SimulationRunner};
 
 use crate::coin_game::CoinGame;
 use crate::corpus::{Corpus, Coverage, Path};
-use crate::execution::{Action, Execution, GlobalState, InitialConfig, LoggedStep};
+use crate::execution::{Execution, GlobalState, InitialConfig, LoggedStep};
 use crate::job::{EVENT_WORK, Finding, FoundBy, Job, JobResult, Method, RUN_EVENTS_MAX};
 use crate::lasso::NormalForm;
 use crate::policy::{Policy, Swarm};
@@ -51,7 +51,7 @@ struct Campaign<'a> {
 pub(crate) fn run_campaigns(job: &Job<'_>, method: Method) -> JobResult {
     let mut campaign = Campaign {
         job,
-        execution: Execution::new(job.instance, job.judged, job.handler_cost),
+        execution: Execution::new(job),
         random: Random::new(job.seed),
         swarm: Swarm::default(),
         starts: Vec::new(),
@@ -64,6 +64,7 @@ pub(crate) fn run_campaigns(job: &Job<'_>, method: Method) -> JobResult {
     JobResult {
         finding,
         runs: 0,
+        scenes: 0,
         views: campaign.views,
         cited: campaign.execution.transitions.cited,
     }
@@ -116,22 +117,13 @@ impl Campaign<'_> {
 
     fn add_start(&mut self, traitor: Process) {
         let initial = Rc::new(InitialConfig::draw(&mut self.execution, traitor, &mut self.random));
-        let mut state = self.execution.unbooted(&initial);
-        let nodes = 0..state.nodes.len() as u8;
-        self.execution.log = Some(Vec::new());
-        for node in nodes.clone() {
-            self.execution.step(&mut state, node, Action::Boot, &mut self.random);
-        }
-        let may_be_late = self.job.instance.plan_generator.late_requests;
-        for node in nodes.filter(|_| !may_be_late || self.swarm.requests_max.is_none()) {
-            while state.next_request(node).is_some_and(|request| request.at_ticks == 0) {
-                self.execution.step(&mut state, node, Action::Request, &mut self.random);
-            }
-        }
+        let may_be_late =
+            self.job.instance.plan_generator.late_requests && self.swarm.requests_max.is_some();
+        let (mut state, steps) = self.execution.boot(&initial, may_be_late, &mut self.random);
         let first = state.correct().map(|node| node.round).filter(|round| *round > 0).min();
         state.view = first.unwrap_or(0);
         self.starts.push(Path::start(self.starts.len(), state));
-        self.boots.push(self.execution.log.take().unwrap_or_default());
+        self.boots.push(steps);
     }
 
     fn has_work_left(&self) -> bool {

@@ -16,6 +16,7 @@ use quorate_simulator::{ByzantineTwin, TypeErasedInstance};
 
 use crate::adversary::Adversary;
 use crate::history::{Histories, Update};
+use crate::job::Job;
 use crate::random::Random;
 use crate::transitions::{Draw, Event, Id, Transition, Transitions};
 
@@ -151,7 +152,7 @@ pub(crate) enum Status {
 }
 
 /// A message in flight from one node to another.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Envelope {
     pub(crate) from: u8,
     pub(crate) to: u8,
@@ -223,11 +224,12 @@ pub(crate) struct Execution<'a> {
 }
 
 impl<'a> Execution<'a> {
-    pub(crate) fn new(instance: &'a TypeErasedInstance<'a>, judged: u64, cost: u64) -> Self {
+    pub(crate) fn new(job: &Job<'a>) -> Self {
+        let Job { instance, judged, .. } = *job;
         Self {
             instance,
             adversary: Adversary::of(&instance.plan_generator),
-            transitions: Transitions::new(instance, cost),
+            transitions: Transitions::new(job),
             histories: Histories::default(),
             judged,
             is_standard: instance.requirements.iter().all(|one| one.is_standard()),
@@ -259,6 +261,28 @@ impl<'a> Execution<'a> {
             last: 0,
             is_unchecked: true,
         }
+    }
+
+    /// Boots all nodes, and makes the requests of time 0 unless they `may_be_late`. Also returns
+    /// those steps.
+    pub(crate) fn boot(
+        &mut self,
+        initial: &Rc<InitialConfig>,
+        may_be_late: bool,
+        random: &mut Random,
+    ) -> (GlobalState, Vec<LoggedStep>) {
+        let mut state = self.unbooted(initial);
+        let nodes = 0..state.nodes.len() as u8;
+        self.log = Some(Vec::new());
+        for node in nodes.clone() {
+            self.step(&mut state, node, Action::Boot, random);
+        }
+        for node in nodes.filter(|_| !may_be_late) {
+            while state.next_request(node).is_some_and(|request| request.at_ticks == 0) {
+                self.step(&mut state, node, Action::Request, random);
+            }
+        }
+        (state, self.log.take().unwrap_or_default())
     }
 
     /// Lets `node` take a step. The caller removes a message that is received from the network.

@@ -24,11 +24,14 @@ pub struct Job<'a> {
     pub work: u64,
     /// The time that a handler takes, as a multiple of that of one in Rust.
     pub handler_cost: u64,
+    /// Returns the work that handlers have done elsewhere since its last call. An adapter does
+    /// much for a step that is new to it, and nothing for any other.
+    pub external_work: &'a dyn Fn() -> u64,
     /// Returns true if the job should end early. It is called about once in a millisecond.
     pub is_stopped: &'a dyn Fn() -> bool,
 }
 
-/// How a job searches. All but the first three and the last search by views.
+/// How a job searches. All but the first five and the last search by views.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Method {
     /// The simulator's random runs, with seeds from that of the job on.
@@ -37,6 +40,11 @@ pub enum Method {
     Walks,
     /// Such walks with the group split in two halves. Each half hears one copy of each traitor.
     SplitBrain,
+    /// Runs of a few scenes, which go on from kept states. They judge only safety.
+    Scenes,
+    /// The same with one client and no restarts. They prefer runs in which much is stored and
+    /// little is decided, and keep old messages waiting.
+    NarrowScenes,
     /// It goes on from kept states, under a random mix of the model's faults.
     MixedFaults,
     /// It goes on from kept states, under few faults: late or lost kinds of message, and either
@@ -58,6 +66,8 @@ pub enum FoundBy {
     RandomRun,
     /// A random walk. It has been minimised.
     Walk,
+    /// The search by scenes. It has been minimised.
+    Scenes,
     /// The search by views. Unless the run is endless, it has been minimised.
     Views,
     /// A scheduler that sees the common coin. From the cycle on, it has such a run for every
@@ -85,7 +95,8 @@ pub struct JobResult {
     pub runs: u64,
     /// The number of views that were run.
     pub views: u64,
-
+    /// The number of scenes that were run.
+    pub scenes: u64,
     /// The rules that fired: bit k stands for rule k.
     pub cited: u64,
 }

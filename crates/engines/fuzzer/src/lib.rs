@@ -5,7 +5,8 @@
 //! show something new are kept, and the search goes on from them. Of a protocol it knows only the
 //! handlers, [`Protocol::round`](quorate_kernel::Protocol::round) and the `Debug` text of messages.
 //!
-//! Short random walks, also with the group split in two, complement it.
+//! Short random walks, also with the group split in two, complement it. So does a search by
+//! *scenes*, each of which is one event and some of its consequences (decision 0057).
 //!
 //! It proves nothing. What it finds is a plan for the simulator, which confirms and draws it.
 
@@ -14,17 +15,21 @@ mod campaign;
 mod coin_game;
 mod corpus;
 mod execution;
+mod follow;
 mod history;
 mod job;
 mod lasso;
 mod policy;
 mod random;
 mod run;
+mod scene;
+mod scene_search;
 mod schedule;
 mod transitions;
 mod view;
 mod walk;
 
+pub use follow::{Followed, NamedEvent};
 pub use job::{Finding, FoundBy, Job, JobResult, Method};
 pub use random::Random;
 

@@ -1,4 +1,4 @@
-//! Does a job, by random runs, by walks or by campaigns.
+//! Does a job, by random runs, walks, scenes or campaigns.
 
 use quorate_kernel::Timing;
 
@@ -6,6 +6,7 @@ use crate::adversary::Adversary;
 use crate::campaign::run_campaigns;
 use crate::execution::NODES_MAX;
 use crate::job::{EVENT_WORK, Finding, FoundBy, Job, JobResult, Method, RUN_EVENTS_MAX};
+use crate::scene_search::search_scenes;
 use crate::walk::run_walks;
 
 /// The work of drawing and judging one random run.
@@ -21,11 +22,14 @@ impl Job<'_> {
         let Adversary { timing, traitors, .. } = Adversary::of(&self.instance.plan_generator);
         let has_views =
             timing != Timing::Synchronous && self.instance.group.size() + traitors <= NODES_MAX;
-        match has_views && method != Method::RandomRuns {
-            true if matches!(method, Method::Walks | Method::SplitBrain) => run_walks(self, method),
-            true => run_campaigns(self, method),
-            false if method == Method::CoinGame => JobResult::default(),
-            false => self.random_runs(),
+        match method {
+            Method::CoinGame | Method::Scenes | Method::NarrowScenes if !has_views => {
+                JobResult::default()
+            }
+            _ if !has_views || method == Method::RandomRuns => self.random_runs(),
+            Method::Walks | Method::SplitBrain => run_walks(self, method),
+            Method::Scenes | Method::NarrowScenes => search_scenes(self, method),
+            _ => run_campaigns(self, method),
         }
     }
 
@@ -40,6 +44,7 @@ impl Job<'_> {
             let plan = self.runner.plan(self.seed.wrapping_add(result.runs));
             let checked = self.runner.run(&plan, events_max);
             work += RUN_WORK + checked.outcome.events * EVENT_WORK * self.handler_cost;
+            work += (self.external_work)();
             result.runs += 1;
             result.cited |= checked.outcome.cited;
             let mut violated = checked.violations.iter().map(|(requirement, _)| *requirement);

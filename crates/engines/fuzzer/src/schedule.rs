@@ -150,7 +150,8 @@ impl Schedule {
 }
 
 impl Replay {
-    fn take(&mut self, execution: &mut Execution<'_>, step: &LoggedStep) {
+    /// Takes a step, unless it is impossible.
+    pub(crate) fn take(&mut self, execution: &mut Execution<'_>, step: &LoggedStep) {
         let (node, process) = (step.node, Process(step.node.into()));
         let mut action = step.action;
         let event = match action {
@@ -191,6 +192,12 @@ impl Replay {
             _ => self.run.steps.push(step(event, effects)),
         }
         self.taken.push(LoggedStep { node, action, transition });
+    }
+
+    /// Returns the messages that were sent on a link, each with whether it has arrived.
+    pub(crate) fn sent_on(&self, link: (u8, u8)) -> impl Iterator<Item = (Id, bool)> {
+        let on_link = self.sent.iter().filter(move |one| (one.from, one.to) == link);
+        on_link.map(|one| (one.message, one.has_arrived))
     }
 
     /// Returns the message on `link` that arrives when the schedule names `wanted`.

@@ -11,10 +11,12 @@ use indexmap::IndexSet;
 use quorate_kernel::any::{AnyConfig, AnyData, AnyMessage, AnyOutput, AnyProtocol, AnyStable};
 use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
-    Annotations, Effects, Group, OWN_MESSAGES_MAX, Process, Protocol, Randomness, TimerCommand,
+    Annotations, Effects, Fields, Group, OWN_MESSAGES_MAX, Process, Protocol, Randomness,
+    TimerCommand,
 };
-use quorate_simulator::TypeErasedInstance;
 use rustc_hash::{FxBuildHasher, FxHashMap};
+
+use crate::job::Job;
 
 /// The index of an interned local state, message, timer or input.
 pub(crate) type Id = u32;
@@ -100,6 +102,7 @@ pub(crate) struct Transitions<'a> {
     config: &'a AnyConfig,
     annotations: Annotations,
     pub(crate) handler_cost: u64,
+    external_work: &'a dyn Fn() -> u64,
     pub(crate) locals: IndexSet<LocalState, FxBuildHasher>,
     pub(crate) messages: IndexSet<AnyMessage, FxBuildHasher>,
     /// The timer ids and the inputs.
@@ -110,6 +113,9 @@ pub(crate) struct Transitions<'a> {
     /// The steps by (local state, event), and their continuations by (draw, result).
     memo: FxHashMap<(Id, u32), Memo>,
     draws: Vec<Draw>,
+    /// The texts of stable storages, and the index of each local state's among them.
+    stables: IndexSet<String, FxBuildHasher>,
+    stable_of: FxHashMap<Id, Id>,
     /// The different transitions. They are few, since many steps have the same effects.
     pub(crate) transitions: IndexSet<Rc<Transition>, FxBuildHasher>,
     /// The rules that fired in any step.
@@ -119,8 +125,10 @@ pub(crate) struct Transitions<'a> {
 }
 
 impl<'a> Transitions<'a> {
-    pub(crate) fn new(instance: &'a TypeErasedInstance<'_>, handler_cost: u64) -> Self {
+    pub(crate) fn new(job: &Job<'a>) -> Self {
+        let Job { instance, handler_cost, external_work, .. } = *job;
         Self {
+            external_work,
             group: instance.group,
             config: &instance.config,
             annotations: Annotations::new(false).with_mutation(instance.mutation),
@@ -132,6 +140,8 @@ impl<'a> Transitions<'a> {
             kinds: IndexSet::default(),
             memo: FxHashMap::default(),
             draws: Vec::new(),
+            stables: IndexSet::default(),
+            stable_of: FxHashMap::default(),
             transitions: IndexSet::default(),
             cited: 0,
             work: 0,
@@ -142,6 +152,16 @@ impl<'a> Transitions<'a> {
     pub(crate) fn blank(&mut self, me: Process) -> Id {
         let stable = AnyProtocol::initial_stable(self.config);
         self.locals.insert_full(LocalState { me, state: None, stable }).0 as Id
+    }
+
+    /// Returns a number for the fields that a local state shows of its stable storage.
+    pub(crate) fn stored(&mut self, local: Id) -> Id {
+        *self.stable_of.entry(local).or_insert_with(|| {
+            let (mut text, stable) = (String::new(), &self.locals[local as usize].stable);
+            stable.fields(&mut |_, field| _ = write!(text, "{field:?},"));
+            self.work += HANDLER_WORK / 2;
+            self.stables.insert_full(text).0 as Id
+        })
     }
 
     pub(crate) fn intern_data(&mut self, data: AnyData) -> Id {
@@ -201,7 +221,7 @@ impl<'a> Transitions<'a> {
             key = (DRAW | at, *result);
         }
         self.cited |= transition.cited;
-        self.work += HANDLER_WORK * self.handler_cost;
+        self.work += HANDLER_WORK * self.handler_cost + (self.external_work)();
         let transition = Transition { draws: recorder.drawn, ..transition };
         let at = self.transitions.get_index_of(&transition);
         let at = at.unwrap_or_else(|| self.transitions.insert_full(Rc::new(transition)).0);

@@ -93,7 +93,7 @@ struct Walker<'a> {
 
 /// Makes walks until one violates safety, or the job's work is done.
 pub(crate) fn run_walks(job: &Job<'_>, method: Method) -> JobResult {
-    let mut execution = Execution::new(job.instance, job.judged, job.handler_cost);
+    let mut execution = Execution::new(job);
     let (mut random, mut result) = (Random::new(job.seed), JobResult::default());
     let starts = Vec::from_iter((0..STARTS).map(|at| {
         let traitor = Process(at % execution.adversary.members);

@@ -31,7 +31,7 @@ impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         let code = match error {
             Error::Question { .. } => exit::USAGE,
-            Error::File(_) => exit::FILE,
+            Error::File(_) | Error::Adapter(_) => exit::FILE,
             Error::Unfinished(_) => exit::INCONCLUSIVE,
             Error::Defect(_) => exit::INTERNAL,
         };

@@ -11,12 +11,12 @@ use crate::command_line::Cli;
 /// The options that `-h` shows for commands with too many to list.
 const SHORT_HELP_OPTIONS: &[&str] = &[
     "protocol",
+    "node",
     "n",
     "f",
     "values",
     "set",
     "mutant",
-    "signed",
     "rounds",
     "inputs",
     "require",

@@ -36,6 +36,9 @@ impl QuestionArgs {
         catalogue: &Catalogue,
         method: Method,
     ) -> Result<Question, Failure> {
+        if self.words.is_empty() {
+            return Ok(Question::default().method(method).read(self.entries.clone())?);
+        }
         let (question, chapter) =
             vocabulary::question(catalogue, method, &self.words, self.entries.clone())?;
         if let Some(Chapter { number, title, .. }) = chapter {
@@ -78,7 +81,7 @@ fn option(key: &'static Key) -> Arg {
         .help_heading(heading);
     let arg = match key.name.parse::<char>() {
         Ok(letter) => arg.short(letter),
-        Err(_) if key.name == "protocol" => arg.required(true).num_args(1..),
+        Err(_) if key.name == "protocol" => arg.required_unless_present("node").num_args(1..),
         Err(_) => arg.long(key.name).aliases(key.alias()),
     };
     let arg = match key.arity {

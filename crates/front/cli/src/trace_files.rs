@@ -53,7 +53,12 @@ pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<Strin
         let trace = || run.trace.as_ref().ok_or_else(|| Failure::usage(too_long));
         if let Some(path) = &output.svg {
             let names = ProcessNames(question.labels.names.clone());
-            files.push((path, names.in_svg(&quorate_diagram::svg(trace()?)).into_bytes()));
+            let draw = if verdict.asked.is_library() {
+                quorate_diagram::listing_svg
+            } else {
+                quorate_diagram::svg
+            };
+            files.push((path, names.in_svg(&draw(trace()?)).into_bytes()));
         }
         if let Some(path) = &output.html {
             files.push((path, quorate_diagram::html(trace()?).into_bytes()));

@@ -6,6 +6,7 @@
 //! - [`table`]: the messages received and the state of every process, round by round;
 //! - [`svg`]: the space-time diagram as a standalone SVG image;
 //! - [`counterexample`] and [`overview`]: the terminal diagram, abridged to about a screen;
+//! - [`listing`] and [`listing_svg`]: a library's run, with one numbered row for each event;
 //! - [`html`]: a self-contained page that steps through the run.
 //!
 //! A trace can also be exported as:
@@ -44,6 +45,7 @@ mod describe;
 mod formats;
 mod html;
 mod intervals;
+mod listing;
 pub mod plot;
 mod relevance;
 mod svg;
@@ -61,6 +63,7 @@ pub use crate::formats::shiviz::shiviz;
 pub use dependency_cycle::{CycleTransaction, DependencyArrow, cycle_svg};
 pub use html::{fill_template, html};
 pub use intervals::{OperationInterval, intervals_svg};
+pub use listing::{listing, listing_svg};
 pub use svg::svg;
 pub use text::{counterexample, overview, table, text};
 

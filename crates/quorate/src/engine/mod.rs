@@ -5,6 +5,7 @@ mod follow_up;
 #[cfg(feature = "hosts")]
 mod hosts;
 mod late_faults;
+mod library;
 mod network;
 mod network_run;
 mod network_search;
@@ -73,6 +74,7 @@ impl Job {
                 let is_proved = self.engine == Engine::Variations;
                 Portfolio { experiment, is_proved, earlier }.run()
             }
+            Engine::Library => Ok(network()?.search_library()),
             Engine::FollowUp(purpose) => follow_up::run(experiment, purpose),
             Engine::Bivalence(steps) => network()?.bivalent_run(steps.into()),
             Engine::AllSizes => all_sizes::prove(experiment),

@@ -326,6 +326,12 @@ impl<'e> NetworkRunner<'e> {
     pub(super) fn minimised(&self, sampled: &RunPlan, requirement: usize) -> RunPlan {
         let (simulator, Required { name, class, .. }) =
             (self.simulator(), self.required[requirement]);
+        if self.experiment.is_library()
+            && self.experiment.question.script.events.is_empty()
+            && let Some(plan) = self.fewest_steps(sampled, name)
+        {
+            return plan;
+        }
         let keeps_given = |plan: &RunPlan| {
             let has = |&(who, how): &(Process, Strategy)| {
                 plan.traitors

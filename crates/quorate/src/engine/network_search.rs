@@ -132,7 +132,8 @@ impl NetworkRunner<'_> {
         }
         scope.twin_copies = if self.has_twins(&scope)? { COPIES } else { 0 };
         scope.reduce_order = !search.no_reduction;
-        scope.symmetry = !search.no_symmetry && durations == Durations::Ignored;
+        scope.symmetry =
+            !search.no_symmetry && !experiment.is_library() && durations == Durations::Ignored;
         scope.per_sender = self.is_per_sender();
         let has_ratio = scope.has_gst
             && durations == Durations::Ignored
@@ -220,7 +221,10 @@ impl NetworkRunner<'_> {
             }
             _ => refuse!("there are too many inputs to search them all: give one with --inputs"),
         };
-        let budget = search_budget(experiment, AFTER_VIOLATION);
+        // The search of a library would seldom come to an end.
+        let after_violation =
+            if experiment.is_library() { Duration::ZERO } else { AFTER_VIOLATION };
+        let budget = search_budget(experiment, after_violation);
         Ok(NetworkSearchOptions {
             scope,
             inputs,

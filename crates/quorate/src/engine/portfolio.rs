@@ -1,4 +1,4 @@
-//! The searches that `check` makes beyond its exhaustive one: random runs and searches by views, of
+//! The searches that `check` makes beyond its exhaustive one: random runs, views and scenes, of
 //! the question and of variations of it (decision 0047).
 //!
 //! The jobs, their seeds and their work are fixed, and the first job with a violation counts. So
@@ -59,6 +59,16 @@ const DEEP_BYZANTINE: [Batch; 5] = [
     Batch { jobs: 1, method: Method::MixedFaults, work: 600_000, group: &[4] },
 ];
 
+/// The searches by scenes, which follow all other drawn jobs.
+const SCENES: [Batch; 2] = [
+    Batch { jobs: 1, method: Method::Scenes, work: SCENES_WORK, group: &[0, 0, 4] },
+    Batch { jobs: 1, method: Method::NarrowScenes, work: SCENES_WORK, group: &[0, 0, 4] },
+];
+const SCENES_WORK: u64 = 1_000_000;
+
+/// Together they get the work of the other drawn jobs, divided by this.
+const SCENES_DIVISOR: u64 = 8;
+
 /// The first drawn job. It ends at once for a protocol without a common coin, so its work is not
 /// counted.
 const COIN_GAME: Batch = Batch { jobs: 1, method: Method::CoinGame, work: 30_000_000, group: &[0] };
@@ -117,7 +127,12 @@ impl Portfolio<'_> {
     pub(super) fn run(&self) -> Result<Evidence> {
         let (walks, pass, budget) = (self.walks(), self.pass(), &self.experiment.question.budget);
         let drawn = self.jobs(&pass, self.work(budget.budget));
-        let jobs = walks.len() as u64 + drawn;
+        let scenes = if self.is_proved {
+            0
+        } else {
+            self.work(budget.budget) / SCENES_DIVISOR / SCENES_WORK
+        };
+        let jobs = walks.len() as u64 + drawn + scenes;
         let (next, first_violated, stopped) =
             (AtomicU64::new(0), AtomicU64::new(jobs), OnceLock::new());
         let work = |progress: &SweepProgress| {
@@ -142,7 +157,14 @@ impl Portfolio<'_> {
                     Some((experiment, batch)) => {
                         self.search(&worker, experiment, *batch, &mut self.random(!index))
                     }
-                    None => self.draw_and_search(&worker, index - walks.len() as u64, &pass),
+                    None => {
+                        let job = index - walks.len() as u64;
+                        self.draw_and_search(
+                            &worker,
+                            job,
+                            if job < drawn { &pass } else { &SCENES },
+                        )
+                    }
                 };
                 if job.as_ref().is_some_and(|job| job.result.finding.is_some()) {
                     first_violated.fetch_min(index, Relaxed);
@@ -272,6 +294,7 @@ impl Portfolio<'_> {
             seed: random.bits() >> 32,
             work: batch.work,
             handler_cost: experiment.code.handler_cost,
+            external_work: &|| 0,
             is_stopped: worker.is_stopped,
         };
         let last = |name| {
@@ -314,6 +337,7 @@ impl Portfolio<'_> {
                 (&runner.minimised(&found.plan, found.requirement), Source::Random)
             }
             FoundBy::Walk => (&found.plan, Source::Random),
+            FoundBy::Scenes => (&found.plan, Source::Scenes),
             FoundBy::Views => (&found.plan, Source::Views),
             FoundBy::CoinGame => (&found.plan, Source::CoinGame),
         };
@@ -332,6 +356,7 @@ impl Portfolio<'_> {
         for Finished { experiment: Experiment { question, .. }, result, tested, .. } in jobs {
             evidence.statistics.runs += result.runs;
             evidence.statistics.views += result.views;
+            evidence.statistics.scenes += result.scenes;
             evidence.statistics.fired_rules |= result.cited;
             evidence.findings.extend(tested.iter().map(|required| (*required, Finding::Sampled)));
             questions.extend((question != asked).then(|| question.to_string()));

@@ -13,9 +13,12 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Instant;
 
+use quorate_adapter::Facts;
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::any::{Instrumentation, Modality, StateProperty};
-use quorate_kernel::{Domain, Faults, Group, Links, Mutation, Process, Setup, Timing, Value};
+use quorate_kernel::{
+    Domain, Faults, Group, Links, Mutation, Problem as _, Process, Setup, Timing, Value,
+};
 use quorate_protocols::MutantInfo;
 use quorate_simulator::semantics::{FaultModel, SystemModel, UNBOUNDED, ValueNames};
 
@@ -87,6 +90,12 @@ impl Experiment {
         Self::of(Arc::new(entry.clone()), question.clone(), None)
     }
 
+    /// Returns the same experiment with other code for its protocol.
+    pub(crate) fn with_code(&self, entry: CatalogueEntry) -> Result<Self> {
+        let new = Self::of(Arc::new(entry), self.question.clone(), Some(self))?;
+        Ok(Self { network: self.network.clone(), ..new })
+    }
+
     /// Checks another question about the same protocol. Its budget counts from the same instant.
     ///
     /// # Errors
@@ -149,10 +158,16 @@ impl Experiment {
             || self.descriptor.signed && self.faults == Faults::Byzantine;
         self.is_user_defined
             && !(search.untimed || self.descriptor.in_rounds || has_twins || files.is_shared())
-            && !self.has_omissions()
+            && !(self.is_library() || self.has_omissions())
             && self.flips == 0
             && bounds.timer_ratio.is_none()
             && search.undecided.or(search.probabilities).is_none()
+    }
+
+    /// Returns true if the protocol is somebody's library behind an [`Adapter`](crate::Adapter).
+    pub fn is_library(&self) -> bool {
+        self.descriptor.problem == Facts::NAME
+            && self.descriptor.name.starts_with(crate::adapter::PREFIX)
     }
 
     /// Returns the kind of links, if the question gives or implies one.
@@ -321,7 +336,11 @@ impl Experiment {
         let keys =
             ["set", "mutant", "require", "seed", "max-flips", "no-duplicates", "requests-first"];
         let selects = self.question.clone().method(Method::Run).key_other_than(&keys).is_some();
-        *method == Method::Check && origin.is_none() && bounds.max_losses.is_none() && !selects
+        *method == Method::Check
+            && origin.is_none()
+            && bounds.max_losses.is_none()
+            && !selects
+            && !self.is_library()
     }
 
     /// Returns true if the question is about the runs within bounds, and not about every run.

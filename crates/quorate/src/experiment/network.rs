@@ -210,7 +210,8 @@ fn model(experiment: &Experiment) -> SystemModel {
     let counts_losses =
         bounds.max_losses.is_some() || descriptor.counts_losses && *method == Method::Check;
     SystemModel {
-        fifo: fifo || descriptor.fifo,
+        // An adapter names its links in one phrase, so other links replace all of it.
+        fifo: fifo || descriptor.fifo && !(experiment.is_library() && model.links.is_some()),
         duplicates: !no_duplicates && !counts_losses && (descriptor.duplicates || given.is_some()),
         restarts: experiment.has_restarts(experiment.faults),
         lossy_disks: lossy_disks

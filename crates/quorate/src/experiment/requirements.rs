@@ -156,7 +156,9 @@ impl Experiment {
                     --require"
             );
         }
-        monitors.extend(self.is_user_defined.then(self.code.no_panic));
+        // A panic of a library only stops its node, unless the question is about that.
+        let judges_panics = !self.is_library() || named.iter().any(|name| is_no_panic(name));
+        monitors.extend((self.is_user_defined && judges_panics).then(self.code.no_panic));
         let required = monitors.iter().map(|&Requirement { name, text, class, .. }| {
             // A finite asynchronous run is also one before GST.
             let is_finite = self.is_user_defined && !class.is_progress();

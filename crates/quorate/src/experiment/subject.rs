@@ -25,6 +25,9 @@ pub fn find_protocol<'c>(
 ) -> Result<&'c CatalogueEntry> {
     let Some(name) = &question.subject.protocol else { refuse!("the question names no protocol") };
     let Some(mut entry) = catalogue.find(name) else {
+        if name.starts_with(crate::adapter::PREFIX) {
+            refuse!("protocol" => "this is about the {name}: name its adapter with --node COMMAND");
+        }
         let names = catalogue.descriptors().flat_map(|it| it.aliases.iter().chain([&it.name]));
         let near = hint(name, names.chain(SCENARIOS.iter().map(|(name, _)| name)).copied());
         refuse!("protocol" => "unknown protocol or scenario {name:?}{near} (`quorate list` shows \

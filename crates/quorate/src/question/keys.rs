@@ -253,6 +253,10 @@ impl Question {
     /// Returns its protocol and its options as a user types them, without quotes.
     pub fn words(&self) -> Vec<String> {
         let mut words = Vec::from_iter(self.subject.protocol.clone());
+        if let Some(command) = &self.node {
+            words.retain(|name| !name.starts_with(crate::adapter::PREFIX));
+            words.extend(["--node".into(), command.clone()]);
+        }
         for (key, value) in
             self.entries().filter(|(key, _)| !matches!(key.name, "protocol" | "title"))
         {

@@ -66,6 +66,9 @@ pub struct Question {
     pub labels: Labels,
     /// The scenario that it was read from, so that an error can name its line.
     pub origin: Option<Origin>,
+    /// The command of the [`Adapter`](crate::Adapter) that is asked, so that the question can be
+    /// written down. It is no key: no file or link can start a program.
+    pub node: Option<String>,
 }
 
 /// Declares the parts of a question, and a [`Key`] for each of their fields.

@@ -19,7 +19,7 @@ use quorate_trace::{
 };
 
 pub use self::point_of_no_return::PointOfNoReturn;
-pub(crate) use self::replay::repeat;
+pub(crate) use self::replay::{difference, repeat};
 use crate::engine::{NetworkRunner, run_once};
 use crate::error::{Result, refuse};
 use crate::experiment::{Experiment, Required};
@@ -120,8 +120,8 @@ impl Witness {
     }
 
     /// Returns for each process the event that a picture marks: the output that the sentence quotes
-    /// best, or else its input.
-    fn events(&self, events: &[quorate_trace::Event]) -> Vec<u32> {
+    /// best, or else its input. A sentence that `is_verbatim` quotes outputs whole.
+    fn events(&self, events: &[quorate_trace::Event], is_verbatim: bool) -> Vec<u32> {
         let words = |text| {
             str::split(text, |it: char| !it.is_alphanumeric())
                 .filter(|it| !it.is_empty())
@@ -131,6 +131,9 @@ impl Witness {
         let marked = |who: &u16| {
             let mut own = events.iter().filter(|event| event.process == *who);
             let outputs = own.clone().filter_map(|event| match &event.kind {
+                EventKind::Output { value } if is_verbatim => {
+                    self.because.contains(value).then_some((value.len(), event.i))
+                }
                 EventKind::Output { value } => {
                     Some((words(value).intersection(&quoted).count(), event.i))
                 }
@@ -244,7 +247,7 @@ impl Run {
                     name: required.name.into(),
                     text: required.text.into(),
                     verdict: outcome.word().into(),
-                    events: witness.events(&events),
+                    events: witness.events(&events, self.experiment.is_library()),
                     witnesses: witness.processes,
                     because: witness.because,
                 }
@@ -333,9 +336,8 @@ impl Run {
                 question.subject.seed = None;
                 let by_label = question.clone().script(Script::of_rounds(trace, false));
                 let again = experiment.with(by_label.clone()).and_then(|it| run_once(&it));
-                let is_same = again.is_ok_and(|it| {
-                    it.trace.is_some_and(|it| replay::difference(trace, &it).is_none())
-                });
+                let is_same = again
+                    .is_ok_and(|it| it.trace.is_some_and(|it| difference(trace, &it).is_none()));
                 Ok(if is_same { by_label } else { question.script(Script::of_rounds(trace, true)) })
             }
             _ if experiment.question.method == Method::Run => Ok(question),
@@ -348,6 +350,7 @@ impl Run {
         let mut question =
             question.timing(model.timing).links(model.links).faults(model.faults).seed(plan.seed);
         question.model.no_duplicates = !model.duplicates;
+        question.model.fifo |= model.fifo && experiment.is_library();
         question.subject.rounds =
             question.subject.rounds.filter(|_| experiment.descriptor.in_rounds);
         let mut sent = NetworkRunner::new(experiment)?.simulator().message_outcomes(&plan);

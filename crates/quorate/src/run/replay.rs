@@ -1,8 +1,10 @@
 //! Makes the run of a trace again, and compares the two event by event.
 
 use quorate_catalogue::Catalogue;
+use quorate_fuzzer::Followed;
 use quorate_kernel::{Faults, Links, Process, Timing};
 use quorate_simulator::{RunPlan, ScheduledRequest};
+use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{EventKind, Header, TimingAssumptions, Trace};
 
 use crate::engine::{NetworkRunner, run_once};
@@ -44,6 +46,20 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
     let other_end =
         || (trace.footer != footer).then(|| "the verdict or the cost is not what it was".into());
     if let Some(what) = difference(trace, again).or_else(other_end) {
+        // A library may have been repaired since.
+        if run.experiment.is_library() {
+            if let Err(why) = validate(trace, CounterexampleKind::Prefix) {
+                refuse!("it is damaged: {why}");
+            }
+            let runner = NetworkRunner::new(&run.experiment)?;
+            let (Followed { plan, skipped }, events) = runner.follow(trace, false);
+            let notes = vec![Note::Followed { events, skipped }];
+            let mut run = Run { notes, ..runner.record(&plan) };
+            run.trace
+                .iter_mut()
+                .for_each(|it| it.header.reproduce.clone_from(&trace.header.reproduce));
+            return Ok(run);
+        }
         refuse!("it does not fit this program (written by version {}): {what}", trace.header.build);
     }
     let header = Header { reproduce: trace.header.reproduce.clone(), ..again.header.clone() };
@@ -118,7 +134,7 @@ fn on_network(
 }
 
 /// Describes the first event in which two traces differ. How a lie was chosen does not count.
-pub(super) fn difference(before: &Trace, now: &Trace) -> Option<String> {
+pub(crate) fn difference(before: &Trace, now: &Trace) -> Option<String> {
     let plain = |event: &quorate_trace::Event| {
         let mut event = event.clone();
         if let EventKind::Send { lie_index, .. } = &mut event.kind {

@@ -118,6 +118,7 @@ impl Report {
         );
         if let Some(origin) = asked.origin.as_ref().filter(|origin| !origin.is_changed) {
             again = Question::default().method(asked.method).protocol(&origin.name);
+            again.node.clone_from(&asked.node);
         }
         // The budget decides how much the portfolio does.
         again.budget.budget = asked

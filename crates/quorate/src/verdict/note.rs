@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use derive_more::Display;
+use quorate_adapter::Coverage;
 use quorate_all_sizes::Sizes;
 use quorate_kernel::{Faults, Group, Process, Timing};
 use quorate_trace::text::{grouped, ms_text, plural};
@@ -21,6 +22,32 @@ use crate::script::{Message, Strategy};
 #[derive(Clone, Debug, Display)]
 #[non_exhaustive]
 pub enum Note {
+    // A library.
+    #[display("Seen in {} of the library: {}.", count(_0.steps, "distinct step"), seen(_0))]
+    Coverage(Coverage),
+    #[display("Assumed: the adapter is deterministic{} ({} audited), and a step is on the disk \
+        before its messages leave.",
+        if *has_states { " and its `state` omits nothing" } else { "" },
+        count(*steps, "step"))]
+    Audited { steps: u64, has_states: bool },
+    #[display("A proof needs a line `state` in each answer. Without it, a search seldom ends.")]
+    UnnamedStates,
+    #[display("The run was repeated on fresh nodes, by its history alone.")]
+    Confirmed,
+    #[display("The adapter says that the library assumes better links than these.")]
+    WorseLinks,
+    #[display("The library panicked in {}, which stopped that node (for a run: --require \
+        no-panic). The first panic: {first}", count(*steps, "distinct step"))]
+    Panics { steps: u64, first: String },
+    #[display("The library answers otherwise than in the trace. Of its {}, {}. That is one run: to \
+        look for others, check again.",
+        count(*events as u64, "event"), match &skipped[..] {
+            [] => "none was impossible".into(),
+            all => format!("these could not happen: {}",
+                each(all, ", ", |at| (at + 1).to_string())),
+        })]
+    Followed { events: usize, skipped: Vec<usize> },
+
     // The question.
     #[display("The error: it {_0}.")]
     Mutant(String),
@@ -328,6 +355,10 @@ impl Note {
                 | Self::BreaksSynchrony
                 | Self::NoInput(_)
                 | Self::NothingFails
+                | Self::Audited { .. }
+                | Self::Followed { .. }
+                | Self::UnnamedStates
+                | Self::WorseLinks
                 | Self::Reached { .. }
                 | Self::Unreached { .. }
                 | Self::Ambiguous(..)
@@ -364,6 +395,21 @@ pub(super) fn each<T>(
 
 pub(super) fn except_for(names: &[&str]) -> String {
     if names.is_empty() { String::new() } else { format!(", except for {}", names.join(", ")) }
+}
+
+fn seen(Coverage { last_round, timers, keys, has_reads, panics, .. }: &Coverage) -> String {
+    let facts = each(keys.iter().take(8), ", ", |(kind, keys)| {
+        format!("{} of {kind}", count(*keys, "key"))
+    });
+    let parts = [
+        (*last_round > 0).then(|| format!("rounds up to {last_round}")),
+        (!timers.is_empty())
+            .then(|| format!("timers: {}", each(timers.iter().take(8), ", ", String::clone))),
+        Some(if keys.is_empty() { "no line `agree`".into() } else { facts }),
+        has_reads.then(|| "reads".into()),
+        panics.is_none().then(|| "no panic".into()),
+    ];
+    each(parts.into_iter().flatten(), "; ", |part| part)
 }
 
 fn and(processes: &[Process]) -> String {

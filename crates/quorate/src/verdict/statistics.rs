@@ -29,6 +29,8 @@ pub struct Statistics {
     pub runs: u64,
     /// The number of views of the coverage-guided searches.
     pub views: u64,
+    /// The number of scenes of the searches by scenes.
+    pub scenes: u64,
     /// The rules that fired in some run: bit k stands for rule k.
     pub fired_rules: u64,
     /// The cost of a run in rounds without faults.
@@ -95,6 +97,7 @@ impl Statistics {
             seconds: _,
             runs,
             views,
+            scenes,
             fired_rules,
             usual_cost,
             search,
@@ -104,6 +107,7 @@ impl Statistics {
         } = other.clone();
         self.runs += runs;
         self.views += views;
+        self.scenes += scenes;
         self.fired_rules |= fired_rules;
         self.usual_cost = usual_cost.or(self.usual_cost);
         self.search = search.or(self.search.take());

@@ -141,7 +141,7 @@ impl Report {
     /// Returns the first line after the word of the outcome: the requirements, and in parentheses
     /// the protocol, the group, the model and the bounds.
     pub fn headline(&self) -> String {
-        let Statistics { search, all_sizes, runs, .. } = &self.statistics;
+        let Statistics { search, all_sizes, runs, scenes, .. } = &self.statistics;
         let claim = match (self.violation(), all_sizes, self.leading_outcome()) {
             (Some(it), ..)
                 if it.required.promised && !self.is_untimely()
@@ -152,7 +152,17 @@ impl Report {
             (Some(it), ..) => format!(" (not promised here): {}", it.required.name),
             (_, Some(all_sizes), _) => self.claim_of_sizes(all_sizes),
             (.., Outcome::Proved) => format!(": {}", self.names(Outcome::Proved).join(", ")),
-            (.., Outcome::Holds) => ": this run".into(),
+            (.., Outcome::Holds) => format!(
+                ": this run{}",
+                each(&self.notes, "", |note| match note {
+                    Note::Followed { events, skipped } if !skipped.is_empty() =>
+                        format!(", without {} of the trace's {events} events", skipped.len()),
+                    _ => String::new(),
+                })
+            ),
+            (.., Outcome::NoViolation) if self.asked.is_library() && *scenes > 0 => {
+                " in a guided search (not a proof)".into()
+            }
             (.., Outcome::NoViolation) => {
                 match search.as_ref().map(|it| (it.runs, count(it.states, "state"))) {
                     Some((None, states)) if *runs > 0 => {
@@ -325,6 +335,7 @@ impl Report {
             lines.extend(
                 self.requirements
                     .iter()
+                    .filter(|it| it.outcome != NotTested || !self.asked.is_library())
                     .map(|it| format!("{} means: {}", it.required.name, it.required.text)),
             );
         }

@@ -1,5 +1,6 @@
 //! Tests of the library, through its public interface.
 
+mod adapter;
 mod all_sizes;
 mod all_sizes_beside_search;
 mod common_coin_liveness_attack;

@@ -16,6 +16,8 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("simulator", &["kernel", "problems", "trace"]),
     ("checker", &["kernel", "problems", "simulator"]),
     ("fuzzer", &["checker", "kernel", "simulator"]),
+    ("node", &[]),
+    ("adapter", &["fuzzer", "kernel", "node"]),
     ("prover", &[]),
     ("all-sizes", &["threshold"]),
     ("diagram", &["trace"]),

@@ -115,18 +115,18 @@ fn libraries_without_a_test_harness_have_no_tests() {
     }
 }
 
-/// Checks that each code block in docs/testers.md that names a file after its language is an
+/// Checks that each code block of these guides that names a file after its language is an
 /// excerpt of that file, with tabs expanded.
 #[test]
-fn tester_guide_quotes_match_their_files() {
-    let page = read("docs/testers.md");
+fn quotes_in_guides_match_their_files() {
+    let page = read("docs/testers.md") + &read("docs/implementers.md");
     let blocks = page.split("\n```").skip(1).step_by(2);
     let quotes = blocks.filter_map(|block| {
         let (first, quoted) = block.split_once('\n')?;
         Some((first.split_once(' ')?.1, quoted))
     });
     let quotes: Vec<(&str, &str)> = quotes.collect();
-    assert_eq!(quotes.len(), 3);
+    assert_eq!(quotes.len(), 6);
     for (file, quoted) in quotes {
         assert!(read(file).replace('\t', "    ").contains(quoted), "not as in {file}");
     }

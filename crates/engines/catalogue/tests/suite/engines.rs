@@ -121,6 +121,7 @@ fn arrives_twice(plan_generator: FaultPlanGenerator, method: Method, hangs_in: &
         seed,
         work: 5_000,
         handler_cost: 1,
+        external_work: &|| 0,
         is_stopped: &|| false,
     };
     (0..20).any(|seed| job(seed * 100).run(method).finding.is_some())
@@ -132,7 +133,9 @@ fn a_message_arrives_twice_only_if_the_model_has_duplicates() {
         let mut generator = generator(Links::Lossy, Faults::None);
         generator.model.duplicates = duplicates;
         assert_eq!(SearchScope::for_model(&generator.model, false).duplicates, duplicates);
-        for method in [Method::RandomRuns, Method::MixedFaults] {
+        for method in
+            [Method::RandomRuns, Method::MixedFaults, Method::Scenes, Method::NarrowScenes]
+        {
             assert_eq!(arrives_twice(generator.clone(), method, ""), duplicates, "{method:?}");
         }
     }

@@ -55,8 +55,9 @@ pub(super) fn cost(cost: SynchronousRunCost, formula: Option<Cost>) -> String {
 
 /// Says what the engines did for a check or a sweep.
 pub(super) fn work(verdict: &Verdict) -> String {
-    let Statistics { runs, views, fired_rules, usual_cost, search, sweep, all_sizes, .. } =
-        &verdict.statistics;
+    let Statistics {
+        runs, views, scenes, fired_rules, usual_cost, search, sweep, all_sizes, ..
+    } = &verdict.statistics;
     let mut out = String::new();
     if verdict.asked.question.method == Method::Run || all_sizes.is_some() {
         return out;
@@ -92,6 +93,9 @@ pub(super) fn work(verdict: &Verdict) -> String {
             plural((*runs).into(), "random run"),
             plural((*views).into(), "view")
         );
+    }
+    if *scenes > 0 {
+        let _ = writeln!(out, "played {}", plural((*scenes).into(), "scene"));
     }
     let rules = verdict.asked.descriptor.rules.iter().enumerate();
     let idle: Vec<&str> =

@@ -1,6 +1,7 @@
 //! Shows a verdict: the answer, what it covers, one picture, and how to repeat it.
 
 mod details;
+
 mod names;
 mod sizes_plot;
 mod sweep;
@@ -24,6 +25,9 @@ use crate::trace_files::write_outputs;
 const COMMAND_MAX: usize = 160;
 /// The most processes that get a line of their own.
 const PROCESSES_MAX: usize = 24;
+
+/// The most events that are shown without `-v` of a library's run that violates nothing.
+const LISTED_MAX: usize = 30;
 
 /// A verdict, with what a front end adds to it.
 #[derive(Clone, Debug)]
@@ -142,6 +146,7 @@ impl<'v> Answer<'v> {
                     .run
                     .iter()
                     .filter(|_| verdict.asked.question.method == Method::Run)
+                    .filter(|_| !verdict.asked.is_library())
                     .map(|run| processes(run)),
             );
             paragraphs.extend(is_verbose.then(|| details::requirements(verdict, colour)));
@@ -149,7 +154,11 @@ impl<'v> Answer<'v> {
                 .sweep
                 .iter()
                 .filter(|_| is_verbose || verdict.outcome != Outcome::Violated);
-            paragraphs.extend(sweep.flat_map(|it| sweep::paragraphs(it, &options, is_verbose)));
+            // A library never finishes, so its runs have no duration.
+            let kept = if verdict.asked.is_library() { 1 } else { usize::MAX };
+            paragraphs.extend(
+                sweep.flat_map(|it| sweep::paragraphs(it, &options, is_verbose)).take(kept),
+            );
             paragraphs.extend(
                 statistics.all_sizes.iter().map(|it| details::proof(&it.lemmas, is_verbose)),
             );
@@ -168,7 +177,10 @@ impl<'v> Answer<'v> {
     fn commands(&self, is_verbose: bool) -> String {
         let run = self.verdict.violation().and_then(|_| self.verdict.found_run());
         let first = match run.as_ref().map(self.spell.unwrap_or(Question::command)) {
-            Some(command) if is_verbose || command.len() <= COMMAND_MAX => {
+            Some(_) if self.verdict.asked.is_library() => {
+ "try a repair: add --trace run.jsonl, then quorate replay run.jsonl --node COMMAND\n".into()
+}
+Some(command) if is_verbose || command.len() <= COMMAND_MAX => {
                 format!("this run:  {command}\n")
             }
             Some(_) if self.spell.is_none() => {
@@ -198,6 +210,10 @@ pub fn exit_code(verdict: &Verdict) -> u8 {
 pub(crate) fn picture(verdict: &Verdict, options: &TextOptions, is_whole: bool) -> Option<String> {
     let (trace, Question { method, search, .. }) = (verdict.trace()?, &verdict.asked.question);
     match verdict.violation() {
+        violation if verdict.asked.is_library() => {
+            let events = if is_whole || violation.is_some() { usize::MAX } else { LISTED_MAX };
+            Some(quorate_diagram::listing(trace, options.width, events))
+        }
         _ if is_whole => Some(
             quorate_diagram::text(trace, options) + "\n" + &quorate_diagram::table(trace, options),
         ),

@@ -1,12 +1,12 @@
 //! Tests of the program that no transcript can express.
 
+mod adapters;
 mod all_sizes_certificates;
 mod distributed_search;
 mod fuzz;
 mod impossibility_proofs;
 mod lists;
 mod output;
-#[expect(dead_code, reason = "several suites share these helpers")]
 mod program;
 mod search_checkpoints;
 

@@ -1,0 +1,19 @@
+//! Runs somebody's library on the engines, through an adapter that speaks the line protocol of
+//! `docs/line-protocol.md` (decision 0057).
+//!
+//! A local state is a number. A table knows one history that leads to it, and asks the adapter
+//! once for each pair of a state and an event. Histories with the same `state` share a number. That
+//! is right only if `state` omits nothing, so the table is audited.
+
+mod audit;
+mod connection;
+mod facts;
+mod lines;
+mod protocol;
+mod session;
+mod table;
+
+pub use connection::Source;
+pub use facts::Facts;
+pub use protocol::{Config, Member};
+pub use session::{Coverage, Naming, Session};

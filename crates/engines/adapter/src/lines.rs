@@ -1,0 +1,261 @@
+//! The lines of version 1. Answers are read strictly, and an error completes "the adapter ...".
+
+use std::fmt::{self, Debug, Display};
+use std::hash::{Hash, Hasher};
+use std::str::FromStr;
+use std::sync::Arc;
+
+use quorate_kernel::{Data, Links, Message, Process, Value};
+use rustc_hash::FxHashMap;
+use twox_hash::XxHash3_128;
+
+use crate::facts::Fact;
+
+/// The first line that an adapter gets.
+pub(crate) const HELLO: &str = "hello 1\n";
+
+/// The first words of all lines that an adapter may write.
+pub(crate) const KEYWORDS: [&str; 15] = [
+    "send", "timer", "disk", "round", "state", "agree", "reach", "begin", "end", "panic", "error",
+    "name", "links", "restarts", "calls",
+];
+
+/// The most characters of a text that an error quotes.
+const EXCERPT_MAX: usize = 200;
+
+/// A text of the adapter, which is hashed by its fingerprint.
+#[derive(Clone, Data)]
+#[data(except(Hash, Debug, Message))]
+pub struct Text {
+    fingerprint: u64,
+    pub(crate) text: Arc<String>,
+}
+
+impl Hash for Text {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.fingerprint.hash(hasher);
+    }
+}
+
+impl Display for Text {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&self.text)
+    }
+}
+
+/// Sets the first word apart, since the fuzzer takes what precedes a list as a message's kind.
+impl Debug for Text {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.text.split_once(' ') {
+            Some((kind, rest)) => write!(out, "{kind}[{rest}]"),
+            None => out.write_str(&self.text),
+        }
+    }
+}
+
+impl Message for Text {
+    fn label(&self, _: &dyn Fn(Value) -> String) -> String {
+        self.to_string()
+    }
+}
+
+/// Keeps each text once.
+#[derive(Default)]
+pub(crate) struct Texts(FxHashMap<u128, Text>);
+
+impl Texts {
+    pub(crate) fn intern(&mut self, text: &str) -> Result<Text, &'static str> {
+        let fingerprint = XxHash3_128::oneshot(text.as_bytes());
+        if let Some(known) = self.0.get(&fingerprint) {
+            return Ok(known.clone());
+        } else if text.is_empty() {
+            return Err("a part of that line is missing");
+        } else if text.bytes().any(|byte| byte < b' ') {
+            return Err("escape its control characters");
+        }
+        let new = Text { fingerprint: fingerprint as u64, text: Arc::new(text.into()) };
+        Ok(self.0.entry(fingerprint).or_insert(new).clone())
+    }
+}
+
+/// What happens to a node. It displays as its line.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) enum Event {
+    Boot { me: Process, n: u16, disk: Option<Text> },
+    Receive(Process, Text),
+    Timer(Text),
+    Call(Text, u32),
+}
+
+impl Display for Event {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Boot { me, n, disk: None } => write!(out, "boot {} {n} -", me.0),
+            Self::Boot { me, n, disk: Some(disk) } => write!(out, "boot {} {n} {disk}", me.0),
+            Self::Receive(from, message) => write!(out, "recv {} {message}", from.0),
+            Self::Timer(name) => write!(out, "timer {name}"),
+            Self::Call(name, id) => write!(out, "call {name} {id}"),
+        }
+    }
+}
+
+/// The answer to `hello`.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Hello {
+    pub(crate) name: String,
+    pub(crate) links: Links,
+    pub(crate) fifo: bool,
+    pub(crate) duplicates: bool,
+    pub(crate) restarts: bool,
+    pub(crate) calls: Vec<Text>,
+}
+
+impl Hello {
+    pub(crate) fn read(answer: &str, texts: &mut Texts) -> Result<Self, String> {
+        let (mut name, mut links, mut restarts, mut calls) = (None, None, None, None);
+        each_line(answer, |keyword, rest| match (keyword, rest.trim()) {
+            ("name", text) if text.contains(',') => Err("take a name without a comma"),
+            ("name", text) => once(&mut name, texts.intern(text)?.to_string()),
+            ("links", "lossy") => once(&mut links, (Links::Lossy, false, true)),
+            ("links", "lossy no-duplicates") => once(&mut links, (Links::Lossy, false, false)),
+            ("links", "tcp" | "fifo-lossy") => once(&mut links, (Links::Lossy, true, false)),
+            ("links", "reliable") => once(&mut links, (Links::Reliable, false, false)),
+            ("links", "reliable fifo") => once(&mut links, (Links::Reliable, true, false)),
+            ("links", _) => Err("take lossy, lossy no-duplicates, tcp, reliable or reliable fifo"),
+            ("restarts", word @ ("yes" | "no")) => once(&mut restarts, word == "yes"),
+            ("restarts", _) => Err("take yes or no"),
+            ("calls", names) if names.contains(',') => Err("separate the calls by blanks"),
+            ("calls", names) => {
+                let names = names.split_whitespace().map(|name| texts.intern(name));
+                once(&mut calls, names.collect::<Result<_, _>>()?)
+            }
+            _ => {
+                Err("answer hello with name, links, restarts and calls, and log to standard error")
+            }
+        })?;
+        let lacks = |keyword| format!("answers hello without a line `{keyword}`: add one");
+        let (links, fifo, duplicates) = links.ok_or_else(|| lacks("links"))?;
+        Ok(Self {
+            name: name.ok_or_else(|| lacks("name"))?,
+            restarts: restarts.ok_or_else(|| lacks("restarts"))?,
+            calls: calls.unwrap_or_default(),
+            links,
+            fifo,
+            duplicates,
+        })
+    }
+}
+
+/// What a node says about itself after a step, besides its `state`.
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Status {
+    /// The running timers, each with its duration in milliseconds.
+    pub(crate) timers: Vec<(Text, u32)>,
+    pub(crate) disk: Option<Text>,
+    pub(crate) round: Option<u32>,
+}
+
+/// What a step does.
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Effects {
+    pub(crate) sends: Vec<(Process, Text)>,
+    pub(crate) facts: Vec<Fact>,
+    pub(crate) panic: Option<Text>,
+}
+
+/// The answer to an event.
+#[derive(Default)]
+pub(crate) struct Answer {
+    /// The fingerprint of its `state`.
+    pub(crate) state: Option<u128>,
+    pub(crate) status: Status,
+    pub(crate) effects: Effects,
+}
+
+impl Answer {
+    /// Reads the answer of a node in a group of `n`.
+    pub(crate) fn read(
+        text: &str,
+        event: &Event,
+        n: u16,
+        texts: &mut Texts,
+    ) -> Result<Self, String> {
+        let Self { mut state, mut status, mut effects } = Self::default();
+        each_line(text, |keyword, rest| {
+            let (first, second) = rest.split_once(' ').unwrap_or((rest, ""));
+            match keyword {
+                "send" => match number(first)? {
+                    to if to < n => effects.sends.push((Process(to), texts.intern(second)?)),
+                    _ => return Err("the members are numbered from 0 to n - 1"),
+                },
+                "timer" if status.timers.iter().any(|(name, _)| *name.text == first) => {
+                    return Err("name each timer once");
+                }
+                "timer" => match number(second)? {
+                    0 => return Err("a timer takes at least 1 ms"),
+                    duration => status.timers.push((texts.intern(first)?, duration)),
+                },
+                "disk" => once(&mut status.disk, texts.intern(rest)?)?,
+                "round" => once(&mut status.round, number(rest)?)?,
+                "state" => once(&mut state, XxHash3_128::oneshot(rest.as_bytes()))?,
+                "panic" if rest.is_empty() => {
+                    once(&mut effects.panic, texts.intern("no message")?)?
+                }
+                "panic" => {
+                    once(&mut effects.panic, texts.intern(&rest.replace(char::is_control, " "))?)?
+                }
+                "agree" => {
+                    effects.facts.push(Fact::Agree(texts.intern(first)?, texts.intern(second)?))
+                }
+                "reach" => effects.facts.push(Fact::Reach(number(rest)?)),
+                "begin" => match (event, number(rest)?) {
+                    (&Event::Call(_, id), read) if id == read => {
+                        effects.facts.push(Fact::Begin(id))
+                    }
+                    _ => return Err("a read begins in the answer to its call, with that id"),
+                },
+                "end" => effects.facts.push(Fact::End(number(first)?, number(second)?)),
+                _ => return Err("that is no line of an answer; log to standard error"),
+            }
+            Ok(())
+        })?;
+        if effects.panic.is_some() {
+            let effects = Effects { panic: effects.panic, ..Effects::default() };
+            return Ok(Self { effects, ..Self::default() });
+        }
+        // Only the order of the messages on one link counts. The rest often comes from a hash map.
+        effects.sends.sort_by_key(|(to, _)| *to);
+        effects.facts.sort_by(Fact::order);
+        status.timers.sort();
+        Ok(Self { state, status, effects })
+    }
+}
+
+/// Gives `read` the first word and the rest of each line.
+fn each_line(
+    answer: &str,
+    mut read: impl FnMut(&str, &str) -> Result<(), &'static str>,
+) -> Result<(), String> {
+    answer.lines().filter(|line| *line != ".").try_for_each(|line| {
+        match line.split_once(' ').unwrap_or((line, "")) {
+            ("error", why) => Err(format!("reports an error: {why}")),
+            (keyword, rest) => {
+                read(keyword, rest).map_err(|why| format!("writes {:?}: {why}", excerpt(line)))
+            }
+        }
+    })
+}
+
+fn once<T>(place: &mut Option<T>, value: T) -> Result<(), &'static str> {
+    place.replace(value).map_or(Ok(()), |_| Err("an answer has only one such line"))
+}
+
+fn number<T: FromStr>(text: &str) -> Result<T, &'static str> {
+    text.parse().map_err(|_| "a whole number from 0 on is missing there, or is too large")
+}
+
+/// Returns the beginning of a text that may be long.
+pub(crate) fn excerpt(text: &str) -> String {
+    let end = text.char_indices().nth(EXCERPT_MAX);
+    end.map_or_else(|| text.into(), |(end, _)| format!("{}…", &text[..end]))
+}

@@ -1,0 +1,113 @@
+//! Follows a run of which only the texts are known, as far as the protocol allows.
+//!
+//! A repaired protocol sends other messages, so their numbers in a plan mean nothing to it.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use quorate_kernel::{Message, Process, Value, humanise};
+use quorate_simulator::RunPlan;
+
+use crate::execution::{Action, Execution, InitialConfig, LoggedStep};
+use crate::job::{FoundBy, Job};
+use crate::random::Random;
+use crate::schedule::{Ending, Replay, Schedule};
+use crate::transitions::{Draw, Id, Transition};
+
+/// What triggers a step, as a trace names it.
+#[derive(Clone, Debug)]
+pub enum NamedEvent {
+    /// A message of this process with this label. In its place another may arrive whose label has
+    /// the same first word.
+    Receive(Process, String),
+    /// The timer with this name.
+    Timeout(String),
+    /// The next request, with the number of options and the result of the choice in its step.
+    /// Without those it cannot happen.
+    Request(Option<(u32, u32)>),
+    /// A crash and a restart.
+    Restart,
+}
+
+/// A run that has followed named events.
+#[derive(Clone, Debug)]
+pub struct Followed {
+    /// The run.
+    pub plan: RunPlan,
+    /// The indices of the events that could not happen.
+    pub skipped: Vec<usize>,
+}
+
+impl Job<'_> {
+    /// Makes the run of these events, up to its first violation. With `minimises`, it has only the
+    /// steps that this violation needs. The group has at most 16 processes, and no traitor.
+    pub fn follow(&self, events: &[(Process, NamedEvent)], minimises: bool) -> Followed {
+        let mut execution = Execution::new(self);
+        let initial = InitialConfig::draw(&mut execution, Process(0), &mut Random::new(self.seed));
+        let boot = |node| LoggedStep { node, action: Action::Boot, transition: Rc::default() };
+        let steps = (0..initial.identities.len() as u8).map(boot).collect();
+        let schedule = Schedule { initial: Rc::new(initial), steps };
+        let (mut replay, mut skipped) = (schedule.replay(&mut execution), Vec::new());
+        let mut substitutes = BTreeMap::new();
+        for (at, (who, event)) in events.iter().enumerate() {
+            if replay.violated.is_some() {
+                break;
+            }
+            let taken = replay.taken.len();
+            if let Some(step) = step(&execution, &replay, who.0 as u8, event, &mut substitutes) {
+                replay.take(&mut execution, &step);
+            }
+            skipped.extend((replay.taken.len() == taken).then_some(at));
+            replay.violated = execution.unsafe_at(&mut replay.state);
+        }
+        let plan = match replay.violated.filter(|_| minimises) {
+            Some(requirement) => {
+                let schedule = Schedule { steps: replay.taken, ..schedule };
+                schedule.finding(&mut execution, requirement, FoundBy::Walk).plan
+            }
+            None => replay.plan(&execution, &Ending::Prefix),
+        };
+        Followed { plan, skipped }
+    }
+}
+
+/// Returns the step that an event names. `substitutes` has the messages that have arrived in the
+/// place of others, by link and label, so that a duplicate stays one.
+fn step<'e>(
+    execution: &Execution<'_>,
+    replay: &Replay,
+    node: u8,
+    event: &'e NamedEvent,
+    substitutes: &mut BTreeMap<(u8, u8, &'e str), Id>,
+) -> Option<LoggedStep> {
+    let (known, name) = (&execution.transitions, &|value: Value| value.to_string());
+    let mut draws = Vec::new();
+    let action = match event {
+        NamedEvent::Receive(from, wanted) => {
+            let (from, label) = (from.0 as u8, |id: Id| known.messages[id as usize].label(name));
+            let sent = || replay.sent_on((from, node));
+            let is_like = |&(id, has_arrived): &(Id, bool)| {
+                !has_arrived && label(id).split(' ').next() == wanted.split(' ').next()
+            };
+            let message = (sent().map(|(id, _)| id).find(|id| label(*id) == *wanted))
+                .or_else(|| substitutes.get(&(from, node, wanted.as_str())).copied())
+                .or_else(|| Some(sent().filter(is_like).last()?.0))?;
+            substitutes.insert((from, node, wanted), message);
+            Action::Receive { from, message }
+        }
+        NamedEvent::Timeout(wanted) => {
+            let mut own = replay.state.timers.iter().filter(|timer| timer.node == node);
+            Action::Timeout(
+                own.find(|it| humanise(&known.data[it.id as usize], name) == *wanted)?.id,
+            )
+        }
+        NamedEvent::Request(choice) => {
+            let (options, result) = (*choice)?;
+            draws.push((Draw::Choice(options), result));
+            Action::Request
+        }
+        NamedEvent::Restart => execution.adversary.may_restart.then_some(Action::Restart)?,
+    };
+    let transition = Rc::new(Transition { draws, ..Transition::default() });
+    Some(LoggedStep { node, action, transition })
+}

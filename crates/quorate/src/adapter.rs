@@ -1,0 +1,336 @@
+//! Questions about somebody's library, which an adapter runs (decision 0057).
+//!
+//! The adapter is not trusted. Its evidence reaches the judge only after an audit, and after each
+//! run has been repeated by a fresh adapter whose `state` counts for nothing.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use quorate_adapter::{Config, Coverage, Facts, Member, Naming, Session, Source};
+use quorate_catalogue::{Catalogue, CatalogueEntry};
+use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{Faults, Links, Timing};
+use quorate_node::Node;
+use quorate_trace::Trace;
+use quorate_trace::text::quoted;
+
+use crate::ask::{gather, watched};
+use crate::engine::NetworkRunner;
+use crate::error::{Error, Result, refuse};
+use crate::evidence::{self, Evidence, Finding, Limit, Scope, Stop};
+use crate::experiment::Experiment;
+use crate::judge::{Verdict, judge};
+use crate::question::{Budget, Method, Question, Section};
+use crate::run::{Run, difference, repeat};
+use crate::verdict::Note;
+
+/// Begins the name of a library, so that it is never taken for a protocol of the catalogue.
+pub(crate) const PREFIX: &str = "library ";
+
+/// The largest group.
+const NODES_MAX: u16 = 16;
+
+/// The range of an audit's steps. Before a proof it has 100 for each distinct step, and otherwise
+/// one for ten.
+const AUDIT_STEPS_MAX: u64 = 20_000;
+const AUDIT_STEPS_MIN: u64 = 2_000;
+
+/// The time after a budget, and a tenth of it, in which a run may still be minimised.
+/// The audit of a proof gets as much.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// The runs of a sweep, unless another number or a budget is given. Nearly all their steps are new.
+const SWEEP_RUNS: u64 = 200;
+
+/// The keys that need to look into states or messages, or to know the problem.
+const REFUSED: [&str; 15] = [
+    "values",
+    "mutant",
+    "commander",
+    "signed",
+    "max-flips",
+    "protect",
+    "max-lies",
+    "timer-ratio",
+    "checkpoint",
+    "resume",
+    "hosts",
+    "flip",
+    "plot",
+    "certificate",
+    "smtlib",
+];
+
+/// Somebody's library behind an adapter. `docs/implementers.md` shows how to write one.
+///
+/// ```no_run
+/// use quorate::{Adapter, Question};
+///
+/// let adapter = Adapter::command(["python3", "adapter.py"]);
+/// adapter.ask(&Question::new(3, 1))?.assert_no_violation();
+/// # Ok::<(), quorate::Error>(())
+/// ```
+#[derive(Clone)]
+pub struct Adapter {
+    source: Source,
+    command: Option<String>,
+}
+
+impl std::fmt::Debug for Adapter {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_tuple("Adapter").field(&self.command).finish()
+    }
+}
+
+impl Adapter {
+    /// A program with its arguments. It is killed if it does not answer for ten seconds.
+    pub fn command(words: impl IntoIterator<Item: Into<String>>) -> Self {
+        let words = Vec::from_iter(words.into_iter().map(Into::into));
+        let command = Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ");
+        Self { source: Source::command(words), command: Some(command) }
+    }
+
+    /// Nodes in this process, as for a `#[test]` in the library's own crate.
+    pub fn of<N: Node<Message: Send, Disk: Send> + Send + 'static>() -> Self {
+        // This installs our panic hook, which would hide the kit's if it came later.
+        let _ = crate::contain(|| ());
+        Self { source: Source::of::<N>(), command: None }
+    }
+
+    /// Answers a question that names no protocol, or a scenario of a library.
+    ///
+    /// # Errors
+    /// If the question is invalid, or the adapter fails or contradicts itself.
+    pub fn ask(&self, question: &Question) -> Result<Verdict> {
+        let locate = |error| question.origin.iter().fold(error, |error, it| it.locate(error));
+        let question = Question { node: self.command.clone(), ..with_defaults(question.clone()) };
+        let answer = self.watched(move |this| {
+            Budget::begin();
+            let (name, n) = (question.subject.protocol.as_deref(), question.group.n.unwrap_or(0));
+            // The engines look at the clock too seldom for a slow adapter.
+            let deadline = question.budget.budget.and_then(|time| {
+                Instant::now().checked_add(time.saturating_add(time / 10 + GRACE))
+            });
+            let naming =
+                if question.method == Method::Run { Naming::History } else { Naming::State };
+            let session = this.open(name, n, naming, deadline)?;
+            let (catalogue, name) = catalogue(&session, &question.subject.require);
+            check_keys(&question)?;
+            let asked = Experiment::new(&catalogue, &question.protocol(name))?;
+            check_model(&asked)?;
+            this.judge(&session, &asked, gather(&asked))
+        });
+        answer.map_err(locate)
+    }
+
+    /// Makes the run of a trace again. If the library answers otherwise, as a repaired one does, it
+    /// gets those events of the trace that can still happen, and a note says so.
+    ///
+    /// # Errors
+    /// If the trace is not one of a library, or the adapter fails or contradicts itself.
+    pub fn replay(&self, trace: &Trace) -> Result<Verdict> {
+        let mut trace = trace.clone();
+        self.watched(move |this| {
+            let session =
+                this.open(Some(&trace.header.protocol), trace.header.n, Naming::History, None)?;
+            let required =
+                Vec::from_iter(trace.footer.requirements.iter().map(|it| it.name.clone()));
+            let (catalogue, name) = catalogue(&session, &required);
+            trace.header.protocol = name.into();
+            let run = repeat(&catalogue, &trace);
+            let mut run = session.check().map_err(Error::Adapter).and(run)?;
+            run.experiment.question.node.clone_from(&this.command);
+            run.experiment.question.subject.values = None;
+            let asked = run.experiment.clone();
+            this.judge(&session, &asked, Ok(vec![Evidence::of_run(run, &evidence::Source::Script)]))
+        })
+    }
+
+    /// A process that hangs is killed. A node in this process can only be given up.
+    fn watched(
+        &self,
+        work: impl FnOnce(&Self) -> Result<Verdict> + Send + 'static,
+    ) -> Result<Verdict> {
+        let this = self.clone();
+        match self.command {
+            Some(_) => work(self),
+            None => watched(&Budget::default(), move || work(&this)),
+        }
+    }
+
+    fn open(
+        &self,
+        name: Option<&str>,
+        n: u16,
+        naming: Naming,
+        deadline: Option<Instant>,
+    ) -> Result<Arc<Session>> {
+        if let Some(name) = name.filter(|name| !name.starts_with(PREFIX)) {
+            refuse!("protocol" => "{name} is no library: leave out that or --node");
+        } else if n > NODES_MAX {
+            refuse!("n" => "a library is run with at most {NODES_MAX} nodes, not {n}");
+        }
+        Session::open(&self.source, n, naming, deadline).map_err(Error::Adapter)
+    }
+
+    /// Audits the adapter and repeats the runs, and only then lets the judge see the evidence.
+    fn judge(
+        &self,
+        session: &Session,
+        asked: &Experiment,
+        evidence: Result<Vec<Evidence>>,
+    ) -> Result<Verdict> {
+        session.check().map_err(Error::Adapter)?;
+        let too_slow =
+            || Error::Unfinished(format!("the library's steps have not ended: {}", Stop::TIME));
+        if session.is_overdue() {
+            return Err(too_slow());
+        }
+        let last_round = asked.question.subject.set.get("rounds").and_then(|it| it.parse().ok());
+        let (mut evidence, coverage) =
+            (evidence?, session.coverage(last_round.unwrap_or(u32::MAX)));
+        let is_clean = evidence.iter().all(|it| it.counterexamples().count() == 0);
+        let is_whole =
+            |it: &Evidence| matches!(it.scope, Scope::Network(..)) && it.stopped.is_none();
+        let may_prove = is_clean && evidence.iter().any(is_whole);
+        let (wanted, grace) = if may_prove {
+            (coverage.steps * 100, GRACE)
+        } else {
+            (coverage.steps / 10, GRACE / 5)
+        };
+        let wanted = wanted.clamp(AUDIT_STEPS_MIN, AUDIT_STEPS_MAX);
+        let end = asked.deadline().map(|deadline| deadline.max(Instant::now()) + grace);
+        let is_late = || end.is_some_and(|end| Instant::now() > end);
+        let steps = session.audit(wanted, asked.seed(), &is_late).map_err(Error::Adapter)?;
+        if may_prove && steps < wanted {
+            return Err(too_slow());
+        }
+        let notes = notes(asked, &coverage, is_clean.then_some(steps));
+        for one in &mut evidence {
+            one.counterexamples().try_for_each(|(_, found)| self.confirm(session, &found.run))?;
+            limit_to(&coverage, one);
+            one.notes.extend(notes.clone());
+        }
+
+        judge(asked, &evidence)
+    }
+
+    /// Repeats a run with a fresh adapter, whose nodes get nothing but the events of that run.
+    fn confirm(&self, session: &Session, run: &Run) -> Result<()> {
+        let fresh = self.open(None, run.experiment.group.n, Naming::History, None)?;
+        let entry = entry(&fresh, &run.experiment.question.subject.require);
+        let experiment = run.experiment.with_code(entry)?;
+        let plan = run.plan.as_ref().expect("a library runs on a network");
+        let again = NetworkRunner::new(&experiment)?.record(plan);
+        fresh.check().and_then(|()| session.audit_histories_of(&fresh)).map_err(Error::Adapter)?;
+        let (Some(before), Some(now)) = (&run.trace, &again.trace) else {
+            return Err(Error::Unfinished("the run that was found is too long to repeat".into()));
+        };
+        difference(before, now).map_or(Ok(()), |what| {
+            Err(Error::Adapter(format!("is not deterministic: after a new start of it, {what}")))
+        })
+    }
+}
+
+fn entry(session: &Arc<Session>, required: &[String]) -> CatalogueEntry {
+    let (description, session) = (session.description(PREFIX), Arc::clone(session));
+    let forwards_panics = required.iter().any(|name| is_no_panic(name));
+    CatalogueEntry::of::<Member>(description, move |it| Config::new(&session, it, forwards_panics))
+}
+
+/// Returns a catalogue with the library, and its name there.
+fn catalogue(session: &Arc<Session>, required: &[String]) -> (Catalogue, &'static str) {
+    let (mut catalogue, entry) = (Catalogue::known().clone(), entry(session, required));
+    let name = entry.descriptor.name;
+    catalogue.add(entry);
+    (catalogue, name)
+}
+
+/// Takes three nodes of which a minority may fail, and one thread, since there is one adapter.
+fn with_defaults(mut question: Question) -> Question {
+    let Question { method, group, subject, sweep, budget, .. } = &mut question;
+    let fewest = group.f.unwrap_or(1).max(1).saturating_mul(2).saturating_add(1);
+    let others = group.n.get_or_insert(fewest).saturating_sub(1);
+    group.f.get_or_insert((others / 2).max(others.min(1)));
+    budget.threads = Some(1);
+    // As a parameter, the last round binds every engine, and asks for no search of all runs.
+    subject.set.extend(subject.rounds.take().map(|last| ("rounds".into(), last.to_string())));
+    if *method == Method::Sweep && budget.budget.is_none() {
+        sweep.runs.get_or_insert(SWEEP_RUNS);
+    }
+    question
+}
+
+fn check_keys(question: &Question) -> Result<()> {
+    let keys = question.entries().map(|(key, _)| (key.name, key.section));
+    for (name, section) in keys.chain(question.script.iter().map(|it| (it.kind(), Section::Script)))
+    {
+        let steers = !matches!(name, "guided" | "wide-fingerprints" | "no-reduction");
+        if REFUSED.contains(&name) || section == Section::Search && steers {
+            refuse!(name => "--{name} does not apply to a library: leave it out");
+        }
+    }
+    Ok(())
+}
+
+fn check_model(asked: &Experiment) -> Result<()> {
+    let is_known =
+        |name: &str| [Facts::AGREEMENT, Facts::FRESH_READS].contains(&name) || is_no_panic(name);
+    if let Some(name) = asked.question.subject.require.iter().find(|name| !is_known(name)) {
+        refuse!("require" => "a library has no requirement {name:?}; it has agreement, \
+            fresh-reads and no-panic");
+    } else if asked.has_requests() {
+        refuse!("request" => "a library gets its calls by --set calls=NAME,..., --set each=K and \
+            --inputs 0,-,-");
+    } else if asked.faults > Faults::Crash {
+        refuse!("faults" => "the nodes of a library can only crash: take --faults crash or none");
+    } else if asked.model().is_some_and(|model| model.lossy_disks) {
+        refuse!("lossy-disks" => "the disk of a library loses nothing: let its adapter store less");
+    } else if asked.timing() != Timing::Asynchronous {
+        refuse!("timing" => "the timers of a library may fire at any time: leave out --timing");
+    }
+    Ok(())
+}
+
+/// Says what a verdict rests on. Without a violation, that is an audit of so many steps.
+fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<Note> {
+    let (own, has_states) = (&asked.descriptor, coverage.has_states);
+    let has_worse_links = asked.model().is_some_and(|it| {
+        let has_duplicates = it.links == Links::Lossy && it.duplicates;
+        it.links > own.links || own.fifo && !it.fifo || has_duplicates && !own.duplicates
+    });
+    let mut notes =
+        Vec::from_iter((has_worse_links && audited.is_none()).then_some(Note::WorseLinks));
+    if asked.question.method != Method::Run {
+        let is_searched = asked.is_bounded() && audited.is_some();
+        notes.push(audited.map_or(Note::Confirmed, |steps| Note::Audited { steps, has_states }));
+        notes.extend((is_searched && !has_states).then_some(Note::UnnamedStates));
+        // The steps that have met a bound were asked for too, and their rounds do not count.
+
+        let last_round = if asked.is_bounded() { 0 } else { coverage.last_round };
+        notes.push(Note::Coverage(Coverage { last_round, ..coverage.clone() }));
+    }
+    if !asked.question.subject.require.iter().any(|name| is_no_panic(name)) {
+        notes.extend(coverage.panics.clone().map(|(steps, first)| Note::Panics { steps, first }));
+    }
+    notes
+}
+
+/// Withdraws what the adapter's lines cannot support.
+fn limit_to(coverage: &Coverage, evidence: &mut Evidence) {
+    for (required, finding) in &mut evidence.findings {
+        let is_tested = match required.name {
+            Facts::AGREEMENT => !coverage.keys.is_empty(),
+            Facts::FRESH_READS => coverage.has_reads,
+            _ => true,
+        };
+        match finding {
+            Finding::Violated(_) | Finding::Open(_) => {}
+            _ if !is_tested => *finding = Finding::Vacuous,
+            Finding::Exhausted | Finding::CutOff(_) if !coverage.has_states => {
+                *finding = Finding::CutOff(vec![Limit::UnnamedStates]);
+            }
+            _ => {}
+        }
+    }
+}
