@@ -31,8 +31,8 @@ jobs:
     strategy:
       matrix:
         include:
-          - { os: ubuntu-22.04, programs: quorate quorate-test quorate-store, features: "hosts,sockets" }
-          - { os: ubuntu-22.04-arm, programs: quorate quorate-test quorate-store, features: "hosts,sockets" }
+          - { os: ubuntu-22.04, programs: quorate quorate-test quorate-store, features: hosts }
+          - { os: ubuntu-22.04-arm, programs: quorate quorate-test quorate-store, features: hosts }
           - { os: macos-15, programs: quorate quorate-test, features: lab }
           - { os: windows-2025, programs: quorate quorate-test, features: lab }
     runs-on: ${{ matrix.os }}
@@ -51,9 +51,9 @@ jobs:
           name="quorate-$GITHUB_REF_NAME-$(rustc --print host-tuple)"
           mkdir "$name"
           for program in $PROGRAMS; do
-            features=
-            if [[ "$program" == quorate ]]; then features="$FEATURES"; fi
-            cargo build --release --locked --package "$program" --features "$features"
+            package="$program" features=
+            if [[ "$program" == quorate ]]; then package=quorate-cli features="$FEATURES"; fi
+            cargo build --release --locked --package "$package" --features "$features"
             cp "target/release/$program" "$name"
           done
           cp README.md CHANGELOG.md LICENSE-APACHE LICENSE-MIT "$name"

@@ -102,7 +102,7 @@ fn election() -> quorate::Subject<Election, Unspecified> {
 }
 
 fn main() -> std::process::ExitCode {
-    quorate_cli::Program::new().with(election()).run()
+    quorate_cli::Program::new().with(election()).with_store(quorate_store::run).run()
 }
 
 #[cfg(test)]

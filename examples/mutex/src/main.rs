@@ -135,7 +135,7 @@ fn served(
 }
 
 fn main() -> std::process::ExitCode {
-    quorate_cli::Program::new().with(served(protocol())).run()
+    quorate_cli::Program::new().with(served(protocol())).with_store(quorate_store::run).run()
 }
 
 #[cfg(test)]

@@ -120,7 +120,7 @@ impl Protocol for Votes {
 }
 
 fn main() -> ExitCode {
-    quorate_cli::Program::new().protocol::<Votes>().run()
+    quorate_cli::Program::new().protocol::<Votes>().with_store(quorate_store::run).run()
 }
 
 #[cfg(test)]

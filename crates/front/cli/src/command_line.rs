@@ -39,18 +39,6 @@ pub(crate) enum Command {
     Prove(crate::prove::ProveArgs),
     /// Find the cheapest protection against flipped bits that is enough for a mission
     Harden(crate::harden::args::HardenArgs),
-    /// Start a group of real processes on this machine
-    ///
-    /// They run one instance of the protocol, and their traces are checked. A protocol that drives
-    /// the store goes to quorate-store, which has other options: quorate up --help.
-    Up(Box<crate::sockets::UpArgs>),
-    /// Run one of the processes that `up` starts
-    #[cfg(feature = "sockets")]
-    #[command(hide = true)]
-    Node {
-        #[arg(long)]
-        config: std::path::PathBuf,
-    },
     /// Solve an exercise: find a violating run, or answer that there is none
     Exercise(course::exercises::ExerciseArgs),
     /// Give points for links from the lab, or for solutions in Python

@@ -131,13 +131,6 @@ const EXAMPLES: &[CommandExamples] = &[
         ],
     ),
     (
-        "up",
-        [
-            ("A key-value store on three processes", "quorate up raft"),
-            ("One decision with a traitor", "quorate up phase-king -n 5 --traitor p4"),
-        ],
-    ),
-    (
         "lab",
         [
             ("Serve the page on this machine", "quorate lab"),

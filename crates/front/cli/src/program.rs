@@ -1,25 +1,32 @@
 //! `Program`: the command-line entry point, which dispatches commands over the catalogue and any
 //! added protocols.
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
 use quorate::{Method, Subject, protocol, rounds};
 use quorate_catalogue::{Catalogue, CatalogueEntry};
-use quorate_terminal::executables::{QUORATE, arguments};
+use quorate_terminal::command_error::CommandError;
+use quorate_terminal::executables::{QUORATE, STORE, arguments};
 
 use crate::command_line::{Cli, Command};
 use crate::course;
 use crate::failure::Failure;
 use crate::interpreter::{Interpreter, Protocols};
 use crate::tour::tour;
-use crate::{commands, harden, help, prove, siblings, sockets};
+use crate::{commands, harden, help, prove, siblings};
+
+/// The type of `quorate_store::run`, which runs a command of `quorate-store` over a catalogue.
+pub type StoreCommands = fn(&dyn Fn() -> Catalogue) -> Result<u8, CommandError>;
 
 /// The `quorate` command-line program, extensible with protocols of your own.
 #[derive(Clone, Debug)]
 pub struct Program {
     /// The user's protocols that the program offers in addition to the built-in ones.
     added: Vec<CatalogueEntry>,
+    /// The commands of `quorate-store`, if they are linked into this program.
+    store: Option<StoreCommands>,
 }
 
 impl Default for Program {
@@ -31,7 +38,7 @@ impl Default for Program {
 impl Program {
     /// Creates the command-line program with only the built-in protocols.
     pub fn new() -> Self {
-        Self { added: Vec::new() }
+        Self { added: Vec::new(), store: None }
     }
 
     /// Adds a protocol with its invariants and properties, replacing any protocol of the same name.
@@ -60,6 +67,13 @@ impl Program {
         self.with(rounds::<R>())
     }
 
+    /// Links the commands of `quorate-store` into the program, so that `up` can run the added
+    /// protocols as real processes. Pass `quorate_store::run`, which needs Unix and a C compiler.
+    #[must_use]
+    pub fn with_store(self, store: StoreCommands) -> Self {
+        Self { store: Some(store), ..self }
+    }
+
     /// Runs the command line of this process, and returns its exit code.
     pub fn run(self) -> ExitCode {
         self.run_with(None)
@@ -69,19 +83,33 @@ impl Program {
     pub fn run_with(self, python: Option<&dyn Interpreter>) -> ExitCode {
         QUORATE.main(|| {
             let args = arguments().get(1..).unwrap_or_default();
-            let sibling = siblings::sibling_for(
-                args,
-                || self.catalogue(),
-                quorate_course::exercise::is_exercise,
-            );
-            if let Some(sibling) = sibling {
-                return sibling.forward();
+            match siblings::sibling_for(args, quorate_course::exercise::is_exercise) {
+                Some(sibling) if *sibling == STORE => return self.run_store(args),
+                Some(sibling) => return sibling.forward(),
+                None => {}
             }
             let read = Cli::from_arg_matches(&help::command().get_matches_from(arguments()));
             let protocols = Protocols { catalogue: self.catalogue(), python };
             dispatch(protocols, read.unwrap_or_else(|error| error.exit()))
                 .map_err(|failure| failure.0)
         })
+    }
+
+    /// Runs a command of `quorate-store`. That program does not know the added protocols, and for
+    /// one that replaces a built-in protocol it would judge the wrong code.
+    fn run_store(&self, args: &[OsString]) -> Result<u8, CommandError> {
+        if let Some(store) = self.store {
+            return store(&|| self.catalogue());
+        }
+        let added = self.added.iter().map(|entry| &entry.descriptor);
+        let mut names = added.flat_map(|protocol| protocol.aliases.iter().chain([&protocol.name]));
+        match names.find(|name| args[0] == "up" && args[1..].iter().any(|arg| arg == **name)) {
+            None => STORE.forward(),
+            Some(name) => Err(CommandError::usage(format!(
+                "`up {name}` needs the crate quorate-store in this program: add it to Cargo.toml, \
+                 and call .with_store(quorate_store::run) before .run()"
+            ))),
+        }
     }
 
     fn catalogue(&self) -> Catalogue {
@@ -114,9 +142,6 @@ fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
         Some(Command::Replay(args)) => commands::replay(protocols, &args),
         Some(Command::Prove(args)) => prove::prove(catalogue, &args),
         Some(Command::Harden(args)) => harden::harden(catalogue, &args),
-        Some(Command::Up(args)) => sockets::up(catalogue, &args),
-        #[cfg(feature = "sockets")]
-        Some(Command::Node { config }) => sockets::node::serve(catalogue, &config),
         Some(Command::Docs(docs)) => Ok(docs.run(help::command())?),
     }
 }

@@ -31,6 +31,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Runs `up`: starts a group, and stops it on SIGINT or SIGTERM.
 pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
     let nodes = group_size(&args.protocol, args.nodes)?;
+    args.traitors()?;
     let temporary = match &args.keep {
         Some(_) => None,
         None => Some(tempfile::Builder::new().prefix("quorate-").tempdir().map_err(system_error)?),
@@ -84,7 +85,7 @@ fn configs(
         protocol: &args.protocol,
         nodes,
         gateways: args.gateways,
-        traitors: &args.traitor,
+        traitors: &args.traitors()?,
         f: args.f,
         port: args.port,
         quota: args.quota,
@@ -158,7 +159,8 @@ fn load_existing(
         let config = all.get(usize::from(*number)).filter(|_| *number < n);
         config.is_some_and(|(config, _)| config.traitor.as_deref() == Some(strategy.name()))
     };
-    if !args.traitor.iter().all(is_so) || args.gateways.is_some_and(|given| given != listed - n) {
+    if !args.traitors()?.iter().all(is_so) || args.gateways.is_some_and(|given| given != listed - n)
+    {
         return Err(CommandError::usage(format!(
             "the group in {} keeps the traitors and gateways with which it was made: leave out \
              --traitor and --gateways, or name another folder",

@@ -1,82 +1,140 @@
-//! The command-line options of `up`, which starts a local cluster of the replicated store.
+//! The command-line options of `up`, which starts a local cluster for a store or for one decision.
 
 use std::path::PathBuf;
 
 use bytesize::ByteSize;
-use clap::Args;
-use clap::builder::PossibleValuesParser;
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches, Args, Command};
 use quorate_server::replication::STORE_PROTOCOLS;
 use quorate_server::{ClientTls, ServiceConfig};
 
 use crate::byzantine_group::{NamedTraitor, parse_traitor};
 use quorate_terminal::command_error::CommandError;
 use quorate_terminal::local_cluster_processes::system_error;
+use quorate_terminal::output::OutputArgs;
 
-/// The command-line options of `up`, which starts a local cluster of the replicated store.
+/// The help heading of the options that only a store has. Those under any other heading belong to
+/// one decision, and those without a heading to both.
+const STORE: &str = "A store";
+const DECISION: &str = "One decision";
+
+/// The options that `up -h` shows.
+pub(super) const SHORT_HELP_OPTIONS: &[&str] = &[
+    "protocol", "nodes", "f", "traitor", "keep", "set", "port", "quota", "inputs", "format", "svg",
+    "trace",
+];
+
+/// The command-line options of `up`.
 #[derive(Args, Debug)]
 pub(crate) struct UpArgs {
-    /// The protocol
-    ///
-    /// These replicate a store. With any other protocol of the catalogue, `quorate up` makes one
-    /// decision.
-    #[arg(value_parser = PossibleValuesParser::new(STORE_PROTOCOLS))]
+    #[arg(help = format!(
+        "For a store: {}. For one decision: any other of `quorate list`",
+        STORE_PROTOCOLS.join(", ")
+    ))]
     pub(super) protocol: String,
-    /// Number of members [default: 3; 4 for simplex]
+    /// Number of processes [default: 3; 4 for simplex]
     #[arg(short = 'n', long, value_name = "N")]
     pub(super) nodes: Option<u16>,
-    /// With simplex (experimental), let a member lie: p2, or p2=silent
-    ///
-    /// It can be worst (the default: all of the others but twins), silent, equivocate,
-    /// conflicting-votes, censor, replay, forge, false-snapshots, false-answers, random, flip,
-    /// flood or twins.
-    #[arg(long, value_name = "P[=HOW]", value_parser = parse_traitor, value_delimiter = ',')]
-    pub(super) traitor: Vec<NamedTraitor>,
-    /// With simplex, the number of gateways [default: 1]
-    #[arg(long, value_name = "N")]
-    pub(super) gateways: Option<u16>,
-    /// Largest number of faulty processes [default: as many as can be]
+    /// Largest number of faulty processes [default: as many as the protocol tolerates]
     #[arg(short, value_name = "F")]
     pub(super) f: Option<u16>,
-    /// Keep the data in this folder; if it has some, continue with it
+    /// Let a process lie: p2, or p2=silent
+    ///
+    /// In one decision it can be silent, random, equivocate or flip. In a store on simplex
+    /// (experimental) it can also be conflicting-votes, censor, replay, forge, false-snapshots,
+    /// false-answers, flood, twins or worst (the default: all of the others but twins).
+    #[arg(long, value_name = "P[=HOW]")]
+    pub(super) traitor: Vec<String>,
+    /// Keep the data and the logs in this folder; a store continues with what is there
     #[arg(long, value_name = "DIR")]
     pub(super) keep: Option<PathBuf>,
+    /// Set a parameter of the protocol; `quorate explain PROTOCOL` lists them
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub(super) set: Vec<String>,
+    /// With simplex, the number of gateways [default: 1]
+    #[arg(long, value_name = "N", help_heading = STORE)]
+    pub(super) gateways: Option<u16>,
     /// Port at which clients reach p0, or the gateway [default: free ports]
     ///
     /// That of the next process is ten higher.
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(help_heading = STORE)]
     pub(super) port: Option<u16>,
     /// Largest size of the store, as in 500MiB; at most 8GiB [default: 2GiB]
-    #[arg(long, value_name = "SIZE")]
+    #[arg(long, value_name = "SIZE", help_heading = STORE)]
     pub(super) quota: Option<ByteSize>,
     /// Port of p0 for probes and metrics; p1 is ten higher, and so on
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..64_900))]
+    #[arg(help_heading = STORE)]
     metrics_port: Option<u16>,
     /// Interval of progress notifications to idle watchers [default: 10m]
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", help_heading = STORE)]
     watch_progress_interval: Option<String>,
     /// Compact automatically, and keep the history of this time, as in 1h
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", help_heading = STORE)]
     compaction_retention: Option<String>,
     /// Server certificate for clients, in PEM; enables TLS
-    #[arg(long, value_name = "FILE", requires = "key_file")]
+    #[arg(long, value_name = "FILE", requires = "key_file", help_heading = STORE)]
     pub(super) cert_file: Option<PathBuf>,
     /// Private key of the server certificate
-    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    #[arg(long, value_name = "FILE", requires = "cert_file", help_heading = STORE)]
     pub(super) key_file: Option<PathBuf>,
     /// Require client certificates signed by this CA
     ///
     /// The common name of a certificate is the user.
-    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    #[arg(long, value_name = "FILE", requires = "cert_file", help_heading = STORE)]
     pub(super) trusted_ca_file: Option<PathBuf>,
-    /// Set a parameter of the protocol; `quorate explain PROTOCOL` lists them
-    #[arg(long, value_name = "KEY=VALUE")]
-    pub(super) set: Vec<String>,
     /// Exit as soon as the group is ready
-    #[arg(long, hide = true)]
+    #[arg(long, hide = true, help_heading = STORE)]
     pub(super) once: bool,
+    /// The value that each process proposes, in order: 0,1,1,0
+    #[arg(long, value_name = "V,V,...", allow_hyphen_values = true, help_heading = DECISION)]
+    pub(super) inputs: Option<String>,
+    /// The commander, the first king or the first leader [default: p0]
+    #[arg(long, value_name = "P", help_heading = DECISION)]
+    pub(super) commander: Option<String>,
+    /// Longest delay of a message, which is also the length of a round
+    #[arg(long, value_name = "TIME", default_value = "50ms", help_heading = DECISION)]
+    pub(super) delay: String,
+    #[command(flatten)]
+    pub(super) output: OutputArgs,
 }
 
 impl UpArgs {
+    /// Returns true if the protocol drives the key-value store.
+    pub(super) fn is_store(&self) -> bool {
+        STORE_PROTOCOLS.contains(&self.protocol.as_str())
+    }
+
+    /// Fails if an option of a store is given for one decision, or the other way round.
+    pub(super) fn refuse_other_kind(&self, given: &ArgMatches) -> Result<(), CommandError> {
+        let is_misplaced = |option: &&Arg| {
+            option.get_help_heading().is_some_and(|heading| (heading == STORE) != self.is_store())
+                && given.value_source(option.get_id().as_str()) == Some(ValueSource::CommandLine)
+        };
+        let options = Self::augment_args(Command::new("up"));
+        let misplaced = options.get_arguments().find(is_misplaced).and_then(Arg::get_long);
+        let Some(option) = misplaced else { return Ok(()) };
+        let (kind, own, example) = match self.is_store() {
+            true => ("one decision", "runs a store", "paxos"),
+            false => ("a store", "makes one decision", "raft"),
+        };
+        Err(CommandError::usage(format!(
+            "--{option} is for {kind}, and {} {own}: leave it out, or take a protocol such as \
+             {example}",
+            self.protocol
+        )))
+    }
+
+    /// Returns the members of a store that lie.
+    pub(super) fn traitors(&self) -> Result<Vec<NamedTraitor>, CommandError> {
+        let parse = |text| {
+            parse_traitor(text)
+                .map_err(|why| CommandError::usage(format!("--traitor {text}: {why}")))
+        };
+        self.traitor.iter().flat_map(|list| list.split(',')).map(parse).collect()
+    }
+
     /// Returns the `[service]` table of process `number`: `old`, overridden by the options given.
     pub(super) fn service(&self, number: u16, old: ServiceConfig) -> ServiceConfig {
         let port = self.metrics_port.map(|port| u32::from(port) + 10 * u32::from(number));

@@ -5,9 +5,6 @@ use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 /// The folders of `crates`. A crate may use its own folder and those before it.
 const LAYERS: [&str; 6] = ["model", "engines", "quorate", "front", "judge", "store"];
 
-/// The dependencies that point the wrong way. With the feature `sockets`, `up` runs real processes.
-const EXCEPTIONS: [(&str, &str); 3] = [("cli", "runtime"), ("cli", "transport"), ("cli", "wal")];
-
 /// The crates that must know less than their layer allows, each with all of ours that it may use.
 const RESTRICTED: &[(&str, &[&str])] = &[
     ("kernel", &["derive"]),
@@ -57,8 +54,7 @@ fn each_crate_uses_only_the_layers_before_it() {
             }
         }
     }
-    forbidden.sort_unstable();
-    assert_eq!(forbidden, EXCEPTIONS);
+    assert_eq!(forbidden, []);
 }
 
 /// Returns the names of all crates in the default build of `program`.
@@ -77,7 +73,7 @@ fn no_program_compiles_what_only_another_needs() {
         ("quorate", &["clap", "indicatif", "quorate-diagram", "shlex"][..]),
         ("quorate-cli", &["cc", "rustls", "tokio", "tonic", "quorate-history", "quorate-mvcc"]),
         ("quorate-test", &["rustls", "tokio", "quorate-catalogue", "quorate-checker"]),
-        ("quorate-store", &["quorate-catalogue", "quorate-checker", "quorate-history"]),
+        ("quorate-store", &["quorate-cli", "quorate-course", "quorate-history", "quorate-prover"]),
     ] {
         let built = built_with(program);
         assert!(built.iter().any(|name| name == "quorate-trace"), "{program}: {built:?}");

@@ -15,7 +15,6 @@ fn the_short_help_of_every_command_fits_one_screen() {
     let is_own = |name: &String| ![TEST, STORE, PYTHON].iter().any(|it| it.has_command(name));
     let own = commands().into_iter().filter(is_own);
     own.for_each(|command| check_help(&command));
-    check_help("up paxos");
 }
 
 #[test]

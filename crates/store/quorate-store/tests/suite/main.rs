@@ -5,6 +5,7 @@ mod backups;
 mod cluster_end_to_end;
 mod disasters;
 mod members;
+mod one_decision;
 mod open_file_limit;
 mod program;
 mod traitors;

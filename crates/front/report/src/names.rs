@@ -4,7 +4,7 @@ use crate::failure::Failure;
 
 /// The display names of p0, p1, and so on. A process without one keeps its id.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ProcessNames(pub(crate) Vec<String>);
+pub struct ProcessNames(pub Vec<String>);
 
 impl ProcessNames {
     /// Validates the names of `--names`: distinct words of letters and digits, and no other's id.
@@ -26,7 +26,7 @@ impl ProcessNames {
 
     /// Replaces the ids in a report. Columns stay aligned as far as the gaps between them allow.
     /// Command lines keep their ids, so that they can be pasted.
-    pub(crate) fn in_text(&self, text: &str) -> String {
+    pub fn in_text(&self, text: &str) -> String {
         let line =
             |line: &str| if line.contains("quorate ") { line.into() } else { self.rename(line) };
         text.split_inclusive('\n').map(line).collect()

@@ -1,10 +1,11 @@
 //! Shows a verdict: the answer, what it covers, one picture, and how to repeat it.
 
 mod details;
-
+pub mod failure;
 mod names;
 mod sizes_plot;
 mod sweep;
+pub mod trace_files;
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ use quorate_terminal::command_error::exit;
 use quorate_terminal::output::{OutputArgs, OutputFormat, colour, coloured, print};
 use serde_json::{Value as Json, json};
 
-pub(crate) use self::names::ProcessNames;
+pub use self::names::ProcessNames;
 use crate::failure::Failure;
 use crate::trace_files::write_outputs;
 
@@ -207,7 +208,7 @@ pub fn exit_code(verdict: &Verdict) -> u8 {
 
 /// Draws the run of a verdict: all of it, or what leads to its violation. A mere example is drawn
 /// only with `is_whole`.
-pub(crate) fn picture(verdict: &Verdict, options: &TextOptions, is_whole: bool) -> Option<String> {
+pub fn picture(verdict: &Verdict, options: &TextOptions, is_whole: bool) -> Option<String> {
     let (trace, Question { method, search, .. }) = (verdict.trace()?, &verdict.asked.question);
     match verdict.violation() {
         violation if verdict.asked.is_library() => {

@@ -15,6 +15,7 @@ use quorate::{Experiment, Outcome, Question};
 use quorate_catalogue::{Catalogue, ConfiguredProtocol};
 use quorate_kernel::any::{AnyData, AnyProtocol};
 use quorate_kernel::{Process, Request};
+use quorate_report::failure::Failure;
 use quorate_runtime::{
     LogOwner, MessageSink, Node, NodeEvent, PassThroughApplication, ProcessSetup, RecoveredStorage,
     RuntimeRandomness, StopReason, Storage, TickClock, TraceRecording, handshake_hooks, run,
@@ -33,8 +34,6 @@ use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
-
-use crate::failure::Failure;
 
 /// How long a node waits for all peers to connect.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);

@@ -6,8 +6,10 @@ use std::time::{Duration, Instant};
 
 use quorate::Experiment;
 use quorate::engine::NetworkRunner;
+use quorate_report::Answer;
+use quorate_report::failure::Failure;
 use quorate_terminal::command_error::{CommandError, exit};
-use quorate_terminal::executables::arguments;
+use quorate_terminal::executables::{arguments, name};
 use quorate_terminal::local_cluster_processes::{
     LocalNodeProcess, addresses, random_id, system_error,
 };
@@ -16,10 +18,8 @@ use quorate_trace::{Event, EventKind};
 use quorate_wal::durable_files::{create_dir_all, write_file};
 use serde_json::json;
 
-use super::UpArgs;
 use super::node::Config;
-use crate::failure::Failure;
-use crate::report::Answer;
+use crate::up_args::UpArgs;
 
 /// The interval at which the launcher polls the exit status and traces of the local cluster's
 /// nodes.
@@ -63,7 +63,7 @@ fn run_cluster(experiment: &Experiment, args: &UpArgs, folder: &Path) -> Result<
     let words = arguments().iter().skip(1).map(|word| quoted(&word.to_string_lossy()));
     let mut answer = Answer::new(&verdict);
     answer.command = "up";
-    answer.reproduce = format!("quorate {}", Vec::from_iter(words).join(" "));
+    answer.reproduce = format!("{} {}", name(), Vec::from_iter(words).join(" "));
     answer.present(&args.output)
 }
 

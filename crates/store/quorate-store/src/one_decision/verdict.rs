@@ -16,14 +16,14 @@ use quorate_kernel::{
     Message, Observation, Observations, Problem, Process, ProcessSet, Protocol, Request, RunEnd,
     humanise,
 };
+use quorate_report::failure::Failure;
+use quorate_report::trace_files::read_node_trace;
 use quorate_runtime::{Envelope, LogOwner, Storage};
 use quorate_simulator::{RunOutcome, SimulatedRun};
 use quorate_trace::{Event, EventKind, Trace};
 use quorate_wal::memory::MemoryDisk;
 
 use super::node::{AnyNode, new_node};
-use crate::failure::Failure;
-use crate::trace_files::read_node_trace;
 
 /// Returns the verdict on the run whose nodes have written the traces in `files`.
 pub(super) fn judge(

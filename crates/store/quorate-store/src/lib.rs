@@ -1,4 +1,5 @@
-//! The program `quorate-store`: a replicated key-value store for etcd's clients.
+//! The commands of `quorate-store`: a replicated key-value store for etcd's clients, and single
+//! runs of any other protocol as real processes.
 
 mod backup;
 mod byzantine_group;
@@ -7,16 +8,17 @@ mod endpoint;
 mod evidence;
 mod join;
 mod new_group;
+mod one_decision;
 mod serve;
 mod status;
 mod up;
 mod up_args;
 
-use std::process::ExitCode;
+use std::path::PathBuf;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use quorate::Catalogue;
 use quorate_server::ServerError;
-use quorate_terminal::executables::STORE;
 use quorate_terminal::help::{CommandExamples, DocsCommand, with_examples};
 use quorate_terminal::local_cluster_processes::network_runtime;
 
@@ -41,7 +43,16 @@ struct Cli {
 #[derive(Subcommand, Debug)]
 enum Command {
     /// Start a group of real processes on this machine
+    ///
+    /// A protocol that drives the key-value store serves clients until Ctrl-C. Any other protocol
+    /// makes one decision, and that run is judged.
     Up(Box<UpArgs>),
+    /// Run one of the processes that `up` starts for one decision
+    #[command(hide = true)]
+    Node {
+        #[arg(long)]
+        config: PathBuf,
+    },
     /// Run one process of a real group
     Serve(ServeArgs),
     /// Serve clients from a group whose members may lie (experimental)
@@ -73,10 +84,7 @@ const EXAMPLES: &[CommandExamples] = &[
         "up",
         [
             ("A key-value store on three processes", "$0 up raft"),
-            (
-                "On four, of which one lies, with persistent data",
-                "$0 up simplex --traitor p2 --keep s",
-            ),
+            ("One decision with a traitor", "$0 up phase-king -n 5 --traitor p4"),
         ],
     ),
     (
@@ -141,26 +149,42 @@ const EXAMPLES: &[CommandExamples] = &[
 ];
 
 fn program() -> clap::Command {
-    with_examples(Cli::command(), EXAMPLES, |_, _| true)
+    with_examples(Cli::command(), EXAMPLES, |command, option| {
+        command != "up" || up_args::SHORT_HELP_OPTIONS.contains(&option)
+    })
 }
 
-fn main() -> ExitCode {
-    STORE.main(|| {
-        let cli = Cli::from_arg_matches(&program().get_matches());
-        match &cli.unwrap_or_else(|error| error.exit()).command {
-            Command::Up(args) => up::up(args),
-            Command::Serve(args) => serve::serve(args, Role::Member),
-            Command::Gateway(args) => serve::serve(args, Role::Gateway),
-            Command::Traitor(args) => serve::serve(args, Role::Traitor),
-            Command::Evidence(args) => evidence::evidence(args),
-            Command::Status(args) => status::status(args),
-            Command::Join(args) => join::join(args),
-            Command::Backup(args) => backup::backup(args),
-            Command::Restore(args) => backup::restore(args),
-            Command::Certs(args) => certs::certs(args),
-            Command::Docs(docs) => docs.run(program()),
+/// Runs the command line of this process, and returns its exit code. `catalogue` returns the
+/// protocols that `up` can run to one decision; a member of a store never calls it.
+///
+/// Pass this function to `quorate_cli::Program::with_store` to run a protocol of your own.
+///
+/// # Errors
+/// If the command fails. The error has the exit code, and says what to do.
+pub fn run(catalogue: &dyn Fn() -> Catalogue) -> Result<u8, CommandError> {
+    let matches = program().get_matches();
+    let given = matches.subcommand_matches("up").unwrap_or(&matches);
+    match &Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit()).command {
+        Command::Up(args) if args.is_store() => {
+            args.refuse_other_kind(given).and_then(|()| up::up(args))
         }
-    })
+        Command::Up(args) => {
+            one_decision::up(&catalogue(), args, given).map_err(|failure| failure.0)
+        }
+        Command::Node { config } => {
+            one_decision::node::serve(&catalogue(), config).map_err(|failure| failure.0)
+        }
+        Command::Serve(args) => serve::serve(args, Role::Member),
+        Command::Gateway(args) => serve::serve(args, Role::Gateway),
+        Command::Traitor(args) => serve::serve(args, Role::Traitor),
+        Command::Evidence(args) => evidence::evidence(args),
+        Command::Status(args) => status::status(args),
+        Command::Join(args) => join::join(args),
+        Command::Backup(args) => backup::backup(args),
+        Command::Restore(args) => backup::restore(args),
+        Command::Certs(args) => certs::certs(args),
+        Command::Docs(docs) => docs.run(program()),
+    }
 }
 
 /// Converts a server error to a failure whose exit code distinguishes usage errors, file errors and
@@ -178,6 +202,8 @@ fn to_failure(error: &ServerError) -> CommandError {
 
 #[cfg(test)]
 mod tests {
+    use quorate_terminal::executables::STORE;
+
     use super::*;
 
     #[test]
@@ -189,6 +215,6 @@ mod tests {
         }
         let others = program.get_subcommands().map(clap::Command::get_name);
         let others: Vec<&str> = others.filter(|name| !STORE.has_command(name)).collect();
-        assert_eq!(others, ["traitor", "completions", "man"]);
+        assert_eq!(others, ["node", "traitor", "completions", "man"]);
     }
 }

@@ -10,7 +10,7 @@ use quorate_terminal::output::OutputArgs;
 use quorate_trace::{Event, Footer, Header, SCHEMA, Trace, VERSION};
 
 use crate::failure::Failure;
-use crate::report::{ProcessNames, plot};
+use crate::{ProcessNames, plot};
 
 /// Checks that the answer to a question can be shown, and overwrites no input.
 ///
@@ -106,8 +106,10 @@ pub fn read_trace(path: &Path) -> Result<Trace, Failure> {
 }
 
 /// Reads the trace that one node wrote. Its event indices increase but may have gaps.
-#[cfg(feature = "sockets")]
-pub(crate) fn read_node_trace(path: &Path) -> Result<Trace, Failure> {
+///
+/// # Errors
+/// If it cannot be read, or is damaged.
+pub fn read_node_trace(path: &Path) -> Result<Trace, Failure> {
     read_events(path, |index, next_index| index >= next_index)
 }
 

@@ -8,15 +8,18 @@ use quorate_terminal::command_error::{CommandError, exit};
 pub struct Failure(pub CommandError);
 
 impl Failure {
-    pub(crate) fn usage(text: impl Into<String>) -> Self {
+    /// Creates a failure for an invalid command line.
+    pub fn usage(text: impl Into<String>) -> Self {
         Self(CommandError::usage(text))
     }
 
-    pub(crate) fn file(text: impl Into<String>) -> Self {
+    /// Creates a failure for an unreadable, malformed or incompatible file.
+    pub fn file(text: impl Into<String>) -> Self {
         Self(CommandError::file(text))
     }
 
-    pub(crate) fn internal(text: impl Into<String>) -> Self {
+    /// Creates a failure for a bug in the program.
+    pub fn internal(text: impl Into<String>) -> Self {
         Self(CommandError::internal(text))
     }
 }

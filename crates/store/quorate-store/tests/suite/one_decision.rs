@@ -1,0 +1,45 @@
+//! Tests of `up` for protocols that decide once, beyond what their transcript shows.
+
+use std::path::Path;
+use std::process::Command;
+
+use quorate::{Catalogue, Experiment, Method, Question};
+use quorate_server::replication::STORE_PROTOCOLS;
+
+use crate::program::run_args;
+
+/// Each protocol runs at the size of its simulated example. The fast tier takes every twentieth.
+#[test]
+fn every_protocol_runs_to_a_verdict() {
+    let step = if std::env::var_os("QUORATE_LONG").is_some() { 1 } else { 20 };
+    let protocols = Catalogue::known().descriptors();
+    let protocols = protocols.filter(|protocol| !STORE_PROTOCOLS.contains(&protocol.name));
+    for protocol in protocols.step_by(step) {
+        let question = Question::default().method(Method::Run).protocol(protocol.name);
+        let example = Experiment::new(Catalogue::known(), &question).expect(protocol.name);
+        let nodes = example.group.n.to_string();
+        let output = run_args(&["up", protocol.name, "--nodes", &nodes, "--format", "json"]);
+        assert_eq!(output.code, 0, "{output:#?}");
+        assert_eq!(output.json()["verdict"], "holds", "{output:#?}");
+    }
+}
+
+#[test]
+#[ignore = "needs the built programs"]
+fn quorate_passes_up_on_and_refuses_to_replay_its_run() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let quorate = |line: &str| {
+        let mut command = Command::new(Path::new(crate::PROGRAM).with_file_name("quorate"));
+        command.args(line.split(' ')).current_dir(&folder).output().expect("the program starts")
+    };
+    let line = "up paxos --nodes 3 --trace real.json --svg real.svg --format json";
+    let up = quorate(line);
+    let json: serde_json::Value = serde_json::from_slice(&up.stdout).expect("it prints JSON");
+    assert!(up.status.success() && json["command"] == "up" && json["verdict"] == "holds", "{json}");
+    assert_eq!(json["reproduce"], format!("quorate {line}"));
+    assert!(folder.path().join("real.svg").exists());
+    let replay = quorate("replay real.json");
+    let refusal = "quorate: real.json: it is a run of real processes, which cannot be repeated";
+    assert!(replay.stderr.starts_with(refusal.as_bytes()), "{replay:?}");
+    assert_eq!((replay.status.code(), replay.stdout.len()), (Some(3), 0));
+}
