@@ -3,6 +3,7 @@
 use std::fmt::{self, Display};
 
 use crate::consistency_model::ConsistencyModel;
+use crate::event::HistoryError;
 use crate::linearizability::{ViolationWitness, WitnessOrder};
 use crate::search::StopReason;
 use crate::transactions::{Anomaly, IsolationCertificate, IsolationLevel};
@@ -62,6 +63,8 @@ pub enum InconclusiveReason {
     Vacuous(String),
     /// The history does not tell, or no algorithm decides it.
     Undecided(String),
+    /// The file gives its events two orders, and they have different verdicts.
+    Contradictory(HistoryError),
     /// A limit was reached.
     Stopped(StopReason),
     /// The verifier has rejected the checker's verdict, so one of them has a bug.
@@ -105,13 +108,14 @@ impl Outcome {
 /// Writes why it does not hold, and else nothing.
 impl Display for Outcome {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        use InconclusiveReason::{Defect, Stopped, Undecided, Vacuous};
+        use InconclusiveReason::{Contradictory, Defect, Stopped, Undecided, Vacuous};
         match self {
             Self::Holds(_) => Ok(()),
             Self::Violated(Violation::Anomaly(anomaly)) => anomaly.fmt(out),
             Self::Violated(Violation::Operations(_, why)) | Self::Inconclusive(Undecided(why)) => {
                 out.write_str(why)
             }
+            Self::Inconclusive(Contradictory(error)) => write!(out, "line {error}"),
             Self::Inconclusive(Vacuous(why)) => write!(out, "the history is vacuous: {why}"),
             Self::Inconclusive(Stopped(StopReason::Memory)) => out.write_str("stopped by --memory"),
             Self::Inconclusive(Stopped(_)) => out.write_str("stopped by --budget"),

@@ -2,13 +2,18 @@
 
 use std::borrow::Cow;
 use std::fmt::{self, Display};
+use std::mem::discriminant;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::abbreviate::format_value;
 use crate::event::{EventType, HistoryError, HistoryEvent};
 use crate::object_type::ObjectType;
+use crate::parse::{has_no_argument, is_plain_write};
 use crate::search::RealTimeInterval;
+use crate::transactions::{has_steps, steps_in};
 use crate::value::Value;
+use crate::workloads::is_kafka;
 
 /// The operation name of a compare-and-set that returned false because it did not find the expected
 /// value.
@@ -154,6 +159,17 @@ impl History {
         self.operations.iter().chain(&self.failed)
     }
 
+    /// Gives each event the position that `positions` has at its present one.
+    pub(crate) fn reorder(&mut self, positions: &[u32]) {
+        for all in [&mut self.operations, &mut self.failed] {
+            for one in all.iter_mut() {
+                one.invoked = positions[one.invoked as usize];
+                one.returned = one.returned.map(|event| positions[event as usize]);
+            }
+            all.sort_by_key(|one| one.invoked);
+        }
+    }
+
     pub(crate) fn push(&mut self, operation: Operation, has_failed: bool) {
         if has_failed { &mut self.failed } else { &mut self.operations }.push(operation);
     }
@@ -166,6 +182,8 @@ pub(crate) struct Pairing {
     /// The processes that had an `info`. Jepsen may log that twice.
     crashed: FxHashSet<Value>,
     events: u32,
+    /// Whether an `info` had results, which nothing relies on.
+    pub(crate) has_partial_results: bool,
 }
 
 impl Pairing {
@@ -225,13 +243,20 @@ impl Pairing {
         }
         match kind {
             EventType::Ok => (one.returned, one.call.output) = (Some(position), Some(value)),
-            EventType::Info if value != Value::Nil && value != one.call.input => {
-                return refuse(format!(
-                    "this has {value}, but line {} has {}",
-                    one.line, one.call.input
-                ));
+            EventType::Info => {
+                if value != Value::Nil && value != one.call.input {
+                    if has_other_argument(&one, &value) {
+                        return refuse(format!(
+                            "this has {}, but line {} has {}: an invocation must list all that the operation may do",
+                            format_value(&value),
+                            one.line,
+                            format_value(&one.call.input)
+                        ));
+                    }
+                    self.has_partial_results = true;
+                }
+                self.crashed.insert(process);
             }
-            EventType::Info => _ = self.crashed.insert(process),
             _ => {}
         }
         Ok(Some((one, kind == EventType::Fail)))
@@ -243,6 +268,41 @@ impl Pairing {
         history.operations.sort_by_cached_key(|one| one.invoked);
         history.failed.sort_by_cached_key(|one| one.invoked);
     }
+}
+
+/// Returns true if the value of an `info`, which differs from the argument of its invocation, is
+/// not just a part of the result.
+fn has_other_argument(one: &Operation, reported: &Value) -> bool {
+    let OperationCall { name, input, .. } = &one.call;
+    if has_steps(input) || is_kafka(one) || has_steps(reported) && !has_no_argument(name) {
+        let Some((key, steps)) = steps_in(reported) else { return false };
+        let (invoked_key, invoked) = steps_in(input).unwrap_or_default();
+        let mut invoked = invoked.iter();
+        return key != invoked_key
+            || !steps.iter().all(|step| invoked.any(|asked| is_same_step(asked, step)));
+    }
+    is_plain_write(name)
+        || matches!(&**name, "cas" | "add" | "remove")
+            && discriminant(input) == discriminant(reported)
+}
+
+/// Returns true if a reported step is the invoked one, perhaps with its result.
+fn is_same_step(invoked: &Value, reported: &Value) -> bool {
+    let (Some([name, asked @ ..]), Some([same, told @ ..])) =
+        (invoked.as_list(), reported.as_list())
+    else {
+        return false;
+    };
+    name == same
+        && match (name.as_name(), asked, told) {
+            _ if asked == told => true,
+            (Some("poll"), ..) => true,
+            (Some("r" | "read"), ..) => asked.first() == told.first(),
+            (Some("send"), [key, message], [same_key, Value::List(with_offset)]) => {
+                key == same_key && with_offset.last() == Some(message)
+            }
+            _ => false,
+        }
 }
 
 /// Returns the operations of events, with their names and values as they were written.

@@ -40,6 +40,7 @@ mod object_type;
 mod parse;
 mod query;
 mod recording;
+mod remedies;
 mod search;
 mod sequential;
 mod subhistory;

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::event::HistoryError;
 use crate::history::{History, Operation, OperationCall, REFUSED_CAS, pair_events};
-use crate::object_type::{InitialValue, ObjectType};
+use crate::object_type::ObjectType;
 use crate::parse::{ParsedEvents, Source, has_no_argument};
+use crate::query::HistoryQuery;
 use crate::value::Value;
 use crate::value_shapes::is_acknowledgement;
 use crate::{infer_object, workloads};
@@ -18,14 +19,14 @@ impl History {
     ///
     /// Fails if the events cannot be paired, or if an operation does not fit the object.
     pub fn new(mut log: ParsedEvents, object: Option<ObjectType>) -> Result<Self, HistoryError> {
-        pair_events(log.events)?.normalised(object, &mut log.source, &InitialValue::Default)
+        pair_events(log.events)?.normalised(object, &mut log.source, &HistoryQuery::default())
     }
 
     pub(crate) fn normalised(
         mut self,
         given: Option<ObjectType>,
         source: &mut Source,
-        initial: &InitialValue,
+        HistoryQuery { map, initial, .. }: &HistoryQuery,
     ) -> Result<Self, HistoryError> {
         let given = match given {
             None | Some(ObjectType::Kv | ObjectType::Versioned) if source.has_versions => {
@@ -42,11 +43,15 @@ impl History {
         if let Some(object) = given.filter(|it| it.has_transactions()) {
             return Ok(Self { object, ..self });
         } else if given.is_none_or(workloads::has_keys) && self.has_keys_in_values() {
-            self.each(split_key)?;
+            self.each(|one| split_key(one).map(|()| map.replace_parts(one, source.has_results)))?;
         }
         let object = given.map_or_else(|| infer_object::with_keys(&self), Ok)?;
         self.object = object;
         self.each(|one| rename(object, &mut one.call))?;
+        let start = initial.known().and_then(Value::as_int).unwrap_or(0);
+        self.operations
+            .iter_mut()
+            .for_each(|one| interpret_missing_result(object, start, one, source));
         if object.invariant().is_some() {
             self.each(|one| workloads::validate_operation(object, one).map_or(Ok(()), Err))?;
             return Ok(self);
@@ -70,8 +75,7 @@ impl History {
             if has_texts { check_texts(&one.call) } else { Ok(()) }
         })?;
         let sizes = self.all().filter_map(|one| one.call.input.as_int()).map(i64::saturating_abs);
-        let start = initial.known().and_then(Value::as_int).map_or(0, i64::saturating_abs);
-        let total = sizes.fold(start, i64::saturating_add);
+        let total = sizes.fold(start.saturating_abs(), i64::saturating_add);
         match object {
             ObjectType::Counter | ObjectType::FetchAndAdd | ObjectType::Semaphore
                 if total == i64::MAX =>
@@ -195,6 +199,33 @@ impl History {
         self.failed = std::mem::take(&mut self.failed).into_iter().map(renumbered).collect();
         self.operations =
             std::mem::take(&mut self.operations).into_iter().flat_map(expand).collect();
+    }
+}
+
+/// Gives a meaning to an `ok` that has no result. A counter begins with `start`.
+fn interpret_missing_result(
+    object: ObjectType,
+    start: i64,
+    one: &mut Operation,
+    source: &mut Source,
+) {
+    use ObjectType::{Counter, FetchAndAdd, Kafka, PnCounter};
+    let OperationCall { name, input, output } = &mut one.call;
+    let is_bare = |step: &Value| matches!(step.as_list(), Some([_]));
+    match (object, &*output) {
+        // A store has no value for a counter that nobody has written.
+        (Counter | FetchAndAdd | PnCounter, Some(Value::Nil)) if name.ends_with("read") => {
+            *output = Some(Value::Int(start))
+        }
+        // Maelstrom's history.edn lacks the messages of the last polls, so they count as `info`.
+        (Kafka, Some(steps))
+            if name.ends_with("poll")
+                && steps == input
+                && steps.as_list().is_some_and(|steps| steps.iter().all(is_bare)) =>
+        {
+            (*output, one.returned, source.lacks_polls) = (None, None, true)
+        }
+        _ => {}
     }
 }
 

@@ -1,6 +1,7 @@
 //! The entry point for any history: it gives each to the checker that fits it.
 
-use crate::answer::InconclusiveReason::{Defect, Stopped, Undecided, Vacuous};
+use crate::abbreviate::format_value;
+use crate::answer::InconclusiveReason::{Contradictory, Defect, Stopped, Undecided, Vacuous};
 use crate::answer::{Answer, Outcome, Proof, Violation, WeakerLevels};
 use crate::consistency_model::{ConsistencyModel, OperationConsistency};
 use crate::event::HistoryError;
@@ -15,7 +16,7 @@ use crate::search::Limits;
 use crate::sequential;
 use crate::transactions::{self, Anomaly, IsolationLevel, Precedence, Ranking, Transactions};
 use crate::vacuity_and_coverage::{
-    OperationCounts, unchecked_aspects, unwritten_value, vacuity_reason,
+    OperationCounts, all_writes_failed, unchecked_aspects, vacuity_reason,
 };
 use crate::value::Value;
 use crate::workloads::{self, InvariantFailure};
@@ -71,6 +72,12 @@ impl Answer {
             }
     }
 
+    /// Returns the weaker levels with real time that are known to hold.
+    fn timed_levels(&self) -> Vec<&IsolationLevel> {
+        let holding = self.weaker.iter().flat_map(|weaker| &weaker.holding);
+        holding.filter(|level| level.precedence == Precedence::RealTime).collect()
+    }
+
     fn new(consistency: ConsistencyModel, outcome: Outcome) -> Self {
         Self {
             outcome,
@@ -102,6 +109,73 @@ impl HistoryQuery {
     ///
     /// Fails if the initial value or the level does not fit the history.
     pub fn check(&self, recording: &Recording) -> Result<Answer, HistoryError> {
+        let (mut answer, source) = (self.check_order(recording)?, &recording.source);
+        self.compare_orders(recording, &mut answer)?;
+        if matches!(answer.outcome, Outcome::Holds(_))
+            && let Some(why) = all_writes_failed(&recording.content)
+        {
+            answer.outcome = Outcome::Inconclusive(Vacuous(why));
+        }
+        answer.unchecked = unchecked_aspects(recording);
+        answer.notes.extend(match answer.outcome {
+            Outcome::Violated(_) => self.remedies(recording),
+            Outcome::Inconclusive(Vacuous(_)) => Vec::from_iter(source.commonest_error()),
+            _ => OperationCounts::of(&recording.content).notes(source),
+        });
+        if source.lacks_polls {
+            let note =
+                "some polls are ok without their messages, which Maelstrom's history.txt has";
+            answer.notes.push(note.into());
+        }
+        let is_open = matches!(answer.outcome, Outcome::Inconclusive(Stopped(_)))
+            || answer.weaker.as_ref().is_some_and(|it| !it.undecided.is_empty());
+        if is_open && recording.object() == ObjectType::Registers {
+            answer.notes.push("appends to lists show their order, and are decided at once".into());
+        }
+        if !source.format.has_real_time() {
+            answer.notes.push(
+                "this format has no times, and each level keeps the order of its sessions".into(),
+            );
+        }
+        Ok(answer)
+    }
+
+    /// Withdraws a verdict unless it is also that of each order which contradicts the lines.
+    fn compare_orders(
+        &self,
+        recording: &Recording,
+        answer: &mut Answer,
+    ) -> Result<(), HistoryError> {
+        let query = Self { limits: Limits { shrinks: false, ..self.limits }, ..self.clone() };
+        for (order, reordered) in &recording.reordered {
+            if matches!(answer.outcome, Outcome::Inconclusive(_))
+                || !answer.consistency.has_real_time()
+            {
+                break;
+            }
+            let other = query.check_order(reordered)?;
+            let why = match other.outcome {
+                Outcome::Inconclusive(why) => why,
+                _ if other.outcome.word() != answer.outcome.word()
+                    || other.timed_levels() != answer.timed_levels() =>
+                {
+                    Contradictory(order.refusal())
+                }
+                _ => {
+                    answer.notes.push(format!(
+                        "the {} goes back in line {}, but its order has the same verdict as that of the lines",
+                        order.field, order.line
+                    ));
+                    continue;
+                }
+            };
+            *answer = Answer::new(answer.consistency, Outcome::Inconclusive(why));
+        }
+        Ok(())
+    }
+
+    /// Checks the operations in the one order that they have in `recording`.
+    fn check_order(&self, recording: &Recording) -> Result<Answer, HistoryError> {
         let (level, source) = (self.level(recording)?, &recording.source);
         let of = |outcome| Answer::new(level, outcome);
         let mut answer = match (vacuity_reason(&recording.content), &recording.content) {
@@ -118,41 +192,13 @@ impl HistoryQuery {
         if answer.rests_on_tie(recording) {
             let why = "it depends on the order of operations with equal times: record finer ones, \
                 or let all that touch be concurrent with --map client=";
-            answer = of(match self.check(&recording.without_ties())?.outcome {
+            answer = of(match self.check_order(&recording.without_ties())?.outcome {
                 Outcome::Holds(_) => Outcome::Inconclusive(Undecided(why.into())),
                 other => other,
             });
         }
         if let Some(weaker) = answer.weaker.as_mut().filter(|_| !source.ties.is_empty()) {
             self.add_tied_levels(weaker, recording)?;
-        }
-        answer.unchecked = unchecked_aspects(recording);
-        match answer.outcome {
-            Outcome::Violated(_) if self.initial == InitialValue::Default => {
-                answer.notes.extend(unwritten_value(&recording.content).map(|value| {
-                    let value = if source.format == HistoryFormat::Json {
-                        value.to_json()
-                    } else {
-                        value.to_string()
-                    };
-                    format!(
-                        "perhaps it began with {value}: if so, give that with --initial, or \
-                        take --initial unknown"
-                    )
-                }));
-            }
-            Outcome::Violated(_) | Outcome::Inconclusive(Vacuous(_)) => {}
-            _ => answer.notes = OperationCounts::of(&recording.content).notes(source.format),
-        }
-        let is_open = matches!(answer.outcome, Outcome::Inconclusive(Stopped(_)))
-            || answer.weaker.as_ref().is_some_and(|it| !it.undecided.is_empty());
-        if is_open && recording.object() == ObjectType::Registers {
-            answer.notes.push("appends to lists show their order, and are decided at once".into());
-        }
-        if !source.format.has_real_time() {
-            answer.notes.push(
-                "this format has no times, and each level keeps the order of its sessions".into(),
-            );
         }
         Ok(answer)
     }
@@ -169,7 +215,8 @@ impl HistoryQuery {
                 || weaker.undecided.contains(&level)
                 || weaker.next.is_some_and(|next| level.implies(next));
             if model.has_real_time() && !is_known {
-                let alone = Self { consistency: Some(model), ..self.clone() }.check(recording)?;
+                let alone =
+                    Self { consistency: Some(model), ..self.clone() }.check_order(recording)?;
                 weaker
                     .undecided
                     .extend(matches!(alone.outcome, Outcome::Inconclusive(_)).then_some(level));
@@ -283,7 +330,10 @@ impl HistoryQuery {
             (_, Verdict::Violated(witness)) => match self.other_reading(history, limits) {
                 Some(why) => Outcome::Inconclusive(Undecided(why.into())),
                 None => {
-                    let reason = witness.reason(history, &self.initial);
+                    let mut reason = witness.reason(history, &self.initial);
+                    if let Some(key) = &witness.key {
+                        reason = format!("on key {}, {reason}", format_value(key));
+                    }
                     Outcome::Violated(Violation::Operations(witness, reason))
                 }
             },

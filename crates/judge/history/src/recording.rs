@@ -6,7 +6,7 @@ use std::io::Read;
 use crate::event::{HistoryError, ReadError};
 use crate::history::{History, Operation, Pairing};
 use crate::object_type::ObjectType;
-use crate::parse::{self, Source};
+use crate::parse::{self, OtherOrder, Source};
 use crate::query::HistoryQuery;
 use crate::transactions::{NONE, Transactions, TransactionsBuilder, has_steps};
 use crate::value::Value;
@@ -23,6 +23,8 @@ pub struct Recording {
     pub source: Source,
     /// About how many bytes its single operations take.
     pub(crate) bytes: usize,
+    /// The same operations in each order of `time` or `index` that contradicts the lines.
+    pub(crate) reordered: Vec<(OtherOrder, Recording)>,
 }
 
 /// The operations of a file.
@@ -43,6 +45,12 @@ impl Recording {
             Content::Transactions(all) if all.has_lists() => ObjectType::Lists,
             Content::Transactions(_) => ObjectType::Registers,
         }
+    }
+
+    /// Returns true if `time` or `index` contradicts the order of the lines.
+    #[must_use]
+    pub fn has_other_orders(&self) -> bool {
+        !self.reordered.is_empty()
     }
 
     /// Returns the same operations, of which all that touch are concurrent.
@@ -112,20 +120,49 @@ impl HistoryQuery {
                 Ok(())
             }
         })?;
+        source.unread.extend(pairing.has_partial_results.then(|| "the results of an info".into()));
         pairing.finish(&mut history);
-        let history = history.normalised(object, &mut source, &self.initial)?;
+        let (orders, mut reordered) = (std::mem::take(&mut source.other_orders), Vec::new());
+        if (orders.len() + 1) * (bytes + table.bytes()) > self.limits.bytes {
+            return Err(ReadError::TooLarge);
+        }
+        bytes *= orders.len() + 1;
+        for (order, positions) in orders {
+            let (mut history, mut table) = (history.clone(), table.clone());
+            history.reorder(&positions);
+            table.reorder(&positions);
+            reordered.push((order, self.recording(history, table, object, source.clone(), bytes)?));
+        }
+        Ok(Recording { reordered, ..self.recording(history, table, object, source, bytes)? })
+    }
+
+    /// Builds a recording from the operations of a file, some of which may be in `table` already.
+    fn recording(
+        &self,
+        history: History,
+        mut table: TransactionsBuilder,
+        object: Option<ObjectType>,
+        mut source: Source,
+        bytes: usize,
+    ) -> Result<Recording, HistoryError> {
+        let (history, reordered) = (history.normalised(object, &mut source, self)?, Vec::new());
         if !history.object.has_transactions() {
-            return Ok(Recording { content: Content::Operations(history), source, bytes });
+            return Ok(Recording {
+                content: Content::Operations(history),
+                source,
+                bytes,
+                reordered,
+            });
         }
         table.add_all(&history)?;
         let all = table.finish(history.object == ObjectType::Lists)?;
-        let recording = Recording { content: Content::Transactions(all), source, bytes };
+        let recording = Recording { content: Content::Transactions(all), source, bytes, reordered };
         if self.object.is_some_and(|given| given != recording.object()) {
             let message = format!(
                 "these are transactions on {}: leave out --model",
                 recording.object().name()
             );
-            return Err(HistoryError::new(1, message).into());
+            return Err(HistoryError::new(1, message));
         }
         Ok(recording)
     }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{History, Operation};
 use crate::object_type::ObjectType;
-use crate::parse::HistoryFormat;
+use crate::parse::{Source, is_plain_write};
 use crate::recording::{Content, Recording};
-use crate::transactions::{NONE, TransactionOutcome, Transactions};
+use crate::transactions::{TransactionOutcome, Transactions};
 use crate::value::Value;
 use crate::value_shapes::{fencing_token, is_acknowledgement, observed_values, written_values};
 
@@ -14,8 +14,7 @@ use crate::value_shapes::{fencing_token, is_acknowledgement, observed_values, wr
 pub(crate) fn unwritten_value(content: &Content) -> Option<Value> {
     let history = match content {
         Content::Transactions(all) => {
-            let values = all.first_unwritten(false).into_iter().filter(|it| *it != NONE);
-            return values.map(|it| all.value(it)).find(|it| *it != Value::Nil);
+            return all.first_read_before_write().map(|value| all.value(value));
         }
         Content::Operations(history) => history,
     };
@@ -55,6 +54,65 @@ pub(crate) fn vacuity_reason(content: &Content) -> Option<String> {
     completed.all(writes).then(|| NO_READS.into())
 }
 
+/// Says so if writes failed, none was acknowledged, and no read has seen one without an answer.
+/// Such a history holds on a store that does nothing.
+pub(crate) fn all_writes_failed(content: &Content) -> Option<String> {
+    use TransactionOutcome::{Aborted, Committed, Indeterminate};
+    let is_empty = |value: &Value| match value {
+        Value::List(all) | Value::Set(all) => all.is_empty(),
+        _ => matches!(value, Value::Nil | Value::Int(0)) || value.as_name() == Some(""),
+    };
+    let (outcomes, is_nothing_read): (Vec<_>, _) = match content {
+        Content::Transactions(all) => {
+            let writes = |at: &u32| all.accesses_of(*at).iter().any(|step| step.is_write());
+            let mut read = all.accesses.iter().flat_map(|step| all.read_result(step));
+            (
+                all.indices().filter(writes).map(|at| all.outcome(at)).collect(),
+                read.all(|value| all.value(*value) == Value::Nil),
+            )
+        }
+        Content::Operations(History { operations, failed, .. }) => {
+            let possible = operations.iter().filter(|one| is_write(one));
+            let possible = possible.map(|one| one.returned.map_or(Indeterminate, |_| Committed));
+            (
+                failed
+                    .iter()
+                    .filter(|one| is_write(one))
+                    .map(|_| Aborted)
+                    .chain(possible)
+                    .collect(),
+                operations.iter().filter_map(|one| one.call.output.as_ref()).all(is_empty),
+            )
+        }
+    };
+    let failed = outcomes.iter().filter(|outcome| **outcome == Aborted).count();
+    match outcomes.len() - failed {
+        _ if failed == 0 || outcomes.contains(&Committed) => None,
+        0 => Some(format!("every write failed ({failed} in all), so no read had anything to see")),
+        open => is_nothing_read.then(|| {
+            format!("every write failed ({failed}) or had no answer and was never read ({open})")
+        }),
+    }
+}
+
+/// Returns true for an operation that puts something into its object. A delete does not.
+fn is_write(one: &Operation) -> bool {
+    let (name, steps) = (&*one.call.name, one.call.input.as_list().unwrap_or_default());
+    let is_send = |step: &Value| matches!(step.as_list(), Some([_, _, _]));
+    is_plain_write(name) && one.call.input != Value::Nil
+        || matches!(name, "cas" | "add" | "acquire" | "send")
+        || name == "txn" && steps.iter().any(is_send)
+}
+
+impl Source {
+    /// Returns a note with the commonest error. Those of reads count only if there are no others.
+    pub(crate) fn commonest_error(&self) -> Option<String> {
+        let ((_, error), count) =
+            self.errors.iter().max_by_key(|((is_no_read, _), count)| (*is_no_read, **count))?;
+        Some(format!("the commonest error ({count} in all): {error}"))
+    }
+}
+
 /// The message for a history that is vacuous because only writes completed.
 const NO_READS: &str = "only writes completed, so no read could have revealed a violation";
 
@@ -85,6 +143,7 @@ pub(crate) fn unchecked_aspects(recording: &Recording) -> Vec<String> {
             .has_concurrent_drain
             .then(|| "the order and the end of a concurrent drain".into()),
     );
+    all.extend(recording.source.lacks_polls.then(|| "polls without a recorded result".into()));
     all.extend(recording.source.lacks_sessions.then(|| "sessions (no process is named)".into()));
     all
 }
@@ -214,7 +273,7 @@ impl OperationCounts {
 
     /// Returns warnings that the history is a weak test: most operations are indeterminate or
     /// failed, or none are concurrent.
-    pub(crate) fn notes(self, format: HistoryFormat) -> Vec<String> {
+    pub(crate) fn notes(self, source: &Source) -> Vec<String> {
         let Self { operations, indeterminate, failed, .. } = self;
         let mut notes = Vec::new();
         if 2 * indeterminate > operations {
@@ -223,9 +282,12 @@ impl OperationCounts {
         if failed > operations {
             notes.push(format!("{failed} of {} operations failed", failed + operations));
         }
+        if !notes.is_empty() {
+            notes.extend(source.commonest_error());
+        }
         if self.processes == 1 && !self.has_overlaps {
             notes.push("one client: nothing was concurrent".into());
-        } else if !self.has_overlaps && format.has_real_time() {
+        } else if !self.has_overlaps && source.format.has_real_time() {
             notes.push("no two operations overlap: nothing was concurrent".into());
         }
         notes

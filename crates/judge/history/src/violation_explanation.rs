@@ -1,5 +1,6 @@
 //! Explains a linearizability violation in one sentence.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use crate::abbreviate::abbreviate;
@@ -36,6 +37,21 @@ impl ViolationWitness {
             .unwrap_or_else(|| NO_ORDER.into())
     }
 
+    /// Returns the history indices of its operations and of a write of each value that they read,
+    /// in the order of invocation. A minimal violation can lack those writes.
+    #[must_use]
+    pub fn with_writes(&self, history: &History) -> Vec<usize> {
+        let (mut shown, mut next) = (self.operations.clone(), 0);
+        // A compare-and-set that is added has read a value too.
+        while next < shown.len() && shown.len() < self.operations.len() + MAX_ADDED_WRITES {
+            let writes = missing_writes(history, &history.operations[shown[next]], &shown);
+            shown.extend(writes);
+            next += 1;
+        }
+        shown.sort_unstable();
+        shown
+    }
+
     /// Returns a sentence that states whether the reported operations are a violation on their own,
     /// and under which assumption.
     #[must_use]
@@ -54,6 +70,56 @@ impl ViolationWitness {
             }
         }
     }
+}
+
+/// A witness gets about this many writes at most. A read of more elements gets none.
+const MAX_ADDED_WRITES: usize = 16;
+
+/// Returns the value of `write` if `reader` has returned or expected it.
+fn seen_value<'h>(
+    object: ObjectType,
+    reader: &Operation,
+    write: &'h Operation,
+) -> Option<&'h Value> {
+    let (name, input, result) =
+        (&*write.call.name, &write.call.input, reader.call.output.as_ref()?);
+    let is_read = reader.call.name.ends_with("read");
+    match (name, result) {
+        _ if write.key != reader.key || write.invoked == reader.invoked => None,
+        ("write" | "cas", Value::List(pair)) if object == ObjectType::Versioned => {
+            let version = write.call.output.as_ref()?.as_list()?.first()?;
+            (is_read && *version != Value::Nil && pair.first() == Some(version)).then_some(version)
+        }
+        ("append" | "add" | "broadcast", Value::List(all) | Value::Set(all)) if is_read => {
+            all.contains(input).then_some(input)
+        }
+        ("append", Value::Text(text)) if is_read => {
+            text.contains(input.as_name()?).then_some(input)
+        }
+        _ => {
+            let (written, observed) =
+                (written_values(write).pop()?, observed_values(object, reader));
+            observed.contains(&written).then_some(written.1)
+        }
+    }
+}
+
+/// Returns a write for each value of `reader` that no operation of `shown` writes: the latest that
+/// was invoked before the reader completed, or else the first one after that.
+fn missing_writes(history: &History, reader: &Operation, shown: &[usize]) -> Vec<usize> {
+    let all = &history.operations;
+    let in_time = all.partition_point(|one| Some(one.invoked) < reader.returned);
+    let shown_in_time = shown.iter().copied().filter(|at| *at < in_time);
+    let mut writes = BTreeMap::new();
+    for at in shown_in_time.chain((0..in_time).rev()).chain(in_time..all.len()) {
+        if let Some(value) = seen_value(history.object, reader, &all[at]) {
+            writes.entry(value).or_insert(at);
+        }
+        if writes.len() > MAX_ADDED_WRITES {
+            return Vec::new();
+        }
+    }
+    writes.into_values().filter(|at| !shown.contains(at)).collect()
 }
 
 struct ViolationExplainer<'r> {
@@ -101,7 +167,7 @@ impl ViolationExplainer<'_> {
     /// Explains a read of a set that contains an element twice.
     fn explain_duplicate(&self, one: &Operation) -> Option<String> {
         let Some(Value::List(all) | Value::Set(all)) = &one.call.output else { return None };
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = BTreeSet::new();
         let twice = all
             .iter()
             .find(|value| self.history.object == ObjectType::Set && !seen.insert(*value))?;

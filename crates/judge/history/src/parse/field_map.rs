@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::fields::Field;
+use super::fields::{Field, has_no_argument, is_plain_write};
+use crate::event::intern_name;
+use crate::history::Operation;
 use crate::value::Value;
 
 /// The rules of `--map`.
@@ -56,6 +58,45 @@ impl FieldMap {
     /// Returns true if a rule names a field within this one.
     pub(super) fn looks_into(&self, name: &str) -> bool {
         self.names.keys().any(|it| it.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))
+    }
+
+    /// Replaces the value of a field by what it stands for. A keyword stays a keyword.
+    pub(super) fn replace(&self, field: Field, value: &mut Value) {
+        *value = match (self.word(field, value), &*value) {
+            (Some(Value::Text(word)), Value::Keyword(_)) => Value::Keyword(intern_name(word)),
+            (Some(word), _) => word.clone(),
+            (None, _) => return,
+        };
+    }
+
+    /// Replaces the result of the operation `name` by what it stands for.
+    pub(super) fn replace_result(&self, name: &str, result: &mut Value) {
+        // A rule for the answers of cas must not change a value that is read or written.
+        let is_data = has_no_argument(name) || is_plain_write(name);
+        match self.word(Field::Result, result) {
+            Some(Value::Bool(_)) if is_data => {}
+            Some(word) => result.clone_from(word),
+            None => {}
+        }
+    }
+
+    /// Applies the rules to an operation whose key has been split off its values. Its result was in
+    /// the field `value`, unless the file `has_results`.
+    pub(crate) fn replace_parts(
+        &self,
+        Operation { key, call, .. }: &mut Operation,
+        has_results: bool,
+    ) {
+        key.iter_mut().for_each(|key| self.replace(Field::Key, key));
+        self.replace(Field::Value, &mut call.input);
+        let Some(output) = &mut call.output else { return };
+        if !has_results {
+            self.replace(Field::Value, output);
+        }
+        // The echo of an argument is no result.
+        if has_no_argument(&call.name) || *output != call.input {
+            self.replace_result(&call.name, output);
+        }
     }
 
     /// Returns what a value of a field stands for, if a rule says so.

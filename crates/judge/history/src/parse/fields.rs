@@ -1,13 +1,14 @@
 //! Gives the fields of an event, of a record, or of one of porcupine's operations their meaning.
 
-use std::collections::BTreeMap;
-
+use super::clock::Clock;
 use super::intervals::{self, Interval, Time, time};
 use super::maps::Fields;
+use super::unread_fields::{self, UnreadFields, is_annotation, may_be_server};
 use super::{Sink, Source};
-use crate::abbreviate::format_value;
+use crate::abbreviate::{abbreviate, format_value};
 use crate::event::{EventType, HistoryError, HistoryEvent, OperationName, ReadError, intern_name};
 use crate::query::HistoryQuery;
+use crate::transactions::{has_steps, steps_in};
 use crate::value::Value;
 
 /// A field that has a meaning.
@@ -58,15 +59,17 @@ impl Field {
     }
 }
 
-/// The fields by which Jepsen, `drive` and porcupine only annotate an operation.
-const ANNOTATIONS: [&str; 3] = ["node", "number", "Metadata"];
+/// The most distinct errors that are counted, and the most characters of each.
+const MAX_ERRORS: usize = 1_000;
+const MAX_ERROR_CHARS: usize = 200;
 
 /// Returns true for an operation that only has a result.
 pub(crate) fn has_no_argument(name: &str) -> bool {
     matches!(name, "read" | "final-read" | "get" | "dequeue" | "pop" | "drain" | "generate")
 }
 
-fn is_plain_write(name: &str) -> bool {
+/// Returns true for an operation whose completion repeats its argument.
+pub(crate) fn is_plain_write(name: &str) -> bool {
     matches!(name, "write" | "put" | "append" | "enqueue" | "push" | "broadcast" | "transfer")
 }
 
@@ -96,10 +99,10 @@ pub(super) struct Interpreter<'a> {
     has_dates: Option<bool>,
     /// For each field that all lines have or none: whether the first has it, and that line.
     presence: [Option<(bool, u32)>; Field::VersionRead as usize + 1],
-    /// The first value of each unknown field of an invocation.
-    first_values: BTreeMap<String, Value>,
-    /// The largest time and the largest index: of the invocations, and of the completions.
-    latest: [[Option<Time>; 2]; 2],
+    unread_fields: UnreadFields,
+    /// The number of events so far, and their fields `time` and `index`.
+    events: usize,
+    clocks: [Clock; 2],
     /// The first line that lacks the field `result`, and would need it if any line had it.
     without_result: Option<u32>,
     records: Vec<Interval>,
@@ -109,7 +112,7 @@ pub(super) struct Interpreter<'a> {
 impl<'a> Interpreter<'a> {
     pub(super) fn new(query: &'a HistoryQuery, source: Source, sink: Sink<'a>) -> Self {
         let (line, known, unknown, is_porcupine, presence) = Default::default();
-        let (first_values, latest, without_result, records, record_bytes) = Default::default();
+        let (unread_fields, clocks, without_result, records, record_bytes) = Default::default();
         Self {
             source,
             query,
@@ -121,8 +124,9 @@ impl<'a> Interpreter<'a> {
             is_porcupine,
             has_dates: None,
             presence,
-            first_values,
-            latest,
+            unread_fields,
+            events: 0,
+            clocks,
             without_result,
             records,
             record_bytes,
@@ -143,15 +147,30 @@ impl<'a> Interpreter<'a> {
             return Ok(());
         }
         self.check_uniform(Field::Start, "start").map_err(invalid)?;
-        if !self.has(Field::Start) {
+        if self.has(Field::Start) {
+            let record = self.record().map_err(invalid)?;
+            self.record_bytes += 2 * size_of::<Interval>()
+                + record.argument.bytes()
+                + record.completion.value.bytes();
+            self.records.push(record);
+        } else {
             let event = self.event().map_err(invalid)?;
-            return (self.sink)(event);
+            self.add_times(&event)?;
+            (self.sink)(event)?;
         }
-        let record = self.record().map_err(invalid)?;
-        self.record_bytes +=
-            2 * size_of::<Interval>() + record.argument.bytes() + record.completion.value.bytes();
-        self.records.push(record);
-        if self.record_bytes > self.query.limits.bytes { Err(ReadError::TooLarge) } else { Ok(()) }
+        let bytes = self.record_bytes + self.clocks.iter().map(Clock::bytes).sum::<usize>();
+        if bytes > self.query.limits.bytes { Err(ReadError::TooLarge) } else { Ok(()) }
+    }
+
+    fn add_times(&mut self, event: &HistoryEvent) -> Result<(), HistoryError> {
+        for (clock, field, name) in [(0, Field::Time, "time"), (1, Field::Index, "index")] {
+            let value = self.take(field).filter(|value| *value != Value::Nil);
+            let time = value.map(|value| self.time(&value, name)).transpose();
+            let time = time.map_err(|message| HistoryError::new(self.line, message))?;
+            self.clocks[clock].add(name, time, event, self.events)?;
+        }
+        self.events += 1;
+        Ok(())
     }
 
     /// Names a last line that a killed test has left unfinished. Returns false unless events come
@@ -171,13 +190,15 @@ impl<'a> Interpreter<'a> {
                 HistoryError::new(line, missing("unlike others, this line", "result")).into()
             );
         }
+        self.unread_fields.finish()?;
+        self.source.other_orders = self.clocks.into_iter().filter_map(Clock::finish).collect();
         self.source.lacks_sessions =
             matches!(self.presence[Field::Process as usize], Some((false, _)));
         intervals::emit(self.records, self.is_porcupine, &mut self.source, self.sink)?;
         Ok(self.source)
     }
 
-    fn set(&mut self, name: &str, value: Value) -> Result<(), String> {
+    fn set(&mut self, name: &str, mut value: Value) -> Result<(), String> {
         let (map, is_part) = (&self.query.map, matches!(name, "Input" | "Output"));
         self.is_porcupine |= is_part;
         let field = match (map.names.get(name), &value) {
@@ -197,15 +218,12 @@ impl<'a> Interpreter<'a> {
             self.unknown.extend((!is_part || value != Value::Nil).then(|| (name.into(), value)));
             return Ok(());
         };
-        let value = match (map.word(field, &value).filter(|_| field != Field::Result), value) {
-            (Some(Value::Nil), name) if field == Field::Operation => {
-                self.source.unread.insert(format!("operations {name}"));
-                self.is_skipped = true;
-                name
-            }
-            (Some(Value::Text(word)), Value::Keyword(_)) => Value::Keyword(intern_name(word)),
-            (word, value) => word.cloned().unwrap_or(value),
-        };
+        if field == Field::Operation && map.word(field, &value) == Some(&Value::Nil) {
+            self.source.unread.insert(format!("operations {value}"));
+            self.is_skipped = true;
+        } else if field != Field::Result {
+            map.replace(field, &mut value);
+        }
         match self.known[field as usize].replace(value) {
             None => Ok(()),
             Some(_) => Err(format!("{name} gives a field again: leave one out with --map NAME=")),
@@ -249,40 +267,60 @@ impl<'a> Interpreter<'a> {
         })
     }
 
-    /// Names the unknown fields, and refuses those that could be a missing one, or an outcome.
-    /// `kind` is the type of an event. In a record, any field could.
+    /// Names the unknown fields, and refuses those that could be a missing one, the key or the
+    /// outcome. `kind` is the type of an event. In a record, nearly any field could.
     fn check_unknown(&mut self, kind: Option<EventType>) -> Result<(), String> {
         while let Some((name, value)) = self.unknown.pop() {
-            let has_key = self.has(Field::Key)
-                || self.known[Field::Value as usize]
-                    .as_ref()
-                    .is_some_and(crate::transactions::has_steps);
-            let may_matter = match kind {
-                _ if ANNOTATIONS.contains(&&*name) => false,
-                Some(EventType::Fail | EventType::Info) => false,
-                _ if matches!(value, Value::Bool(_)) || !self.has(Field::Process) => true,
-                _ if !self.has(Field::Value) && !self.has(Field::Result) => true,
-                Some(EventType::Invoke) => {
-                    let varies =
-                        *self.first_values.entry(name.clone()).or_insert_with(|| value.clone())
-                            != value;
-                    varies && !has_key
+            let process = self.known[Field::Process as usize].as_ref().unwrap_or(&Value::Nil);
+            let may_be_missing_field = kind.is_none()
+                || !self.has(Field::Process)
+                || !self.has(Field::Value) && !self.has(Field::Result)
+                || kind == Some(EventType::Invoke) && matches!(value, Value::Bool(_));
+            match kind {
+                _ if is_annotation(&name, &value) => {}
+                Some(EventType::Fail | EventType::Info) => {}
+                _ if may_be_missing_field && name != "number" && !may_be_server(&name, &value) => {
+                    return Err(unread_fields::refusal(&name));
                 }
                 Some(EventType::Ok) => {
-                    matches!(value, Value::Text(_) | Value::Keyword(_))
-                        && !self.first_values.contains_key(&name)
+                    self.unread_fields.add_ok((&name, value), process, self.line)?
                 }
-                None => true,
-            };
-            if may_matter {
-                return Err(format!(
-                    "the field {name} is not read, and the verdict could depend on it: say what \
-                        it is, as in --map {name}=key, or leave it out with --map {name}="
-                ));
+                Some(EventType::Invoke) | None => {
+                    let keys = self.keys();
+                    self.unread_fields.add_invocation((&name, value), process, &keys, self.line)
+                }
             }
             self.source.unread.insert(name);
         }
         Ok(())
+    }
+
+    /// Returns the key of the present line, or one for each step of its transaction.
+    fn keys(&self) -> Vec<Value> {
+        let key = self.known[Field::Key as usize].clone().unwrap_or(Value::Nil);
+        let value = self.known[Field::Value as usize].as_ref();
+        let Some((outer, steps)) = value.filter(|value| has_steps(value)).and_then(steps_in) else {
+            return vec![key];
+        };
+        let inner = steps.iter().filter_map(|step| step.as_list()?.get(1));
+        inner
+            .map(|inner| Value::List([&key, inner].into_iter().chain(outer).cloned().collect()))
+            .collect()
+    }
+
+    /// Takes the error of the present line, and counts it. An empty one is none.
+    fn take_error(&mut self, name: &str) -> bool {
+        let text = match self.take(Field::Error) {
+            None | Some(Value::Nil) => return false,
+            Some(Value::Text(text)) if text.is_empty() => return false,
+            Some(Value::Text(text)) => text.replace(char::is_control, " "),
+            Some(other) => other.to_string(),
+        };
+        let error = (!has_no_argument(name), abbreviate(&text, MAX_ERROR_CHARS).into_owned());
+        if self.source.errors.len() < MAX_ERRORS || self.source.errors.contains_key(&error) {
+            *self.source.errors.entry(error).or_default() += 1;
+        }
+        true
     }
 
     /// Takes the fields that events and records share. The result has no value yet.
@@ -332,15 +370,9 @@ impl<'a> Interpreter<'a> {
 
     /// Returns the result of an operation that is `ok`. Without a field of its own it is the value.
     fn result(&mut self, name: &str) -> Result<Value, String> {
-        let result = self.written_result(name)?;
-        // A rule for the answers of cas must not change a value that is read or written.
-        let is_data = has_no_argument(name) || is_plain_write(name);
-        let word = self
-            .query
-            .map
-            .word(Field::Result, &result)
-            .filter(|it| !is_data || !matches!(it, Value::Bool(_)));
-        Ok(word.cloned().unwrap_or(result))
+        let mut result = self.written_result(name)?;
+        self.query.map.replace_result(name, &mut result);
+        Ok(result)
     }
 
     fn written_result(&mut self, name: &str) -> Result<Value, String> {
@@ -373,26 +405,9 @@ impl<'a> Interpreter<'a> {
             ],
         )?;
         self.check_unknown(Some(kind))?;
-        for (at, (field, name)) in
-            [(Field::Time, "time"), (Field::Index, "index")].into_iter().enumerate()
-        {
-            let Some(now) = self.take(field).filter(|it| *it != Value::Nil) else { continue };
-            // Two invocations may change places, and so may two completions: no precedence changes.
-            let (now, side) =
-                (Some(self.time(&now, name)?), usize::from(kind != EventType::Invoke));
-            self.latest[side][at] = now.max(self.latest[side][at]);
-            if self.latest[1 - side][at] > now {
-                return Err(format!(
-                    "the {name} goes back, so it contradicts the order of the lines: sort them, \
-                        or trust their order with --map {name}="
-                ));
-            }
-        }
         if kind == EventType::Invoke {
             self.check_uniform(Field::Key, "key")?;
             self.check_absent("an invocation", &[(Field::Result, "result")])?;
-        } else if kind == EventType::Ok && self.has(Field::Error) {
-            self.source.unread.insert("the error of an event that is ok".into());
         }
         self.source.has_results |= self.known[Field::Result as usize].is_some();
         let mut event = self.common(kind)?;
@@ -403,19 +418,22 @@ impl<'a> Interpreter<'a> {
             }
             EventType::Ok => self.result(&event.name)?,
             // Jepsen may write a keyword such as :timed-out here.
-            EventType::Info if is_plain_write(&event.name) => self
-                .take(Field::Value)
-                .filter(|it| !matches!(it, Value::Keyword(_)))
+            EventType::Info => [self.take(Field::Result), self.take(Field::Value)]
+                .into_iter()
+                .flatten()
+                .filter(|value| !matches!(value, Value::Nil | Value::Keyword(_)))
+                .reduce(|result, value| if has_steps(&result) { result } else { value })
                 .unwrap_or(Value::Nil),
-            EventType::Info
-                if event.name == "drain"
-                    && self.take(Field::Value).is_some_and(|it| it.as_list().is_some()) =>
-            {
-                self.source.unread.insert("the elements of a drain that is info".into());
-                Value::Nil
-            }
-            EventType::Fail | EventType::Info => Value::Nil,
+            EventType::Fail => Value::Nil,
         };
+        if self.take_error(&event.name) && kind == EventType::Ok {
+            // Jepsen's reads and releases may be ok with an error such as :not-found.
+            if is_plain_write(&event.name) || matches!(&*event.name, "txn" | "cas" | "add" | "send")
+            {
+                return Err(unread_fields::outcome_refusal("error"));
+            }
+            self.source.unread.insert("the error of an event that is ok".into());
+        }
         Ok(event)
     }
 
@@ -455,6 +473,8 @@ impl<'a> Interpreter<'a> {
                 return Err(missing(&format!("this {name}"), "result"));
             }
             completion.value = self.result(&name)?;
+        } else if completion.kind == EventType::Info {
+            completion.value = self.take(Field::Result).filter(has_steps).unwrap_or(Value::Nil);
         }
         // Go has no absent fields, so porcupine's reads have an empty argument.
         let is_argument = !has_no_argument(&name) || has_result && !self.is_porcupine;
@@ -500,8 +520,7 @@ impl<'a> Interpreter<'a> {
                 .filter(|kind| *kind != EventType::Invoke)
                 .ok_or_else(|| unknown_word(&status, "status", "ok, fail or info"))?,
         };
-        let has_error =
-            self.take(Field::Error).is_some_and(|it| it != Value::Nil && it.as_name() != Some(""));
+        let has_error = self.take_error(name);
         if kind == EventType::Ok && (has_error || !has_ended) {
             return Err(
                 "a record with an error, or without an end, needs the status fail or info: \

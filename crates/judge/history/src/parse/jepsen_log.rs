@@ -23,6 +23,8 @@ pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), 
     let jepsen = logger.starts_with("jepsen.").then_some(logger);
     // No event may follow the line `last`.
     let (mut has_others, mut last) = (false, None);
+    // Jepsen prints an error as it is, so the error of the latest event may have more lines.
+    let mut has_error = false;
     for (line, whole) in (1..).zip(plain.split_inclusive('\n')) {
         let text = whole.trim_end();
         if text.is_empty() || is_comment(text) {
@@ -43,7 +45,11 @@ pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), 
                 Err(SyntaxError::new(at, "two events are in one line: split it"))
             }
             Some(at) => parse(text, at, &mut fields),
-            None if is_for_events(text, logger) => Err(SyntaxError::new(0, NO_EVENT)),
+            None if is_for_events(text, logger)
+                && (!has_error || resembles_event(text, logger)) =>
+            {
+                Err(SyntaxError::new(0, NO_EVENT))
+            }
             None => {
                 let ends = text.contains("Running test")
                     || text.trim_matches([' ', '.', '…', '[', ']']).is_empty()
@@ -65,6 +71,7 @@ pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), 
                 interpreter.source.unread.extend(
                     may_be_cut.then(|| format!("the rest of line {line}, if it is cut off")),
                 );
+                has_error = fields.len() == 1 || fields.iter().any(|(name, _)| name == "error");
                 interpreter.add(&mut fields, line)?;
             }
         }
@@ -118,6 +125,17 @@ fn is_for_events(line: &str, logger: &str) -> bool {
     logger.is_empty()
         || words.any(|word| word.starts_with(':'))
         || rest.trim_start().trim_start_matches('-').starts_with(|it: char| it.is_ascii_digit())
+}
+
+/// Returns true if a line that could go on with an error may be a damaged event instead.
+fn resembles_event(line: &str, logger: &str) -> bool {
+    let words = Vec::from_iter(line.split_whitespace().take(2));
+    let is_type =
+        |word: &&str| matches!(word.trim_start_matches(':'), "invoke" | "ok" | "fail" | "info");
+    !logger.is_empty()
+        || words.iter().any(is_type)
+        || line.starts_with(|first: char| first.is_ascii_digit())
+            && words.get(1).is_none_or(|word| word.starts_with(':'))
 }
 
 fn parse(line: &str, at: usize, fields: &mut Fields<'_>) -> Result<(), SyntaxError> {

@@ -1,5 +1,6 @@
 //! Reads the formats that docs/history-formats.md defines, and refuses everything else.
 
+mod clock;
 mod dbcop_and_plume;
 mod edn;
 mod field_map;
@@ -8,13 +9,15 @@ mod intervals;
 mod jepsen_log;
 mod json;
 mod maps;
+mod unread_fields;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
+pub(crate) use self::clock::OtherOrder;
 pub use self::field_map::FieldMap;
 use self::fields::Interpreter;
-pub(crate) use self::fields::has_no_argument;
+pub(crate) use self::fields::{has_no_argument, is_plain_write};
 use self::maps::Input;
 use crate::event::{HistoryError, HistoryEvent, ReadError};
 use crate::query::HistoryQuery;
@@ -89,6 +92,12 @@ pub struct Source {
     pub(crate) has_results: bool,
     /// Whether operations have a field with a version.
     pub(crate) has_versions: bool,
+    /// Whether a poll is `ok` without the messages that it returned.
+    pub(crate) lacks_polls: bool,
+    /// The orders that contradict the lines, each with the position that it gives to each event.
+    pub(crate) other_orders: Vec<(OtherOrder, Vec<u32>)>,
+    /// How often each error occurs, apart for reads (false) and for other operations (true).
+    pub(crate) errors: BTreeMap<(bool, String), usize>,
 }
 
 /// The events of a file, not yet paired into operations.

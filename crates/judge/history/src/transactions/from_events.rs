@@ -31,7 +31,7 @@ enum Kind {
 }
 
 /// Returns the steps of a value, and the key of `jepsen.independent` if one comes before them.
-fn steps(value: &Value) -> Option<(Option<&Value>, &[Value])> {
+pub(crate) fn steps_in(value: &Value) -> Option<(Option<&Value>, &[Value])> {
     Some(match value.as_list()? {
         [key, Value::List(steps)] if key.as_list().is_none() => (Some(key), steps),
         steps => (None, steps),
@@ -51,7 +51,7 @@ fn step(step: &Value) -> Option<(Kind, &Value, Option<&Value>)> {
 
 /// Returns true if a value begins with the step of a transaction.
 pub(crate) fn has_steps(value: &Value) -> bool {
-    steps(value).and_then(|(_, steps)| step(steps.first()?)).is_some()
+    steps_in(value).and_then(|(_, steps)| step(steps.first()?)).is_some()
 }
 
 impl TransactionsBuilder {
@@ -81,14 +81,15 @@ impl TransactionsBuilder {
         let Some(input) = (if reads_all { output } else { Some(&call.input) }) else {
             return Ok(());
         };
-        let (outer, invoked) = steps(input).ok_or_else(|| {
+        let (outer, invoked) = steps_in(input).ok_or_else(|| {
             format!(
                 "the invocation of a transaction must list its steps, as [[:r 1 nil] [:w 2 \
                 5]], and not be {input}"
             )
         })?;
         let fits = |it: &(_, &[Value])| it.0 == outer && it.1.len() == invoked.len();
-        let completed = output.map(|it| steps(it).filter(fits).ok_or_else(differs)).transpose()?;
+        let completed =
+            output.map(|it| steps_in(it).filter(fits).ok_or_else(differs)).transpose()?;
         for (at, whole) in invoked.iter().enumerate() {
             let (kind, inner, mut value) = step(whole).ok_or_else(|| {
                 format!(

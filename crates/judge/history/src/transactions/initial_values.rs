@@ -2,6 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
+use super::table::NIL;
 use super::{InternedMicroOp, NONE, TransactionOutcome, Transactions};
 use crate::object_type::InitialValue;
 
@@ -21,7 +22,7 @@ impl Transactions {
 
     /// Returns, for each register, the first value read that no transaction writes, or [`NONE`].
     /// With `earlier_only`, only the writes of earlier transactions that did not abort count.
-    pub(crate) fn first_unwritten(&self, earlier_only: bool) -> Vec<u32> {
+    pub(super) fn first_unwritten(&self, earlier_only: bool) -> Vec<u32> {
         let mut all = vec![NONE; self.keys.len()];
         let mut written = if earlier_only { FxHashMap::default() } else { self.first_writes() };
         for at in self.indices().filter(|_| !self.has_lists()) {
@@ -42,6 +43,19 @@ impl Transactions {
             }
         }
         all
+    }
+
+    /// Returns the first value that was read from a register before any write of it was invoked.
+    pub(crate) fn first_read_before_write(&self) -> Option<u32> {
+        let written = self.first_writes();
+        self.indices().find_map(|at| {
+            let returned = self.records[at as usize].returned;
+            self.accesses_of(at).iter().find_map(|access| {
+                let InternedMicroOp::Read { key, value } = *access else { return None };
+                let is_early = written.get(&(key, value)).is_none_or(|write| *write > returned);
+                (is_early && value != NIL).then_some(value)
+            })
+        })
     }
 
     /// Returns, for each key and value, the event index of the first invocation that writes it.

@@ -45,7 +45,7 @@ use crate::value::Value;
 
 pub use anomaly::{Anomaly, DependencyEdge, DependencyKind};
 pub use check::{Verdict, check, verify_certificate};
-pub(crate) use from_events::has_steps;
+pub(crate) use from_events::{has_steps, steps_in};
 pub use isolation_level::{Isolation, IsolationLevel, Precedence};
 pub use ranking::{Ranking, strongest};
 pub use table::Transactions;

@@ -347,7 +347,7 @@ impl Transactions {
 }
 
 /// Builds `Transactions` from transactions that are added one at a time, in any order.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct TransactionsBuilder {
     table: Transactions,
     values: ValueInterner,
@@ -440,6 +440,14 @@ impl TransactionsBuilder {
             }
         }
         InternedMicroOp::ListRead { key, branch: *latest, len: self.elements.len() as u32 }
+    }
+
+    /// Gives each event the position that `positions` has at its present one.
+    pub(crate) fn reorder(&mut self, positions: &[u32]) {
+        for one in &mut self.table.records {
+            one.invoked = positions[one.invoked as usize];
+            one.returned = positions.get(one.returned as usize).copied().unwrap_or(NONE);
+        }
     }
 
     /// Returns the approximate memory that the transactions added so far use, in bytes.

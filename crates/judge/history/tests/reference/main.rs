@@ -96,6 +96,24 @@ impl Case {
         all
     }
 
+    /// Returns true if an operation has failed, and none that is `ok` has written.
+    fn has_only_failed_writes(&self) -> bool {
+        let writes = |event: &HistoryEvent| {
+            let steps = event.value.to_string();
+            match &*event.name {
+                "write" | "put" => event.value != Value::Nil,
+                "cas" => event.value != Value::Bool(false),
+                "txn" => [":w ", ":append ", ":send "].iter().any(|step| steps.contains(step)),
+                name => {
+                    ["append", "enqueue", "push", "add", "acquire", "broadcast", "transfer", "send"]
+                        .contains(&name)
+                }
+            }
+        };
+        self.events.iter().any(|event| event.kind == EventType::Fail)
+            && !self.events.iter().any(|event| event.kind == EventType::Ok && writes(event))
+    }
+
     /// Judges a text through a file. Returns the refusal, or the answer if that is the right one.
     fn judge(&self, text: &str, path: &Path) -> Result<(Recording, Answer), String> {
         fs::write(path, text).expect("it can be written");
@@ -149,7 +167,14 @@ fn compare(seed: u64, path: &Path) -> Vec<(String, &'static str)> {
             assert_eq!(again.outcome.word(), answer.outcome.word(), "{}", format.text(&lines));
             "damaged and right"
         });
-    let word = if case.holds.is_none() { "undecidable" } else { answer.outcome.word() };
+    let word = match case.holds {
+        None => "undecidable",
+        Some(true) if answer.outcome.to_string().contains("every write failed") => {
+            assert!(case.has_only_failed_writes(), "{text}");
+            "without writes"
+        }
+        Some(_) => answer.outcome.word(),
+    };
     let rows = [recording.object().name().into(), format!("{format:?}"), "all".into()];
     rows.into_iter().flat_map(|row| [(row.clone(), word), (row, damaged)]).collect()
 }

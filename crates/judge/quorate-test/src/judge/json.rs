@@ -68,11 +68,11 @@ impl CheckedHistory {
         match violation {
             Violation::Operations(witness, reason) => json!({
                 "key": witness.key.as_ref().map(ToString::to_string),
-                "operations": witness.operations.iter().map(operation).collect::<Json>(),
+                "operations": self.shown(witness).into_iter().map(operation_json).collect::<Json>(),
                 "minimal": matches!(
                     witness.minimality,
                     WitnessMinimality::Minimal | WitnessMinimality::SufficientSince(_)
-                ),
+                ) && self.shown(witness).len() == witness.operations.len(),
                 "because": reason,
                 "broke": witness.first_failure.as_ref().map(operation),
                 "states": witness.states,

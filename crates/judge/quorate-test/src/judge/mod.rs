@@ -11,7 +11,8 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use quorate_history::{
-    Certificate, HistoryQuery, InconclusiveReason, OperationCounts, Outcome, ReadError, Recording,
+    Certificate, HistoryFormat, HistoryQuery, InconclusiveReason, ObjectType, OperationCounts,
+    Outcome, ReadError, Recording,
 };
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::file_io::{InputFileFormat, check_output, read_text, write};
@@ -96,6 +97,16 @@ fn history_file(path: &Path) -> Result<PathBuf, CommandError> {
     }
 }
 
+/// Returns the other one of the two files in which Jepsen saves a history, if it is there.
+fn other_file(file: &str) -> Option<String> {
+    let other = Path::new(file).with_file_name(match Path::new(file).file_name()?.to_str()? {
+        "history.edn" => "history.txt",
+        "history.txt" | "jepsen.log" => "history.edn",
+        _ => return None,
+    });
+    other.is_file().then(|| other.display().to_string())
+}
+
 fn open(path: &Path) -> Result<Box<dyn Read>, CommandError> {
     let failed = |error| CommandError::file(format!("{} cannot be read: {error}", path.display()));
     Ok(if path.as_os_str() == "-" {
@@ -107,7 +118,11 @@ fn open(path: &Path) -> Result<Box<dyn Read>, CommandError> {
 
 fn read(query: &HistoryQuery, file: &str, text: impl Read) -> Result<Recording, CommandError> {
     query.read(text).map_err(|error| match error {
-        ReadError::Invalid(error) => CommandError::file(format!("{file}:{error}")),
+        ReadError::Invalid(error) => {
+            let other =
+                other_file(file).map(|other| format!("; or judge {other}, which has the same run"));
+            CommandError::file(format!("{file}:{error}{}", other.unwrap_or_default()))
+        }
         ReadError::TooLarge => CommandError {
             code: exit::INCONCLUSIVE,
             text: format!("inconclusive: {file} is too large to be read: give more with --memory"),
@@ -134,6 +149,22 @@ pub(crate) fn check(
                 file and the command."
         )));
     }
+    if let Outcome::Inconclusive(InconclusiveReason::Contradictory(error)) = &answer.outcome {
+        return Err(CommandError::file(format!("{file}:{error}")));
+    }
+    // The log lacks the mark of a final read, and history.edn can lack the messages of a poll.
+    let may_differ = match (&answer.outcome, recording.object()) {
+        (Outcome::Holds(_), _) => false,
+        (Outcome::Inconclusive(_), ObjectType::Kafka) => true,
+        (_, object) => {
+            recording.source.format == HistoryFormat::JepsenLog
+                && matches!(object, ObjectType::Counter | ObjectType::Set | ObjectType::Broadcast)
+        }
+    };
+    let other = other_file(file).filter(|_| may_differ);
+    answer
+        .notes
+        .extend(other.map(|other| format!("{other} has the same run, and may tell more of it")));
     answer.notes.extend(options.note());
     let (counts, seconds) =
         (OperationCounts::of(&recording.content), started.elapsed().as_secs_f64());
@@ -168,8 +199,9 @@ fn verify(options: &JudgeOptions, paths: &[PathBuf], saved: &Path) -> Result<u8,
             .verify(&query, &recording)
             .map_err(|why| refuse(format!("does not fit {file}: {why}")))?;
         let unread = report::list("; not read: ", &recording.source.unread);
+        let order = if recording.has_other_orders() { ", in the order of the lines" } else { "" };
         print(&format!(
-            "verified: {level} {}{verdict} ({file}: {object}{unread})\n",
+            "verified: {level} {}{verdict} ({file}: {object}{order}{unread})\n",
             if verdict == "holds" { "" } else { "is " }
         ))?;
     }

@@ -53,9 +53,10 @@ impl CheckedHistory {
         self.answer.consistency.name(self.recording.object())
     }
 
-    /// Returns the operations of a witness.
-    fn shown(&self, witness: &ViolationWitness) -> Vec<&Operation> {
-        witness.operations.iter().map(|at| &self.recording.operations()[*at]).collect()
+    /// Returns the operations of a witness, with the writes of the values that they read.
+    pub(super) fn shown(&self, witness: &ViolationWitness) -> Vec<&Operation> {
+        let Content::Operations(history) = &self.recording.content else { return Vec::new() };
+        witness.with_writes(history).into_iter().map(|at| &history.operations[at]).collect()
     }
 
     /// Returns the verdict, with all that it does not cover.
@@ -107,8 +108,15 @@ impl CheckedHistory {
                 let shown = self.shown(witness);
                 let _ = writeln!(out, "\n{}", draw_timeline(&shown));
                 shown.iter().for_each(|one| _ = writeln!(out, "  {}", describe_operation(one)));
+                let is_more = shown.len() > witness.operations.len();
+                let writes = if is_more {
+                    "; the writes of the values that were read are added"
+                } else {
+                    ""
+                };
                 out.extend(
-                    has_order.then(|| format!("  ({})\n", witness.minimality_note(history))),
+                    has_order
+                        .then(|| format!("  ({}{writes})\n", witness.minimality_note(history))),
                 );
                 out + "\n"
             }

@@ -76,16 +76,36 @@ fn regression_file(name: &str) -> String {
 
 #[test]
 fn regression_histories_get_the_expected_verdicts() {
-    let table =
-        std::fs::read_to_string(regression_file("answers.tsv")).expect("the table is there");
+    assert_answers(regression_file);
+}
+
+/// The files are our own, and have the form in which each public tool writes its histories.
+#[test]
+fn each_public_format_is_accepted() {
+    assert_answers(|name| {
+        format!("{}/../history/tests/data/formats/{name}", env!("CARGO_MANIFEST_DIR"))
+    });
+}
+
+#[test]
+fn a_refusal_names_the_other_file_of_the_run() {
+    let folder = temp_folder("histories-other-file");
+    let file = write_file(&folder, "history.txt", "0 :invoke :read nil\nnoise\n");
+    assert!(!run_args(&["judge", &file]).err.contains("history.edn"));
+    write_file(&folder, "history.edn", "");
+    assert_eq!(difference(&file, "", "3", "history.edn, which has the same run"), None);
+}
+
+/// Checks each row of the table `answers.tsv` in a folder, of which `path` names the files.
+fn assert_answers(path: fn(&str) -> String) {
+    let table = std::fs::read_to_string(path("answers.tsv")).expect("the table is there");
     let mut wrong = String::new();
     for row in table.lines().skip(1) {
         let [name, options, code, phrase] = row.split('\t').collect::<Vec<_>>()[..] else {
             panic!("{row}")
         };
         wrong.extend(
-            difference(&regression_file(name), options, code, phrase)
-                .map(|it| format!("{row}\n{it}\n")),
+            difference(&path(name), options, code, phrase).map(|it| format!("{row}\n{it}\n")),
         );
     }
     assert!(wrong.is_empty(), "{wrong}");
