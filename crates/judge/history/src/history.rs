@@ -247,7 +247,8 @@ impl Pairing {
                 if value != Value::Nil && value != one.call.input {
                     if has_other_argument(&one, &value) {
                         return refuse(format!(
-                            "this has {}, but line {} has {}: an invocation must list all that the operation may do",
+                            "this has {}, but line {} has {}: an invocation must list all that \
+                            the operation may do",
                             format_value(&value),
                             one.line,
                             format_value(&one.call.input)

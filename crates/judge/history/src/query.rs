@@ -128,7 +128,7 @@ impl HistoryQuery {
             answer.notes.push(note.into());
         }
         let is_open = matches!(answer.outcome, Outcome::Inconclusive(Stopped(_)))
-            || answer.weaker.as_ref().is_some_and(|it| !it.undecided.is_empty());
+            || answer.weaker.as_ref().is_some_and(|weaker| !weaker.undecided.is_empty());
         if is_open && recording.object() == ObjectType::Registers {
             answer.notes.push("appends to lists show their order, and are decided at once".into());
         }
@@ -163,7 +163,8 @@ impl HistoryQuery {
                 }
                 _ => {
                     answer.notes.push(format!(
-                        "the {} goes back in line {}, but its order has the same verdict as that of the lines",
+                        "the {} goes back in line {}, but its order has the same verdict as \
+                        that of the lines",
                         order.field, order.line
                     ));
                     continue;

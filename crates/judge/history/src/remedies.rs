@@ -1,7 +1,7 @@
 //! Names the options that may remove a violation, since the history may only be misunderstood.
 
 use crate::answer::{InconclusiveReason, Outcome};
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::linearizability::{Verdict, check_with_initial_values};
 use crate::object_type::{InitialValue, ObjectType};
 use crate::parse::HistoryFormat;
@@ -9,6 +9,7 @@ use crate::query::HistoryQuery;
 use crate::recording::{Content, Recording};
 use crate::search::Limits;
 use crate::vacuity_and_coverage::unwritten_value;
+use crate::value::Value;
 use crate::workloads::validate_operation;
 
 /// The most configurations that the search of one key may explore for the sake of a note.
@@ -46,8 +47,12 @@ impl HistoryQuery {
 
     /// Names a model that has the same operations and promises less, unless it is violated too.
     fn weaker_model(&self, history: &History) -> Option<String> {
+        let has_sum =
+            |one: &Operation| !one.call.is_read() && matches!(one.call.output, Some(Value::Int(_)));
         let (object, promise) = match history.object {
-            ObjectType::Counter => (ObjectType::PnCounter, "reads may be stale"),
+            ObjectType::Counter if !history.all().any(has_sum) => {
+                (ObjectType::PnCounter, "reads may be stale")
+            }
             ObjectType::Set => (ObjectType::GSet, "reads may be stale"),
             ObjectType::Queue => (ObjectType::Bag, "elements may leave in any order"),
             ObjectType::Bank => (ObjectType::OverdraftBank, "balances may be negative"),

@@ -4,7 +4,7 @@ use super::clock::Clock;
 use super::intervals::{self, Interval, Time, time};
 use super::maps::Fields;
 use super::unread_fields::{self, UnreadFields, is_annotation, may_be_server};
-use super::{Sink, Source};
+use super::{HistoryFormat, Sink, Source};
 use crate::abbreviate::{abbreviate, format_value};
 use crate::event::{EventType, HistoryError, HistoryEvent, OperationName, ReadError, intern_name};
 use crate::query::HistoryQuery;
@@ -427,9 +427,11 @@ impl<'a> Interpreter<'a> {
             EventType::Fail => Value::Nil,
         };
         if self.take_error(&event.name) && kind == EventType::Ok {
-            // Jepsen's reads and releases may be ok with an error such as :not-found.
-            if is_plain_write(&event.name) || matches!(&*event.name, "txn" | "cas" | "add" | "send")
-            {
+            // Jepsen's reads and releases may be ok with an error such as :not-found. In a log, any
+            // words after the value count as the error.
+            let is_write = is_plain_write(&event.name)
+                || matches!(&*event.name, "txn" | "cas" | "add" | "send");
+            if is_write && self.source.format != HistoryFormat::JepsenLog {
                 return Err(unread_fields::outcome_refusal("error"));
             }
             self.source.unread.insert("the error of an event that is ok".into());

@@ -134,7 +134,7 @@ fn resembles_event(line: &str, logger: &str) -> bool {
         |word: &&str| matches!(word.trim_start_matches(':'), "invoke" | "ok" | "fail" | "info");
     !logger.is_empty()
         || words.iter().any(is_type)
-        || line.starts_with(|first: char| first.is_ascii_digit())
+        || words.first().is_some_and(|process| process.parse::<u64>().is_ok())
             && words.get(1).is_none_or(|word| word.starts_with(':'))
 }
 

@@ -89,7 +89,7 @@ impl TransactionsBuilder {
         })?;
         let fits = |it: &(_, &[Value])| it.0 == outer && it.1.len() == invoked.len();
         let completed =
-            output.map(|it| steps_in(it).filter(fits).ok_or_else(differs)).transpose()?;
+            output.map(|value| steps_in(value).filter(fits).ok_or_else(differs)).transpose()?;
         for (at, whole) in invoked.iter().enumerate() {
             let (kind, inner, mut value) = step(whole).ok_or_else(|| {
                 format!(

@@ -105,7 +105,7 @@ fn assert_answers(path: fn(&str) -> String) {
             panic!("{row}")
         };
         wrong.extend(
-            difference(&path(name), options, code, phrase).map(|it| format!("{row}\n{it}\n")),
+            difference(&path(name), options, code, phrase).map(|text| format!("{row}\n{text}\n")),
         );
     }
     assert!(wrong.is_empty(), "{wrong}");
