@@ -1,101 +1,88 @@
 #!/usr/bin/env bash
-# Tests the section "Several machines" of docs/operators.md on three simulated machines: network
-# namespaces on one bridge, each with the files that the guide prescribes.
+# Follows "Several machines" and the runbooks of docs/operators.md on five simulated machines. Each
+# is a network namespace on one bridge, and sees only its own files. The commands come from the guide.
 #
-#   packaging/machines.sh [PROGRAM]
+#   packaging/machines.sh [PROGRAM [HEADING...]]
 #
 # Needs root, ip and etcdctl, and reports a skip without them.
 set -euo pipefail
 program=$(realpath "${1:-target/debug/quorate-store}")
+guide=$(realpath "$(dirname "$0")/../docs/operators.md")
 for need in ip etcdctl; do
-    command -v "$need" >/dev/null || { echo "skipped: three machines: there is no $need"; exit 0; }
+    command -v "$need" >/dev/null || { echo "skipped: several machines: there is no $need"; exit 0; }
 done
-net=quorate$$
-if ! ip netns add "$net-0" 2>/dev/null; then
-    echo "skipped: three machines: network namespaces cannot be made here"
+# All that a runbook starts ends with these namespaces.
+isolated=(unshare --net --mount --pid --fork --kill-child --mount-proc)
+if ! "${isolated[@]}" true 2>/dev/null; then
+    echo "skipped: several machines: namespaces cannot be made here"
     exit 0
 fi
 work=$(mktemp -d)
-declare -A running=()
-end() {
-    for process in "${running[@]}"; do
-        kill "$process" 2>/dev/null || true
-        while [[ -d /proc/$process ]]; do sleep 0.1; done
+trap 'rm -rf "$work"' EXIT
+mkdir "$work/bin"
+ln -s "$program" "$work/bin/quorate-store"
+export PATH=$work/bin:$PATH ETCDCTL_API=3 guide
+
+# Takes the place of the runbooks' first block. The operator's machine has the bridge.
+machines() {
+    hosts=(10.77.0.{1..5}) port=2379
+    mount -t tmpfs none /run
+    ip link add switch type bridge
+    ip address add 10.77.0.100/24 dev switch
+    ip link set switch up
+    for n in "${!hosts[@]}"; do
+        mkdir "m$n"
+        ip netns add "m$n"
+        ip link add "to-$n" type veth peer name eth0 netns "m$n"
+        ip link set "to-$n" master switch up
+        ip -n "m$n" address add "${hosts[n]}/24" dev eth0
+        ip -n "m$n" link set eth0 up
+        ip -n "m$n" link set lo up
     done
-    for at in 0 1 2; do ip netns del "$net-$at" 2>/dev/null || true; done
-    rm -rf "$work"
+    on() { ip netns exec "m$1" bash -ec "mount --bind m$1 '$PWD'; cd '$PWD'; $2"; }
 }
-trap end EXIT
 
-# The first machine hosts the bridge, and runs the client.
-on() { local at=$1; shift; ip netns exec "$net-$at" "$@"; }
-on 0 ip link add switch type bridge
-on 0 ip address add 10.83.0.1/24 dev switch
-on 0 ip link set switch up
-on 0 ip link set lo up
-for at in 1 2; do
-    ip netns add "$net-$at"
-    on 0 ip link add "to-$at" type veth peer name eth0 netns "$net-$at"
-    on 0 ip link set "to-$at" master switch up
-    on "$at" ip address add "10.83.0.$((at + 1))/24" dev eth0
-    on "$at" ip link set eth0 up
-    on "$at" ip link set lo up
-done
-
-"$program" certs "$work/keys" --nodes 32 >"$work/said"
-cluster=$(sed -n 's/^ *cluster = "\(.*\)"/\1/p' "$work/said")
-for at in 0 1 2; do
-    machine=$work/machine-$at
-    mkdir -p "$machine/keys"
-    cp "$work/keys/ca.pem" "$work/keys/p$at.pem" "$work/keys/p$at.key" "$machine/keys"
-    cat >"$machine/process.toml" <<TOML
-protocol = "raft"
-process = "p$at"
-cluster = "$cluster"
-certificates = "keys"
-data = "data"
-member_slots = 32
-
-[[members]]
-peers = "10.83.0.1:2380"
-clients = "10.83.0.1:2379"
-
-[[members]]
-peers = "10.83.0.2:2380"
-clients = "10.83.0.2:2379"
-
-[[members]]
-peers = "10.83.0.3:2380"
-clients = "10.83.0.3:2379"
-TOML
-done
-
-begin() {
-    local at=$1
-    shift
-    # Do not use `on` here: the background process would be a subshell, not the server.
-    ip netns exec "$net-$at" "$program" serve --config "$work/machine-$at/process.toml" "$@" \
-        2>>"$work/machine-$at/log" &
-    running[$at]=$!
-    disown
-}
-export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=10.83.0.1:2379,10.83.0.2:2379,10.83.0.3:2379
-# Retries a client command until the group responds, for at most 30 seconds.
-client() {
-    for _ in $(seq 60); do
-        if on 0 etcdctl "$@" 2>"$work/errors"; then return; fi
-        sleep 0.5
+# Follows the steps of "Several machines" with its file. Then a process is killed, and comes back.
+several_machines() {
+    cluster=$(quorate-store certs keys --nodes 32 | grep -o 'cluster = .*')
+    unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
+    for n in 0 1 2; do
+        sed -n '/^   protocol = /,/^   ```/p' "$guide" |
+            sed "\$d; s/\"p0\"/\"p$n\"/; s/cluster = .*/$cluster/" >"p$n.toml"
+        tar -c "p$n.toml" keys/{ca.pem,"p$n".*} | on $n 'tar -x'
+        start $n serve --new --config "p$n.toml"
     done
-    cat "$work/errors" "$work"/machine-*/log
-    return 1
+    ready 0 1 2; etcdctl put greeting hello
+    crash 2
+    ready 0 1; etcdctl put greeting again
+    start 2 serve --config p2.toml
+    ready 2; etcdctl get greeting | grep again
+}
+export -f machines several_machines
+
+# Prints the shared functions of the runbooks, and the commands under one heading.
+commands() {
+    awk -v wanted="### $1" '
+        /^## / { chapter = $0 }
+        /^##/ { heading = $0 }
+        /^```$/ { inside = 0 }
+        inside && (heading == wanted || heading == "## Runbooks" && blocks > 1)
+        /^```sh$/ && chapter == "## Runbooks" { inside = 1; blocks++ }' "$guide"
+    [[ $1 != "Several machines" ]] || echo several_machines
 }
 
-for at in 0 1 2; do begin "$at" --new; done
-client put greeting hello
-kill -9 "${running[2]}"
-while [[ -d /proc/${running[2]} ]]; do sleep 0.1; done
-client put greeting "hello again"
-begin 2
-ETCDCTL_ENDPOINTS=10.83.0.3:2379
-[[ "$(client get greeting --print-value-only)" == "hello again" ]]
-echo "three machines: a process was killed and came back, and nothing was lost"
+mapfile -t headings < <(sed -n '/^## Runbooks/,/^## /s/^### //p' "$guide")
+headings+=("Several machines")
+for heading in "${@:2}"; do
+    printf '%s\n' "${headings[@]}" | grep -qxF -- "$heading" || { echo "no runbook: $heading"; exit 2; }
+done
+(($# < 2)) || headings=("${@:2}")
+for heading in "${headings[@]}"; do
+    cd "$(mktemp -d -p "$work")"
+    if ! timeout -s KILL 300 "${isolated[@]}" bash -exc "machines; $(commands "$heading")" >output 2>&1; then
+        tail -n 40 m*/log output
+        echo "several machines: \"$heading\" has failed"
+        exit 1
+    fi
+    echo "several machines: \"$heading\" works (at $SECONDS s)"
+done

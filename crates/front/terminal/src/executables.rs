@@ -1,5 +1,6 @@
 //! The three executables, and how `quorate` forwards commands to its siblings, as cargo and git do.
 
+use std::backtrace::Backtrace;
 use std::env::consts::EXE_SUFFIX;
 use std::ffi::OsString;
 use std::io::Write;
@@ -9,6 +10,7 @@ use std::process::{Command, ExitCode};
 use std::sync::OnceLock;
 
 use crate::command_error::{CommandError, exit};
+use crate::output_queue;
 
 /// One of the executables `quorate`, `quorate-test` and `quorate-store`.
 #[derive(Debug, PartialEq, Eq)]
@@ -87,6 +89,14 @@ pub fn name() -> &'static str {
     NAME.get().unwrap_or(&QUORATE.name)
 }
 
+/// Prints to standard error. A server does so through its queue.
+fn print_error(text: String) {
+    match output_queue::is_in_use() {
+        true => output_queue::STDERR.push(text),
+        false => drop(std::io::stderr().write_all(text.as_bytes())),
+    }
+}
+
 impl Executable {
     /// Runs `command` as the `main` of this program: prints its failure or panic to standard
     /// error, and returns the exit code.
@@ -98,20 +108,26 @@ impl Executable {
         std::panic::set_hook(Box::new(move |panic| {
             // Timely dataflow reports a lost host by panicking in its own thread. That becomes the
             // verdict, so do not print it.
-            if !std::thread::current().name().is_some_and(|it| it.starts_with("timely:")) {
-                let _ = writeln!(std::io::stderr(), "{} has a defect; please report this:", name());
-                hook(panic);
+            if std::thread::current().name().is_some_and(|name| name.starts_with("timely:")) {
+                return;
+            }
+            print_error(format!("{} has a defect; please report this:\n", name()));
+            match output_queue::is_in_use() {
+                true => print_error(format!("{panic}\n{}\n", Backtrace::force_capture())),
+                false => hook(panic),
             }
         }));
         // After a panic only standard error is used again, so `AssertUnwindSafe` is sound.
-        ExitCode::from(match std::panic::catch_unwind(AssertUnwindSafe(command)) {
+        let code = match std::panic::catch_unwind(AssertUnwindSafe(command)) {
             Ok(Ok(code)) => code,
             Ok(Err(failure)) => {
-                let _ = writeln!(std::io::stderr(), "{}: {failure}", name());
+                print_error(format!("{}: {failure}\n", name()));
                 failure.code
             }
             Err(_) => exit::INTERNAL,
-        })
+        };
+        output_queue::finish();
+        ExitCode::from(code)
     }
 
     /// Returns true if `quorate` forwards `command` to this program.

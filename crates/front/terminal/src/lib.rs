@@ -13,6 +13,7 @@ pub mod help;
 #[cfg(feature = "processes")]
 pub mod local_cluster_processes;
 pub mod output;
+pub mod output_queue;
 
 pub use quorate_trace::text;
 pub mod units;

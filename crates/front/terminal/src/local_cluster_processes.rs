@@ -191,11 +191,13 @@ pub fn network_runtime() -> Result<tokio::runtime::Runtime, CommandError> {
     runtime.map_err(|error| CommandError::internal(format!("no thread can be started: {error}")))
 }
 
-/// Sets up logging to standard error, filtered by `QUORATE_LOG` (default `info`).
+/// Sets up logging to standard error, filtered by `QUORATE_LOG` (default `info`). A thread that
+/// logs never waits for the reader.
 pub fn init_logging() {
+    crate::output_queue::STDERR.start();
     let configured = std::env::var("QUORATE_LOG").ok().and_then(|text| text.parse().ok());
     let filter = configured.unwrap_or_else(|| Targets::new().with_default(LevelFilter::INFO));
-    let to = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
+    let to = tracing_subscriber::fmt::layer().with_writer(|| &crate::output_queue::STDERR);
     let _ = tracing_subscriber::registry().with(to.with_filter(filter)).try_init();
 }
 

@@ -26,6 +26,8 @@ pub async fn connect(
     let endpoint =
         endpoint.map_err(|error| format!("{address} is not a valid address: {error}"))?;
     let endpoint = endpoint.connect_timeout(timeout).timeout(timeout);
+    // Pings end a stream whose server has stopped answering. etcd refuses more than one in 5 s.
+    let endpoint = endpoint.http2_keep_alive_interval(Duration::from_secs(10));
     let Some(tls) = tls else {
         return endpoint.connect().await.map_err(|_| "does not answer".into());
     };

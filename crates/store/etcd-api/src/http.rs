@@ -157,7 +157,6 @@ pub(crate) async fn not_found(uri: Uri, headers: HeaderMap) -> Response {
 }
 
 pub(crate) async fn version() -> impl IntoResponse {
-    let cluster = format!(r#""etcdcluster":"{CLUSTER_VERSION}","storage":"{CLUSTER_VERSION}""#);
-    let json = format!(r#"{{"etcdserver":"{VERSION}",{cluster}}}"#);
+    let json = format!(r#"{{"etcdserver":"{VERSION}","etcdcluster":"{CLUSTER_VERSION}"}}"#);
     ([(header::CONTENT_TYPE, "application/json")], json)
 }

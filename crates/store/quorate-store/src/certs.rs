@@ -2,8 +2,11 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
-use quorate_server::{make_certificates, make_client_certificates, make_keys};
+use clap::{ArgGroup, Args};
+use quorate_server::{
+    MEMBER_SLOTS_MAX, make_certificates, make_client_certificates, make_keys,
+    make_member_certificates,
+};
 
 use crate::to_failure;
 use quorate_terminal::command_error::{CommandError, exit};
@@ -12,6 +15,7 @@ use quorate_terminal::local_cluster_processes::random_id;
 
 /// The command-line options of `certs`, which generates TLS certificates for members or clients.
 #[derive(Args, Debug)]
+#[command(group(ArgGroup::new("holder").args(["member", "server", "user"]).multiple(true)))]
 pub(crate) struct CertsArgs {
     /// The folder for the certificates; it is created if necessary
     folder: PathBuf,
@@ -30,12 +34,34 @@ pub(crate) struct CertsArgs {
     /// Create a client certificate for this user instead, which replaces a password
     #[arg(long, value_name = "NAME", conflicts_with = "cluster")]
     user: Vec<String>,
+    /// Create certificates for these processes instead, with ca.key in the folder: p3,p4
+    #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = parse_process)]
+    #[arg(conflicts_with_all = ["nodes", "gateways", "cluster", "server", "user"])]
+    member: Vec<u16>,
+    /// Replace the certificates of --member, --server or --user; their keys stay
+    #[arg(long, requires = "holder")]
+    renew: bool,
 }
 
-/// Runs `certs`: generates the members' certificates, unless `--server` or `--user` is given.
+fn parse_process(name: &str) -> Result<u16, &'static str> {
+    let number = name.strip_prefix('p').and_then(|digits| digits.parse().ok());
+    number.filter(|number| *number < MEMBER_SLOTS_MAX).ok_or("name a process from p0 to p63")
+}
+
+/// Runs `certs`: generates a CA and the members' certificates, unless their holders are named.
 pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
     if !(args.server.is_empty() && args.user.is_empty()) {
         return for_clients(args);
+    }
+    if !args.member.is_empty() {
+        make_member_certificates(&args.folder, &args.member, args.renew)
+            .map_err(|error| to_failure(&error))?;
+        quorate_terminal::output::print(&format!(
+            "The certificates are in {}, good for ten years. A process reads its own when it \
+             starts.\n",
+            args.folder.display()
+        ))?;
+        return Ok(exit::AS_EXPECTED);
     }
     let cluster = match &args.cluster {
         None => random_id()?,
@@ -55,7 +81,7 @@ pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
         "Certificates of p0 to p{last} in group {cluster:x} are in {folder}, good for ten \
          years.\n\nEach process needs ca.pem and its own two files, p0.pem and p0.key for p0, and \
          in its file:\n\n  cluster = \"{cluster:x}\"\n  certificates = \"{folder}\"\n\nKeep \
-         ca.key away from all of them: it can sign further certificates.\n"
+         ca.key away from all of them: it signs further certificates, with --member.\n"
     ))?;
     if let Some(gateways) = args.gateways {
         make_keys(&args.folder, cluster, args.nodes, gateways)
@@ -72,7 +98,7 @@ pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
 /// Generates the server and user certificates for client connections.
 fn for_clients(args: &CertsArgs) -> Result<u8, CommandError> {
     let (folder, shown) = (&args.folder, args.folder.display());
-    make_client_certificates(folder, &args.server, &args.user)
+    make_client_certificates(folder, &args.server, &args.user, args.renew)
         .map_err(|error| to_failure(&error))?;
     let mut text = format!("Certificates for clients are in {shown}, good for ten years.\n");
     if !args.server.is_empty() {

@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use clap::Args;
 use quorate_etcd_api::connect;
-use quorate_etcd_api::proto::etcdserverpb::AuthenticateRequest;
 use quorate_etcd_api::proto::etcdserverpb::auth_client::AuthClient;
-use quorate_server::{ClientTlsFiles, Config, ServerTlsFiles};
+use quorate_etcd_api::proto::etcdserverpb::cluster_client::ClusterClient;
+use quorate_etcd_api::proto::etcdserverpb::{self as pb, AuthenticateRequest};
+use quorate_server::{ClientTlsFiles, Config, MEMBER_SLOTS_MAX, ServerTlsFiles, member_id};
+use tokio::task::JoinSet;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 
-use crate::new_group::client_address;
+use crate::new_group::own_addresses;
 
 /// The timeout for connecting and for each request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
@@ -39,14 +41,17 @@ impl MemberEndpoint {
     pub(super) fn own(config: &Config, dir: &Path) -> Self {
         let files =
             config.clients.as_ref().map(|clients| TlsCredentialFiles::Member(clients.files(dir)));
-        Self { address: client_address(config), files }
+        Self {
+            address: own_addresses(config).map(|own| own.clients.clone()).unwrap_or_default(),
+            files,
+        }
     }
 
-    /// Returns the endpoints of all members listed in `config`. Relative paths start at `dir`.
+    /// Returns the endpoints of the members that `config` lists. Relative paths start at `dir`.
     pub(super) fn all(config: &Config, dir: &Path) -> Vec<Self> {
         let files =
             config.clients.as_ref().map(|clients| TlsCredentialFiles::Member(clients.files(dir)));
-        let each = config.members.iter();
+        let each = config.members.iter().filter(|member| !member.clients.is_empty());
         each.map(|member| Self { address: member.clients.clone(), files: files.clone() }).collect()
     }
 
@@ -59,6 +64,68 @@ impl MemberEndpoint {
         let tls = self.files.as_ref().map(client).transpose();
         let tls = tls.map_err(|error| error.to_string())?;
         connect(&self.address, tls, REQUEST_TIMEOUT).await
+    }
+}
+
+/// The members of a group, as one of its processes lists them.
+pub(super) struct MemberList {
+    /// The process that has answered.
+    pub(super) source: MemberEndpoint,
+    /// The members with their process numbers, in the order of these.
+    pub(super) members: Vec<(u16, pb::Member)>,
+}
+
+impl MemberList {
+    /// Asks all `endpoints` at once and returns the first answer, so that a process that is stalled
+    /// delays nothing. Only a process with a quorum gives a `linearizable` answer, and only one of
+    /// `cluster` counts, if that is given. The error says why each has failed.
+    pub(super) async fn ask(
+        endpoints: &[MemberEndpoint],
+        cluster: Option<&str>,
+        linearizable: bool,
+    ) -> Result<Self, String> {
+        let cluster = cluster.and_then(|digits| u64::from_str_radix(digits, 16).ok());
+        let queries = endpoints.iter().cloned().map(|endpoint| async move {
+            let address = endpoint.address.clone();
+            let answer = Self::ask_one(endpoint, cluster, linearizable).await;
+            answer.map_err(|reason| format!("{address} {reason}"))
+        });
+        let (mut queries, mut reasons) = (JoinSet::from_iter(queries), Vec::new());
+        while let Some(answer) = queries.join_next().await {
+            match answer.unwrap_or_else(|error| Err(error.to_string())) {
+                Ok(list) => return Ok(list),
+                Err(reason) => reasons.push(reason),
+            }
+        }
+        reasons.sort();
+        Err(reasons.join("; "))
+    }
+
+    /// Asks as [`Self::ask`] does, and settles for a process without a quorum if none has one.
+    pub(super) async fn ask_any(endpoints: &[MemberEndpoint]) -> Result<Self, String> {
+        match Self::ask(endpoints, None, true).await {
+            Err(_) => Self::ask(endpoints, None, false).await,
+            list => list,
+        }
+    }
+
+    async fn ask_one(
+        source: MemberEndpoint,
+        expected: Option<u64>,
+        linearizable: bool,
+    ) -> Result<Self, String> {
+        let mut client = ClusterClient::new(source.channel().await?);
+        let list = client.member_list(pb::MemberListRequest { linearizable }).await;
+        let list = list.map_err(|status| format!("fails: {}", status.message()))?.into_inner();
+        let cluster = list.header.map_or(0, |header| header.cluster_id);
+        if expected.is_some_and(|expected| expected != cluster) {
+            return Err(format!("is of another group, {cluster:x}"));
+        }
+        let numbered = |number| {
+            let member = list.members.iter().find(|member| member.id == member_id(cluster, number));
+            Some((number, member?.clone()))
+        };
+        Ok(Self { source, members: (0..MEMBER_SLOTS_MAX).filter_map(numbered).collect() })
     }
 }
 

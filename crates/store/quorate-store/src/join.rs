@@ -1,6 +1,6 @@
 //! The command `join`: adds a new member to a running group.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use quorate_etcd_api::proto::etcdserverpb as pb;
@@ -10,8 +10,8 @@ use quorate_server::{
 };
 use quorate_wal::durable_files::create_dir_all;
 
-use crate::endpoint::{LoginArgs, MemberEndpoint};
-use crate::new_group::config_path;
+use crate::endpoint::{LoginArgs, MemberEndpoint, MemberList};
+use crate::new_group::{config_path, parent_dir};
 use crate::{network_runtime, to_failure};
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
@@ -50,22 +50,21 @@ pub(crate) fn join(args: &JoinArgs) -> Result<u8, CommandError> {
             args.group.display()
         )));
     }
-    let parent = args.group.parent().filter(|parent| *parent != Path::new(""));
-    let folder = args.data.as_deref().or(parent).unwrap_or(Path::new("."));
+    let parent = parent_dir(&args.group);
+    let folder = args.data.as_deref().unwrap_or(parent);
     let free = addresses(1, None)?.remove(0);
     let new = MemberAddresses {
         peers: args.peers.clone().unwrap_or(free.peers),
         clients: args.clients.clone().unwrap_or(free.clients),
     };
-    let added = network_runtime()?.block_on(add_member(
-        (&group, parent.unwrap_or(Path::new("."))),
-        &new,
-        args,
-    ))?;
-    let (number, config) = member_config(group, &new, &added)?;
+    let added = network_runtime()?.block_on(add_member(&group, &new, args));
+    let added = added.map_err(|text| CommandError { code: exit::NOT_AS_EXPECTED, text })?;
+    let (number, mut config) = member_config(group, &new, &added)?;
     let at = config_path(folder, number);
-    let made = create_dir_all(folder).map_err(ServerError::System).and_then(|()| {
-        create_log(&config.settings(folder)?)?;
+    let rebased = create_dir_all(folder).and_then(|()| config.rebase(parent, folder));
+    let made = rebased.map_err(ServerError::System).and_then(|()| {
+        // The member's number was unknown until now, so its certificate may not exist yet.
+        create_log(&Config { certificates: None, ..config.clone() }.settings(folder)?)?;
         config.write(&at)
     });
     let id = added.member.map_or(0, |member| member.id);
@@ -79,39 +78,37 @@ pub(crate) fn join(args: &JoinArgs) -> Result<u8, CommandError> {
         "p{number} is member {id:x} of the group. It {role} once it runs and has all data:\n\n  \
          {start}\n"
     ))?;
+    let keys = config.certificates.map(|keys| folder.join(keys));
+    if let Some(keys) = keys.filter(|keys| !keys.join(format!("p{number}.pem")).exists()) {
+        print(&format!(
+            "\nFirst it needs p{number}.pem and p{number}.key in {}. To make them, where ca.key \
+             is:\n\n  {} certs FOLDER --member p{number}\n",
+            keys.display(),
+            name()
+        ))?;
+    }
     Ok(exit::AS_EXPECTED)
 }
 
-/// Sends `MemberAdd` to the first process of the group that accepts a connection.
+/// Sends `MemberAdd` to a process of the group that has a quorum. It is sent only once, because a
+/// request without an answer may have taken effect.
 async fn add_member(
-    (group, folder): (&Config, &Path),
+    group: &Config,
     new: &MemberAddresses,
     args: &JoinArgs,
-) -> Result<pb::MemberAddResponse, CommandError> {
-    let mut last = "the group has no process with an address for clients".to_string();
-    for member in
-        MemberEndpoint::all(group, folder).iter().filter(|member| !member.address.is_empty())
-    {
-        let request = pb::MemberAddRequest {
-            peer_ur_ls: vec![format!("http://{}", new.peers)],
-            is_learner: args.learner,
-        };
-        match member.channel().await {
-            Err(reason) => last = format!("{} {reason}", member.address),
-            // A request that was rejected, or may have taken effect, is not retried elsewhere.
-            Ok(channel) => {
-                let added = match args.login.request(&channel, request).await {
-                    Ok(request) => ClusterClient::new(channel).member_add(request).await,
-                    Err(status) => Err(status),
-                };
-                return added.map(tonic::Response::into_inner).map_err(|status| CommandError {
-                    code: exit::NOT_AS_EXPECTED,
-                    text: format!("{}: {}", member.address, status.message()),
-                });
-            }
-        }
-    }
-    Err(CommandError { code: exit::NOT_AS_EXPECTED, text: last })
+) -> Result<pb::MemberAddResponse, String> {
+    let endpoints = MemberEndpoint::all(group, parent_dir(&args.group));
+    let ask = || MemberList::ask(&endpoints, Some(&group.cluster), true);
+    // The first attempt may fall into an election.
+    let list = if let Ok(list) = ask().await { Ok(list) } else { ask().await };
+    let list = list.map_err(|why| format!("no member with a quorum answers: {why}"))?;
+    let address = &list.source.address;
+    let failed = |status: tonic::Status| format!("{address}: {}", status.message());
+    let channel = list.source.channel().await.map_err(|reason| format!("{address} {reason}"))?;
+    let peer_ur_ls = vec![format!("http://{}", new.peers)];
+    let request = pb::MemberAddRequest { peer_ur_ls, is_learner: args.learner };
+    let request = args.login.request(&channel, request).await.map_err(failed)?;
+    Ok(ClusterClient::new(channel).member_add(request).await.map_err(failed)?.into_inner())
 }
 
 /// Returns the new member's number and configuration: the group's, with the current member list.

@@ -8,7 +8,9 @@ mod endpoint;
 mod evidence;
 mod join;
 mod new_group;
+mod old_settings;
 mod one_decision;
+mod restore;
 mod serve;
 mod status;
 mod up;
@@ -22,11 +24,12 @@ use quorate_server::ServerError;
 use quorate_terminal::help::{CommandExamples, DocsCommand, with_examples};
 use quorate_terminal::local_cluster_processes::network_runtime;
 
-use self::backup::{BackupArgs, RestoreArgs};
+use self::backup::BackupArgs;
 use self::byzantine_group::Role;
 use self::certs::CertsArgs;
 use self::evidence::EvidenceArgs;
 use self::join::JoinArgs;
+use self::restore::RestoreArgs;
 use self::serve::ServeArgs;
 use self::status::StatusArgs;
 use self::up_args::UpArgs;
@@ -181,7 +184,7 @@ pub fn run(catalogue: &dyn Fn() -> Catalogue) -> Result<u8, CommandError> {
         Command::Status(args) => status::status(args),
         Command::Join(args) => join::join(args),
         Command::Backup(args) => backup::backup(args),
-        Command::Restore(args) => backup::restore(args),
+        Command::Restore(args) => restore::restore(args),
         Command::Certs(args) => certs::certs(args),
         Command::Docs(docs) => docs.run(program()),
     }

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use bytesize::ByteSize;
 use quorate_server::{
-    ClientTls, Config, InitialStore, MEMBER_SLOTS_MAX, MemberAddresses, PUBLIC_KEYS_FILE,
-    ServerError, clear_unused, create_log, create_log_from, make_keys,
+    Config, InitialStore, MEMBER_SLOTS_MAX, MemberAddresses, PUBLIC_KEYS_FILE, ServerError,
+    clear_unused, create_log, create_log_from, make_keys,
 };
 
 use crate::byzantine_group::{NamedTraitor, SIMPLEX, add_traitors};
@@ -29,8 +29,6 @@ pub(super) struct NewClusterSettings<'a> {
     pub(super) port: Option<u16>,
     pub(super) quota: Option<ByteSize>,
     pub(super) set: &'a [String],
-    /// The TLS settings for client connections.
-    pub(super) clients: Option<ClientTls>,
 }
 
 /// Returns the number of members, from 1 to 64. By default the protocol tolerates one fault.
@@ -46,12 +44,19 @@ pub(super) fn config_path(folder: &Path, number: u16) -> PathBuf {
     folder.join(format!("p{number}.toml"))
 }
 
-/// Returns the client address of the process that `config` describes, or an empty string if its
-/// member list lacks that process.
-pub(super) fn client_address(config: &Config) -> String {
-    let number = config.process.strip_prefix('p').and_then(|number| number.parse::<usize>().ok());
-    let own = number.and_then(|number| config.members.get(number));
-    own.map(|own| own.clients.clone()).unwrap_or_default()
+/// Returns the folder in which a path lies, or `.` if it names none.
+pub(super) fn parent_dir(at: &Path) -> &Path {
+    at.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
+}
+
+/// Returns the number of the process that `config` describes, or `u16::MAX` if its name is invalid.
+pub(super) fn process_number(config: &Config) -> u16 {
+    config.process.strip_prefix('p').and_then(|number| number.parse().ok()).unwrap_or(u16::MAX)
+}
+
+/// Returns the addresses of the process that `config` describes, if its member list has them.
+pub(super) fn own_addresses(config: &Config) -> Option<&MemberAddresses> {
+    config.members.get(usize::from(process_number(config)))
 }
 
 impl NewClusterSettings<'_> {
@@ -78,13 +83,9 @@ impl NewClusterSettings<'_> {
         Err(CommandError::usage(refusal))
     }
 
-    /// Creates the group in `folder` with a new cluster ID. Every process starts from `store`, or
-    /// empty.
-    pub(super) fn create(
-        &self,
-        folder: &Path,
-        store: Option<&InitialStore>,
-    ) -> Result<Vec<(Config, PathBuf)>, CommandError> {
+    /// Returns the configurations of a group in `folder` with a new cluster ID, each with the path
+    /// of its file. Only the signing keys are written; [`initialise`] writes the rest.
+    pub(super) fn configs(&self, folder: &Path) -> Result<Vec<(Config, PathBuf)>, CommandError> {
         let set = parse_settings(self.set)?;
         let gateways = self.checked_gateways()?;
         let members = addresses(self.nodes + gateways, self.port)?.into_iter();
@@ -117,7 +118,7 @@ impl NewClusterSettings<'_> {
                 corrupt_state: None,
                 age: None,
                 set: set.clone(),
-                clients: self.clients.clone(),
+                clients: None,
                 member_slots: can_change
                     .then_some((2 * self.nodes).clamp(MEMBER_SLOTS, MEMBER_SLOTS_MAX)),
                 initial_members: None,
@@ -129,14 +130,13 @@ impl NewClusterSettings<'_> {
         });
         let mut configs = configs.collect::<Result<Vec<_>, CommandError>>()?;
         add_traitors(&mut configs, self.nodes, self.traitors, folder)?;
-        initialise(&configs, folder, store).map_err(|error| to_failure(&error))?;
         Ok(configs)
     }
 }
 
 /// Writes all logs first and p0's configuration, which marks the group as existing, last. A group
-/// that exists after a crash therefore has all its logs.
-fn initialise(
+/// that exists after a crash therefore has all its logs. They start from `store`, or empty.
+pub(super) fn initialise(
     configs: &[(Config, PathBuf)],
     folder: &Path,
     store: Option<&InitialStore>,

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use quorate_server::{Config, STATE_THREADS, create_log, listen, start_member};
 use quorate_terminal::local_cluster_processes::init_logging;
+use quorate_terminal::output_queue;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::byzantine_group::Role;
@@ -41,6 +42,7 @@ pub(crate) fn serve(args: &ServeArgs, role: Role) -> Result<u8, CommandError> {
         return Err(CommandError::usage(text));
     }
     exit_on_state_thread_panic();
+    quorate_server::BEFORE_EXIT.get_or_init(|| output_queue::finish);
     let own = usize::from(settings.me);
     // Bind the addresses before locking the data directory: `up` relies on that order.
     let own = config.listen.as_ref().unwrap_or(&config.members[own]);
@@ -81,6 +83,7 @@ fn exit_on_state_thread_panic() {
             "this member stops because an invariant is violated: {reason}. Its log is unchanged; \
              keep its folder, and report this bug.\n{trace}"
         );
+        output_queue::finish();
         std::process::exit(exit::INTERNAL.into());
     }));
 }

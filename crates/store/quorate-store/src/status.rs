@@ -5,16 +5,15 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use quorate_etcd_api::proto::etcdserverpb::cluster_client::ClusterClient;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
-use quorate_etcd_api::proto::etcdserverpb::{HashKvRequest, MemberListRequest, StatusRequest};
+use quorate_etcd_api::proto::etcdserverpb::{HashKvRequest, StatusRequest};
 use quorate_server::replication::PublicKeys;
 use quorate_server::{Config, MEMBER_SLOTS_MAX, member_id};
 use serde_json::json;
 use tokio::time::timeout;
 
 use crate::byzantine_group::{evidence, public_keys};
-use crate::endpoint::{LoginArgs, MemberEndpoint, TlsArgs};
+use crate::endpoint::{LoginArgs, MemberEndpoint, MemberList, TlsArgs};
 use crate::new_group::config_path;
 use crate::{network_runtime, to_failure};
 use quorate_terminal::command_error::{CommandError, exit};
@@ -133,8 +132,7 @@ fn configurations(at: &Path) -> Result<(Vec<Config>, &Path), CommandError> {
 fn configured_endpoints(at: &Path) -> Result<Vec<MemberEndpoint>, CommandError> {
     // The member that joined last lists the most members.
     let (configs, folder) = configurations(at)?;
-    let all = configs.last().into_iter().flat_map(|config| MemberEndpoint::all(config, folder));
-    Ok(all.filter(|endpoint| !endpoint.address.is_empty()).collect())
+    Ok(configs.last().into_iter().flat_map(|config| MemberEndpoint::all(config, folder)).collect())
 }
 
 /// Gives each process of a group whose members may lie its part, and returns an alarm for each
@@ -178,30 +176,15 @@ fn judge_members(
     convicted.iter().map(alarm).chain(too_many).collect()
 }
 
-/// Returns the client endpoints of the current members in order of number, according to the first
-/// process that responds. A member without a client URL is left out. Returns `endpoints` if no
-/// process responds.
+/// Returns the client endpoints of the current members in order of number. A member without a
+/// client URL is left out. Returns `endpoints` if no process responds.
 async fn current_endpoints(endpoints: Vec<MemberEndpoint>) -> Vec<MemberEndpoint> {
-    for endpoint in &endpoints {
-        let Ok(channel) = endpoint.channel().await else { continue };
-        let request = MemberListRequest::default();
-        let Ok(list) = ClusterClient::new(channel).member_list(request).await else { continue };
-        let list = list.into_inner();
-        let cluster = list.header.map_or(0, |header| header.cluster_id);
-        let number =
-            |id: u64| (0..MEMBER_SLOTS_MAX).find(|number| member_id(cluster, *number) == id);
-        let mut all: Vec<_> = list.members.iter().map(|one| (number(one.id), one)).collect();
-        all.sort_by_key(|(number, _)| *number);
-        let address = |url: &String| {
-            let (_, at) = url.split_once("://")?;
-            Some(MemberEndpoint { address: at.into(), files: endpoint.files.clone() })
-        };
-        return all
-            .iter()
-            .filter_map(|(_, one)| one.client_ur_ls.first().and_then(address))
-            .collect();
-    }
-    endpoints
+    let Ok(list) = MemberList::ask_any(&endpoints).await else { return endpoints };
+    let endpoint = |url: &String| {
+        let (_, at) = url.split_once("://")?;
+        Some(MemberEndpoint { address: at.into(), ..list.source.clone() })
+    };
+    list.members.iter().filter_map(|(_, member)| endpoint(member.client_ur_ls.first()?)).collect()
 }
 
 /// Runs `query` against all endpoints concurrently.

@@ -1,28 +1,32 @@
 //! The command `up`: starts and supervises a group of store processes on this machine.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use quorate_server::{Config, MEMBER_SLOTS_MAX, ServiceConfig, running_pid};
+use quorate_server::{Config, MEMBER_SLOTS_MAX, PEERS_FILE, ServiceConfig, running_pid};
 use quorate_wal::durable_files::create_dir_all;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
 use crate::byzantine_group::{Role, public_keys, twin_path};
-use crate::endpoint::{LoginArgs, MemberEndpoint};
-use crate::new_group::{self, client_address, config_path, group_size};
+use crate::endpoint::{LoginArgs, MemberEndpoint, MemberList, TlsCredentialFiles};
+use crate::new_group::{self, config_path, group_size, own_addresses, process_number};
 use crate::status::{EndpointStatus, query_all};
 use crate::up_args::UpArgs;
 use crate::{network_runtime, to_failure};
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
 use quorate_terminal::local_cluster_processes::{LocalNodeProcess, system_error};
+use quorate_terminal::output_queue::STDOUT;
 
 /// The time within which a group without data must elect a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The number of bytes of existing logs for which `up` waits one second more than `READY_TIMEOUT`
 /// for a leader, because processes first replay their logs.
 const BYTES_PER_SECOND: u64 = 20 << 20;
+/// The time that the others get, once they answer, to confirm that a failed process is no member.
+const ELECTION_GRACE: Duration = Duration::from_secs(8);
 /// The time that a process gets to exit before it is killed.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 /// The interval at which `up` polls its child processes for readiness or exit.
@@ -44,18 +48,21 @@ pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
     args.service(0, ServiceConfig::default()).options().map_err(|error| to_failure(&error))?;
     let mut configs = configs(args, nodes, &folder)?;
     refuse_running(&configs, &folder)?;
+    let clients = args.clients()?;
     for (config, at) in &mut configs {
-        let number = config.process.trim_start_matches('p').parse().unwrap_or_default();
-        if *at == twin_path(&folder, number) {
-            continue;
+        let (number, old) = (process_number(config), config.clone());
+        if *at != twin_path(&folder, number) {
+            config.service = args.service(number, config.service.clone());
         }
-        let service = args.service(number, config.service.clone());
-        if service != config.service {
-            config.service = service;
+        config.quota = args.quota.or(config.quota);
+        config.clients = clients.clone().or(config.clients.take());
+        if *config != old {
             config.write(at).map_err(|error| to_failure(&error))?;
         }
     }
-    let mut group = SupervisedCluster { processes: Vec::new(), roles: Vec::new() };
+    let changing = configs.first().filter(|(config, _)| config.member_slots.is_some());
+    let cluster = changing.map(|(config, _)| config.cluster.clone());
+    let mut group = SupervisedCluster { processes: Vec::new(), roles: Vec::new(), cluster };
     for (config, at) in &configs {
         let name = at.file_stem().unwrap_or_default().to_string_lossy().into();
         let (mut running, role) =
@@ -66,6 +73,7 @@ pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
     }
     let endpoints =
         configs.iter().map(|(config, _)| MemberEndpoint::own(config, &folder)).collect();
+    STDOUT.start();
     let ended = network_runtime()?.block_on(group.supervise(args, endpoints, &folder));
     group.shut_down();
     ended
@@ -78,8 +86,10 @@ fn configs(
     folder: &Path,
 ) -> Result<Vec<(Config, PathBuf)>, CommandError> {
     create_dir_all(folder).map_err(system_error)?;
-    if config_path(folder, 0).exists() {
-        return load_existing(args, nodes, folder);
+    // The file of p0 completes a new group, but it may be deleted once p0 has been replaced.
+    let has_run = |number| folder.join(format!("p{number}")).join(PEERS_FILE).exists();
+    if config_path(folder, 0).exists() || (1..MEMBER_SLOTS_MAX).any(has_run) {
+        return load_existing(args, folder);
     }
     let group = new_group::NewClusterSettings {
         protocol: &args.protocol,
@@ -90,9 +100,10 @@ fn configs(
         port: args.port,
         quota: args.quota,
         set: &args.set,
-        clients: args.clients()?,
     };
-    group.create(folder, None)
+    let configs = group.configs(folder)?;
+    new_group::initialise(&configs, folder, None).map_err(|error| to_failure(&error))?;
+    Ok(configs)
 }
 
 /// Fails if any process of the group is already running.
@@ -117,19 +128,17 @@ fn refuse_running(configs: &[(Config, PathBuf)], folder: &Path) -> Result<(), Co
     )))
 }
 
-/// Loads the configurations of an existing group, checks them against the options, and updates the
-/// quota.
-fn load_existing(
-    args: &UpArgs,
-    nodes: u16,
-    folder: &Path,
-) -> Result<Vec<(Config, PathBuf)>, CommandError> {
-    let read =
-        |at: PathBuf| Config::read(&at).map(|it| (it, at)).map_err(|error| to_failure(&error));
-    let first = read(config_path(folder, 0))?;
+/// Loads the configurations of an existing group, and checks them against the options.
+fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, CommandError> {
+    let read = |at: PathBuf| {
+        Config::read(&at).map(|config| (config, at)).map_err(|error| to_failure(&error))
+    };
+    let lowest = (0..MEMBER_SLOTS_MAX).find(|number| config_path(folder, *number).exists());
+    let lowest = lowest.unwrap_or(0);
+    let first = read(config_path(folder, lowest))?;
     let (listed, keys) = (first.0.members.len() as u16, public_keys(&first.0, folder)?);
-    let n = keys.as_ref().map_or(listed, |keys| keys.voters().n);
-    if first.0.protocol != args.protocol || n != nodes {
+    let n = keys.as_ref().map_or(first.0.initial_members.unwrap_or(listed), |keys| keys.voters().n);
+    if first.0.protocol != args.protocol || args.nodes.is_some_and(|nodes| nodes != n) {
         return Err(CommandError::usage(format!(
             "{} has a group of {n} processes of {}: {} up {} --nodes {n} --keep {}",
             folder.display(),
@@ -139,27 +148,29 @@ fn load_existing(
             folder.display()
         )));
     }
-    let gateway = first.0.members.get(usize::from(n)).map(|gateway| gateway.clients.clone());
-    let (who, at) =
-        gateway.map_or_else(|| ("p0", client_address(&first.0)), |at| ("the gateway", at));
-    if args.port.is_some_and(|port| !at.ends_with(&format!(":{port}"))) {
+    let (who, number) = if keys.is_some() { ("the gateway", n) } else { ("p0", 0) };
+    let at = first.0.members.get(usize::from(number)).map_or("", |own| &own.clients);
+    if !at.is_empty() && args.port.is_some_and(|port| !at.ends_with(&format!(":{port}"))) {
         return Err(CommandError::usage(format!(
             "the group in {} has its addresses, and {who} serves clients at {at}: leave out \
              --port",
             folder.display()
         )));
     }
-    // More members may have joined since the group was created.
-    let others = (1..MEMBER_SLOTS_MAX).map(|number| (number < listed, config_path(folder, number)));
+    // Members may have joined and left since the group was created.
+    let fixed = if first.0.member_slots.is_some() { 0 } else { listed };
+    let others = lowest + 1..MEMBER_SLOTS_MAX;
+    let others = others.map(|number| (number < fixed, config_path(folder, number)));
     let twins = (0..n).map(|number| (false, twin_path(folder, number)));
     let others = others.chain(twins).filter(|(is_listed, at)| *is_listed || at.exists());
     let all = std::iter::once(Ok(first)).chain(others.map(|(_, at)| read(at)));
-    let mut all = all.collect::<Result<Vec<_>, _>>()?;
+    let all = all.collect::<Result<Vec<_>, _>>()?;
     let is_so = |(number, strategy): &(u16, quorate_server::TraitorStrategy)| {
         let config = all.get(usize::from(*number)).filter(|_| *number < n);
         config.is_some_and(|(config, _)| config.traitor.as_deref() == Some(strategy.name()))
     };
-    if !args.traitors()?.iter().all(is_so) || args.gateways.is_some_and(|given| given != listed - n)
+    if !args.traitors()?.iter().all(is_so)
+        || args.gateways.is_some_and(|given| given != listed.saturating_sub(n))
     {
         return Err(CommandError::usage(format!(
             "the group in {} keeps the traitors and gateways with which it was made: leave out \
@@ -167,13 +178,13 @@ fn load_existing(
             folder.display()
         )));
     }
-    if args.quota.is_some() {
-        for (config, at) in &mut all {
-            config.quota = args.quota;
-            config.write(at).map_err(|error| to_failure(&error))?;
-        }
-    }
-    Ok(all)
+    // A member whose address has gone to a later one was replaced, and would block that address.
+    let is_replaced = |old: &Config| {
+        let later = all.iter().filter(|(new, _)| process_number(new) > process_number(old));
+        let mut pairs = later.filter_map(|(new, _)| own_addresses(old).zip(own_addresses(new)));
+        fixed == 0 && pairs.any(|(old, new)| old.peers == new.peers || old.clients == new.clients)
+    };
+    Ok(all.iter().filter(|(config, _)| !is_replaced(config)).cloned().collect())
 }
 
 /// Returns whether a process has locked its data directory, which implies that it has bound its
@@ -192,11 +203,22 @@ fn dir_size(folder: &Path) -> u64 {
     std::fs::read_dir(folder).into_iter().flatten().flatten().map(of).sum()
 }
 
+/// Returns the variables that etcdctl needs at an endpoint that requires client certificates. It
+/// then uses the server's own certificate.
+fn environment(endpoint: &MemberEndpoint) -> String {
+    let Some(TlsCredentialFiles::Member(files)) = &endpoint.files else { return String::new() };
+    let Some(authority) = &files.authority else { return String::new() };
+    let all = [("CACERT", authority), ("CERT", &files.certificate), ("KEY", &files.key)];
+    all.map(|(name, file)| format!(" \\\n    ETCDCTL_{name}={}", file.display())).concat()
+}
+
 /// The child processes of a running group.
 struct SupervisedCluster {
     processes: Vec<LocalNodeProcess>,
     /// The role of each process, and how it lies.
     roles: Vec<(Role, Option<String>)>,
+    /// The cluster ID, if the group can remove members.
+    cluster: Option<String>,
 }
 
 impl SupervisedCluster {
@@ -217,12 +239,8 @@ impl SupervisedCluster {
             _ = int.recv() => return Ok(exit::AS_EXPECTED),
             _ = term.recv() => return Ok(exit::AS_EXPECTED),
         };
-        quorate_terminal::output::print(&self.usage_message(
-            args,
-            &lines,
-            folder,
-            began.elapsed(),
-        ))?;
+        let environment = endpoints.first().map(environment).unwrap_or_default();
+        STDOUT.push(self.usage_message(args, (&lines, &environment), folder, began.elapsed()));
         if args.once {
             return Ok(exit::AS_EXPECTED);
         }
@@ -236,47 +254,65 @@ impl SupervisedCluster {
                 let pid = running.pid();
                 if let Some(status) = running.poll_exit() {
                     let again = running.config.display();
-                    quorate_terminal::output::print(&format!(
+                    STDOUT.push(format!(
                         "{} (process {pid}) has ended: {status}. To start it again:\n  {} {} \
                          --config {again}\n",
                         running.name,
                         name(),
                         role.command()
-                    ))?;
+                    ));
                 }
             }
         }
-        quorate_terminal::output::print("ending\n")?;
+        STDOUT.push("ending\n");
         Ok(exit::AS_EXPECTED)
     }
 
-    /// Waits until every process knows a leader. A process that exits successfully, as a removed
-    /// member does, is dropped. Fails if one exits with an error or the time runs out.
+    /// Waits until every member knows a leader. Fails if one exits with an error or the time runs
+    /// out. Only the running group knows which of its processes it has removed, so all are started.
     async fn wait_until_ready(
         &mut self,
         endpoints: &mut Vec<MemberEndpoint>,
         folder: &Path,
     ) -> Result<Vec<EndpointStatus>, CommandError> {
         let allowed = READY_TIMEOUT + Duration::from_secs(dir_size(folder) / BYTES_PER_SECOND);
-        let until = Instant::now() + allowed;
+        let mut until = Instant::now() + allowed;
+        let mut failures = BTreeMap::new();
         loop {
+            let members = self.member_names(endpoints).await;
             for at in (0..self.processes.len()).rev() {
                 let running = &mut self.processes[at];
-                if let Some(status) = running.poll_exit() {
-                    if status.success() {
-                        self.processes.remove(at);
-                        self.roles.remove(at);
-                        endpoints.remove(at);
-                        continue;
-                    }
+                let status = running.poll_exit();
+                // A process exits successfully when it is told that it was removed.
+                if status.is_some_and(|status| status.success())
+                    || members.as_ref().is_some_and(|names| !names.contains(&running.name))
+                {
+                    running.kill();
+                    failures.remove(&self.processes.remove(at).name);
+                    self.roles.remove(at);
+                    endpoints.remove(at);
+                } else if let Some(status) = status {
                     let last = running.last_log_line(folder);
-                    return Err(CommandError {
+                    let failure = CommandError {
                         code: status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(1),
                         text: format!("{} failed to start: {last}", running.name),
-                    });
+                    };
+                    failures.insert(running.name.clone(), failure);
                 }
             }
             let lines = query_all(endpoints, 0, &LoginArgs::default()).await;
+            if let Some(failure) = failures.values().next() {
+                let mut others = self.processes.iter().zip(&lines);
+                if others.all(|(other, line)| !other.is_running() || line.status.is_ok()) {
+                    until = until.min(Instant::now() + ELECTION_GRACE);
+                }
+                let is_certain = members.is_some() || self.cluster.is_none();
+                if is_certain || failures.len() == lines.len() || Instant::now() > until {
+                    return Err(failure.clone());
+                }
+                sleep(POLL_INTERVAL).await;
+                continue;
+            }
             // Unrelated processes may respond at these addresses until the group's own have bound
             // them.
             let is_ready = |(line, (role, _)): (&EndpointStatus, &(Role, _))| {
@@ -302,6 +338,12 @@ impl SupervisedCluster {
         }
     }
 
+    /// Returns the names of the current members, if they can change and a quorum confirms them.
+    async fn member_names(&self, endpoints: &[MemberEndpoint]) -> Option<Vec<String>> {
+        let list = MemberList::ask(endpoints, Some(self.cluster.as_ref()?), true).await.ok()?;
+        Some(list.members.iter().map(|(number, _)| format!("p{number}")).collect())
+    }
+
     /// Returns the number of members and of those among them that lie. Twins count as one.
     fn members_and_traitors(&self) -> (usize, usize) {
         let all = self.processes.iter().zip(&self.roles).filter(|(it, _)| !it.name.contains('-'));
@@ -319,7 +361,7 @@ impl SupervisedCluster {
     fn usage_message(
         &self,
         args: &UpArgs,
-        lines: &[EndpointStatus],
+        (lines, environment): (&[EndpointStatus], &str),
         folder: &Path,
         elapsed: Duration,
     ) -> String {
@@ -356,7 +398,7 @@ impl SupervisedCluster {
             text +=
                 if traitors > f { ", and more do: expect it to stop or fork.\n" } else { ".\n" };
         }
-        let all = endpoints.join(",") + &args.environment();
+        let all = endpoints.join(",") + environment;
         text += &format!(
             "\nTo use it, in another terminal:\n\n  export ETCDCTL_API=3 \
              ETCDCTL_ENDPOINTS={all}\n  etcdctl put greeting hello\n  {kill}\

@@ -158,18 +158,4 @@ impl UpArgs {
         let authority = self.trusted_ca_file.as_ref().map(absolute).transpose()?;
         Ok(Some(ClientTls { certificate: absolute(certificate)?, key: absolute(key)?, authority }))
     }
-
-    /// Returns the extra environment variables that etcdctl needs if client certificates are
-    /// required. It then uses the server's own certificate.
-    pub(super) fn environment(&self) -> String {
-        if self.trusted_ca_file.is_none() {
-            return String::new();
-        }
-        let all =
-            [("CACERT", &self.trusted_ca_file), ("CERT", &self.cert_file), ("KEY", &self.key_file)];
-        let assignment = |(name, file): (&str, &Option<PathBuf>)| {
-            file.as_ref().map(|at| format!(" \\\n    ETCDCTL_{name}={}", at.display()))
-        };
-        all.into_iter().filter_map(assignment).collect()
-    }
 }

@@ -32,16 +32,30 @@ pub fn make_certificates(folder: &Path, cluster: u64, n: u16) -> Result<(), Serv
     certs::make(folder, cluster, n).map_err(ServerError::Links)
 }
 
-/// Generates client API certificates for servers with the given host names, and for `users`.
+/// Signs peer certificates for `processes` with the CA in `folder`, or renews those that they have.
 ///
 /// # Errors
-/// If the files already exist, or on an I/O error.
+/// If the CA is missing, if the files already exist without `renew`, or on an I/O error.
+pub fn make_member_certificates(
+    folder: &Path,
+    processes: &[u16],
+    renew: bool,
+) -> Result<(), ServerError> {
+    certs::make_for_processes(folder, processes, renew).map_err(ServerError::Links)
+}
+
+/// Generates or renews client API certificates for servers with the given host names, and for
+/// `users`.
+///
+/// # Errors
+/// If the files already exist without `renew`, or on an I/O error.
 pub fn make_client_certificates(
     folder: &Path,
     servers: &[String],
     users: &[String],
+    renew: bool,
 ) -> Result<(), ServerError> {
-    make_for_clients(folder, servers, users).map_err(ServerError::Links)
+    make_for_clients(folder, servers, users, renew).map_err(ServerError::Links)
 }
 
 /// Returns the modification time of each TLS file.
@@ -91,7 +105,7 @@ mod tests {
     fn new_certificate_is_served_without_a_restart() {
         let at = tempfile::tempdir().expect("there is room for a folder");
         let (servers, users) = (["localhost".to_string()], ["next".to_string()]);
-        make_client_certificates(at.path(), &servers, &users).expect("the folder is empty");
+        make_client_certificates(at.path(), &servers, &users, false).expect("the folder is empty");
         let file = |name: &str| at.path().join(name);
         let (certificate, key) = (file("server.pem"), file("server.key"));
         let files = ServerTlsFiles { certificate, key, authority: None };

@@ -1,7 +1,7 @@
 //! The TOML configuration file of one member.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use bytesize::ByteSize;
@@ -167,6 +167,29 @@ impl Config {
     /// Any I/O error.
     pub fn write(&self, path: &Path) -> Result<(), ServerError> {
         write_file(path, self.text().as_bytes()).map_err(ServerError::System)
+    }
+
+    /// Rewrites the relative paths of certificates, so that a configuration from the folder `from`
+    /// names the same files from the folder `to`.
+    ///
+    /// # Errors
+    /// If one of the two folders does not exist.
+    pub fn rebase(&mut self, from: &Path, to: &Path) -> std::io::Result<()> {
+        let (from, to) = (from.canonicalize()?, to.canonicalize()?);
+        let of_clients = self.clients.iter_mut().flat_map(|tls| {
+            [&mut tls.certificate, &mut tls.key].into_iter().chain(&mut tls.authority)
+        });
+        for path in of_clients.chain(&mut self.certificates).filter(|path| path.is_relative()) {
+            // The new path must not lead through `from`, which may be deleted.
+            let parts = || path.components().filter(|part| *part != Component::CurDir);
+            let ups = parts().take_while(|part| *part == Component::ParentDir).count();
+            let start = from.ancestors().take(ups + 1).last().unwrap_or(&from);
+            let target: Vec<_> = start.components().chain(parts().skip(ups)).collect();
+            let shared = to.components().zip(&target).take_while(|(own, its)| own == *its).count();
+            let back = to.components().skip(shared).map(|_| Component::ParentDir);
+            *path = back.chain(target[shared..].iter().copied()).collect();
+        }
+        Ok(())
     }
 
     fn timing(&self) -> Result<ElectionTiming, ServerError> {

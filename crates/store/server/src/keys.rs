@@ -50,9 +50,19 @@ pub fn make_keys(
             writeln!(file, "{}", hex::encode(secret))?;
             file.sync_all()?;
         }
-        write_file(&file, toml::to_string(&public).unwrap_or_default().as_bytes())
+        Ok(())
     };
-    write().map_err(ServerError::System)
+    write().map_err(ServerError::System)?;
+    write_public_keys(folder, &public)
+}
+
+/// Writes the file of public keys in `folder`.
+///
+/// # Errors
+/// On an I/O error.
+pub fn write_public_keys(folder: &Path, keys: &PublicKeys) -> Result<(), ServerError> {
+    let text = toml::to_string(keys).unwrap_or_default();
+    write_file(&folder.join(PUBLIC_KEYS_FILE), text.as_bytes()).map_err(ServerError::System)
 }
 
 /// Reads a file of public keys, or the one in a folder of keys.
@@ -72,8 +82,7 @@ pub fn read_public_keys(at: &Path) -> Result<PublicKeys, ServerError> {
 pub(crate) fn bind_to_log(data: &Path, keys: &PublicKeys, is_new: bool) -> Result<(), ServerError> {
     let copy = data.join(PUBLIC_KEYS_FILE);
     if is_new || !copy.exists() {
-        let text = toml::to_string(keys).unwrap_or_default();
-        return write_file(&copy, text.as_bytes()).map_err(ServerError::System);
+        return write_public_keys(data, keys);
     }
     let why = "the log was written with these keys and rights, and the configuration has others. \
                Put this file back. To change them, restore a backup as a new group";

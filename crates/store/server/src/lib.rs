@@ -27,14 +27,15 @@ mod traitor;
 mod traitor_strategy;
 mod value_file;
 
-pub use certs::{make_certificates, make_client_certificates};
+pub use certs::{make_certificates, make_client_certificates, make_member_certificates};
 pub use config::{ClientTls, Config, MEMBER_SLOTS_MAX, MemberAddresses};
 pub use data_dir::{
     bootstrap_log, clear_unused, create_log, create_log_from, has_log, running_pid,
 };
 pub use evidence_files::{evidence_file, stored_evidence};
-pub use keys::{PUBLIC_KEYS_FILE, make_keys, read_public_keys};
+pub use keys::{PUBLIC_KEYS_FILE, make_keys, read_public_keys, write_public_keys};
 pub use kv::{InitialMembers, KvRequest, KvSetup, KvStateMachine};
+pub use member_list_sync::PEERS_FILE;
 pub use node_handle::NodeHandle;
 pub use quorate_transport::certs::client_api::{ClientTlsFiles, ServerTlsFiles};
 pub use restore::{DataFolder, FolderReport, InitialStore};
@@ -45,6 +46,10 @@ pub use shared_state::leadership::LeadershipCounts;
 pub use shared_state::{MemberSharedState, NodeStatus};
 pub use traitor::Traitor;
 pub use traitor_strategy::TraitorStrategy;
+
+/// The function that a member calls before it ends the process itself, because a value cannot be
+/// read. The program sets it to flush its log.
+pub static BEFORE_EXIT: std::sync::OnceLock<fn()> = std::sync::OnceLock::new();
 
 /// The names of the threads that change the state of a member. If one of them panics, an invariant
 /// is false, and the process must end at once.

@@ -25,7 +25,7 @@ use crate::settings::Settings;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The file in the data directory that caches peer addresses, as one slot and address per line. It
 /// lets a restarted member find peers added after its configuration was written.
-const PEERS_FILE: &str = "peers";
+pub const PEERS_FILE: &str = "peers";
 
 /// Returns the `host:port` of a member's first peer URL.
 fn address(member: &Member) -> Option<&str> {

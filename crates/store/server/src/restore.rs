@@ -18,7 +18,7 @@ use crate::config::MEMBER_SLOTS_MAX;
 use crate::data_dir::{LOG_DIR, high_water_file, is_log_dir};
 use crate::keys::{PUBLIC_KEYS_FILE, read_public_keys};
 use crate::kv::{KvSetup, KvStateMachine};
-use crate::replication::{ElectionTiming, LogCommand, LogProtocol, SigningKeys};
+use crate::replication::{ElectionTiming, LogCommand, LogProtocol, PublicKeys, SigningKeys};
 use crate::settings::ServerError;
 use crate::shared_state::MemberSharedState;
 use crate::value_file::{VALUES_FILE, store_on};
@@ -43,6 +43,8 @@ pub struct DataFolder {
 /// What is known of a store that was read from a [`DataFolder`].
 #[derive(Clone, Copy, Debug)]
 pub struct FolderReport {
+    /// The id of the group to which the folder belongs.
+    pub cluster: u64,
     /// The process that has written the folder.
     pub process: Process,
     /// True if it was a gateway, which stores each write before it acknowledges it.
@@ -84,9 +86,9 @@ impl DataFolder {
         }))
     }
 
-    /// Returns true if the folder is of a group on Simplex.
-    pub fn is_signed(&self) -> bool {
-        self.keys.is_some()
+    /// Returns the public keys of the folder's group, if that is on Simplex.
+    pub fn public_keys(&self) -> Option<&PublicKeys> {
+        self.keys.as_ref().map(|keys| &keys.public)
     }
 
     /// Reads the folder into a new store, and leaves it unchanged.
@@ -133,7 +135,13 @@ impl DataFolder {
         into.store = Store::clone(&shared.store());
         let is_gateway = self.keys.as_ref().is_some_and(|keys| !keys.public.is_member(process));
         let is_rolled_back = self.high_water_mark > Some(read.logs().own().batches);
-        Ok(FolderReport { process, is_gateway, committed, is_rolled_back })
+        Ok(FolderReport {
+            cluster: read.owner.cluster,
+            process,
+            is_gateway,
+            committed,
+            is_rolled_back,
+        })
     }
 }
 

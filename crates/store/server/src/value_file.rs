@@ -72,6 +72,9 @@ impl ValueFile for DiskFile {
              is refused, replace it",
             self.path.display()
         );
+        if let Some(flush_log) = crate::BEFORE_EXIT.get() {
+            flush_log();
+        }
         std::process::exit(DISK_FAILED)
     }
 }

@@ -5,32 +5,25 @@
 //! cluster `a7`. The CA's key can issue more certificates, so no process should have it: each needs
 //! only `ca.pem` and its own two files.
 
+mod authority;
 pub mod client_api;
 
-use std::fs::{DirBuilder, File, OpenOptions};
-use std::io::{self, Write};
+use std::fs::{DirBuilder, File};
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose,
-};
 use rustls::client::danger::ServerCertVerifier;
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
-use time::{Duration, OffsetDateTime};
 
+use self::authority::{Authority, NAME_PREFIX};
 use crate::protocol::error::Error;
 
-/// Validity period of a certificate in days: ten years.
-const VALIDITY_DAYS: i64 = 3652;
-/// Certificates are backdated by this many days, to tolerate clock skew between machines.
-const CLOCK_SKEW_DAYS: i64 = 1;
-
+const AUTHORITY_STEM: &str = "ca";
 const AUTHORITY: &str = "ca.pem";
 const AUTHORITY_KEY: &str = "ca.key";
 
@@ -76,72 +69,38 @@ pub fn make(folder: &Path, cluster: u64, n: u16) -> Result<(), Error> {
     let missing = whole.ancestors().take_while(|at| !at.exists()).count();
     let unsynced: Vec<&Path> = whole.ancestors().take(missing + 1).collect();
     DirBuilder::new().recursive(true).create(folder).map_err(failed("make the folder"))?;
-    let to_error = |error: rcgen::Error| {
-        let what = format!("no certificate can be made for it: {error}");
-        Error::Certificate { file: folder.into(), what }
-    };
-    let (authority, issuer) = authority(cluster).map_err(to_error)?;
-    write(folder, AUTHORITY_KEY, true, &issuer.key().serialize_pem())?;
-    write(folder, AUTHORITY, false, &authority)?;
-    for process in 0..n {
-        let (certificate, key) = certificate(&name(cluster, process), &issuer).map_err(to_error)?;
-        write(folder, &key_file(process), true, &key)?;
-        write(folder, &certificate_file(process), false, &certificate)?;
-    }
+    let authority = Authority::create(folder, AUTHORITY_STEM, &authority_name(cluster))?;
+    (0..n).try_for_each(|process| issue_to_process(&authority, cluster, process, false))?;
     let sync = |at: &Path| File::open(at).and_then(|at| at.sync_all());
     unsynced.into_iter().try_for_each(sync).map_err(failed("sync the folder"))
 }
 
-/// Returns the parameters common to all certificates: the subject's names and the validity period.
-fn params(names: Vec<String>, common_name: &str) -> Result<CertificateParams, rcgen::Error> {
-    let mut params = CertificateParams::new(names)?;
-    params.distinguished_name.push(DnType::CommonName, common_name);
-    params.not_before = OffsetDateTime::now_utc() - Duration::days(CLOCK_SKEW_DAYS);
-    params.not_after = OffsetDateTime::now_utc() + Duration::days(VALIDITY_DAYS);
-    Ok(params)
+/// Signs certificates for `processes` with the CA that [`make`] has written to `folder`. With
+/// `renew`, it replaces the certificates that they have, and keeps their keys.
+///
+/// # Errors
+/// If the folder lacks the CA or its key, if a file exists without `renew`, or on an I/O error.
+pub fn make_for_processes(folder: &Path, processes: &[u16], renew: bool) -> Result<(), Error> {
+    let authority = Authority::open(folder, AUTHORITY_STEM)?;
+    let cluster = authority.name.strip_prefix(NAME_PREFIX);
+    let Some(cluster) = cluster.and_then(|digits| u64::from_str_radix(digits, 16).ok()) else {
+        return Err(invalid_file(&folder.join(AUTHORITY), &"it is not the authority of a group"));
+    };
+    processes.iter().try_for_each(|process| issue_to_process(&authority, cluster, *process, renew))
 }
 
-fn authority(cluster: u64) -> Result<(String, Issuer<'static, KeyPair>), rcgen::Error> {
-    authority_named(&format!("the authority of {cluster:016x}"))
+fn authority_name(cluster: u64) -> String {
+    format!("{NAME_PREFIX}{cluster:016x}")
 }
 
-fn authority_params(name: &str) -> Result<CertificateParams, rcgen::Error> {
-    let mut params = params(Vec::new(), name)?;
-    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
-    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    Ok(params)
-}
-
-fn authority_named(name: &str) -> Result<(String, Issuer<'static, KeyPair>), rcgen::Error> {
-    let params = authority_params(name)?;
-    let key = KeyPair::generate()?;
-    let certificate = params.self_signed(&key)?;
-    Ok((certificate.pem(), Issuer::new(params, key)))
-}
-
-fn certificate(name: &str, issuer: &Issuer<'_, KeyPair>) -> Result<(String, String), rcgen::Error> {
-    let mut params = params(vec![name.into()], name)?;
-    params.use_authority_key_identifier_extension = true;
-    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-    params.extended_key_usages =
-        vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-    let key = KeyPair::generate()?;
-    let certificate = params.signed_by(&key, issuer)?;
-    Ok((certificate.pem(), key.serialize_pem()))
-}
-
-/// Writes and syncs a new file. Fails if it exists.
-fn write(folder: &Path, name: &str, secret: bool, text: &str) -> Result<(), Error> {
-    let file = folder.join(name);
-    let mut options = OpenOptions::new();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, if secret { 0o600 } else { 0o644 });
-    let written = options.open(&file).and_then(|mut opened| {
-        opened.write_all(text.as_bytes())?;
-        opened.sync_all()
-    });
-    written.map_err(|source| Error::File { operation: "write", file, source })
+fn issue_to_process(
+    authority: &Authority<'_>,
+    cluster: u64,
+    process: u16,
+    renew: bool,
+) -> Result<(), Error> {
+    let name = name(cluster, process);
+    authority.issue(&format!("p{process}"), &name, vec![name.clone()], renew)
 }
 
 /// Loads the certificates of process `me`, and checks that they are its own and currently valid.
@@ -217,8 +176,8 @@ fn read_error(file: &Path, error: pem::Error) -> Error {
 
 fn invalid_file(file: &Path, why: &dyn std::fmt::Display) -> Error {
     let what = format!(
-        "{why}; copy the file again from where the certificates of the cluster were made, or make \
-         new ones for all processes"
+        "{why}; copy the file again from where the certificates of the cluster were made. If they \
+         are of another cluster, make new ones for all processes: quorate certs FOLDER --cluster HEX"
     );
     Error::Certificate { file: file.into(), what }
 }

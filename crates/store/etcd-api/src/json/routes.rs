@@ -4,6 +4,7 @@
 use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
 use prost_reflect::{DeserializeOptions, DynamicMessage, MethodDescriptor, SerializeOptions};
+use serde_json::Value;
 use tonic::Status;
 
 use crate::proto::pool;
@@ -86,6 +87,17 @@ pub(super) fn call(path: &str) -> Option<JsonGatewayMethod> {
     Some(JsonGatewayMethod { method, client_streaming, server_streaming })
 }
 
+/// Returns true if `json` has a number of more than 14 digits that is written with an exponent or a
+/// fraction. Lua's cjson writes such numbers after it has rounded them, and etcd takes them.
+fn has_rounded_number(json: &Value) -> bool {
+    match json {
+        Value::Number(number) if number.is_f64() => number.as_f64().map(f64::abs) >= Some(1e14),
+        Value::Array(items) => items.iter().any(has_rounded_number),
+        Value::Object(fields) => fields.values().any(has_rounded_number),
+        _ => false,
+    }
+}
+
 impl JsonGatewayMethod {
     /// Returns the method's gRPC path.
     pub(super) fn path(&self) -> String {
@@ -102,6 +114,12 @@ impl JsonGatewayMethod {
         let message =
             DynamicMessage::deserialize_with_options(self.method.input(), &mut json, &options);
         let message = message.map_err(|error| Status::invalid_argument(error.to_string()))?;
+        if serde_json::from_slice(object).is_ok_and(|json| has_rounded_number(&json)) {
+            return Err(Status::invalid_argument(
+                "a number of more than 14 digits with an exponent or a fraction may have been \
+                 rounded: send all its digits, in a string",
+            ));
+        }
         let length = message.encoded_len();
         let mut sent = BytesMut::with_capacity(GRPC_PREFIX_BYTES + length);
         sent.put_u8(0);

@@ -38,7 +38,7 @@ fn with(code: &str, body: &str) -> (String, String) {
 async fn plain_http_is_answered_on_the_same_port() {
     let running = TestServer::start(InjectedReplicaFaults::default()).await;
     assert_eq!(get(&running, "/health").await, with("200 OK", r#"{"health":"true","reason":""}"#));
-    let version = r#"{"etcdserver":"3.5.30","etcdcluster":"3.5.0","storage":"3.5.0"}"#;
+    let version = r#"{"etcdserver":"3.5.30","etcdcluster":"3.5.0"}"#;
     assert_eq!(get(&running, "/version").await, with("200 OK", version));
     let (code, metrics) = get(&running, "/metrics").await;
     assert_eq!(code, "HTTP/1.1 200 OK");

@@ -78,6 +78,8 @@ const REQUESTS: &[(&str, &str)] = &[
     ("/v3beta/kv/range", r#"{"key":"YQ=="}"#),
     ("/v3/kv/range", r#"{"key":"AA==","range_end":"AA==","limit":"1","sort_order":"DESCEND"}"#),
     ("/v3/kv/range", r#"{"key":"YQ==","revision":99}"#),
+    ("/v3/kv/range", r#"{"key":"YQ==","revision":2.0,"limit":1e3}"#),
+    ("/v3/lease/timetolive", r#"{"ID":9007199254740993}"#),
     ("/v3/kv/range", r#"{"key":"eg==","serializable":true}"#),
     ("/v3/kv/range", r#"{}"#),
     ("/v3/kv/range", ""),
@@ -133,6 +135,21 @@ async fn json_is_answered_as_etcd_answers_it() {
         );
         assert_eq!((ours.status, &ours.json["code"]), (400, &json!(3)), "{body}");
         assert_eq!((theirs.status, &theirs.json["code"]), (400, &json!(3)), "{body}");
+    }
+    running.stop().await;
+}
+
+/// A client in Lua once watched from a rounded revision, and missed events without an error.
+#[tokio::test]
+async fn a_number_that_may_have_been_rounded_is_refused() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
+    for (path, body) in [
+        ("/v3/watch", r#"{"create_request":{"key":"YQ==","start_revision":1.7986567357109e+15}}"#),
+        ("/v3/kv/txn", r#"{"compare":[{"key":"YQ==","target":"MOD","mod_revision":1e+14}]}"#),
+        ("/v3/lease/revoke", r#"{"ID":-9007199254740993.0}"#),
+    ] {
+        let refusal = post(&running.url, path, body).await.json;
+        assert!(refusal["message"].to_string().contains("rounded"), "{body}: {refusal}");
     }
     running.stop().await;
 }

@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Generates certificates in `dir` and starts a server that requires client certificates.
 async fn start(dir: &Path) -> (TestServer, String, Channel) {
     let names = ["127.0.0.1", "localhost"].map(String::from);
-    make_for_clients(dir, &names, &["ann".into()]).expect("the folder is empty");
+    make_for_clients(dir, &names, &["ann".into()], false).expect("the folder is empty");
     let files = ServerTlsFiles {
         certificate: dir.join("server.pem"),
         key: dir.join("server.key"),

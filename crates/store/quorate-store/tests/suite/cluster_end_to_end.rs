@@ -298,6 +298,35 @@ fn certificates_are_made_once() {
     assert!(again.err.contains("there already"), "{}", again.err);
 }
 
+#[test]
+fn a_renewal_replaces_only_the_certificate_that_is_named() {
+    let folder = tempfile::tempdir().expect("there is room");
+    let at = folder.path().display().to_string();
+    let certs = |line: &str| run_args(&[vec!["certs", &at], line.split(' ').collect()].concat());
+    let read = |name: &str| std::fs::read(folder.path().join(name)).expect("it is there");
+    assert!(certs("--member p1").err.contains("have to be made first"));
+    for line in ["--nodes 1", "--member p1", "--server localhost"] {
+        assert_eq!(certs(line).code, 0, "{line}");
+    }
+    let files = ["ca.pem", "p0.pem", "p1.key", "server.key", "p1.pem", "server.pem"];
+    let before = files.map(read);
+    for (line, message) in [
+        ("--member p1", "--renew replaces it"),
+        ("--renew --user p0", "another authority"),
+        ("--renew --user ca", "another authority"),
+        ("--renew --member p2", "have to be made first"),
+        ("--renew", "required"),
+    ] {
+        let refused = certs(line);
+        assert!(refused.code != 0 && refused.err.contains(message), "{line}: {refused:?}");
+    }
+    assert_eq!(certs("--renew --member p1").code, 0);
+    assert_eq!(certs("--renew --server localhost,10.0.0.1").code, 0);
+    let is_same: Vec<bool> =
+        files.iter().zip(before).map(|(file, old)| read(file) == old).collect();
+    assert_eq!(is_same, [true, true, true, true, false, false]);
+}
+
 /// Starts a process with an unsuitable data directory, and returns the error with which it exits.
 fn startup_error(folder: &Path, which: &str) -> String {
     let config = folder.join(format!("{which}.toml")).display().to_string();

@@ -27,6 +27,9 @@ fn case(name: &str) {
     bash(&[&format!("{}/tests/cases/{name}.sh", env!("CARGO_MANIFEST_DIR"))]);
 }
 
+/// Shows the logs of a runbook's machines, and ends the processes that still run on them.
+const END: &str = "tail m*/log; for pid in m*/pid; do crash ${pid:1:1} || true; done";
+
 /// Runs the commands of the introduction to the runbooks, and then those under `heading`.
 fn runbook(heading: &str) {
     let guide =
@@ -34,11 +37,11 @@ fn runbook(heading: &str) {
     let guide = guide.expect("it is there");
     let chapter = guide.split("\n## ").find(|it| it.starts_with("Runbooks")).expect("it has them");
     let sections: Vec<_> = chapter.split("\n### ").collect();
-    assert_eq!(sections.len(), 1 + 5, "each runbook needs a test");
+    assert_eq!(sections.len(), 1 + 6, "each runbook needs a test");
     let text =
         [sections[0], sections.iter().find(|it| it.starts_with(heading)).expect(heading)].concat();
     let commands: String = text.split("```").filter_map(|it| it.strip_prefix("sh\n")).collect();
-    bash(&["-exc", &format!("trap 'kill $(jobs -p) || true; wait' EXIT\n{commands}")]);
+    bash(&["-exc", &format!("trap '{END}' EXIT\n{commands}")]);
 }
 
 #[test]
@@ -69,6 +72,60 @@ fn a_backup_is_bad() {
 #[ignore = "needs etcdctl, curl"]
 fn a_member_on_simplex_has_a_bad_disk() {
     runbook("A member on Simplex");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn certificates_are_renewed() {
+    runbook("Certificates");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn restore_drops_tls() {
+    case("restore-drops-tls");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn restore_keeps_settings() {
+    case("restore-keeps-settings");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn revision_has_16_digits() {
+    case("revision-has-16-digits");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn log_reader_stalls() {
+    case("log-reader-stalls");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn output_is_never_read() {
+    case("output-is-never-read");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn join_asks_a_frozen_member() {
+    case("join-asks-a-frozen-member");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn up_after_a_replacement() {
+    case("up-after-a-replacement");
+}
+
+#[test]
+#[ignore = "needs etcdctl, curl"]
+fn version_has_a_third_field() {
+    case("version-has-a-third-field");
 }
 
 #[test]

@@ -6,7 +6,6 @@ use std::fs::DirBuilder;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rcgen::{ExtendedKeyUsagePurpose, Issuer, KeyPair, KeyUsagePurpose};
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
@@ -15,17 +14,15 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 
-use super::{authority_params, certificates, params, write};
+use super::authority::{Authority, NAME_PREFIX};
+use super::certificates;
 use crate::protocol::error::Error;
 
 /// The application protocols offered to clients.
 const ALPN_PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
 
-/// The file name of the client CA's certificate. The next two constants are the CA's key file and
-/// common name.
-const AUTHORITY: &str = "clients.pem";
-const AUTHORITY_KEY: &str = "clients.key";
-const NAME: &str = "the authority of clients";
+/// The name of the two files of the clients' CA, without their endings.
+const AUTHORITY: &str = "clients";
 
 /// The TLS files with which a server serves and authenticates clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -200,16 +197,18 @@ impl ServerCertVerifier for PinnedVerifier {
 
 /// Generates certificates for the client API, valid for ten years, in `folder`: the CA
 /// (`clients.pem`, `clients.key`) unless it exists; `server.pem` and `server.key` for the names or
-/// addresses in `servers`; and a certificate and key named after each user.
+/// addresses in `servers`; and a certificate and key named after each user. With `renew`, it
+/// replaces the certificates that these have, and keeps their keys.
 ///
 /// # Errors
 /// If a user's name is reserved or cannot be a file name, if a file of the server or of a user
-/// exists, or on an I/O error.
-pub fn make_for_clients(folder: &Path, servers: &[String], users: &[String]) -> Result<(), Error> {
-    let to_error = |error: rcgen::Error| {
-        let what = format!("no certificate can be made for it: {error}");
-        Error::Certificate { file: folder.into(), what }
-    };
+/// exists without `renew`, or on an I/O error.
+pub fn make_for_clients(
+    folder: &Path,
+    servers: &[String],
+    users: &[String],
+    renew: bool,
+) -> Result<(), Error> {
     for user in users {
         if user.is_empty() || ["clients", "server"].contains(&&**user) || user.contains(['/', '\0'])
         {
@@ -219,43 +218,12 @@ pub fn make_for_clients(folder: &Path, servers: &[String], users: &[String]) -> 
     }
     let failed = |source| Error::File { operation: "make the folder", file: folder.into(), source };
     DirBuilder::new().recursive(true).create(folder).map_err(failed)?;
-    let issuer = issuer(folder).map_err(to_error)?;
-    let authority = match issuer {
-        Some(issuer) => issuer,
-        None => {
-            let (pem, issuer) = super::authority_named(NAME).map_err(to_error)?;
-            write(folder, AUTHORITY_KEY, true, &issuer.key().serialize_pem())?;
-            write(folder, AUTHORITY, false, &pem)?;
-            issuer
-        }
+    let authority = match renew || folder.join(AUTHORITY).with_extension("pem").exists() {
+        true => Authority::open(folder, AUTHORITY)?,
+        false => Authority::create(folder, AUTHORITY, &format!("{NAME_PREFIX}{AUTHORITY}"))?,
     };
-    let server = (!servers.is_empty()).then(|| ("server", servers.to_vec()));
-    let all = server.into_iter().chain(users.iter().map(|user| (&**user, Vec::new())));
-    for (name, addresses) in all {
-        let (pem, key) = signed(name, addresses, &authority).map_err(to_error)?;
-        write(folder, &format!("{name}.key"), true, &key)?;
-        write(folder, &format!("{name}.pem"), false, &pem)?;
+    if !servers.is_empty() {
+        authority.issue("server", "server", servers.to_vec(), renew)?;
     }
-    Ok(())
-}
-
-/// Rebuilds the CA from its key in `folder`, if the key exists.
-fn issuer(folder: &Path) -> Result<Option<Issuer<'static, KeyPair>>, rcgen::Error> {
-    let Ok(key) = std::fs::read_to_string(folder.join(AUTHORITY_KEY)) else { return Ok(None) };
-    Ok(Some(Issuer::new(authority_params(NAME)?, KeyPair::from_pem(&key)?)))
-}
-
-fn signed(
-    name: &str,
-    addresses: Vec<String>,
-    issuer: &Issuer<'_, KeyPair>,
-) -> Result<(String, String), rcgen::Error> {
-    let mut params = params(addresses, name)?;
-    params.use_authority_key_identifier_extension = true;
-    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-    // A server also connects to itself as a client.
-    params.extended_key_usages =
-        vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-    let key = KeyPair::generate()?;
-    Ok((params.signed_by(&key, issuer)?.pem(), key.serialize_pem()))
+    users.iter().try_for_each(|user| authority.issue(user, user, Vec::new(), renew))
 }

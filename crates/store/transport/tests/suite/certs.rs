@@ -145,10 +145,11 @@ async fn a_process_with_anothers_address_or_certificate_is_refused() {
 fn clients_have_an_authority_of_their_own() {
     let at = folder(7, 1);
     let (servers, user) = (["localhost".to_string()], |name: &str| [name.to_string()]);
-    make_for_clients(at.path(), &servers, &user("ann")).expect("nobody has one yet");
-    make_for_clients(at.path(), &[], &user("bob")).expect("bob has none yet");
+    make_for_clients(at.path(), &servers, &user("ann"), false).expect("nobody has one yet");
+    make_for_clients(at.path(), &[], &user("bob"), false).expect("bob has none yet");
     for name in ["ann", "server", "clients", "", "a/b"] {
-        let error = make_for_clients(at.path(), &[], &user(name)).expect_err("it cannot be made");
+        let error =
+            make_for_clients(at.path(), &[], &user(name), false).expect_err("it cannot be made");
         assert!(error.to_string().contains(name), "{error}");
     }
     let files = |name: &str, authority: &str| ServerTlsFiles {
