@@ -30,6 +30,7 @@ machines() {
     ip link add switch type bridge
     ip address add 10.77.0.100/24 dev switch
     ip link set switch up
+    ip link set lo up
     for n in "${!hosts[@]}"; do
         mkdir "m$n"
         ip netns add "m$n"

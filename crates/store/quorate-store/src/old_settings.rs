@@ -50,16 +50,11 @@ impl OldSettings {
 
     /// Copies the settings into `new`, whose file will be in `folder`. The identity, the addresses
     /// and the size of the group stay those of `new`, and injected faults are left behind.
-    pub(super) fn apply(
-        &self,
-        new: &mut Config,
-        folder: &Path,
-        is_local: bool,
-    ) -> Result<(), CommandError> {
+    pub(super) fn apply(&self, new: &mut Config, folder: &Path) -> Result<(), CommandError> {
         let mut old = self.config.clone();
         old.rebase(parent_dir(&self.file), folder).map_err(system_error)?;
         let metrics = old.service.listen_metrics.as_deref();
-        old.service.listen_metrics = metrics.and_then(|at| self.metrics_address(at, new, is_local));
+        old.service.listen_metrics = metrics.and_then(|at| self.metrics_address(at, new));
         let founders = old.initial_members.map_or(old.members.len(), usize::from);
         if old.protocol == new.protocol {
             new.set = old.set;
@@ -73,13 +68,14 @@ impl OldSettings {
 
     /// Returns the address for the metrics of `new`, given that of the old process. Processes on
     /// one machine get ports that are ten apart, as with `up`.
-    fn metrics_address(&self, old: &str, new: &Config, is_local: bool) -> Option<String> {
+    fn metrics_address(&self, old: &str, new: &Config) -> Option<String> {
         let (host, port) = old.rsplit_once(':')?;
         let own = &new.members[usize::from(process_number(new))].clients;
         let (own_host, _) = own.rsplit_once(':')?;
         let is_on_every_machine = ["127.0.0.1", "localhost", "[::1]", "0.0.0.0", "[::]"];
         let host = if is_on_every_machine.contains(&host) { host } else { own_host };
         let steps = i32::from(process_number(new)) - i32::from(process_number(&self.config));
+        let is_local = new.members.iter().all(|at| at.clients.starts_with(&format!("{own_host}:")));
         let shift = if is_local { 10 * steps } else { 0 };
         let port = u16::try_from(i32::from(port.parse::<u16>().ok()?) + shift).ok()?;
         Some(format!("{host}:{port}"))

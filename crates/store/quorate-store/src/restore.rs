@@ -259,7 +259,7 @@ impl OldGroup {
             }
             config.certificates = has_certificates.then(|| CERTIFICATES.into());
             if let Some(old) = &self.settings {
-                old.apply(config, folder, addresses.is_empty())?;
+                old.apply(config, folder)?;
             }
         }
         self.write_credentials(&configs[0].0, folder)
