@@ -144,7 +144,7 @@ fn folder_caveat(report: FolderReport, revision: i64, is_signed: bool) -> String
 }
 
 /// Returns the revision from which a new group goes on, and a warning about it. The clock is ahead
-/// of all revisions that earlier restores have led to, if no group has written faster than it ticks.
+/// of all revisions that earlier restores have led to, unless a group has written faster.
 fn first_revision(last: u64, raise: Option<u64>) -> Result<(u64, &'static str), CommandError> {
     let now = UNIX_EPOCH.elapsed().unwrap_or_default();
     // Earlier versions took the microseconds since 1970, and a revision cannot go back.

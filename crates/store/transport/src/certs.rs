@@ -177,7 +177,7 @@ fn read_error(file: &Path, error: pem::Error) -> Error {
 fn invalid_file(file: &Path, why: &dyn std::fmt::Display) -> Error {
     let what = format!(
         "{why}; copy the file again from where the certificates of the cluster were made. If they \
-         are of another cluster, make new ones for all processes: quorate certs FOLDER --cluster HEX"
+         are of another cluster, make new ones for all: quorate certs FOLDER --cluster HEX"
     );
     Error::Certificate { file: file.into(), what }
 }
