@@ -39,6 +39,7 @@
 //! reopen it.
 
 mod batch;
+mod checked_disk;
 mod disk;
 pub mod durable_files;
 mod error;

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::thread::JoinHandle;
 
@@ -12,8 +13,9 @@ use crate::error::Error;
 
 /// The lock file, which holds the id of the process that uses the directory.
 const LOCK: &str = "lock";
-/// Size of each write when a file is filled with zeros.
-const ZERO_FILL_BYTES: usize = 1 << 20;
+/// Size of each write when a file is filled with zeros. Linux may cache a file in units of that
+/// size, and then walks through a whole unit at each small write and at each sync.
+const ZERO_FILL_BYTES: usize = 32 << 10;
 /// The number of open files at which those without unsynced writes are closed.
 const OPEN_MAX: usize = 4;
 
@@ -139,9 +141,7 @@ impl Disk for LockedDirectory {
     }
 
     fn write(&mut self, name: &str, at: u64, bytes: &[u8]) -> io::Result<()> {
-        let file = self.file(name, true)?;
-        file.seek(SeekFrom::Start(at))?;
-        file.write_all(bytes)
+        self.file(name, true)?.write_all_at(bytes, at)
     }
 
     fn append(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
@@ -196,9 +196,7 @@ impl Disk for LockedDirectory {
     fn set_high_water_mark(&mut self, batches: u64) {
         if let Some(high_water_file) = &mut self.high_water_file {
             let text = format!("{batches:020}\n");
-            let _ = high_water_file
-                .seek(SeekFrom::Start(0))
-                .and_then(|_| high_water_file.write_all(text.as_bytes()));
+            let _ = high_water_file.write_all_at(text.as_bytes(), 0);
         }
     }
 

@@ -6,6 +6,7 @@ use std::io::{self, ErrorKind};
 use std::iter;
 
 use crate::batch::{SectorSplitter, batch_header, extend_chain, sectors_needed};
+use crate::checked_disk::CheckedDisk;
 use crate::disk::Disk;
 use crate::error::Error;
 use crate::recover::{self, LogScanResult, LogTail};
@@ -37,7 +38,7 @@ impl Default for Settings {
 /// A write-ahead log that is open for writing.
 #[derive(Debug)]
 pub struct Wal<D> {
-    disk: D,
+    disk: CheckedDisk<D>,
     settings: Settings,
     /// The headers of the log's live segments, oldest first. Writes go to the last.
     segments: Vec<SegmentHeader>,
@@ -112,7 +113,7 @@ impl<D: Disk> ScannedLog<D> {
         };
         let LogTail { head, sector, batch, chain, .. } = found.tail;
         let wal = Wal {
-            disk,
+            disk: CheckedDisk::new(disk),
             settings,
             segments: found.segments,
             head,
@@ -171,7 +172,7 @@ impl<D: Disk> Wal<D> {
         };
         let (records, sectors) = (Vec::new(), Vec::new());
         let mut wal = Self {
-            disk,
+            disk: CheckedDisk::new(disk),
             settings,
             segments: Vec::new(),
             head,
@@ -294,6 +295,8 @@ impl<D: Disk> Wal<D> {
     }
 
     fn remove(&mut self, segments: &[SegmentHeader]) -> Result<(), Error> {
+        let base = self.segments.first().and_then(|first| first.base);
+        assert!(base.is_some(), "the first segment of the log supersedes all earlier ones");
         let names: Vec<String> = segments.iter().map(|old| segment::name(old.segment)).collect();
         let removed = self.disk.discard(&names);
         self.poison_on_error(removed.map_err(Error::disk("remove", "an old segment")))
@@ -301,7 +304,7 @@ impl<D: Disk> Wal<D> {
 
     /// Closes the log, dropping uncommitted records, and returns its disk.
     pub fn into_disk(self) -> D {
-        self.disk
+        self.disk.inner
     }
 
     /// Creates the next segment with space for `needed` sectors, and with `records` in it on a
@@ -368,10 +371,11 @@ impl<D: Disk> Wal<D> {
 
     /// Advances the hash chain, the batch number and the write position past a durable batch.
     fn advance(&mut self, sector: u64, records: &[&[u8]]) {
+        assert!(sector > self.sector, "a batch is never written over another");
         self.chain = extend_chain(&self.chain, records);
         self.batch += 1;
         self.sector = sector;
-        self.disk.set_high_water_mark(self.batch);
+        self.disk.acknowledge(&segment::name(self.head.segment), self.batch);
     }
 
     fn check_not_poisoned(&self) -> Result<(), Error> {
