@@ -65,7 +65,8 @@ impl<L: LogProtocol> Member<L> {
             }
             // The service proposes only what it has encoded itself.
             PROPOSE if Command::decode(rest).is_ok() => {
-                node.request(KvRequest::Propose(rest.to_vec(), oneshot::channel().0), now);
+                let (to, _client) = oneshot::channel();
+                node.request(KvRequest::Propose(rest.to_vec(), u64::MAX, to), now);
             }
             READ => node.request(KvRequest::Barrier(oneshot::channel().0), now),
             COMPARE => node.request(KvRequest::Compare, now),

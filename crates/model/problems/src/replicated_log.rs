@@ -12,6 +12,7 @@ use quorate_kernel::{
     RequirementClass, Value, debug_with_markers, substitute_names,
 };
 
+mod abandoned;
 mod entry_summary;
 mod facts;
 mod log_tracker;
@@ -26,8 +27,9 @@ pub use observations::LogObservations;
 /// The replicated log (state machine replication) problem: all processes apply all proposed
 /// commands, exactly once and in the same order.
 ///
-/// The k-th payload given to a process is its command number k, from 1. The state machine is
-/// volatile: a restart begins a new incarnation of it.
+/// The k-th payload given to a process is its command number k, from 1, unless the process skips
+/// numbers with [`LogOutput::Abandoned`]. The state machine is volatile: a restart begins a new
+/// incarnation of it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ReplicatedLog<C: Payload = Value>(PhantomData<C>);
 
@@ -79,6 +81,9 @@ pub enum LogRequest<C: Payload = Value> {
     Change(MembershipChange),
     /// Requests a membership change that the process chooses at random.
     Vary,
+    /// Tells the process that the client of its oldest unapplied write with this payload has timed
+    /// out. A process that stops working on the write responds with [`LogOutput::Abandoned`].
+    Abandon(C),
 }
 
 impl<C: Payload> LogRequest<C> {
@@ -90,6 +95,7 @@ impl<C: Payload> LogRequest<C> {
             Self::Lead => "lead".into(),
             Self::Change(change) => format!("members {}", change.show()),
             Self::Vary => "some other members".into(),
+            Self::Abandon(payload) => format!("timeout of {}", payload.show(name)),
         }
     }
 }
@@ -97,7 +103,7 @@ impl<C: Payload> LogRequest<C> {
 impl<C: Payload> Renamed for LogRequest<C> {
     fn rename(&mut self, by: &Renaming) {
         match self {
-            Self::Write(payload) => payload.rename(by),
+            Self::Write(payload) | Self::Abandon(payload) => payload.rename(by),
             Self::Change(change) => change.rename(by),
             Self::Read | Self::Lead | Self::Vary => {}
         }
@@ -190,6 +196,16 @@ pub enum LogOutput<C: Payload = Value> {
         /// time.
         time: u64,
     },
+    /// The process has given up those of its own commands in a range that are not applied yet,
+    /// after a timeout or a restart. Its later commands have higher numbers.
+    Abandoned {
+        /// The first sequence number of the range.
+        first: u64,
+        /// The last sequence number of the range.
+        last: u64,
+        /// The current term of the process.
+        term: u32,
+    },
 }
 
 impl<C: Payload> LogOutput<C> {
@@ -199,7 +215,7 @@ impl<C: Payload> LogOutput<C> {
         match self {
             Self::Leads { .. } | Self::Stored { .. } | Self::Committed { .. } => true,
             Self::Members { slot, .. } => *slot == 0,
-            Self::Reset { .. } => true,
+            Self::Reset { .. } | Self::Abandoned { .. } => true,
             Self::Command { .. } | Self::Noop { .. } | Self::Installed { .. } => false,
             Self::Answer { .. } | Self::Changed { .. } => false,
         }
@@ -235,7 +251,7 @@ impl<C: Payload> Renamed for LogOutput<C> {
                 members.rename(by);
             }
             Self::Answer { value, .. } => value.rename(by),
-            Self::Leads { term } => term.rename(by),
+            Self::Leads { term } | Self::Abandoned { term, .. } => term.rename(by),
             Self::Stored { after, entries } => {
                 after.rename(by);
                 entries.rename(by);
@@ -290,6 +306,10 @@ impl<C: Payload> Problem for ReplicatedLog<C> {
                 format!("change {number} is refused: {}", why.text())
             }
             LogOutput::Reset { .. } => "starts with an empty log".into(),
+            LogOutput::Abandoned { first, last, .. } if first == last => {
+                format!("gives up command {last}")
+            }
+            LogOutput::Abandoned { .. } => "gives up its commands from before the restart".into(),
         }
     }
 }
@@ -434,6 +454,19 @@ impl<C: Payload> ReplicatedLog<C> {
             source: "Ongaro 2014, 4",
             class: RequirementClass::Liveness,
             monitor: Monitor::Plain(monitors::results),
+        },
+        Requirement {
+            name: "no-late-writes",
+            aliases: &[],
+            text: "once a process has reported that it gives up a command, no leader of a later \
+                term appends it; a protocol that stores its commands gives up none",
+            source: "Aguilera, Frolund 2003, on strict linearizability; etcd",
+            class: RequirementClass::Safety,
+            monitor: Monitor::Monotone(
+                Witnesses::Two,
+                facts::logs_and_abandoned_commands,
+                monitors::no_late_writes,
+            ),
         },
     ];
 }

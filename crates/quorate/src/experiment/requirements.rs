@@ -1,7 +1,7 @@
 //! Selects the requirements that are judged.
 
 use quorate_kernel::any::{AnyProblem, is_no_panic};
-use quorate_kernel::{Links, Requirement, RequirementClass, Timing};
+use quorate_kernel::{Claim, Links, Requirement, RequirementClass, Timing};
 use quorate_protocols::{SystemAssumptions, is_promised, promised};
 use quorate_simulator::semantics::SystemModel;
 use quorate_trace::text::hint;
@@ -106,8 +106,14 @@ impl Experiment {
         let mut known = self.with_invariants(known)?;
         let (settings, claims, terms) =
             (self.settings(), &self.descriptor.claims, self.assumptions());
-        let is_claimed =
-            |name: &str| claims.iter().any(|it| it.requirement == name && it.is_promise());
+        // A claim that needs a setting says nothing of the protocol without that setting.
+        let is_made = |claim: &&Claim| claim.settings().is_empty() || claim.applies_with(&settings);
+        let is_claimed = |name: &str| {
+            claims
+                .iter()
+                .filter(is_made)
+                .any(|claim| claim.requirement == name && claim.is_promise())
+        };
         let (mut monitors, mut left_out) = (Vec::<Requirement<AnyProblem>>::new(), Vec::new());
         let named = &self.question.subject.require;
         for name in named.iter().filter(|name| !self.is_user_defined || !is_no_panic(name)) {

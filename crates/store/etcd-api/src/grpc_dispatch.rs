@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, Request, Response};
 use bytes::Bytes;
+use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::{BoxFuture, Service, StdError};
@@ -29,6 +30,11 @@ use crate::replica::Replica;
 
 /// The bytes by which a gRPC message may exceed the request size limit, as in etcd.
 const OVERHEAD: usize = 512 << 10;
+
+tokio::task_local! {
+    /// The time at which the client of the present call times out, if it has named one.
+    pub(crate) static DEADLINE: Instant;
+}
 
 type ResponseFuture = BoxFuture<Response<Body>, Infallible>;
 type GrpcHandler = Arc<dyn Fn(Request<Body>) -> ResponseFuture + Send + Sync>;
@@ -106,7 +112,7 @@ impl<R: Replica> GrpcDispatcher<R> {
     {
         let call = self.metrics.begin(method.index);
         let mut request = request.map(|body| Body::new(call.wrap_request(body)));
-        let deadline = deadline(request.headers());
+        let deadline = deadline(request.headers()).map(|timeout| Instant::now() + timeout);
         if let Err(status) = self.api.authenticate_call(method.rule, &mut request).await {
             return call.wrap_response(status.into_http());
         }
@@ -115,7 +121,8 @@ impl<R: Replica> GrpcDispatcher<R> {
         let Ok(response) = match deadline {
             None => response_future.await,
             Some(deadline) => {
-                tokio::time::timeout(deadline, response_future).await.unwrap_or_else(timed_out)
+                let response_future = DEADLINE.scope(deadline, response_future);
+                timeout_at(deadline, response_future).await.unwrap_or_else(timed_out)
             }
         };
         call.wrap_response(response)

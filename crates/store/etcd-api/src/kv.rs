@@ -4,12 +4,14 @@ use quorate_mvcc::{
     Caller, Command, CommandResult, Error, LONG_WORK, Range, RangeResult, SortDirection, SortField,
     Store, Txn,
 };
+use tokio::time::Instant;
 use tonic::codegen::BoxStream;
 use tonic::{Request, Response, Status};
 
 use crate::access::caller;
 use crate::api_server::ApiServer;
 use crate::blocking::{self, respond, size, size_of_results};
+use crate::grpc_dispatch::DEADLINE;
 use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::kv_server::Kv;
 use crate::proto::etcdserverpb::request_op;
@@ -38,9 +40,10 @@ impl<R: Replica> ApiServer<R> {
         }
         let is_long = !matches!(command, Command::Put(_))
             && self.replica.read(|store| store.work(command)) > LONG_WORK;
+        let deadline = DEADLINE.try_with(|deadline| *deadline).ok();
         let outcome = match is_long {
-            true => self.propose_long(bytes).await,
-            false => self.replica.propose(bytes).await,
+            true => self.propose_long(bytes, deadline).await,
+            false => self.replica.propose(bytes, deadline).await,
         };
         let outcome = outcome.map_err(grpc_errors::unavailable)?;
         let ProposalOutcome { result: answer, revision, term } = outcome;
@@ -51,12 +54,16 @@ impl<R: Replica> ApiServer<R> {
 
     /// Replicates a long command when it is its turn. It keeps its place in the log's backlog even
     /// if its client gives up.
-    async fn propose_long(&self, command: Vec<u8>) -> Result<ProposalOutcome, Unavailable> {
+    async fn propose_long(
+        &self,
+        command: Vec<u8>,
+        deadline: Option<Instant>,
+    ) -> Result<ProposalOutcome, Unavailable> {
         let (replica, permit) =
             (self.replica.clone(), self.long_writes.clone().acquire_owned().await);
         let proposed = tokio::spawn(async move {
             let _permit = permit;
-            replica.propose(command).await
+            replica.propose(command, deadline).await
         });
         proposed.await.unwrap_or(Err(Unavailable::Stopped))
     }

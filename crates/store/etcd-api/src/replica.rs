@@ -24,7 +24,8 @@ pub trait Replica: Send + Sync + 'static {
     }
 
     /// Replicates an encoded [`quorate_mvcc::Command`], and resolves once it is applied locally. If
-    /// the future is dropped, the command may still be applied.
+    /// the future is dropped, the command may still be applied. It enters no leader's log after
+    /// the client's `deadline`, or after the replica has reported a timeout.
     ///
     /// # Errors
     /// Fails if the command was not applied or its outcome is unknown;
@@ -32,6 +33,7 @@ pub trait Replica: Send + Sync + 'static {
     fn propose(
         &self,
         command: Vec<u8>,
+        deadline: Option<tokio::time::Instant>,
     ) -> impl Future<Output = Result<ProposalOutcome, Unavailable>> + Send;
 
     /// Resolves once the local store contains every write that was acknowledged before this call

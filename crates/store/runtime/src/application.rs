@@ -59,9 +59,11 @@ pub trait Application<P: Protocol>: 'static {
         let _ = (from, payload);
     }
 
-    /// Looks at a protocol message before the protocol does. Returns false to withhold it.
-    fn admits(&mut self, from: Process, message: &P::Message) -> bool {
-        let _ = (from, message);
+    /// Looks at a protocol message before the protocol does, and may take out of it what has
+    /// expired. `sender_time` is an upper bound on the sender's present time, in ticks. Returns
+    /// false to withhold the message.
+    fn admits(&mut self, from: Process, message: &mut P::Message, sender_time: u64) -> bool {
+        let _ = (from, message, sender_time);
         true
     }
 

@@ -1,6 +1,6 @@
 //! The event loop that drives a node, with group commit.
 
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use quorate_kernel::{Process, Protocol};
@@ -49,22 +49,34 @@ pub trait MessageSink {
 pub struct TickClock {
     began: Instant,
     tick: Duration,
+    /// The number of ticks at `began`.
+    origin: u64,
 }
 
 impl TickClock {
     /// Creates a clock that starts now, with ticks of length `tick`.
     pub fn new(tick: Duration) -> Self {
-        Self { began: Instant::now(), tick }
+        Self { began: Instant::now(), tick, origin: 0 }
     }
 
-    /// Returns the number of ticks elapsed.
+    /// Creates a clock that starts at the system's time, so that a restart does not set it back.
+    pub fn from_system_time(tick: Duration) -> Self {
+        Self { origin: ticks(UNIX_EPOCH.elapsed().unwrap_or_default(), tick), ..Self::new(tick) }
+    }
+
+    /// Returns the present time, in ticks.
     pub fn now(&self) -> u64 {
-        ticks(self.began.elapsed(), self.tick)
+        self.ticks_at(Instant::now())
+    }
+
+    /// Returns the time of `instant`, in ticks.
+    pub fn ticks_at(&self, instant: Instant) -> u64 {
+        self.origin.saturating_add(ticks(instant - self.began, self.tick))
     }
 
     /// Returns the instant at which the clock reaches `ticks`.
     fn at(&self, ticks: u64) -> Instant {
-        let nanos = u128::from(ticks) * self.tick.as_nanos();
+        let nanos = u128::from(ticks.saturating_sub(self.origin)) * self.tick.as_nanos();
         self.began + Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX / 4))
     }
 }

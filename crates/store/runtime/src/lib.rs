@@ -19,7 +19,7 @@ pub use application::{
     Application, BacklogStatus, PassThroughApplication, Recovery, SnapshotStream,
 };
 pub use event_loop::{MessageSink, NodeEvent, StopReason, TickClock, run};
-pub use node::{Envelope, Node, ProcessSetup};
+pub use node::{Envelope, MessageHeader, Node, ProcessSetup};
 pub use peer_log_handshake::handshake_hooks;
 pub use peer_log_registry::{LogIdAndLength, LogOwner, PeerLogMismatch, PeerLogRegistry};
 pub use randomness::RuntimeRandomness;

@@ -26,11 +26,11 @@ use crate::randomness::RuntimeRandomness;
 use crate::storage::{RecoveredStorage, Storage, put};
 use crate::trace_recording::TraceRecording;
 use checkpoints::CheckpointState;
-pub use messages::Envelope;
+pub use messages::{Envelope, MessageHeader};
 use snapshot_transfer::SnapshotTransfers;
 
-/// Size of the prefix of every message between nodes: the batch count of the sender's log.
-const BATCHES_BYTES: usize = 8;
+/// Size of the [`MessageHeader`] that begins every message between nodes.
+const HEADER_BYTES: usize = 24;
 /// Tag of a message between nodes that holds a plain protocol message.
 const MESSAGE: u8 = 0;
 /// Tag of a message between nodes that holds a protocol message with a snapshot.
@@ -96,6 +96,8 @@ pub struct Node<P: Protocol, A, D> {
     transfers: SnapshotTransfers,
     /// True if a step was taken since the last commit.
     stepped: bool,
+    /// For each peer, the clock reading in its last message, and the local time of its arrival.
+    peer_clocks: Vec<(u64, u64)>,
     undecodable: u64,
     late_messages: u64,
     /// The strategy by which this node alters its outgoing messages, if it is Byzantine.
@@ -123,6 +125,7 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         let RecoveredStorage { storage, stable, .. } = recovered;
         let checkpoints = CheckpointState::restored(application.take_snapshot());
         Self {
+            peer_clocks: vec![(0, u64::MAX); setup.group.size()],
             setup,
             state: None,
             stable,
@@ -355,15 +358,18 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     pub fn commit(&mut self, now: u64, mut send: impl FnMut(Process, Bytes)) -> Result<(), Error> {
         self.application.work();
         self.store()?;
+        assert!(self.records.is_empty(), "all records are stored before anything is sent");
+        assert!(!self.checkpoints.has_compaction(), "a commit covers each compaction");
         self.flush_messages(now, &mut send);
         if let Some(state) = &self.state {
             self.application.on_durable(state, &self.stable);
         }
         while let Some((to, payload)) = self.application.poll_message() {
-            let batches = self.storage.logs().own().batches;
-            send(to, Envelope { batches, is_protocol: false, payload: &payload }.bytes());
+            let header = MessageHeader::new(self.storage.logs(), &self.peer_clocks, to, now);
+            send(to, Envelope { header, is_protocol: false, payload: &payload }.bytes());
         }
         self.stepped = false;
+        self.drain_inputs(now);
         for _ in 0..self.self_messages.len() {
             if let Some(message) = self.self_messages.pop_front() {
                 self.step(HandlerEvent::Message(self.setup.me, message), now);

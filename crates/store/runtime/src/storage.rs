@@ -152,6 +152,7 @@ impl<D: Disk> Storage<D> {
             }
         }
         wal.commit()?;
+        assert_eq!(wal.batches(), self.logs.own().batches + 1, "the records are one synced batch");
         self.logs.set_own(wal.batches());
         self.log_growth += records.len();
         records.clear();

@@ -15,7 +15,7 @@ use quorate_kernel::{Process, Randomness};
 use quorate_mvcc::Quota;
 use quorate_runtime::{
     Envelope, MessageSink, Node, NodeEvent, PeerLogRegistry, ProcessSetup, RecoveryError,
-    RuntimeRandomness, StopReason, Storage, TickClock, run,
+    RuntimeRandomness, ScannedStorage, StopReason, Storage, TickClock, run,
 };
 use quorate_wal::LockedDirectory;
 use tokio::runtime::Handle;
@@ -23,6 +23,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use self::instrumented_disk::InstrumentedDisk;
+use crate::commit_hint::{COMMIT_HINT_FILE, CommitHint};
 use crate::data_dir;
 use crate::evidence_files::stored_evidence;
 use crate::kv::{InitialMembers, KvRequest, KvSetup, KvStateMachine};
@@ -107,6 +108,7 @@ pub(crate) struct ConsensusThread {
     pub(crate) start: ConsensusStartSignal,
     /// The thread's tokio runtime, on which the links run.
     pub(crate) runtime: Handle,
+    pub(crate) clock: TickClock,
 }
 
 /// Spawns the consensus thread and waits until it has read the log. Returns the thread with the
@@ -120,22 +122,12 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
     let settings = settings.clone();
     let (ready, is_ready) = sync_channel(1);
     let (start, started) = oneshot::channel::<Arc<quorate_transport::PeerLinks>>();
-    let token = first_token(&settings)?;
+    let (token, clock) = (first_token(&settings)?, TickClock::from_system_time(TICK));
     let body = move || {
         // Dropping this sender signals the thread's exit, even after a panic.
         let _exit_signal = exit_signal;
-        let failed = |damage| ServerError::Recovery(data_dir::log_dir(&settings), damage);
         let mut kv = KvStateMachine::<L>::new(kv_setup(&settings, token), shared.clone());
-        let read = data_dir::open(&settings).and_then(|disk| {
-            let disk = InstrumentedDisk {
-                disk,
-                marker: settings.fail_sync.clone(),
-                shared: shared.clone(),
-            };
-            let (owner, of) = (data_dir::owner(&settings)?, (&setup.config, setup.group.n));
-            let values = data_dir::log_dir(&settings).join(VALUES_FILE);
-            shared.replace(store_on(&values).map_err(ServerError::System)?);
-            let read = Storage::read(disk, Some(owner), of, &mut kv).map_err(failed)?;
+        let read = read_log(&settings, &setup, &mut kv).and_then(|read| {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             Ok((read, runtime.map_err(ServerError::System)?))
         });
@@ -151,7 +143,7 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
         let mut found =
             read.open(quorate_wal::Settings::default()).map_err(|damage| match damage {
                 RecoveryError::Log(error) => ServerError::Disk(error),
-                other => failed(other),
+                other => ServerError::Recovery(data_dir::log_dir(&settings), other),
             })?;
         // An explicit snapshot interval overrides the minimum log growth.
         if !settings.parameters.iter().any(|(key, _)| key == "snapshot") {
@@ -162,7 +154,6 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
             RuntimeRandomness::from_entropy(settings.cluster).map_err(ServerError::System)?;
         let mut node = Node::new(setup, found, randomness, kv);
         let ended = runtime.block_on(async {
-            let clock = TickClock::new(TICK);
             let ended =
                 run(&mut node, &mut events, sink, clock, |node, _| publish_status(node, &shared));
             let ended = ended.await;
@@ -180,7 +171,26 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
     let thread = thread.map_err(ServerError::System)?;
     let (logs, runtime) =
         is_ready.recv().map_err(|_| ServerError::Panicked("the event loop"))??;
-    Ok((ConsensusThread { thread, start, runtime }, logs))
+    Ok((ConsensusThread { thread, start, runtime, clock }, logs))
+}
+
+/// Reads the member's log without opening it for writing, and rebuilds the store in `kv`.
+fn read_log<L: LogProtocol>(
+    settings: &Settings,
+    setup: &ProcessSetup<L>,
+    kv: &mut KvStateMachine<L>,
+) -> Result<ScannedStorage<L, InstrumentedDisk<LockedDirectory>>, ServerError> {
+    let (folder, shared) = (data_dir::log_dir(settings), kv.shared().clone());
+    let (disk, owner) = (data_dir::open(settings)?, data_dir::owner(settings)?);
+    shared.replace(store_on(&folder.join(VALUES_FILE)).map_err(ServerError::System)?);
+    let disk = InstrumentedDisk { disk, marker: settings.fail_sync.clone(), shared };
+    let mut read = Storage::read(disk, Some(owner), (&setup.config, setup.group.n), kv)
+        .map_err(|damage| ServerError::Recovery(folder.clone(), damage))?;
+    // A member also runs without the hint, as when its disk is full.
+    if let Ok(hint) = CommitHint::open(&folder.join(COMMIT_HINT_FILE)) {
+        kv.use_commit_hint(hint, &setup.config, &mut read.stable);
+    }
+    Ok(read)
 }
 
 /// Returns the state machine's part of the settings.

@@ -6,6 +6,7 @@ mod corruption_check;
 pub(crate) mod crash;
 pub(crate) mod expiry_votes;
 pub(crate) mod fault_model;
+mod invariants;
 mod leases;
 mod member;
 pub(crate) mod membership;
@@ -23,7 +24,7 @@ use quorate_etcd_api::{LeaseTtl, ProposalOutcome, Unavailable};
 use quorate_kernel::{Process, RecordOf};
 use quorate_mvcc::{Expirable, Quota};
 use quorate_problems::{LogOutput, LogRequest};
-use quorate_runtime::{Application, BacklogStatus, SnapshotStream};
+use quorate_runtime::{Application, BacklogStatus, Recovery, SnapshotStream};
 use tokio::sync::oneshot::Sender;
 
 use self::apply_queue::{APPLY_BUDGET, ApplyQueue};
@@ -33,7 +34,8 @@ use self::leases::{LeaseQuery, Requester};
 use self::member::Member;
 use self::pending_requests::{BarrierWaiter, ProposalWaiter};
 use self::snapshot::{CHUNK_BYTES, PartialSnapshot, Snapshots};
-use crate::replication::{Evidence, LogCommand, LogProtocol, SigningKeys, TICK};
+use crate::commit_hint::CommitHint;
+use crate::replication::{Evidence, LogCommand, LogPositions, LogProtocol, SigningKeys, TICK};
 use crate::shared_state::MemberSharedState;
 
 /// The tags of the messages outside the log: two of the corruption check, one for each fault model,
@@ -47,8 +49,9 @@ pub(crate) const ADDRESSES: u8 = 5;
 /// A request from the client API or a timer task to the key-value state machine.
 #[derive(Debug)]
 pub enum KvRequest {
-    /// Replicates a command, and replies with its outcome.
-    Propose(Vec<u8>, Sender<Result<ProposalOutcome, Unavailable>>),
+    /// Replicates a command, and replies with its outcome. No leader takes the command once the
+    /// node's clock has reached the deadline, which is in ticks.
+    Propose(Vec<u8>, u64, Sender<Result<ProposalOutcome, Unavailable>>),
     /// A linearizable read barrier: replies once everything committed before the request is
     /// applied.
     Barrier(Sender<Result<(), Unavailable>>),
@@ -111,6 +114,9 @@ pub struct KvStateMachine<L: LogProtocol> {
     tick: Duration,
     /// True until the member's first commit to disk.
     is_booting: bool,
+    commit_hint: Option<CommitHint>,
+    /// The log's positions, the applied index and the revision at the last commit to disk.
+    checked: Option<(LogPositions, u64, i64)>,
 }
 
 impl<L: LogProtocol> KvStateMachine<L> {
@@ -130,7 +136,24 @@ impl<L: LogProtocol> KvStateMachine<L> {
             term: 0,
             tick,
             is_booting: true,
+            commit_hint: None,
+            checked: None,
         }
+    }
+
+    /// Applies what the hint shows to be committed in `stable`, and keeps the hint up to date from
+    /// now on.
+    pub(crate) fn use_commit_hint(
+        &mut self,
+        hint: CommitHint,
+        config: &L::Config,
+        stable: &mut L::Stable,
+    ) {
+        if let Some(committed) = hint.position() {
+            L::learn_commit(stable, committed);
+            self.replay(self.member.me, config, stable);
+        }
+        self.commit_hint = Some(hint);
     }
 
     /// Returns the state shared with the client API.
@@ -155,6 +178,9 @@ impl<L: LogProtocol> KvStateMachine<L> {
             }
             assert_eq!(slot, self.member.applied + 1, "the log is applied in order, without a gap");
         }
+        if let LogOutput::Answer { slot, .. } = output {
+            assert_eq!(slot, self.member.applied, "a read sees all that was committed before it");
+        }
         self.faults.on_apply(&mut self.member, &output, term);
         match output {
             LogOutput::Command { client, payload, .. } => self.apply_command(client, &payload),
@@ -177,12 +203,13 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
 
     fn request(&mut self, request: KvRequest, now: u64) {
         let Self { member, faults, queue, .. } = self;
+        member.now = now;
         match request {
-            KvRequest::Propose(command, to) => match member.refusal() {
+            KvRequest::Propose(command, deadline, to) => match member.refusal() {
                 Some(why) => drop(to.send(Err(why))),
                 None if !faults.takes_writes() => drop(to.send(Err(Unavailable::NotGateway))),
                 None if queue.is_lagging => drop(to.send(Err(Unavailable::TooManyRequests))),
-                None => member.write(&command, ProposalWaiter::Outcome(to)),
+                None => member.write_until(Some(deadline), &command, ProposalWaiter::Outcome(to)),
             },
             KvRequest::Barrier(to) => faults.barrier(member, BarrierWaiter::Client(to)),
             KvRequest::Lease(id, renew, to) => {
@@ -191,6 +218,7 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
             KvRequest::Tick => {
                 let now = Duration::from_micros(now * self.tick.as_micros() as u64);
                 member.shared.record_tick();
+                member.expire_writes();
                 queue.tick(now);
                 faults.tick(member, now);
             }
@@ -247,12 +275,19 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
         }
         self.queue.reset_budget();
         self.faults.on_durable(&mut self.member, state);
+        self.assert_invariants(state, stable);
+        self.member.submit_writes();
+        if let Some(hint) = &mut self.commit_hint
+            && let Some(committed) = state.unstored_commit(stable)
+        {
+            hint.write(committed);
+        }
         let Member { shared, leadership, membership, .. } = &self.member;
-        let mut known = shared.lock();
+        let (mut known, log) = (shared.lock(), state.positions(stable));
         (known.leadership, known.alive) = (leadership.counts(), membership.alive());
         (known.voters, known.learners) = (membership.voters, membership.learners);
         (known.term, known.leader) = (L::FaultModel::term(state), leadership.leader.map(|it| it.0));
-        (known.commit, known.last) = (state.commit(), L::last_index(stable));
+        (known.commit, known.last) = (log.commit, log.last);
         if self.queue.is_empty() {
             known.applied = known.commit;
         }
@@ -267,8 +302,8 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
         self.faults.on_message(&mut self.member, from, payload);
     }
 
-    fn admits(&mut self, from: Process, message: &L::Message) -> bool {
-        self.faults.admits(from, message)
+    fn admits(&mut self, from: Process, message: &mut L::Message, sender_time: u64) -> bool {
+        self.faults.admits(from, message, sender_time)
     }
 
     fn poll_released(&mut self) -> Option<(Process, L::Message)> {

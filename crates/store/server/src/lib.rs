@@ -2,6 +2,7 @@
 //! over real sockets and disks.
 
 mod certs;
+mod commit_hint;
 mod config;
 mod consensus_thread;
 mod data_dir;

@@ -88,8 +88,10 @@ pub(crate) async fn follow_member_list(
         let payload = &[&[ADDRESSES], &encoded(&newest)[..]].concat();
         let (_, now) = newest;
         for (silent, _) in read(&now).filter(|(to, _)| status.alive & bit(Process(*to)) == 0) {
-            let _ =
-                links.send(silent, Envelope { batches: 0, is_protocol: false, payload }.bytes());
+            let _ = links.send(
+                silent,
+                Envelope { header: Default::default(), is_protocol: false, payload }.bytes(),
+            );
         }
         if now != last {
             read(&now).for_each(|(number, address)| links.set_address(number, address));

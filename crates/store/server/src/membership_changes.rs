@@ -53,7 +53,7 @@ impl NodeHandle {
         change: MemberChange,
         target: TargetRole,
     ) -> Result<u64, MemberChangeError> {
-        let proposed = self.propose(Command::Members(change).encode()).await;
+        let proposed = self.propose(Command::Members(change).encode(), None).await;
         let ProposalOutcome { result: answer, .. } =
             proposed.map_err(MemberChangeError::Unavailable)?;
         let CommandResult::Member(number) = answer.map_err(MemberChangeError::Store)? else {

@@ -15,7 +15,7 @@ use quorate_etcd_api::{
 };
 use quorate_kernel::Process;
 use quorate_mvcc::{Expirable, Lessor, Store};
-use quorate_runtime::NodeEvent;
+use quorate_runtime::{NodeEvent, TickClock};
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -55,6 +55,8 @@ pub struct NodeHandle {
     pub(crate) me: u16,
     pub(crate) members: Arc<Vec<Member>>,
     pub(crate) request_timeout: Duration,
+    /// The clock of the event loop, in which deadlines are given.
+    pub(crate) clock: TickClock,
     /// True if membership changes are enabled.
     pub(crate) can_change: bool,
     /// The keys of this process, if members may lie.
@@ -159,7 +161,11 @@ impl Replica for NodeHandle {
         self.shared.store_with(revision)
     }
 
-    async fn propose(&self, command: Vec<u8>) -> Result<ProposalOutcome, Unavailable> {
+    async fn propose(
+        &self,
+        command: Vec<u8>,
+        deadline: Option<Instant>,
+    ) -> Result<ProposalOutcome, Unavailable> {
         let _pending = self.shared.track_proposal();
         let _permits = match command.len() {
             ..=SMALL_BYTES => None,
@@ -172,7 +178,10 @@ impl Replica for NodeHandle {
                 )
             }
         };
-        let outcome = self.request(|to| KvRequest::Propose(command, to)).await;
+        let latest = Instant::now() + self.request_timeout;
+        let deadline =
+            self.clock.ticks_at(deadline.map_or(latest, |deadline| deadline.min(latest)));
+        let outcome = self.request(|to| KvRequest::Propose(command, deadline, to)).await;
         if outcome.is_err() {
             self.shared.failed.fetch_add(1, Ordering::Relaxed);
         }

@@ -195,7 +195,7 @@ pub fn serve_store<L: LogProtocol>(
     };
     let told = settings.initial_members.map(|_| ToldAddresses::default());
     consensus.runtime.spawn(forward_messages(arrived, events.clone(), told.clone()));
-    let handle = handle(settings, events, shared, (&links, &hooks));
+    let handle = handle(settings, (events, consensus.clock), shared, (&links, &hooks));
     let refusal = Arc::new(OnceLock::new());
     let admission =
         admit(handle.clone(), (links.clone(), settings.timing), consensus.start, refusal.clone());
@@ -384,7 +384,7 @@ fn lease_seconds_min(election: Duration) -> i64 {
 
 fn handle(
     settings: &Settings,
-    events: mpsc::Sender<NodeEvent<KvRequest>>,
+    (events, clock): (mpsc::Sender<NodeEvent<KvRequest>>, quorate_runtime::TickClock),
     shared: Arc<MemberSharedState>,
     (links, hooks): (&Arc<quorate_transport::PeerLinks>, &Arc<PeerAdmission>),
 ) -> NodeHandle {
@@ -403,6 +403,7 @@ fn handle(
     let (n, (readers, waiting)) = (settings.group.n, mpsc::channel(READER_CAPACITY));
     let handle = NodeHandle {
         events,
+        clock,
         readers,
         permits: Arc::new(Semaphore::new(PROPOSED_BYTES)),
         cluster: settings.cluster,

@@ -9,7 +9,7 @@ use quorate_kernel::monotone::LocalEvent::{Crashed, Output, Restarted};
 use quorate_kernel::monotone::{LocalEvent, outputs_where};
 
 use super::LogOutput::{
-    Changed, Command, Committed, Installed, Leads, Members, Noop, Reset, Stored,
+    Abandoned, Changed, Command, Committed, Installed, Leads, Members, Noop, Reset, Stored,
 };
 use super::log_tracker::ReportedLog;
 use super::{LogOutput, LogPosition, Payload, ReplicatedLog};
@@ -19,6 +19,10 @@ type History<C> = Vec<Event<C>>;
 
 fn is_applied<C: Payload>(output: &LogOutput<C>) -> bool {
     matches!(output, Command { .. } | Noop { .. } | Installed { .. } | Members { slot: 1.., .. })
+}
+
+fn is_abandoned<C: Payload>(event: &Event<C>) -> bool {
+    matches!(event, Output(Abandoned { .. }))
 }
 
 /// Each entry or snapshot that is applied.
@@ -41,18 +45,24 @@ pub(super) fn changes<C: Payload>(_: &mut History<C>, step: &[Event<C>]) -> Vec<
     })
 }
 
-/// After each entry, all that the state machine has applied since its start or its last snapshot.
+/// After each entry, all that the state machine has applied since its start or its last snapshot,
+/// and the commands that the process has given up.
 pub(super) fn incarnation<C: Payload>(
     summary: &mut History<C>,
     step: &[Event<C>],
 ) -> Vec<History<C>> {
     let mut facts = Vec::new();
     for event in step {
+        let mut abandoned = Vec::from_iter(summary.extract_if(.., |event| is_abandoned(event)));
         keep_reset(summary, event);
+        if is_abandoned(event) && !abandoned.contains(event) {
+            abandoned.push(event.clone());
+        }
+        summary.append(&mut abandoned);
         let applied = event.output().is_some_and(is_applied).then_some(event);
         facts.extend(applied.map(|_| summary.iter().chain(applied).cloned().collect()));
         if matches!(event, Crashed | Output(Installed { .. })) {
-            summary.retain(|it| matches!(it, Output(Reset { .. })));
+            summary.retain(|kept| matches!(kept, Output(Reset { .. } | Abandoned { .. })));
         }
         summary.extend(applied.cloned());
     }
@@ -65,6 +75,14 @@ pub(super) fn logs<C: Payload>(summary: &mut History<C>, step: &[Event<C>]) -> V
         keep_log(summary, event);
         matches!(event, Output(Stored { .. })).then(|| vec![stored(summary)])
     }))
+}
+
+/// Each report of stored entries, and each range of commands that is given up.
+pub(super) fn logs_and_abandoned_commands<C: Payload>(
+    _: &mut History<C>,
+    step: &[Event<C>],
+) -> Vec<History<C>> {
+    outputs_where(step, |output| matches!(output, Stored { .. } | Abandoned { .. }))
 }
 
 /// Each commit index, and each log that a process has once it has led, with the last such term.

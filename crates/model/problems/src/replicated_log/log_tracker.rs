@@ -151,6 +151,11 @@ impl LogTracker {
         }
     }
 
+    /// Returns the entries of all logs.
+    pub(super) fn entries(&self) -> impl Iterator<Item = &EntrySummary> {
+        self.logs.iter().flat_map(|log| &log.reported.entries)
+    }
+
     pub(super) fn crashed(&mut self, who: Process) {
         let log = &mut self.logs[who.index()];
         *log = ProcessLog {

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{Process, ProcessSet, RunEnd, Violation, debug_with_markers};
 
+use super::abandoned::LateWrite;
 use super::log_tracker::CommitViolation;
 use super::observations::{DistinctSlotOutputs, LogObservations};
 use super::{LogOutput, Payload};
@@ -127,13 +128,9 @@ pub(super) fn termination<C: Payload>(
     for client in correct() {
         let (given, _) = observations.accepted[client.index()];
         for p in correct() {
-            let done = observations.incarnations[p.index()]
-                .done
-                .get(&client)
-                .map_or(0, |done| done.through);
-            if done < given {
+            if let Some(number) = observations.first_missing(p, client, given) {
                 let text =
-                    format!("{p} is correct and has not applied command {} of {client}", done + 1);
+                    format!("{p} is correct and has not applied command {number} of {client}");
                 return violation(&[p, client], text);
             }
         }
@@ -244,11 +241,8 @@ pub(super) fn uniform_agreement<C: Payload>(
     for (at, (number, _)) in observations.acknowledged.iter().enumerate() {
         let client = Process(at as u16);
         let lacks = |p: &Process| {
-            let done = observations.incarnations[p.index()]
-                .done
-                .get(&client)
-                .map_or(0, |done| done.through);
-            end.correct(*p) && observations.changes.is_member(*p) && done < *number
+            let missing = observations.first_missing_acknowledged(*p, client, *number);
+            end.correct(*p) && observations.changes.is_member(*p) && missing.is_some()
         };
         let mut all = end.group.processes().filter(|_| !end.byzantine.contains(client));
         if let Some(p) = all.find(lacks) {
@@ -324,6 +318,22 @@ pub(super) fn true_refusals<C: Payload>(
         None => Ok(()),
         Some((p, ..)) => {
             violation(&[*p], format!("a change of {p} was made, and it heard it was not"))
+        }
+    }
+}
+
+pub(super) fn no_late_writes<C: Payload>(
+    observations: &LogObservations<C>,
+    end: &RunEnd,
+) -> Result<(), Violation> {
+    match observations.abandoned.late.filter(|late| !end.byzantine.contains(late.client)) {
+        None => Ok(()),
+        Some(LateWrite { client, number, abandoned_term, entry_term }) => {
+            let text = format!(
+                "{client} gave up its command {number} in term {abandoned_term}, and the leader of \
+                 term {entry_term} appended it"
+            );
+            violation(&[client], text)
         }
     }
 }

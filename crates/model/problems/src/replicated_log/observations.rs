@@ -8,6 +8,7 @@ use quorate_kernel::{
     Group, Observation, Observations, Process, ProcessSet, Renamed, Renaming, Value,
 };
 
+use super::abandoned::AbandonedCommands;
 use super::log_tracker::LogTracker;
 use super::membership_changes::MembershipObservations;
 use super::{LogOutput, LogRequest, Payload, ReplicatedLog};
@@ -28,6 +29,10 @@ impl AppliedCommandNumbers {
             self.through += 1;
         }
         new
+    }
+
+    fn contains(&self, number: u64) -> bool {
+        number <= self.through || self.beyond.contains(&number)
     }
 }
 
@@ -95,6 +100,7 @@ pub struct LogObservations<C: Payload = Value> {
     pub(super) lost: Option<(Process, Process, u64)>,
     pub(super) logs: LogTracker,
     pub(super) changes: MembershipObservations,
+    pub(super) abandoned: AbandonedCommands,
 }
 
 /// The highest slot of any operation that had completed when an operation was invoked.
@@ -118,14 +124,40 @@ impl<C: Payload> LogObservations<C> {
     /// Returns an acknowledged write, as (client, sequence number), that the state of `who` lacks
     /// although it covers the write's slot.
     pub(super) fn missing_write(&self, who: Process) -> Option<(Process, u64)> {
-        let incarnation = &self.incarnations[who.index()];
-        let done = |client: Process| incarnation.done.get(&client).map_or(0, |done| done.through);
-        let all = self.acknowledged.iter().enumerate();
-        let mut all = all.map(|(at, (number, slot))| (Process(at as u16), *number, *slot));
-        let lacking = all.find(|(client, number, slot)| {
-            *slot > 0 && incarnation.through >= *slot && done(*client) < *number
-        });
-        lacking.map(|(client, ..)| (client, done(client) + 1))
+        let reached = 1..=self.incarnations[who.index()].through;
+        let all = (0..).map(Process).zip(&self.acknowledged);
+        all.filter(|(_, (_, slot))| reached.contains(slot)).find_map(|(client, (number, _))| {
+            Some((client, self.first_missing_acknowledged(who, client, *number)?))
+        })
+    }
+
+    /// Returns the first command of `client` up to number `last` that `who` has not applied, and
+    /// that `client` has not given up.
+    pub(super) fn first_missing(&self, who: Process, client: Process, last: u64) -> Option<u64> {
+        let done = self.incarnations[who.index()].done.get(&client);
+        let mut through = done.map_or(0, |done| done.through);
+        while through < last {
+            let next = through + 1;
+            through = match self.abandoned.range_end(client, next) {
+                Some(end) => end,
+                None if done.is_some_and(|done| done.contains(next)) => next,
+                None => return Some(next),
+            };
+        }
+        None
+    }
+
+    /// Returns a command like [`Self::first_missing`], where number `last` was acknowledged. That
+    /// one must be applied even if `client` has restarted since.
+    pub(super) fn first_missing_acknowledged(
+        &self,
+        who: Process,
+        client: Process,
+        last: u64,
+    ) -> Option<u64> {
+        let done = self.incarnations[who.index()].done.get(&client);
+        let lacks_last = last > 0 && !done.is_some_and(|done| done.contains(last));
+        self.first_missing(who, client, last).or(lacks_last.then_some(last))
     }
 
     /// Discards a process's state machine, after recording any acknowledged write that it lacked.
@@ -180,16 +212,24 @@ impl<C: Payload> LogObservations<C> {
                 // A write lost before it was stored gets no sequence number. Later writes then have
                 // numbers below their positions here, and are checked as if invoked earlier.
                 let position = self.inputs[who.index()].len() as u64;
-                self.writes.insert((who, position), self.responded);
+                self.writes.insert((who, self.abandoned.number(who, position)), self.responded);
             }
             LogRequest::Read => {
                 let number = &mut self.read_counts[who.index()];
                 *number = number.saturating_add(1);
                 self.reads.insert((who, *number), self.responded);
             }
-            LogRequest::Lead => {}
+            LogRequest::Lead | LogRequest::Abandon(_) => {}
             LogRequest::Change(_) | LogRequest::Vary => self.changes.requested(who),
         }
+    }
+
+    /// Records that `who` has given up the commands from one number to another, in a term.
+    fn gave_up(&mut self, who: Process, range: (u64, u64, u32)) {
+        self.abandoned.insert(who, self.inputs[who.index()].len() as u64, range);
+        let (count, _) = &mut self.accepted[who.index()];
+        *count = range.1.max(*count);
+        self.logs.entries().for_each(|entry| self.abandoned.check(entry));
     }
 
     fn applied(&mut self, who: Process, output: &LogOutput<C>) {
@@ -224,7 +264,13 @@ impl<C: Payload> LogObservations<C> {
                 self.leaders.entry(*term).or_default().insert(who);
                 return self.logs.leads(who, *term);
             }
-            LogOutput::Stored { after, entries } => return self.logs.stored(who, *after, entries),
+            LogOutput::Stored { after, entries } => {
+                entries.iter().for_each(|entry| self.abandoned.check(entry));
+                return self.logs.stored(who, *after, entries);
+            }
+            LogOutput::Abandoned { first, last, term } => {
+                return self.gave_up(who, (*first, *last, *term));
+            }
             LogOutput::Committed { term, through } => {
                 return self.logs.committed(who, (*term, *through), &self.leaders);
             }
@@ -245,14 +291,11 @@ impl<C: Payload> LogObservations<C> {
                 return;
             }
         };
-        let incarnation = &mut self.incarnations[who.index()];
+        let before = core::mem::replace(&mut self.incarnations[who.index()].through, slot);
         let jumps = matches!(output, LogOutput::Installed { .. });
-        let in_order =
-            if jumps { slot >= incarnation.through } else { slot == incarnation.through + 1 };
-        if !in_order {
-            self.out_of_order.push((who, slot, incarnation.through));
+        if if jumps { slot < before } else { slot != before + 1 } {
+            self.out_of_order.push((who, slot, before));
         }
-        incarnation.through = slot;
         let appliers = table.entry(slot).or_default();
         match appliers.iter_mut().find(|(other, _)| other == output) {
             Some((_, set)) => _ = set.insert(who),
@@ -286,6 +329,7 @@ impl<C: Payload> Renamed for LogObservations<C> {
         }
         self.logs.rename(by);
         self.changes.rename(by);
+        self.abandoned.rename(by);
     }
 }
 
@@ -311,6 +355,7 @@ impl<C: Payload> Observations<ReplicatedLog<C>> for LogObservations<C> {
             lost: None,
             logs: LogTracker::open(group.size()),
             changes: MembershipObservations::default(),
+            abandoned: AbandonedCommands::default(),
         }
     }
 

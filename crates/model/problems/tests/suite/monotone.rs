@@ -190,7 +190,7 @@ fn log_output(random: &mut Random, kinds: u64) -> LogOutput {
         count: 1,
         members: false,
     };
-    match (0..30).map(|_| random.below(14)).find(|kind| kinds >> kind & 1 == 1).unwrap_or(0) {
+    match (0..30).map(|_| random.below(16)).find(|kind| kinds >> kind & 1 == 1).unwrap_or(0) {
         0 | 1 => LogOutput::Command { slot, client, number, payload: random.value() },
         2 => LogOutput::Noop { slot },
         3 => LogOutput::Installed {
@@ -210,7 +210,8 @@ fn log_output(random: &mut Random, kinds: u64) -> LogOutput {
             number: 1,
             refused: (number == 1).then_some(ChangeRefusal::Busy),
         },
-        _ => LogOutput::Reset { time: number },
+        13 => LogOutput::Reset { time: number },
+        _ => LogOutput::Abandoned { first: 1, last: number, term: term - 1 },
     }
 }
 

@@ -273,3 +273,31 @@ fn commands_may_be_reapplied_after_a_reset() {
     let twice = [again[0], &[command(P2)]].concat();
     assert_eq!(violations_after(&twice), ["exactly-once", "in-order"]);
 }
+
+/// p1 gives up its first command in term 2. It may be in the log of that term's leader already.
+#[test]
+fn a_command_that_was_given_up_enters_no_log_in_a_later_term() {
+    let gives_up = |number| LogOutput::Abandoned { first: number, last: number, term: 2 };
+    let is_late = |number, entry| {
+        let run = LogRunBuilder::new().outputs(1, gives_up(number));
+        run.stores(0, (0, 0), &[entry]).violates("no-late-writes")
+    };
+    assert!(is_late(1, (3, 1)));
+    assert!(!is_late(1, (2, 1)), "the leader of term 2 may have got it in time");
+    assert!(!is_late(1, (3, 2)), "it is the command of another process");
+    assert!(!is_late(2, (3, 1)), "another command was given up");
+}
+
+/// p1 is given three commands, gives up the first, and has the third applied everywhere.
+#[test]
+fn termination_excuses_only_the_commands_that_were_given_up() {
+    let lacks_one = |last| {
+        let mut run = LogRunBuilder::new();
+        (0..3).for_each(|_| run.0.observe(P1, 0, Observation::Input(&LogRequest::Write(Value(1)))));
+        let third = LogOutput::Command { slot: 1, client: P1, number: 3, payload: Value(1) };
+        let run = run.outputs(1, LogOutput::Abandoned { first: 1, last, term: 1 });
+        (0..3).fold(run, |run, who| run.outputs(who, third.clone())).violates("termination")
+    };
+    assert!(lacks_one(1));
+    assert!(!lacks_one(2));
+}

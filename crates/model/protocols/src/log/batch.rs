@@ -43,6 +43,11 @@ impl<C: Payload> CommandBatch<C> {
         self.payloads.iter().map(C::weight).sum::<usize>().max(1)
     }
 
+    /// Returns the sequence number of the batch's last command.
+    pub(crate) fn last(&self) -> u64 {
+        self.first.saturating_sub(1).saturating_add(self.payloads.len() as u64)
+    }
+
     /// Returns true if the batch contains a large command, one with a weight above 1.
     pub(crate) fn is_heavy(&self) -> bool {
         self.payloads.iter().any(|payload| payload.weight() > 1)
@@ -107,14 +112,16 @@ impl AppliedCommands {
             .and_then(|duplicates| batch.payloads.get(usize::try_from(duplicates).ok()?..))
             .unwrap_or_default();
         let next = &next[..(next.len() as u64).min(u64::MAX - done) as usize];
-        if !next.is_empty() {
-            let at = batch.client.index();
-            if self.through.len() <= at {
-                self.through.resize(at + 1, 0);
-            }
-            self.through[at] = done + next.len() as u64;
-        }
+        self.advance(batch.client, done + next.len() as u64);
         next
+    }
+
+    /// Counts the client's commands up to `number` as done, so that none of them is applied later.
+    pub(crate) fn advance(&mut self, client: Process, number: u64) {
+        if number > self.last_applied(client) {
+            self.through.resize(self.through.len().max(client.index() + 1), 0);
+            self.through[client.index()] = number;
+        }
     }
 }
 
@@ -162,7 +169,7 @@ pub(crate) struct ProposalQueue<C: Payload = Value> {
     batches: Vec<CommandBatch<C>>,
     /// For each client, the sequence number of its last command in the log or in this proposal
     /// queue, used to drop duplicates.
-    last_queued: AppliedCommands,
+    pub(crate) last_queued: AppliedCommands,
 }
 
 impl<C: Payload> ProposalQueue<C> {
@@ -190,6 +197,15 @@ impl<C: Payload> ProposalQueue<C> {
             }
         }
         self.batches.push(batch);
+    }
+
+    /// Queues a batch like [`Self::enqueue`] if the client's command `after` is queued or in the
+    /// log. The client has given up the commands between that one and the batch.
+    pub(crate) fn enqueue_after(&mut self, after: u64, batch: CommandBatch<C>) {
+        if self.last_queued.last_applied(batch.client) >= after {
+            self.last_queued.advance(batch.client, batch.first.saturating_sub(1));
+            self.enqueue(batch);
+        }
     }
 
     /// Adds a batch of commands to the leader's proposal queue without checking for duplicates.

@@ -201,7 +201,7 @@ impl Protocol for Craq {
                 }
             }
             LogRequest::Read => self.read(cx),
-            LogRequest::Lead | LogRequest::Change(_) | LogRequest::Vary => {}
+            _ => {}
         }
     }
 

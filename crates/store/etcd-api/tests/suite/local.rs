@@ -106,7 +106,11 @@ impl Replica for InMemoryReplica {
         read(&self.store.read().expect("nobody panics"))
     }
 
-    async fn propose(&self, command: Vec<u8>) -> Result<ProposalOutcome, Unavailable> {
+    async fn propose(
+        &self,
+        command: Vec<u8>,
+        _: Option<tokio::time::Instant>,
+    ) -> Result<ProposalOutcome, Unavailable> {
         self.proposals.fetch_add(1, Ordering::Relaxed);
         if let Some(reason) = self.faults.propose_error {
             return Err(reason);

@@ -187,3 +187,15 @@ fn renewal_at_a_deposed_leader() {
 fn member_that_missed_a_join() {
     case("member-that-missed-a-join");
 }
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn old_delete_comes_back() {
+    case("old-delete-comes-back");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn lone_member_keeps_its_revision() {
+    case("lone-member-keeps-its-revision");
+}

@@ -71,6 +71,11 @@ impl CheckpointState {
         for bytes in self.compaction_records.drain(..).rev() {
             records.drain(bytes);
         }
+        let mut rest = records.get(1..);
+        while let Some((length, after)) = rest.and_then(<[u8]>::split_first_chunk) {
+            rest = after.get(u32::from_le_bytes(*length) as usize..);
+        }
+        assert_eq!(rest, Some(&[][..]), "whole records remain when the compactions are taken out");
         // Only the tag byte is left.
         if records.len() == 1 {
             records.clear();
@@ -142,6 +147,7 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         if checkpoints.latest.is_none() || !std::mem::take(&mut checkpoints.is_due) {
             return Ok(());
         }
+        assert!(self.records.is_empty(), "a checkpoint holds no step that the log will repeat");
         let stable = self.application.to_checkpoint(&self.stable);
         match self.storage.begin_checkpoint::<P>(&stable, self.application.chunk_bytes()) {
             Ok(()) => checkpoints.saving = checkpoints.latest().map(SnapshotStream::checkpoint),

@@ -6,18 +6,62 @@ use quorate_kernel::{DecodeError, Process, Protocol};
 use quorate_wal::Disk;
 
 use super::{
-    APPLICATION, BATCHES_BYTES, CHUNK, CHUNK_ACK, LAST_CHUNK, MESSAGE, Node, TRACED, WITH_SNAPSHOT,
+    APPLICATION, CHUNK, CHUNK_ACK, HEADER_BYTES, LAST_CHUNK, MESSAGE, Node, TRACED, WITH_SNAPSHOT,
 };
 use crate::application::Application;
+use crate::peer_log_registry::PeerLogRegistry;
 
 /// While the application is congested, protocol messages above this size in bytes are dropped.
 const SMALL_BYTES: usize = 1 << 10;
 
+/// The prefix of every message between nodes.
+///
+/// Its two clock readings let the receiver tell whether a deadline of the sender has passed, however
+/// long the message was delayed. The clocks need not agree (decision 0058).
+#[derive(Clone, Copy, Default, Debug)]
+pub struct MessageHeader {
+    /// The number of batches in the sender's log.
+    batches: u64,
+    /// The sender's time, in ticks.
+    sender_time: u64,
+    /// A lower bound on the receiver's time at that moment, or 0 if the sender has not heard it.
+    receiver_time: u64,
+}
+
+impl MessageHeader {
+    /// Returns the header of a message that is sent to `to` at time `now`.
+    pub(super) fn new(
+        logs: &PeerLogRegistry,
+        clocks: &[(u64, u64)],
+        to: Process,
+        now: u64,
+    ) -> Self {
+        let (reading, arrival) = clocks.get(to.index()).copied().unwrap_or_default();
+        let receiver_time = reading.saturating_add(now.saturating_sub(arrival));
+        Self { batches: logs.own().batches, sender_time: now, receiver_time }
+    }
+
+    /// Returns an upper bound on the sender's time, when the receiver's is `now`.
+    fn sender_time_at(self, now: u64) -> u64 {
+        self.sender_time.saturating_add(now.saturating_sub(self.receiver_time))
+    }
+
+    fn read(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        let (header, rest) = bytes.split_first_chunk::<HEADER_BYTES>()?;
+        let field = |at: usize| u64::from_le_bytes(header.as_chunks().0[at]);
+        Some((Self { batches: field(0), sender_time: field(1), receiver_time: field(2) }, rest))
+    }
+
+    pub(super) fn fields(self) -> [[u8; 8]; 3] {
+        [self.batches, self.sender_time, self.receiver_time].map(u64::to_le_bytes)
+    }
+}
+
 /// A message between nodes that is not traced and carries no snapshot.
 #[derive(Clone, Copy, Debug)]
 pub struct Envelope<'a> {
-    /// The number of batches in the sender's log.
-    pub batches: u64,
+    /// The length of the sender's log, and the readings of the clocks.
+    pub header: MessageHeader,
     /// True if the payload is a message of the protocol, false if it is one of the application.
     pub is_protocol: bool,
     /// The encoded message.
@@ -27,15 +71,15 @@ pub struct Envelope<'a> {
 impl<'a> Envelope<'a> {
     /// Splits the bytes that a node has sent. Returns `None` for any other kind of message.
     pub fn read(bytes: &'a [u8]) -> Option<Self> {
-        let (batches, rest) = bytes.split_first_chunk::<BATCHES_BYTES>()?;
+        let (header, rest) = MessageHeader::read(bytes)?;
         let (&tag @ (MESSAGE | APPLICATION), payload) = rest.split_first()? else { return None };
-        Some(Self { batches: u64::from_le_bytes(*batches), is_protocol: tag == MESSAGE, payload })
+        Some(Self { header, is_protocol: tag == MESSAGE, payload })
     }
 
     /// Returns the bytes to send.
     pub fn bytes(&self) -> Bytes {
         let tag = if self.is_protocol { MESSAGE } else { APPLICATION };
-        [&self.batches.to_le_bytes()[..], &[tag], self.payload].concat().into()
+        [self.header.fields().as_flattened(), &[tag], self.payload].concat().into()
     }
 }
 
@@ -49,12 +93,13 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
             self.undecodable += 1;
             return Err(DecodeError);
         }
-        let Some((batches, _)) = bytes.split_first_chunk::<BATCHES_BYTES>() else {
+        let Some((header, _)) = MessageHeader::read(bytes) else {
             self.undecodable += 1;
             return Err(DecodeError);
         };
-        self.storage.logs().observe_length(from, u64::from_le_bytes(*batches));
-        let bytes = &bytes.slice(BATCHES_BYTES..);
+        self.storage.logs().observe_length(from, header.batches);
+        self.peer_clocks[from.index()] = (header.sender_time, now);
+        let bytes = &bytes.slice(HEADER_BYTES..);
         let read = match bytes.split_first() {
             Some((&APPLICATION, payload)) => {
                 self.application.on_message(from, payload);
@@ -76,8 +121,8 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
             }
             _ => self.decode_traced(from, bytes, false),
         };
-        let (message, sent) = read.inspect_err(|_| self.undecodable += 1)?;
-        if !self.application.admits(from, &message) {
+        let (mut message, sent) = read.inspect_err(|_| self.undecodable += 1)?;
+        if !self.application.admits(from, &mut message, header.sender_time_at(now)) {
             return Ok(());
         }
         if let Some(recording) = &mut self.recording {
@@ -140,7 +185,7 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         message: &P::Message,
         sent: Option<u32>,
     ) -> (Vec<u8>, bool) {
-        let mut bytes = vec![0; BATCHES_BYTES];
+        let mut bytes = vec![0; HEADER_BYTES];
         if let Some(sent) = sent {
             bytes.push(TRACED);
             bytes.extend(sent.to_le_bytes());

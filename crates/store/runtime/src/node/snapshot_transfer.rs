@@ -11,7 +11,7 @@ use bytes::Bytes;
 use quorate_kernel::{DecodeError, Process, Protocol};
 use quorate_wal::Disk;
 
-use super::{BATCHES_BYTES, CHUNK, CHUNK_ACK, LAST_CHUNK, Node, OutgoingMessage};
+use super::{CHUNK, CHUNK_ACK, HEADER_BYTES, LAST_CHUNK, MessageHeader, Node, OutgoingMessage};
 use crate::application::{Application, SnapshotStream};
 
 /// The maximum number of snapshot pieces that one commit measures or serialises.
@@ -29,7 +29,7 @@ const MISSING: u64 = u64::MAX;
 /// Encodes the header of a snapshot chunk or acknowledgement: its tag, the transfer id and the
 /// chunk number.
 fn chunk_header(kind: u8, transfer: u64, number: u64) -> Vec<u8> {
-    [&[0; BATCHES_BYTES][..], &[kind], &transfer.to_le_bytes(), &number.to_le_bytes()].concat()
+    [&[0; HEADER_BYTES][..], &[kind], &transfer.to_le_bytes(), &number.to_le_bytes()].concat()
 }
 
 /// A snapshot that is being sent.
@@ -69,7 +69,7 @@ impl OutgoingSnapshot {
             } else if !self.snapshot.write(&mut self.chunk) {
                 let mut last = std::mem::take(&mut self.message);
                 if self.sent > 0 {
-                    last.splice(..BATCHES_BYTES, chunk_header(LAST_CHUNK, self.id, self.sent));
+                    last.splice(..HEADER_BYTES, chunk_header(LAST_CHUNK, self.id, self.sent));
                 }
                 last.append(&mut self.chunk);
                 send(last);
@@ -219,9 +219,10 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     /// Sends the messages held until the commit, and advances the snapshot transfers. Drops a
     /// message whose snapshot is unavailable.
     pub(super) fn flush_messages(&mut self, now: u64, send: &mut impl FnMut(Process, Bytes)) {
-        let batches = self.storage.logs().own().batches.to_le_bytes();
+        let (logs, clocks) = (self.storage.logs(), &self.peer_clocks);
         let send = &mut |to, mut bytes: Vec<u8>| {
-            bytes[..BATCHES_BYTES].copy_from_slice(&batches);
+            let header = MessageHeader::new(logs, clocks, to, now);
+            bytes[..HEADER_BYTES].copy_from_slice(header.fields().as_flattened());
             send(to, bytes.into());
         };
         self.transfers.advance(now, send);
@@ -280,7 +281,7 @@ mod tests {
         for now in times {
             let send = &mut |_, bytes: Vec<u8>| sent.push((now, bytes.len()));
             transfers.advance(now, send);
-            transfers.begin((TO, vec![9; BATCHES_BYTES]), snapshot, now, send);
+            transfers.begin((TO, vec![9; HEADER_BYTES]), snapshot, now, send);
         }
         sent
     }
@@ -293,7 +294,7 @@ mod tests {
         let (transfers, snapshot) = (&mut SnapshotTransfers::default(), FakeSnapshot(100, 0));
         assert_eq!(
             request_transfers(transfers, (&snapshot, usize::MAX), 0..10_025),
-            [(25, 640_008)]
+            [(25, 640_000 + HEADER_BYTES)]
         );
         // The snapshot may have been lost, so it is resent after the estimated install time.
         assert_eq!(request_transfers(transfers, (&snapshot, usize::MAX), [10_025]), []);
@@ -307,7 +308,7 @@ mod tests {
             (&FakeSnapshot(2, 0), 1 << 20),
             [0, 0],
         );
-        assert_eq!(sent, [(0, 12_808); 2]);
+        assert_eq!(sent, [(0, 12_800 + HEADER_BYTES); 2]);
     }
 
     #[test]

@@ -16,6 +16,7 @@ use quorate_runtime::BacklogStatus;
 
 use super::KvStateMachine;
 use super::fault_model::FaultModel;
+use super::invariants::assert_applied;
 use crate::replication::{LogCommand, LogProtocol};
 
 /// The work of applying commands that is allowed between two commits, in bytes-equivalent units
@@ -205,7 +206,7 @@ impl<L: LogProtocol> KvStateMachine<L> {
             } else {
                 store.apply_without_values(command)
             };
-            assert!(store.revision() >= before, "the revision of the store never falls");
+            assert_applied(store, before, command, &answer);
             answer
         };
         let applied = shared.change(|store| {

@@ -30,6 +30,9 @@ const VOTES_MAX: usize = 16;
 const GOSSIP_TICKS: u64 = 16;
 /// A member counts at most this much time between two ticks against the leases.
 const TICK_MAX: Duration = Duration::from_millis(500);
+/// A batch is still taken for this time after the deadline of one of its commands. Its origin needs
+/// that long to send it again without the command, and its other clients would wait meanwhile.
+const DEADLINE_GRACE: Duration = Duration::from_millis(250);
 
 /// A message outside the log.
 #[derive(Clone, Data)]
@@ -74,6 +77,8 @@ pub struct ByzantineFaults {
     /// The time of the last tick, and the sum of this member's pauses before it.
     last_tick: Duration,
     paused: Duration,
+    /// `DEADLINE_GRACE` in ticks.
+    grace_ticks: u64,
 }
 
 /// Returns the votes in a message from `from`, without checking their signatures.
@@ -163,6 +168,7 @@ impl FaultModel<Simplex<LogCommand>> for ByzantineFaults {
             ticks: 0,
             last_tick: Duration::ZERO,
             paused: Duration::ZERO,
+            grace_ticks: DEADLINE_GRACE.div_duration_f64(setup.tick) as u64,
         }
     }
 
@@ -288,7 +294,17 @@ impl FaultModel<Simplex<LogCommand>> for ByzantineFaults {
     }
 
     /// Looks for evidence. The protocol sees the offer of a snapshot only when that is here.
-    fn admits(&mut self, from: Process, message: &Message<LogCommand>) -> bool {
+    fn admits(
+        &mut self,
+        from: Process,
+        message: &mut Message<LogCommand>,
+        sender_time: u64,
+    ) -> bool {
+        // Only its origin can take an expired command out of a batch, since that is signed.
+        if let Message::Batch(batch) = message {
+            let time = sender_time.saturating_sub(self.grace_ticks);
+            return batch.origin != from || !batch.commands.iter().any(|one| one.has_expired(time));
+        }
         for vote in signed_votes(from, message) {
             self.evidence.observe(vote, &self.keys.public);
         }

@@ -9,7 +9,7 @@ use quorate_kernel::engine::decode;
 use quorate_kernel::{Data, Process, Protocol, encoded};
 use quorate_mvcc::{Command, Error, Expirable, MemberChange};
 use quorate_problems::{LogOutput, LogRequest};
-use quorate_protocols::log::raft::Raft;
+use quorate_protocols::log::raft::{Message, Raft};
 use tokio::sync::oneshot::Sender;
 
 use super::expiry_votes::{LeaseCommand, LeaseId};
@@ -168,6 +168,9 @@ impl FaultModel<Raft<LogCommand>> for CrashFaults {
         origin: Process,
         entry: &LogCommand,
     ) -> Option<Result<Command, Error>> {
+        if entry.0.is_empty() {
+            return None;
+        }
         let bytes = entry.parts().map_or(&entry.0[..], |(.., command)| command);
         if let Some(LeaseCommand::Expire { slot, ids }) = LeaseCommand::read(bytes) {
             return Some(Ok(member.count_vote(origin, slot, &ids, 0)));
@@ -218,6 +221,19 @@ impl FaultModel<Raft<LogCommand>> for CrashFaults {
         for (to, answers) in std::mem::take(&mut member.leases.answers) {
             send(member, to, &PeerMessage::Answers(answers));
         }
+    }
+
+    /// An expired command becomes an empty one. Dropping it would leave a gap in the sender's
+    /// numbers, which holds up the commands of its other clients.
+    fn admits(&mut self, _: Process, message: &mut Message<LogCommand>, sender_time: u64) -> bool {
+        let has_expired = |command: &LogCommand| command.has_expired(sender_time);
+        if let Message::Submit { payloads, .. } = message
+            && payloads.iter().any(has_expired)
+        {
+            let kept = |command| Some(command).filter(|command| !has_expired(command));
+            *payloads = payloads.iter().cloned().map(|one| kept(one).unwrap_or_default()).collect();
+        }
+        true
     }
 
     fn on_message(&mut self, member: &mut Member, from: Process, payload: &[u8]) {

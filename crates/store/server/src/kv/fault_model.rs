@@ -68,10 +68,9 @@ pub trait FaultModel<P: Protocol>: Debug + 'static {
     /// Handles a message outside the log.
     fn on_message(&mut self, member: &mut Member, from: Process, payload: &[u8]);
 
-    /// Returns false to withhold a message from the protocol.
-    fn admits(&mut self, _from: Process, _message: &P::Message) -> bool {
-        true
-    }
+    /// Returns false to withhold a message from the protocol. A command in it must not reach the
+    /// protocol if its deadline has passed by `sender_time`, in ticks of the sender's clock.
+    fn admits(&mut self, from: Process, message: &mut P::Message, sender_time: u64) -> bool;
 
     /// Returns the next withheld message that the protocol may see now.
     fn poll_released(&mut self) -> Option<(Process, P::Message)> {

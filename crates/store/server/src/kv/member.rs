@@ -26,6 +26,8 @@ pub struct Member {
     pub(super) shared: Arc<MemberSharedState>,
     /// The number of applied log slots: commands, no-op entries and configuration changes.
     pub(super) applied: u64,
+    /// The time of the last request, in ticks.
+    pub(super) now: u64,
     /// The term and the leader as of the last commit.
     pub(super) leadership: LeadershipTracker,
     pub(super) membership: MembershipTracker,
@@ -51,6 +53,7 @@ impl Member {
             n,
             shared,
             applied: 0,
+            now: 0,
             leadership: LeadershipTracker::new(me),
             membership: MembershipTracker::new(me, n),
             comparison: CorruptionCheck::new(me, n),

@@ -1,5 +1,6 @@
 //! The requests of local clients, from their arrival to their replies.
 
+use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use quorate_etcd_api::{ProposalOutcome, Unavailable};
@@ -21,8 +22,10 @@ const WRITE_OVERHEAD_BYTES: usize = 128;
 pub(super) struct PendingRequests {
     /// The token of the next command, by which the applied entry is matched to its client.
     token: u64,
-    /// The size and the waiter of each command, with consecutive tokens before `token`.
-    writes: VecDeque<(usize, ProposalWaiter)>,
+    /// The commands that the protocol has been given, in the order of their tokens.
+    submitted: VecDeque<PendingWrite>,
+    /// The later commands, which wait until a leader is known.
+    unsubmitted: VecDeque<PendingWrite>,
     bytes: usize,
     held: Vec<HeldReply>,
 }
@@ -34,7 +37,15 @@ impl PendingRequests {
 
     /// Returns true if a command that the member has submitted by itself is not yet applied.
     pub(super) fn has_unawaited(&self) -> bool {
-        self.writes.iter().any(|(_, waiter)| matches!(waiter, ProposalWaiter::Nobody))
+        let mut all = self.submitted.iter().chain(&self.unsubmitted);
+        all.any(|write| matches!(write.waiter, ProposalWaiter::Nobody))
+    }
+
+    /// Asserts that the size of the pending commands is counted exactly.
+    pub(super) fn assert_invariants(&self) {
+        let count = self.submitted.len() + self.unsubmitted.len();
+        assert!(self.bytes >= count * WRITE_OVERHEAD_BYTES, "each pending command is counted");
+        assert!(count > 0 || self.bytes == 0, "only pending commands are counted");
     }
 
     /// Sends the held replies. A client may have gone away.
@@ -44,6 +55,29 @@ impl PendingRequests {
                 HeldReply::Outcome(to, outcome) => drop(to.send(outcome)),
                 HeldReply::Barrier(to, done) => drop(to.send(done)),
             }
+        }
+    }
+}
+
+/// A local command that is not yet applied.
+#[derive(Debug)]
+pub(super) struct PendingWrite {
+    token: u64,
+    pub(super) entry: LogCommand,
+    waiter: ProposalWaiter,
+}
+
+impl PendingWrite {
+    fn bytes(&self) -> usize {
+        self.entry.0.len() + WRITE_OVERHEAD_BYTES
+    }
+
+    /// Returns true if the command's client has gone, or its deadline has passed at time `now`.
+    fn is_given_up(&self, now: u64) -> bool {
+        match &self.waiter {
+            ProposalWaiter::Nobody => false,
+            ProposalWaiter::Outcome(to) => to.is_closed() || self.entry.has_expired(now),
+            ProposalWaiter::Barrier(waiter) => waiter.is_closed(),
         }
     }
 }
@@ -85,14 +119,29 @@ enum HeldReply {
 }
 
 impl Member {
-    /// Submits a command to the protocol, which forwards and repeats it until it is applied.
+    /// Submits a command that has no deadline.
     pub(super) fn write(&mut self, command: &[u8], waiter: ProposalWaiter) {
-        let requests = &mut self.requests;
-        let entry = LogCommand::with_origin(self.me, requests.token, command);
-        let bytes = entry.0.len() + WRITE_OVERHEAD_BYTES;
-        (requests.token, requests.bytes) = (requests.token.wrapping_add(1), requests.bytes + bytes);
-        requests.writes.push_back((bytes, waiter));
-        self.inputs.push_back(LogRequest::Write(entry));
+        self.write_until(None, command, waiter);
+    }
+
+    /// Submits a command to the protocol as soon as a leader is known. The protocol forwards and
+    /// repeats it until it is applied, its client has gone, or the `deadline` in ticks has passed.
+    pub(super) fn write_until(
+        &mut self,
+        deadline: Option<u64>,
+        command: &[u8],
+        waiter: ProposalWaiter,
+    ) {
+        let token = self.requests.token;
+        let entry = match deadline {
+            Some(deadline) => LogCommand::with_deadline(self.me, token, deadline, command),
+            None => LogCommand::with_origin(self.me, token, command),
+        };
+        let write = PendingWrite { token, entry, waiter };
+        self.requests.token = token.wrapping_add(1);
+        self.requests.bytes += write.bytes();
+        self.requests.unsubmitted.push_back(write);
+        self.submit_writes();
     }
 
     /// Returns the reason to submit no command for a client, if there is one.
@@ -105,27 +154,67 @@ impl Member {
         }
     }
 
-    /// Replies to the client of the applied local command with `token`. Earlier commands that are
-    /// still pending were lost, so their outcome is unknown.
-    pub(super) fn answer(&mut self, token: u64, outcome: Option<ProposalOutcome>) {
-        // A token of an earlier incarnation falls outside the range of pending tokens.
-        let later = self.requests.token.wrapping_sub(token).wrapping_sub(1);
-        if later < self.requests.writes.len() as u64 {
-            self.abandon_writes(later as usize + 1);
-            self.resolve_oldest(outcome, true);
+    /// Gives the protocol the commands that have waited for a leader, unless their clients have
+    /// gone.
+    pub(super) fn submit_writes(&mut self) {
+        if self.leadership.leader.is_none() {
+            return;
+        }
+        while let Some(write) = self.requests.unsubmitted.pop_front() {
+            if write.is_given_up(self.now) {
+                self.resolve(write, None, false);
+                continue;
+            }
+            self.inputs.push_back(LogRequest::Write(write.entry.clone()));
+            self.requests.submitted.push_back(write);
         }
     }
 
-    /// Fails all pending commands but the last `kept`. They may be lost, or covered by a snapshot.
-    pub(super) fn abandon_writes(&mut self, kept: usize) {
-        (kept..self.requests.writes.len()).for_each(|_| self.resolve_oldest(None, false));
+    /// Withdraws and fails the pending commands for which `is_given_up` holds.
+    pub(super) fn abandon_writes(&mut self, is_given_up: impl Fn(&PendingWrite) -> bool) {
+        for write in std::mem::take(&mut self.requests.submitted) {
+            if is_given_up(&write) {
+                self.inputs.push_back(LogRequest::Abandon(write.entry.clone()));
+                self.resolve(write, None, false);
+            } else {
+                self.requests.submitted.push_back(write);
+            }
+        }
     }
 
-    fn resolve_oldest(&mut self, outcome: Option<ProposalOutcome>, is_applied: bool) {
-        let Some((bytes, waiter)) = self.requests.writes.pop_front() else { return };
-        self.requests.bytes -= bytes;
-        let unknown = Unavailable::TimedOut;
-        match waiter {
+    /// Withdraws and fails the pending commands whose clients have timed out or gone.
+    pub(super) fn expire_writes(&mut self) {
+        let now = self.now;
+        self.abandon_writes(|write| write.is_given_up(now));
+        for write in std::mem::take(&mut self.requests.unsubmitted) {
+            match write.is_given_up(now) {
+                true => self.resolve(write, None, false),
+                false => self.requests.unsubmitted.push_back(write),
+            }
+        }
+    }
+
+    /// Replies to the client of the applied local command with `token`. Earlier commands that are
+    /// still pending are covered by a snapshot, or will never be applied.
+    pub(super) fn answer(&mut self, token: u64, mut outcome: Option<ProposalOutcome>) {
+        // Tokens wrap around, so they are compared by their distance from the next one. That of an
+        // earlier incarnation is not found.
+        let age = |token: u64| Reverse(self.requests.token.wrapping_sub(token));
+        let found = self.requests.submitted.binary_search_by_key(&age(token), |one| age(one.token));
+        let Ok(earlier) = found else { return };
+        for at in 0..=earlier {
+            let Some(write) = self.requests.submitted.pop_front() else { return };
+            self.resolve(write, outcome.take_if(|_| at == earlier), at == earlier);
+        }
+    }
+
+    fn resolve(&mut self, write: PendingWrite, outcome: Option<ProposalOutcome>, is_applied: bool) {
+        self.requests.bytes -= write.bytes();
+        let unknown = match self.leadership.leader {
+            Some(_) => Unavailable::TimedOut,
+            None => Unavailable::LeaderFailed,
+        };
+        match write.waiter {
             ProposalWaiter::Nobody => {}
             ProposalWaiter::Outcome(to) => {
                 self.requests.held.push(HeldReply::Outcome(to, outcome.ok_or(unknown)))

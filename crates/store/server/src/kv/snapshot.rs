@@ -170,10 +170,17 @@ impl<L: LogProtocol> KvStateMachine<L> {
         if self.member.applied < through {
             // The runtime never accepts or stores such a message without its snapshot.
             let state = self.member.staged.remove(&through).expect("a state comes with its store");
+            assert_eq!(
+                state.applied, through,
+                "a snapshot has the slot that the protocol installs"
+            );
             self.member.shared.keep_history();
             self.replace_store(state);
             self.snapshots.is_received = true;
-            self.member.abandon_writes(0);
+            tracing::info!(slot = through, "installed a snapshot from a peer");
+            // The snapshot may cover pending commands, which are then never answered. One with a
+            // deadline waits for it, since it could still reach a leader until then.
+            self.member.abandon_writes(|write| write.entry.deadline().is_none());
         }
         self.member.staged.retain(|slots, _| *slots > through);
         self.snapshot_if_due();

@@ -8,6 +8,8 @@ use quorate_problems::Payload;
 
 /// Size of a command's header: the originating process and the request token.
 const HEADER_BYTES: usize = 10;
+/// The bit of the originating process that is set if a deadline follows the header.
+const HAS_DEADLINE: u16 = 1 << 15;
 /// The number of bytes for which a log command gains one more unit of weight, the measure that
 /// bounds messages and logs. That limits a message to about 4 MiB, and trims the log at 32 MiB, or
 /// at 512 MiB while a follower needs it.
@@ -30,12 +32,32 @@ impl LogCommand {
         Self([&origin.0.to_le_bytes()[..], &token.to_le_bytes(), command].concat().into())
     }
 
+    /// Prefixes `command` as [`Self::with_origin`] does, and with the time at which its client
+    /// times out, in ticks of the origin's clock.
+    pub fn with_deadline(origin: Process, token: u64, deadline: u64, command: &[u8]) -> Self {
+        let (origin, deadline) = ((origin.0 | HAS_DEADLINE).to_le_bytes(), deadline.to_le_bytes());
+        Self([&origin[..], &token.to_le_bytes(), &deadline, command].concat().into())
+    }
+
+    /// Returns true if the command has a deadline, and its origin's clock at `time` has reached it.
+    pub(crate) fn has_expired(&self, time: u64) -> bool {
+        self.deadline().is_some_and(|deadline| deadline <= time)
+    }
+
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        let has_deadline = u16::from_le_bytes(*self.0.first_chunk()?) & HAS_DEADLINE != 0;
+        let deadline = self.0.get(HEADER_BYTES..)?.first_chunk().filter(|_| has_deadline)?;
+        Some(u64::from_le_bytes(*deadline))
+    }
+
     /// Returns the originating process, the token and the command, or `None` if there is no header.
     pub fn parts(&self) -> Option<(Process, u64, &[u8])> {
         let (header, command) = self.0.split_first_chunk::<HEADER_BYTES>()?;
         let (origin, token) = header.split_first_chunk::<2>()?;
         let (token, _) = token.split_first_chunk::<8>()?;
-        Some((Process(u16::from_le_bytes(*origin)), u64::from_le_bytes(*token), command))
+        let origin = u16::from_le_bytes(*origin);
+        let command = if origin & HAS_DEADLINE == 0 { command } else { command.get(8..)? };
+        Some((Process(origin & !HAS_DEADLINE), u64::from_le_bytes(*token), command))
     }
 }
 

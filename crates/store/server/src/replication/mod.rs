@@ -21,8 +21,8 @@ mod simplex;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_kernel::{Context, Domain, Group, Protocol, RecordOf, Setup};
-use quorate_problems::ReplicatedLog;
+use quorate_kernel::{Context, Domain, Group, Process, Protocol, RecordOf, Setup};
+use quorate_problems::{LogPosition, ReplicatedLog};
 use quorate_protocols::log::raft::{
     self, PlainRaft, Raft, RaftVariant, RaftWithoutPreVote, SingleServerChangeRaft,
 };
@@ -58,6 +58,31 @@ pub struct ElectionTiming {
     pub heartbeat: Duration,
     /// Minimum election timeout.
     pub election: Duration,
+}
+
+/// How far a member's log has got. On Simplex, terms and indexes are views.
+#[derive(Clone, Copy, Debug)]
+pub struct LogPositions {
+    /// The current term, in memory.
+    pub term: u64,
+    /// The current term, on the disk.
+    pub stored_term: u64,
+    /// The stored vote of that term, if the protocol elects leaders.
+    pub vote: Option<Process>,
+    /// Whether this member leads, if the protocol elects leaders.
+    pub leads: Option<bool>,
+    /// How often this member has joined again with an empty log.
+    pub resets: u64,
+    /// The last index that the snapshot covers.
+    pub snapshot: u64,
+    /// The commit index, on the disk.
+    pub stored_commit: u64,
+    /// The commit index, in memory.
+    pub commit: u64,
+    /// The last index of the log.
+    pub last: u64,
+    /// The number of committed slots: commands, no-op entries and configuration changes.
+    pub slots: u64,
 }
 
 /// A protocol that replicates a log of commands for the store.
@@ -126,11 +151,8 @@ pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
         settings: &[(String, String)],
     ) -> Result<(Vec<(String, String)>, u64), String>;
 
-    /// Returns the index through which the log is committed and applied.
-    fn commit(&self) -> u64;
-
-    /// Returns the last index of the durable log.
-    fn last_index(stable: &Self::Stable) -> u64;
+    /// Returns how far the log has got, in memory and on the disk.
+    fn positions(&self, stable: &Self::Stable) -> LogPositions;
 
     /// Returns the last compacted index, and the number of log slots applied up to it: commands,
     /// no-op entries and configuration changes.
@@ -153,6 +175,14 @@ pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
 
     /// Drops what the snapshot covers, and is kept only for peers that lag.
     fn trim(_stable: &mut Self::Stable) {}
+
+    /// Returns the last committed entry, if `stable` does not show that it is committed.
+    fn unstored_commit(&self, _stable: &Self::Stable) -> Option<LogPosition> {
+        None
+    }
+
+    /// Takes the log up to `committed` for committed, if it has that entry.
+    fn learn_commit(_stable: &mut Self::Stable, _committed: LogPosition) {}
 
     /// Takes all that is stored for committed. The group must never run again.
     fn assume_committed(stable: &mut Self::Stable);
@@ -221,12 +251,19 @@ impl LogProtocol for Raft<LogCommand> {
         }
     }
 
-    fn commit(&self) -> u64 {
-        Self::commit(self)
-    }
-
-    fn last_index(stable: &raft::PersistentState<LogCommand>) -> u64 {
-        stable.last().index
+    fn positions(&self, stable: &raft::PersistentState<LogCommand>) -> LogPositions {
+        LogPositions {
+            term: self.round().into(),
+            stored_term: stable.term.into(),
+            vote: stable.voted_for,
+            leads: Some(self.is_leader()),
+            resets: stable.joins,
+            snapshot: stable.snapshot.last.index,
+            stored_commit: stable.stored_commit,
+            commit: self.commit(),
+            last: stable.last().index,
+            slots: self.applied_slots(),
+        }
     }
 
     fn compacted(stable: &raft::PersistentState<LogCommand>) -> (u64, u64) {
@@ -261,6 +298,17 @@ impl LogProtocol for Raft<LogCommand> {
 
     fn replay(cx: &mut Context<'_, Self>) -> Self {
         Self::replay(cx)
+    }
+
+    fn unstored_commit(&self, stable: &raft::PersistentState<LogCommand>) -> Option<LogPosition> {
+        stable.log_id(self.commit()).filter(|id| id.index > stable.stored_commit).map(Into::into)
+    }
+
+    fn learn_commit(stable: &mut raft::PersistentState<LogCommand>, committed: LogPosition) {
+        // By log matching, a log that has this entry also has the committed ones before it.
+        if stable.log_id(committed.index).map(Into::into) == Some(committed) {
+            stable.stored_commit = stable.stored_commit.max(committed.index);
+        }
     }
 
     fn assume_committed(stable: &mut raft::PersistentState<LogCommand>) {

@@ -9,7 +9,7 @@ use quorate_protocols::log::simplex::{
 
 use crate::kv::byzantine::ByzantineFaults;
 use crate::replication::keys::SigningKeys;
-use crate::replication::{ElectionTiming, LogCommand, LogProtocol};
+use crate::replication::{ElectionTiming, LogCommand, LogPositions, LogProtocol};
 
 /// The view timeout doubles up to 32 times the heartbeat interval.
 const DOUBLINGS_MAX: u32 = 5;
@@ -51,12 +51,21 @@ impl LogProtocol for Simplex<LogCommand> {
         })
     }
 
-    fn commit(&self) -> u64 {
-        self.applied_view()
-    }
-
-    fn last_index(stable: &Durable<LogCommand>) -> u64 {
-        stable.applied.view
+    /// The view is not stored, and a final block is committed whether or not this member has synced
+    /// it.
+    fn positions(&self, stable: &Durable<LogCommand>) -> LogPositions {
+        LogPositions {
+            term: self.view(),
+            stored_term: self.view(),
+            vote: None,
+            leads: None,
+            resets: 0,
+            snapshot: stable.snapshot.block.view,
+            stored_commit: stable.applied.view,
+            commit: self.applied_view(),
+            last: self.applied_view(),
+            slots: self.applied_slots(),
+        }
     }
 
     fn compacted(stable: &Durable<LogCommand>) -> (u64, u64) {

@@ -93,7 +93,7 @@ impl SingleNodeCluster {
 
     fn propose(&mut self, command: &Command) {
         let (to, answer) = channel();
-        self.node.request(KvRequest::Propose(command.encode(), to), self.now);
+        self.node.request(KvRequest::Propose(command.encode(), u64::MAX, to), self.now);
         self.waiting.push(answer);
     }
 
@@ -194,7 +194,7 @@ fn expensive_command_is_applied_in_log_order() {
     member.run_until_idle();
     let (before, (to, mut deleted)) = (member.shared.store(), channel());
     let delete = Command::Delete(Delete { key_range: KeyRange::all(), previous: false });
-    member.node.request(KvRequest::Propose(delete.encode(), to), member.now);
+    member.node.request(KvRequest::Propose(delete.encode(), u64::MAX, to), member.now);
     member.put_small(7..8);
     member.run_until_idle();
     let answer = deleted.try_recv().expect("it came first").expect("it was done").result;
@@ -252,7 +252,7 @@ fn log_of_large_commands_is_compacted_by_size() {
 fn a_committed_command_that_cannot_be_decoded_stops_the_member() {
     let mut member = SingleNodeCluster::start(&MemoryDisk::new(1), 1);
     let (to, answer) = channel();
-    member.node.request(KvRequest::Propose(vec![1, 200], to), member.now);
+    member.node.request(KvRequest::Propose(vec![1, 200], u64::MAX, to), member.now);
     member.waiting.push(answer);
     member.run_until_idle();
 }

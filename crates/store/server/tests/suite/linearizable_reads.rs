@@ -64,7 +64,7 @@ fn sole_voter_never_exposes_a_write_before_it_is_durable() {
     let (mut node, shared) = boot(1);
     let put = Put { key: b"k".as_slice().into(), value: b"v".to_vec().into(), ..Put::default() };
     let (to, _answer) = oneshot::channel();
-    node.request(KvRequest::Propose(Command::Put(put).encode(), to), 30_000);
+    node.request(KvRequest::Propose(Command::Put(put).encode(), u64::MAX, to), 30_000);
     // Fire the timers so that the write is applied, without calling `commit`.
     (30_000..60_000).for_each(|now| node.fire_timers(now));
     let seen = shared.store().len();

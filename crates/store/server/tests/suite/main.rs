@@ -2,6 +2,7 @@
 
 mod checkpoints;
 mod cluster_simulation;
+mod late_writes;
 mod linearizable_reads;
 #[path = "../../../mvcc/tests/suite/memory_file.rs"]
 mod memory_file;

@@ -66,8 +66,8 @@ fn a_late_vote_spares_a_new_lease_with_the_same_id() {
     let mut world = with_lease(1);
     let until = world.after(2_000);
     world.members.iter_mut().for_each(|member| member.paused_until = until);
-    world.propose(0, &Command::Revoke(LEASE));
-    world.propose(0, &Command::Grant { id: LEASE, ttl: 60 });
+    let _revoked = world.propose(0, &Command::Revoke(LEASE));
+    let _granted = world.propose(0, &Command::Grant { id: LEASE, ttl: 60 });
     world.request(0, KvRequest::Tick);
     world.run_for(3_000);
     assert!(lives(&world));
@@ -98,8 +98,9 @@ fn a_follower_forwards_all_that_waits() {
     world.run_until("their storing", |world| world.members[1].inbox.is_empty());
     world.heal();
     world.run_for(200);
-    let stable = world.members[0].node.as_ref().expect("it runs").stable();
-    assert_eq!(stable.last_sequence_number, 1, "the leader takes none of them for its own");
+    let log = &world.members[0].node.as_ref().expect("it runs").stable().log;
+    let own = log.iter().flat_map(|entry| &entry.batch).filter(|batch| batch.client.0 == 0);
+    assert_eq!(own.count(), 1, "the leader takes none of them for its own");
     assert_eq!(world.members[0].shared.store().revision(), 1 + answers.len() as i64);
 }
 

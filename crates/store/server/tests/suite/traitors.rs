@@ -35,7 +35,9 @@ fn write(world: &mut World, at: usize, key: &str, value: i64) {
 }
 
 fn inject(world: &mut World, from: u16, to: usize, message: &Message<LogCommand>) {
-    let bytes = Envelope { batches: 0, is_protocol: true, payload: &encoded(message) }.bytes();
+    let bytes =
+        Envelope { header: Default::default(), is_protocol: true, payload: &encoded(message) }
+            .bytes();
     world.post(Process(to as u16), MemberInput::Message(Process(from), bytes));
 }
 

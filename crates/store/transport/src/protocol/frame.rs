@@ -16,7 +16,7 @@
 use std::{error, fmt};
 
 /// The version of the wire format, which every frame header carries.
-pub const VERSION: u8 = 5;
+pub const VERSION: u8 = 6;
 /// Size of a frame header in bytes.
 pub const HEADER_BYTES: usize = 16;
 /// Maximum size of a frame in bytes, including its header.

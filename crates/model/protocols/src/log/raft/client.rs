@@ -2,14 +2,11 @@
 //! are answered.
 
 use alloc::sync::Arc;
-use alloc::vec::Vec;
 
 use quorate_kernel::{Data, Process};
 use quorate_problems::Payload;
 
-use super::{
-    APPLIES_AGAIN, CommandBatch, Cx, FORWARD, LogEntry, Message, RETRY, Raft, Record, Role, Timer,
-};
+use super::{APPLIES_AGAIN, CommandBatch, Cx, FORWARD, Message, RETRY, Raft, Record, Role, Timer};
 use crate::log::batch::prefix_within_limit;
 
 /// What a process that batches its commands knows of their way to the leader.
@@ -29,7 +26,12 @@ impl<C: Payload> Raft<C> {
     }
 
     pub(super) fn has_pending(&self, cx: &Cx<'_, C>) -> bool {
-        self.last_applied_own(cx) < cx.stable().last_sequence_number
+        self.last_applied_own(cx) < Self::last_stored_own(cx) || self.commands.len() > 0
+    }
+
+    /// Returns the sequence number of this process's last stored command, or 0 if it stores none.
+    pub(super) fn last_stored_own(cx: &Cx<'_, C>) -> u64 {
+        if cx.config.stores_commands { cx.stable().last_sequence_number } else { 0 }
     }
 
     /// Returns true if a write, read or membership change of this process is unanswered.
@@ -43,7 +45,10 @@ impl<C: Payload> Raft<C> {
 
     pub(super) fn propose(&mut self, payload: C, cx: &mut Cx<'_, C>) {
         self.begin_request(cx);
-        cx.persist(Record::OwnCommand(payload));
+        match cx.config.stores_commands {
+            true => cx.persist(Record::OwnCommand(payload)),
+            false => self.keep_command(payload, cx),
+        }
         if matches!(self.role, Role::Leader(_)) {
             return self.flush_or_linger(cx);
         }
@@ -53,29 +58,6 @@ impl<C: Payload> Raft<C> {
         } else if self.forwarding.waiting == 1 {
             cx.set_timer(Timer::Linger, cx.config.linger_ticks);
         }
-    }
-
-    /// Takes out of `entries` the commands that this process has stored as its own, and pairs each
-    /// entry with their number. Returns `None` if there are none. Applied commands stay, because a
-    /// snapshot may drop the stored ones.
-    pub(super) fn refer_to_own_commands(
-        &self,
-        entries: &[LogEntry<C>],
-        cx: &Cx<'_, C>,
-    ) -> Option<Vec<(LogEntry<C>, u32)>> {
-        let is_stored = |batch: &CommandBatch<C>| {
-            batch.client == cx.me && batch.first > self.last_applied_own(cx) && {
-                let (first, own) = cx.stable().own_commands_from(batch.first);
-                first == batch.first && own.len() >= batch.payloads.len()
-            }
-        };
-        let refer = |mut entry: LogEntry<C>| {
-            let own = entry.batch.as_mut().filter(|batch| is_stored(batch));
-            let count = own.map_or(0, |batch| core::mem::take(&mut batch.payloads).len());
-            (entry, count as u32)
-        };
-        (cx.config.stores_commit && entries.iter().flat_map(|entry| &entry.batch).any(is_stored))
-            .then(|| entries.iter().cloned().map(refer).collect())
     }
 
     /// Prepares for a new client request: starts the retry timer unless another request is
@@ -89,11 +71,15 @@ impl<C: Payload> Raft<C> {
         }
     }
 
-    /// If another server is known to lead, forwards this process's commands from sequence number
-    /// `first` on. The leader drops what follows a gap, so all of them are sent.
-    fn forward(&mut self, mut first: u64, cx: &mut Cx<'_, C>) {
+    /// If another server is known to lead, forwards this process's last `count` commands. The
+    /// leader drops what follows a gap, so all of them are sent.
+    fn forward(&mut self, count: u64, cx: &mut Cx<'_, C>) {
         self.forwarding.waiting = 0;
         let Some(leader) = self.leader.filter(|leader| *leader != cx.me) else { return };
+        if !cx.config.stores_commands {
+            return self.submit(leader, count as usize, cx);
+        }
+        let mut first = cx.stable().last_sequence_number.saturating_add(1).saturating_sub(count);
         while let (from, own @ [_, ..]) = cx.stable().own_commands_from(first) {
             let payloads: Arc<[C]> = prefix_within_limit(own).into();
             first = from.saturating_add(payloads.len() as u64);
@@ -104,8 +90,7 @@ impl<C: Payload> Raft<C> {
 
     /// Forwards the commands that have waited to fill a batch.
     pub(super) fn forward_new(&mut self, cx: &mut Cx<'_, C>) {
-        let next = cx.stable().last_sequence_number.saturating_add(1);
-        self.forward(next.saturating_sub(self.forwarding.waiting.into()), cx);
+        self.forward(self.forwarding.waiting.into(), cx);
     }
 
     /// Forwards this process's unanswered commands to the leader.
@@ -113,8 +98,8 @@ impl<C: Payload> Raft<C> {
         if !self.has_pending(cx) {
             return;
         }
-        let first = self.last_applied_own(cx).saturating_add(1);
-        self.forward(first, cx);
+        let stored = Self::last_stored_own(cx).saturating_sub(self.last_applied_own(cx));
+        self.forward(stored.max(self.commands.len() as u64), cx);
     }
 
     pub(super) fn on_forward(

@@ -28,7 +28,7 @@ impl<C: Payload> LeaderState<C> {
         rule: &QuorumRule<'_>,
         (me, commit, last): (Process, u64, u64),
     ) -> u64 {
-        let at = |p: Process| if p == me { last } else { self.progress[p.index()].match_index };
+        let at = |p: Process| if p == me { last } else { self.progress_of(p).match_index };
         members.quorum_index(rule.size, rule.new_half_only, commit, at).min(last)
     }
 
@@ -41,7 +41,7 @@ impl<C: Payload> LeaderState<C> {
         me: Process,
         at: u64,
     ) -> bool {
-        let has = |p: Process| p == me || self.progress[p.index()].match_index >= at;
+        let has = |p: Process| p == me || self.progress_of(p).match_index >= at;
         members.is_quorum(rule.size, rule.new_half_only, has)
     }
 }
@@ -55,6 +55,16 @@ impl<C: Payload> Raft<C> {
     /// Returns the commit index, which is also the last applied index.
     pub fn commit(&self) -> u64 {
         self.commit
+    }
+
+    /// Returns true if this server is the leader of the current term.
+    pub fn is_leader(&self) -> bool {
+        matches!(self.role, Role::Leader(_))
+    }
+
+    /// Returns the number of applied commands. An entry that executes no command counts as one.
+    pub fn applied_slots(&self) -> u64 {
+        self.applied_count
     }
 
     /// Commits what a quorum has stored, if its last entry is of the leader's own term (5.4.2).
@@ -162,6 +172,12 @@ impl<C: Payload> Raft<C> {
         let (pending, own) = (self.has_pending(cx), self.last_applied_own(cx));
         let reapply = cx.has_mutation(APPLIES_AGAIN);
         let done = &mut self.applied_commands;
+        // A leader leaves a gap only where the client has given up the commands.
+        if !cx.config.stores_commands
+            && let Some(batch) = cx.stable().entry(index).and_then(|entry| entry.batch.as_ref())
+        {
+            done.advance(batch.client, batch.first.saturating_sub(1));
+        }
         let (length, value) = (&mut self.applied_count, &mut self.last_command);
         cx.output_all(|stable| {
             let batch = stable.entry(index).and_then(|entry| entry.batch.as_ref());
@@ -174,6 +190,7 @@ impl<C: Payload> Raft<C> {
             }
             outputs
         });
+        self.commands.remove_through(self.last_applied_own(cx));
         if cx.config.batch > 1 && self.last_applied_own(cx) > own {
             self.forwarding.has_progressed = self.has_pending(cx);
         }

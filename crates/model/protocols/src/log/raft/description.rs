@@ -35,8 +35,8 @@ const READS: Parameter = Parameter {
 const RECORDS: Parameter = Parameter {
     key: "records",
     values: &["paper", "store"],
-    text: "what is written to the disk. store: also the commit index, a while after it rises; and \
-        an entry refers to the process's own commands in place of repeating them",
+    text: "what is written to the disk. store: also the commit index, a while after it rises; but \
+        not the commands of clients, which a process gives up at a timeout or a restart",
 };
 
 const TRANSFER: Parameter = Parameter {
@@ -85,7 +85,8 @@ const NOTES: &str = "This is the Raft of the paper with its later extensions: Pr
     then shorter than a round trip, no leader lasts. patience=BEATS sets the \
     minimum election timeout and spread=BEATS the range of its random addition, both in heartbeat \
     intervals.\n\n\
-    Clients: each=TIMES sets how often each process proposes its input.";
+    Clients: each=TIMES sets how often each process proposes its input. With records=store, \
+    deadline=TICKS makes a client give up each write after that time.";
 
 /// Returns the description of the Raft variant `F`.
 pub fn describe<F: RaftVariant>() -> Description {
@@ -149,6 +150,7 @@ fn claims<F: RaftVariant>() -> Vec<Claim> {
     let applied = live("termination").breaks(&[(2, 1), (4, 2)]);
     let read = safe("linearizability").unless(&[("reads", "lease")]);
     let leased = safe("linearizability").only("reads", "lease").timed(Timing::Synchronous);
+    let timely = safe("no-late-writes").only("records", "store");
     let safe = SAFETY_REQUIREMENTS.iter().map(|requirement| safe(requirement));
     // A removed server that learns of its removal neither from a notice nor from a vote keeps
     // deposing leaders. Each leader lasts for some commands, but perhaps none lasts until a new
@@ -159,7 +161,7 @@ fn claims<F: RaftVariant>() -> Vec<Claim> {
     };
     let live = ["uniform-agreement", "answers"].map(live);
     let safe = [agreed, monotone, read, leased].into_iter().chain(safe);
-    safe.chain([applied]).chain(live).chain([results]).collect()
+    safe.chain([applied]).chain(live).chain([results, timely]).collect()
 }
 
 /// The names of Raft's safety requirements that are claimed to hold for every setting, and that
@@ -177,7 +179,7 @@ const SAFETY_REQUIREMENTS: &[&str] = &[
 
 const NUMERIC_KEYS: &[&str] = &[
     "q1", "q2", "snapshot", "window", "batch", "linger", "chunk", "each", "beat", "patience",
-    "members", "changes", "spread", "trim",
+    "members", "changes", "spread", "trim", "deadline",
 ];
 
 /// Reads and validates the election and commit quorum sizes for the given number of members.
@@ -257,6 +259,14 @@ pub fn configure<F: RaftVariant>(setup: &Setup) -> Result<Config, String> {
     let each = setup.number("each", 1, 0, 1 << 16)? as u32;
     let first_ticks = (u64::from(each) + 3) * delay;
     let lease = setup.choice(&READS)? == "lease";
+    let is_store = setup.choice(&RECORDS)? == "store";
+    let deadline = setup.text("deadline").map(|_| setup.number("deadline", 1, 1, 1 << 40));
+    if deadline.is_some() && !is_store {
+        return Err(
+            "a command that is stored is never given up: set records=store, or leave out deadline"
+                .into(),
+        );
+    }
     Ok(Config {
         domain: setup.domain,
         leader: setup.special,
@@ -281,7 +291,9 @@ pub fn configure<F: RaftVariant>(setup: &Setup) -> Result<Config, String> {
         )? as usize,
         reads_per_process: if setup.choice(&READS)? == "none" { 0 } else { each },
         lease,
-        stores_commit: setup.choice(&RECORDS)? == "store",
+        stores_commit: is_store,
+        stores_commands: !is_store,
+        deadline_ticks: deadline.transpose()?,
         age: 0,
         transfers: u32::from(setup.choice(&TRANSFER)? == "yes"),
         members: Arc::new(ClusterConfig::first_n(members)),
@@ -303,6 +315,12 @@ pub(crate) fn requests(
     inputs: &[Option<Value>],
 ) -> Vec<Request<LogRequest>> {
     let mut all = write_requests(config.writes_per_process, setup, inputs);
+    let timeout = |write: &Request<LogRequest>| {
+        let LogRequest::Write(payload) = write.input else { return None };
+        let at_ticks = write.at_ticks + config.deadline_ticks?;
+        Some(Request { at_ticks, process: write.process, input: LogRequest::Abandon(payload) })
+    };
+    all.extend(Vec::from_iter(all.iter().filter_map(timeout)));
     let half = setup.delay_ticks / 2;
     for time in 0..u64::from(config.reads_per_process) {
         let at_ticks = time * setup.delay_ticks + half;
@@ -328,7 +346,7 @@ pub(crate) fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> O
     let plain = config.writes_per_process == 1
         && config.reads_per_process + config.transfers == 0
         && config.batch == 1;
-    let plain = plain && config.scripted_changes.is_empty();
+    let plain = plain && config.scripted_changes.is_empty() && config.deadline_ticks.is_none();
     if !alone || !plain {
         return None;
     }

@@ -401,7 +401,11 @@ impl<C: Payload> Raft<C> {
         let open = stable.entries_from(self.commit.saturating_add(1)).iter();
         let open = open.filter_map(|entry| entry.batch.as_ref());
         let (size, members) = (cx.group.size(), &self.active_config.members);
-        let mut leader = LeaderState::new(size, members, first, &self.applied_commands, open);
+        let mut leader =
+            LeaderState::new(size, members, first, &self.applied_commands, open.clone());
+        for batch in open.filter(|_| !cx.config.stores_commands) {
+            leader.queue.last_queued.advance(batch.client, batch.last());
+        }
         leader.round = cx.config.age;
         self.role = Role::Leader(leader);
         (self.leader, self.forwarding.waiting) = (Some(cx.me), 0);

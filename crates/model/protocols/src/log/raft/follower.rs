@@ -105,10 +105,12 @@ impl<C: Payload> Raft<C> {
             return cx.cite(STORE);
         }
         let stable = cx.stable();
+        // As in etcd, not even a forged message replaces what a store has committed.
+        let fixed = if cx.config.stores_commit { self.commit } else { stable.snapshot.last.index };
         let known = |at: &usize| {
             let index = append.prev.index.saturating_add(1 + *at as u64);
             let local = stable.entry(index).map(|entry| entry.term);
-            index <= stable.snapshot.last.index || local == Some(append.entries[*at].term)
+            index <= fixed || local == Some(append.entries[*at].term)
         };
         let matching = (0..append.entries.len()).take_while(known).count();
         let always_truncates = cx.has_mutation(ALWAYS_TRUNCATES);

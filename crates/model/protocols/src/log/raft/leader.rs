@@ -2,7 +2,7 @@
 //! quiescence.
 
 use alloc::sync::Arc;
-use alloc::vec::Vec;
+use alloc::vec::{Drain, Vec};
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Process, ProcessSet, Value};
@@ -12,6 +12,7 @@ use super::data::members::ClusterConfig;
 use super::data::pending::{PendingMembershipChange, RefusedMembershipChange};
 use super::reads::PendingRead;
 use super::transfer::LeadershipTransfer;
+use super::volatile_commands::VolatileCommands;
 use super::{
     ANY_SESSION, APPEND, AppendEntries, AppliedCommands, CHECK_QUORUM, CommandBatch, Cx, GOES_BACK,
     HEARTBEAT, HeartbeatMode, LOWER_NEXT_INDEX, LogEntry, LogId, MATCH, Message, NO_CHECK_QUORUM,
@@ -141,6 +142,27 @@ impl<C: Payload> LeaderState<C> {
         }
     }
 
+    /// Returns the progress of a process that the configuration names. After a bit flip it may name
+    /// one that does not exist, which has then stored and answered nothing.
+    pub(super) fn progress_of(&self, process: Process) -> FollowerProgress {
+        self.progress.get(process.index()).cloned().unwrap_or_default()
+    }
+
+    /// Returns the number of commands that wait to be appended, the leader's `own` included.
+    fn waiting(&self, own: &VolatileCommands<C>, cx: &Cx<'_, C>) -> usize {
+        let own = own.count_after(self.queue.last_queued.last_applied(cx.me));
+        self.queue.waiting(cx.me, Raft::last_stored_own(cx)).saturating_add(own)
+    }
+
+    /// Removes and returns as many waiting commands as fit in one message.
+    fn take(&mut self, own: &VolatileCommands<C>, cx: &Cx<'_, C>) -> Drain<'_, CommandBatch<C>> {
+        let count = own.count_after(self.queue.last_queued.last_applied(cx.me));
+        if let Some((after, batch)) = own.batch(cx.me, count) {
+            self.queue.enqueue_after(after, batch);
+        }
+        self.queue.take(cx.me, &cx.stable().own_commands, Raft::last_stored_own(cx))
+    }
+
     /// Returns true if the heartbeats are not backed off.
     pub(super) fn has_normal_interval(&self) -> bool {
         backoff_intervals(self.idle_heartbeats) == 1
@@ -174,8 +196,7 @@ impl<C: Payload> Raft<C> {
     /// one message.
     pub(super) fn start_term(&mut self, cx: &mut Cx<'_, C>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        let stable = cx.stable();
-        let own = leader.queue.take(cx.me, &stable.own_commands, stable.last_sequence_number);
+        let own = leader.take(&self.commands, cx);
         let batches = core::iter::once(None).chain(own.map(Some));
         let entries = batches.map(|batch| LogEntry::with_batch(self.term, batch)).collect();
         self.append(entries, cx);
@@ -185,7 +206,7 @@ impl<C: Payload> Raft<C> {
     /// command waits and the timer is not yet running.
     pub(super) fn flush_or_linger(&mut self, cx: &mut Cx<'_, C>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        let waiting = leader.queue.waiting(cx.me, cx.stable().last_sequence_number);
+        let waiting = leader.waiting(&self.commands, cx);
         if waiting >= cx.config.batch as usize {
             return self.flush(cx);
         }
@@ -204,13 +225,11 @@ impl<C: Payload> Raft<C> {
                 cx.cancel_timer(Timer::Linger);
             }
             let full = leader.in_flight.len() >= usize::from(cx.config.window);
-            let waiting = leader.queue.waiting(cx.me, cx.stable().last_sequence_number);
+            let waiting = leader.waiting(&self.commands, cx);
             if full || waiting == 0 || leader.transfer.is_some() {
                 return;
             }
-            let stable = cx.stable();
-            let batches =
-                leader.queue.take(cx.me, &stable.own_commands, stable.last_sequence_number);
+            let batches = leader.take(&self.commands, cx);
             if batches.len() == 0 {
                 return;
             }
@@ -385,7 +404,7 @@ impl<C: Payload> Raft<C> {
     fn is_idle(&self, cx: &Cx<'_, C>) -> bool {
         let Role::Leader(leader) = &self.role else { return false };
         let stable = cx.stable();
-        let waits = leader.queue.waiting(cx.me, stable.last_sequence_number) > 0;
+        let waits = leader.waiting(&self.commands, cx) > 0;
         let waits = waits
             || !leader.reads.is_empty()
             || leader.transfer.is_some()

@@ -25,7 +25,7 @@
 //! | AppendEntries | leader | followers | new entries; without entries, a heartbeat |
 //! | AppendAccepted, AppendRejected | follower | leader | answer it |
 //! | InstallSnapshot | leader | follower | the entries that it needs were deleted |
-//! | Forward | client | leader | commands |
+//! | Forward, Submit | client | leader | commands that it has stored, or keeps in memory |
 //! | ReadIndex, ReadIndexReply | client | leader | a read, and the index to wait for |
 //! | TransferLeadership, TimeoutNow | any, leader | leader, any | leadership is handed over |
 //! | ChangeMembers, ChangeResult | any, leader | leader, any | a membership change |
@@ -54,6 +54,7 @@ mod reads;
 mod snapshots;
 mod transfer;
 mod variants;
+mod volatile_commands;
 
 pub use self::data::config::Config;
 pub use self::data::ids::{ReplyTag, RequestId};
@@ -188,6 +189,8 @@ mutants! {
         arrives late", "raft.tla 18; raftos 25; eliben/raft 16";
     APPLIES_AGAIN = "applies-again" breaks APPLY, APPEND: "appends and applies a command each time \
         that it is sent", "";
+    KEEPS_ABANDONED = "keeps-abandoned" breaks RETRY: "goes on sending a command after its client \
+        has timed out", "";
     COUNTS_NO = "counts-refusals" breaks BECOME_LEADER: "counts a refused vote",
         "openraft, pull request 1220";
     READS_AT_ONCE = "reads-at-once" breaks CONFIRM: "answers a read without asking a quorum \
@@ -290,6 +293,7 @@ pub struct Raft<C: Payload = Value> {
     /// The cluster configuration in effect: the latest one in the log.
     active_config: ActiveClusterConfig,
     forwarding: client::Forwarding,
+    commands: volatile_commands::VolatileCommands<C>,
     reads: ClientReadState,
     changes: OutstandingMembershipChanges,
 }
@@ -315,6 +319,7 @@ impl<C: Payload> Protocol for Raft<C> {
 
     fn start(cx: &mut Cx<'_, C>) -> Self {
         let mut new = Self::replay(cx);
+        new.abandon_earlier_commands(cx);
         if new.term > 0 && !cx.has_mutation(NO_LEASE_ON_RESTART) {
             new.start_vote_lease(cx);
         }
@@ -334,6 +339,7 @@ impl<C: Payload> Protocol for Raft<C> {
                 self.propose(payload, cx)
             }
             LogRequest::Write(_) => {}
+            LogRequest::Abandon(payload) => self.abandon(&payload, cx),
             LogRequest::Read => self.read(cx),
             LogRequest::Lead => self.request_leadership(cx),
             LogRequest::Change(change) => self.propose_change(change, cx),
@@ -369,6 +375,9 @@ impl<C: Payload> Protocol for Raft<C> {
             }
             Message::Forward { first, payloads } => {
                 self.on_forward(from, first, payloads, cx);
+            }
+            Message::Submit { term, after, first, payloads } => {
+                self.on_submit((term, after), CommandBatch { client: from, first, payloads }, cx);
             }
             Message::ReadIndex(request_id) => self.on_read_index(from, request_id, cx),
             Message::ReadIndexReply(request_id, index) => {
@@ -449,6 +458,7 @@ impl<C: Payload> Raft<C> {
             last_command: None,
             active_config: ActiveClusterConfig { index: 0, members: cx.config.members.clone() },
             forwarding: client::Forwarding::default(),
+            commands: volatile_commands::VolatileCommands::default(),
             reads: ClientReadState::after(cx.config.age),
             changes: OutstandingMembershipChanges::default(),
         };

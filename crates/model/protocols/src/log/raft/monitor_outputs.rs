@@ -37,10 +37,7 @@ impl<C: Payload> Raft<C> {
             let after = cx.stable().log_id(first.saturating_sub(1)).unwrap_or_default();
             (after.into(), entries.iter().map(LogEntry::summary).collect())
         });
-        cx.persist(match self.refer_to_own_commands(&entries, cx) {
-            Some(entries) => Record::EntriesByReference(self.term, first, entries),
-            None => Record::Entries(self.term, first, entries),
-        });
+        cx.persist(Record::Entries(self.term, first, entries));
         if let Some((after, lines)) = report {
             cx.output(LogOutput::Stored { after, entries: lines });
         }

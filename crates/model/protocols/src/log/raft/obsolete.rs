@@ -22,6 +22,7 @@ impl<C: Payload> Raft<C> {
             }
             Message::AppendAccepted { term, .. }
             | Message::AppendRejected { term, .. }
+            | Message::Submit { term, .. }
             | Message::TransferLeadership(term)
             | Message::ChangeMembers(term, ..) => {
                 *term < self.term || (*term == self.term && !is_leader)

@@ -155,18 +155,18 @@ impl<C: Payload> Raft<C> {
     #[inline(never)]
     fn confirm_reads_slow(&mut self, cx: &mut Cx<'_, C>) {
         let Role::Leader(leader_state) = &mut self.role else { return };
-        let members = &self.active_config.members;
+        let (members, reads) =
+            (&self.active_config.members, core::mem::take(&mut leader_state.reads));
         let answered = |round: u64| {
             let has =
-                |p: Process| p == cx.me || leader_state.progress[p.index()].reply_to.round >= round;
+                |p: Process| p == cx.me || leader_state.progress_of(p).reply_to.round >= round;
             members.is_quorum(&|voters| cx.config.commit_quorum(voters), false, has)
         };
         let at_once = cx.has_mutation(READS_AT_ONCE);
         let commit = self.commit;
         let is_ready =
             |one: &PendingRead| one.read_index <= commit && (at_once || answered(one.round));
-        let (ready, waiting) =
-            core::mem::take(&mut leader_state.reads).into_iter().partition(is_ready);
+        let (ready, waiting) = reads.into_iter().partition(is_ready);
         leader_state.reads = waiting;
         let ready: Vec<PendingRead> = ready;
         for one in ready {
@@ -201,7 +201,7 @@ impl<C: Payload> Raft<C> {
         let heartbeating =
             usable && !leader_state.is_quiesced() && leader_state.has_normal_interval();
         let recent = |p: Process| {
-            let round = leader_state.progress[p.index()].reply_to.round;
+            let round = leader_state.progress_of(p).reply_to.round;
             p == cx.me || (round > 0 && round.saturating_add(1) >= leader_state.round)
         };
         let quorum_size = |voters: usize| cx.config.commit_quorum(voters);

@@ -49,6 +49,7 @@ impl<C: Payload> Raft<C> {
         let (pending, own) = (self.has_pending(cx), snapshot.applied_commands.last_applied(cx.me));
         cx.persist(Record::Snapshot(self.term, snapshot.clone(), own));
         self.restore_snapshot(snapshot, cx);
+        self.commands.remove_through(own);
         self.output_log(cx);
         self.output_commit(cx);
         self.cancel_retry_if_done(pending, cx);

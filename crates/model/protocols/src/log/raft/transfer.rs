@@ -40,7 +40,8 @@ impl<C: Payload> Raft<C> {
     pub(super) fn send_timeout_now(&mut self, cx: &mut Cx<'_, C>) {
         let Role::Leader(leader_state) = &mut self.role else { return };
         let Some(transfer) = &mut leader_state.transfer else { return };
-        let match_index = leader_state.progress[transfer.process.index()].match_index;
+        let match_index =
+            leader_state.progress.get(transfer.process.index()).map_or(0, |to| to.match_index);
         if transfer.timeout_now_sent || match_index < cx.stable().last().index {
             return;
         }

@@ -414,7 +414,7 @@ impl Protocol for MinimalRaft {
             LogRequest::Read => self.read(cx),
             LogRequest::Change(change) => self.request_change(|_| change, cx),
             LogRequest::Vary => self.request_change(leader::random_change, cx),
-            LogRequest::Lead => {}
+            LogRequest::Lead | LogRequest::Abandon(_) => {}
         }
     }
 

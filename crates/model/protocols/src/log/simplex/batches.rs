@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use quorate_kernel::Process;
 use quorate_problems::Payload;
 
-use super::data::{BLOCK_BATCHES_MAX, BLOCK_WEIGHT_MAX, Batch, Block, BlockId, Message};
+use super::data::{BLOCK_BATCHES_MAX, BLOCK_WEIGHT_MAX, Batch, Block, BlockId, Message, Timer};
 use super::stable::Record;
 use super::{Audience, Cx, Simplex, send};
 
@@ -69,10 +69,37 @@ impl<C: Payload> Simplex<C> {
         true
     }
 
+    /// Gives up an own command whose client has timed out (decision 0058).
+    pub(super) fn abandon(&mut self, command: &C, cx: &mut Cx<'_, C>) {
+        match self.queue.iter().position(|queued| queued == command) {
+            Some(at) => drop(self.queue.remove(at)),
+            None => {
+                self.empty_own_commands(|own| own == command, cx);
+                cx.set_timer(Timer::Repeat, 0);
+            }
+        }
+    }
+
+    /// Puts the empty command in place of some commands of the own batches, and signs those again.
+    /// The numbers stay, so only one version of a batch is ever applied.
+    pub(super) fn empty_own_commands(&mut self, is_given_up: impl Fn(&C) -> bool, cx: &Cx<'_, C>) {
+        for (_, batch) in self.pool.range_mut((cx.me, 0)..=(cx.me, u64::MAX)) {
+            if batch.commands.iter().any(&is_given_up) {
+                let kept = |own: &C| if is_given_up(own) { C::default() } else { own.clone() };
+                let commands = batch.commands.iter().map(kept).collect();
+                *batch = cx.config.cryptography.sign_batch(Batch { commands, ..batch.clone() });
+            }
+        }
+    }
+
     pub(super) fn on_batch(&mut self, batch: Batch<C>, cx: &mut Cx<'_, C>) {
         let (origin, first) = (batch.origin, batch.first);
         let earlier = self.waiting(origin).filter(|other| other.first < first).count();
-        let is_new = origin != cx.me && !self.pool.contains_key(&(origin, first));
+        // A batch in which its origin has given up more commands replaces the earlier version.
+        let empty = C::default();
+        let emptied = |batch: &Batch<C>| batch.commands.iter().filter(|one| **one == empty).count();
+        let replaces = |kept| cx.config.lingers && emptied(&batch) > emptied(kept);
+        let is_new = origin != cx.me && self.pool.get(&(origin, first)).is_none_or(replaces);
         if !is_new || earlier >= POOL_MAX || !self.is_valid_batch(&batch, cx) {
             return;
         }

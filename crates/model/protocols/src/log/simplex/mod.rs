@@ -124,8 +124,9 @@ pub struct Config {
     pub repeat_ticks: u64,
     /// The number of small blocks between two snapshots. Large blocks count as several.
     pub snapshot_blocks: u64,
-    /// Whether commands wait for a batch while two of this origin are not applied. Those that wait
-    /// are lost in a crash. Otherwise each command is stored at once, as a batch of its own.
+    /// Whether commands wait for a batch while two of this origin are not applied. A command is
+    /// then given up at a timeout or a restart, and the default payload must mean "do nothing".
+    /// Otherwise each command is stored at once, as a batch of its own, and is never given up.
     pub lingers: bool,
     /// Whether a gateway stores the blocks that it applies at once, and a voter with rule 8 at the
     /// latest. Otherwise they wait for the next record.
@@ -208,6 +209,11 @@ impl<C: Payload> Simplex<C> {
     /// Returns the view of the last block that is applied.
     pub fn applied_view(&self) -> View {
         self.applied.block.view
+    }
+
+    /// Returns the number of applied commands and no-ops.
+    pub fn applied_slots(&self) -> u64 {
+        self.applied.slots
     }
 
     /// Returns true if a final block does not extend the applied ones. More than f voters have
@@ -317,6 +323,9 @@ impl<C: Payload> Protocol for Simplex<C> {
 
     fn start(cx: &mut Cx<'_, C>) -> Self {
         let mut new = Self::replay(cx);
+        if cx.config.lingers {
+            new.empty_own_commands(|_| true, cx);
+        }
         new.recover_votes(cx);
         new.repeat(cx);
         new.settle(cx);
@@ -324,7 +333,11 @@ impl<C: Payload> Protocol for Simplex<C> {
     }
 
     fn on_input(&mut self, input: LogRequest<C>, cx: &mut Cx<'_, C>) {
-        let LogRequest::Write(command) = input else { return };
+        let command = match input {
+            LogRequest::Write(command) => command,
+            LogRequest::Abandon(command) if cx.config.lingers => return self.abandon(&command, cx),
+            _ => return,
+        };
         if command.weight() <= cx.config.batch_weight_max(cx.me) {
             self.queue.push_back(command);
         }

@@ -25,6 +25,8 @@ pub(crate) struct ClientHistory {
     revisions: BTreeSet<i64>,
     /// The values that clients tried to write.
     pub(crate) values: BTreeSet<i64>,
+    /// For each of those values, the time from its invocation to its client's deadline.
+    pub(crate) times: std::collections::BTreeMap<i64, std::ops::Range<u64>>,
 }
 
 /// Converts a key's value to the linearizability checker's type, with nil for an absent key.

@@ -147,6 +147,8 @@ impl<L: Simulated> ClusterSimulation<L> {
             self.history.values.insert(value);
         }
         let at = self.history.invoke(number, &name(key), call);
+        let until = self.now + self.client_timeout + self.random_below(self.client_timeout);
+        self.history.times.insert(value, self.now..until);
         let (awaiting, request) = match command(key, op, value) {
             None => {
                 let (to, awaiting) = channel();
@@ -154,10 +156,9 @@ impl<L: Simulated> ClusterSimulation<L> {
             }
             Some(command) => {
                 let (to, awaiting) = channel();
-                (AwaitedKvReply::Outcome(awaiting), KvRequest::Propose(command.encode(), to))
+                (AwaitedKvReply::Outcome(awaiting), KvRequest::Propose(command.encode(), until, to))
             }
         };
-        let until = self.now + self.client_timeout + self.random_below(self.client_timeout);
         let floor = self.history.revision;
         self.clients[number].pending =
             Some(PendingOp { at, key, value, op, floor, awaiting, until });
@@ -216,7 +217,8 @@ impl<L: Simulated> ClusterSimulation<L> {
                     self.schedule(later, SimEvent::LocalRead(number, incarnation));
                 }
                 Ok(Ok(Some(outcome))) => self.on_outcome(number, &outcome)?,
-                Err(TryRecvError::Closed) | Ok(Err(Unavailable::TimedOut)) => {
+                Err(TryRecvError::Closed)
+                | Ok(Err(Unavailable::TimedOut | Unavailable::LeaderFailed)) => {
                     self.outcome_unknown(number)
                 }
                 Ok(Err(other)) => return Err(format!("{p} refuses: {other}")),

@@ -122,7 +122,7 @@ impl<L: Simulated> ClusterSimulation<L> {
         Ok(())
     }
 
-    /// Checks that every stored value was written by a client, and applied only once.
+    /// Checks that every stored value was written by a client, and applied only once and in time.
     fn check_exactly_once(&self, store: &Store) -> Result<(), String> {
         let mut seen = BTreeMap::new();
         for revision in store.compacted().unwrap_or(2)..=store.revision() {
@@ -141,6 +141,21 @@ impl<L: Simulated> ClusterSimulation<L> {
                     return Err(format!("{value} was written at revision {before} and {revision}"));
                 }
             }
+        }
+        // A member on Simplex may keep a batch that it has received in time.
+        if L::IS_BYZANTINE { Ok(()) } else { self.check_no_late_write(&seen) }
+    }
+
+    /// Checks that no write was applied after one that was invoked when it had already timed out.
+    fn check_no_late_write(&self, revisions: &BTreeMap<i64, i64>) -> Result<(), String> {
+        let values = BTreeMap::from_iter(revisions.iter().map(|(value, at)| (at, value)));
+        let mut latest_invocation = 0;
+        for (revision, value) in values {
+            let time = &self.history.times[value];
+            if time.end < latest_invocation {
+                return Err(format!("{value} had timed out, and came back at revision {revision}"));
+            }
+            latest_invocation = time.start.max(latest_invocation);
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use quorate_server::KvRequest;
 use quorate_server::replication::ElectionTiming;
 use quorate_wal::Error;
 use quorate_wal::memory::DiskFault;
-use tokio::sync::oneshot::channel;
+use tokio::sync::oneshot::{Receiver, channel};
 
 use super::client_history::ClientHistory;
 use super::clients::SimulatedKvClient;
@@ -20,6 +20,7 @@ use super::lease_clients::LeaseClient;
 use super::membership_changes::{INITIAL_MEMBERS, initial_members};
 use super::monitored_store::ReplicaAgreementOracle;
 use super::nemesis::NetworkFaultModel;
+use super::script::Answer;
 use super::sim_member::{DiskDamage, LogOpenOutcome, MemberInput, PeerRegistries, SimMember};
 use super::{Simulated, Tally};
 
@@ -78,6 +79,8 @@ pub(crate) struct ClusterSimulation<L: Simulated> {
     pub(crate) members: Vec<SimMember<L>>,
     pub(crate) clients: Vec<SimulatedKvClient>,
     pub(crate) lease_clients: Vec<LeaseClient>,
+    /// The answers that nobody reads. A member would give up a command whose receiver is dropped.
+    pub(crate) unread_answers: Vec<Receiver<Answer>>,
     pub(crate) link_model: NetworkFaultModel,
     pub(crate) history: ClientHistory,
     pub(crate) oracle: Rc<RefCell<ReplicaAgreementOracle>>,
@@ -144,6 +147,7 @@ impl<L: Simulated> ClusterSimulation<L> {
             rng,
             seed,
             clients: Vec::new(),
+            unread_answers: Vec::new(),
             lease_clients: members.iter().map(|_| LeaseClient::default()).collect(),
             link_model: NetworkFaultModel::reliable(members.len()),
             members,

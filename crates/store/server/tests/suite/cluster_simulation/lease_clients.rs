@@ -81,7 +81,10 @@ impl<L: Simulated> ClusterSimulation<L> {
                 let id = (i64::from(p.0) + 1) * 1_000 + tenant.requested;
                 let (to, awaiting) = channel();
                 let grant = Command::Grant { id, ttl: TTL * Self::CLOCK_RATE as i64 };
-                (AwaitedLeaseReply::Grant(awaiting), KvRequest::Propose(grant.encode(), to))
+                (
+                    AwaitedLeaseReply::Grant(awaiting),
+                    KvRequest::Propose(grant.encode(), u64::MAX, to),
+                )
             }
         };
         tenant.awaiting = Some((awaiting, now));

@@ -50,7 +50,9 @@ impl<L: Simulated> ClusterSimulation<L> {
         };
         self.tally.changes += 1;
         let command = Command::Members(change).encode();
-        self.post(p, MemberInput::Request(KvRequest::Propose(command, channel().0)));
+        let (to, answer) = channel();
+        self.post(p, MemberInput::Request(KvRequest::Propose(command, u64::MAX, to)));
+        self.unread_answers.push(answer);
     }
 
     /// Stops `p` permanently if it has learnt of its removal.

@@ -22,7 +22,8 @@ use quorate_protocols::log::raft::Raft;
 use quorate_protocols::log::simplex::Simplex;
 use quorate_server::replication::{LogCommand, LogProtocol};
 
-pub(crate) use event_loop::{FAULT_PHASE_MAX, MS};
+pub(crate) use event_loop::{ClusterSimulation, FAULT_PHASE_MAX, MS};
+pub(crate) use script::Answer;
 pub(crate) use sim_member::MemberInput;
 pub(crate) use statistics::Tally;
 
@@ -39,7 +40,7 @@ impl Simulated for Simplex<LogCommand> {
     const IS_BYZANTINE: bool = true;
 }
 
-pub(crate) type RaftWorld = event_loop::ClusterSimulation<Raft<LogCommand>>;
+pub(crate) type RaftWorld = ClusterSimulation<Raft<LogCommand>>;
 
 /// Simulates a run on Raft under random faults, and returns its statistics. Panics at a violation.
 pub(crate) fn simulate(seed: u64, dynamic_membership: bool) -> Tally {

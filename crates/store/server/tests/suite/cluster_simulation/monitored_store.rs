@@ -189,8 +189,8 @@ impl<L: Simulated> Application<L> for MonitoredStore<L> {
         self.inner.on_message(from, payload);
     }
 
-    fn admits(&mut self, from: Process, message: &L::Message) -> bool {
-        self.inner.admits(from, message)
+    fn admits(&mut self, from: Process, message: &mut L::Message, sender_time: u64) -> bool {
+        self.inner.admits(from, message, sender_time)
     }
 
     fn poll_released(&mut self) -> Option<(Process, L::Message)> {

@@ -71,8 +71,10 @@ impl<L: Simulated> ClusterSimulation<L> {
     /// Sends a message, which may be lost, duplicated or delayed.
     pub(crate) fn send(&mut self, from: Process, to: Process, bytes: &Bytes) {
         let Some(to) = self.route(from, to) else { return };
-        // These are the tags of the application, of a group with traitors, a transfer and a part.
-        self.tally.parts += u64::from(bytes.get(8..12) == Some(&[2, 4, 2, 3]));
+        // These are the tags of a group with traitors, a transfer and a part.
+        let message = quorate_runtime::Envelope::read(bytes).filter(|message| !message.is_protocol);
+        self.tally.parts +=
+            u64::from(message.is_some_and(|one| one.payload.starts_with(&[4, 2, 3])));
         let NetworkFaultModel { loss, duplicate, slow, .. } = self.link_model;
         if self.link_model.cut[from.index()][to.index()] || self.random_below(1_000) < loss {
             self.tally.lost += 1;

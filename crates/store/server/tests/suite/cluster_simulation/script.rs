@@ -13,7 +13,7 @@ use super::event_loop::{ClusterSimulation, ELECTION, HEARTBEAT, MS};
 use super::membership_changes::INITIAL_MEMBERS;
 use super::sim_member::{MemberInput, SimMember};
 
-type Answer = Result<ProposalOutcome, Unavailable>;
+pub(crate) type Answer = Result<ProposalOutcome, Unavailable>;
 
 impl<L: Simulated> ClusterSimulation<L> {
     /// Returns a group of three without clients and faults, whose machines have not booted.
@@ -73,7 +73,7 @@ impl<L: Simulated> ClusterSimulation<L> {
 
     pub(crate) fn propose(&mut self, at: usize, command: &Command) -> Receiver<Answer> {
         let (to, answer) = oneshot::channel();
-        self.request(at, KvRequest::Propose(command.encode(), to));
+        self.request(at, KvRequest::Propose(command.encode(), u64::MAX, to));
         answer
     }
 

@@ -60,9 +60,13 @@ pub struct Config {
     /// True if a leader may serve reads from a lease, without a round of heartbeats (thesis,
     /// 6.4.1). This is safe only with bounded clock drift.
     pub lease: bool,
-    /// True if the commit index is stored a heartbeat interval after it rises, and stored entries
-    /// refer to the process's own commands in place of repeating them.
+    /// True if the commit index is stored a heartbeat interval after it rises.
     pub stores_commit: bool,
+    /// True if a process stores its clients' commands, and repeats them until they are applied.
+    /// Otherwise it keeps them in memory, and gives them up at a timeout or a restart.
+    pub stores_commands: bool,
+    /// The time after which a client gives up its write in a simulated or checked run, if it does.
+    pub deadline_ticks: Option<u64>,
     /// The number at which the volatile counters of reads and rounds start. Only tests raise it.
     pub age: u64,
     /// The number of leadership transfers requested in a simulated or checked run.

@@ -147,6 +147,17 @@ pub enum Message<C: Payload = Value> {
     /// Tells the receiver that it was removed from the cluster, or is no longer a voter. Carries
     /// the id of the last entry of the sender's log.
     Removed(LogId),
+    /// Forwards commands that the sender keeps in memory only, and may give up.
+    Submit {
+        /// The term of the only leader that may append the commands.
+        term: u32,
+        /// The sequence number of the sender's pending command before these, or 0 if it has none.
+        after: u64,
+        /// The sender's sequence number of the first command.
+        first: u64,
+        /// The commands, whose sequence numbers are consecutive.
+        payloads: Arc<[C]>,
+    },
 }
 
 fn append_label<C: Payload>(append: &AppendEntries<C>, name: &dyn Fn(Value) -> String) -> String {
@@ -186,7 +197,9 @@ impl<C: Payload> quorate_kernel::Message for Message<C> {
             Self::InstallSnapshot { term, snapshot, .. } => {
                 format!("InstallSnapshot (term {term}) up to entry {}", snapshot.last.index)
             }
-            Self::Forward { payloads, .. } => format!("command {}", batch::show(payloads, name)),
+            Self::Forward { payloads, .. } | Self::Submit { payloads, .. } => {
+                format!("command {}", batch::show(payloads, name))
+            }
             Self::ReadIndex(_) => "ReadIndex request".into(),
             Self::ReadIndexReply(_, index) => format!("ReadIndex {index}"),
             Self::TransferLeadership(term) => format!("TransferLeadership (term {term})"),
@@ -206,7 +219,9 @@ impl<C: Payload> quorate_kernel::Message for Message<C> {
             Self::AppendEntries(append) => {
                 append.entries.iter().map(|one| one.weight() as u64).sum()
             }
-            Self::Forward { payloads, .. } => payloads.len().max(1) as u64,
+            Self::Forward { payloads, .. } | Self::Submit { payloads, .. } => {
+                payloads.len().max(1) as u64
+            }
             _ => 1,
         }
     }

@@ -107,7 +107,7 @@ pub struct PersistentState<C: Payload = Value> {
     pub log: Vec<LogEntry<C>>,
     /// The latest snapshot of the state machine, which replaces a prefix of the log.
     pub snapshot: Arc<Snapshot<C>>,
-    /// The sequence number of the last command submitted to this process.
+    /// The last sequence number that this process has given to a command, or reserved for one.
     pub last_sequence_number: u64,
     /// This process's commands that the snapshot does not cover, up to `last_sequence_number`.
     pub own_commands: Vec<C>,
@@ -149,8 +149,11 @@ pub enum Record<C: Payload = Value> {
     /// Disk record that stores the commit index.
     Commit(u64),
     /// Disk record like `Entries`. An entry with a number above 0 lacks that many commands, which
-    /// are stored already as this process's own.
+    /// are stored already as this process's own. Only earlier versions of the store wrote it.
     EntriesByReference(u32, u64, Vec<(LogEntry<C>, u32)>),
+    /// Disk record that reserves the sequence numbers up to this one, for commands that are not
+    /// stored.
+    Reserve(u64),
 }
 
 impl<C: Payload> Debug for Record<C> {
@@ -170,6 +173,7 @@ impl<C: Payload> Debug for Record<C> {
                 out.write_str("snapshot ")?;
                 snapshot.fmt(out)
             }
+            Self::Reserve(last) => write!(out, "command numbers up to {last}"),
             Self::Commit(index) => write!(out, "commit index {index}"),
             Self::EntriesByReference(_, first, _) => {
                 write!(out, "log from {first}, with own commands")
@@ -332,6 +336,9 @@ impl<C: Payload> Stable for PersistentState<C> {
                 self.joins = self.joins.saturating_add(1);
                 self.log.clear();
                 (self.snapshot, self.stored_commit) = (Arc::default(), 0);
+            }
+            Record::Reserve(last) => {
+                (self.last_sequence_number, self.own_commands) = (*last, Vec::new())
             }
             Record::Commit(index) => self.stored_commit = *index,
             Record::EntriesByReference(term, first, entries) => {
