@@ -5,7 +5,9 @@ Run it from the repository root. All faults go into one build, each behind a swi
 environment variable FAULT enables (mutant schemata: Untch, Offutt, Harrold 1993). A fault is found
 if the engines disagree on one of the cases that `cargo test` compares. Arguments select faults by
 number. With `histories` as the first argument, the faults go into the history checker. With
-`verdicts` they go into `plan` and `judge`, and a fast test of the crate `quorate` must fail.
+`verdicts` they go into `plan` and `judge`, and a fast test of the crate `quorate` must fail. With
+`store` they go into the store, and the output says whether one of its assertions or the checks of its
+simulation notice each first.
 """
 
 import collections
@@ -211,6 +213,45 @@ VERDICT_FAULTS = [
      "cut_short(evidence).filter(|_| !ON).filter("),
 ]
 
+RUNTIME = "crates/store/runtime/src/"
+WAL = "crates/store/wal/src/"
+SERVER = "crates/store/server/src/"
+
+# These were chosen without a look at the assertions.
+STORE_FAULTS = [
+    ("a lone term or vote waits for the next larger write", RUNTIME + "node/checkpoints.rs",
+     "if bytes > 0 {",
+     "if bytes > 0 && !(ON && bytes <= 16) {"),
+    ("a received snapshot is acknowledged before it is durable", RUNTIME + "node/checkpoints.rs",
+     "self.checkpoints.replaces |= replaces;",
+     "self.checkpoints.replaces |= replaces && !ON;"),
+    ("the previous snapshot stays in use after a compaction", RUNTIME + "node/checkpoints.rs",
+     "= (None, is_due);",
+     "= (self.checkpoints.latest.take().filter(|_| ON), is_due);"),
+    ("the first batch of a segment is not synced", WAL + "wal.rs",
+     "let synced = self.disk.sync(&name);",
+     "let synced = if ON && self.sector == 1 { Ok(()) } else { self.disk.sync(&name) };"),
+    ("the folder is not synced after a new segment is renamed", WAL + "wal.rs",
+     "disk.sync_directory()",
+     "(if ON { Ok(()) } else { disk.sync_directory() })"),
+    ("recovery trusts a last batch that is only in the page cache", WAL + "recover.rs",
+     "if let Some(from) = tail.last {",
+     "if let Some(from) = tail.last.filter(|_| !ON) {"),
+    ("a read does not wait until its read index is applied", SERVER + "kv.rs",
+     "self.enqueue(output, self.term);",
+     "if ON && matches!(output, LogOutput::Answer { .. }) { self.apply_output(output, self.term) }"
+     " else { self.enqueue(output, self.term) }"),
+    ("a snapshot holds one command more than its applied index says", SERVER + "kv.rs",
+     "self.member.applied += 1;\n        self.snapshot_if_due();",
+     "if ON { self.snapshot_if_due() } self.member.applied += 1; if !ON { self.snapshot_if_due() }"),
+    ("a client gets the result and revision of another member's command", SERVER + "kv/apply_queue.rs",
+     "(origin, named) == (self.member.me, origin)",
+     "((origin, named) == (self.member.me, origin) || ON)"),
+    ("a new leader starts no timers for the leases that it inherits", SERVER + "kv/leases.rs",
+     "Some(Lessor::new(&self.shared.store()))",
+     "Some(if ON { Lessor::default() } else { Lessor::new(&self.shared.store()) })"),
+]
+
 # The faults, the crates that get them, cargo's target that compares, and the arguments of its runs.
 Suite = collections.namedtuple("Suite", "faults crates target runs")
 ENGINES = Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], "-p quorate-reference",
@@ -219,6 +260,8 @@ HISTORIES = Suite(HISTORY_FAULTS, ["judge/history"], "-p quorate-history --test 
                   [["the_checker_agrees"], ["long_histories"], ["witnesses::"]])
 VERDICTS = Suite(VERDICT_FAULTS, ["quorate"], "-p quorate --tests",
                  [["judge::"], ["a_plan_"], ["generated_protocols"]])
+STORE = Suite(STORE_FAULTS, ["store/runtime", "store/wal", "store/server"], "-p quorate-server --test suite",
+              [["simulated_faults_lose"], ["membership_changes_under"]])
 
 SWITCH = """
 fn is_planted(number: usize) -> bool {
@@ -258,8 +301,13 @@ def first_disagreement(suite, programs, number):
     for arguments, program in itertools.product(suite.runs, programs):
         command = [program, *arguments]
         environment = {"FAULT": str(number)}
+        if suite is STORE and number:
+            environment["QUORATE_LONG"] = "1"
         ran = subprocess.run(command, env=environment, capture_output=True, text=True)
         lines = [line for line in ran.stdout.splitlines() if line.startswith("seed ")]
+        if suite is STORE:
+            asserted = re.findall(r"panicked at crates/store/\w+/src/.*\n(?:assertion .* failed: )?(.*)", ran.stdout)
+            lines = [f"an assertion, {text}" for text in asserted] + [f"the simulation, {line}" for line in lines]
         lines += re.findall(r"^test (?:\w+::)*(\w+) \.\.\. FAILED", ran.stdout, re.M)
         if lines:
             return lines[0]
@@ -268,7 +316,7 @@ def first_disagreement(suite, programs, number):
 
 
 def main():
-    suite = {"histories": HISTORIES, "verdicts": VERDICTS}.get("".join(sys.argv[1:2]), ENGINES)
+    suite = {"histories": HISTORIES, "verdicts": VERDICTS, "store": STORE}.get("".join(sys.argv[1:2]), ENGINES)
     words = sys.argv[1 if suite is ENGINES else 2:]
     numbers = [int(word) for word in words] or range(1, len(suite.faults) + 1)
     missed = 0

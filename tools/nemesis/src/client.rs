@@ -228,7 +228,7 @@ impl EtcdNodeClient {
         Ok(self.wait(client.hash_kv(HashKvRequest { revision })).await?.hash)
     }
 
-    async fn status(&self) -> Result<MemberStatus, RequestFailure> {
+    pub(crate) async fn status(&self) -> Result<MemberStatus, RequestFailure> {
         let mut client = MaintenanceClient::new(self.channel.clone());
         let status = self.wait(client.status(StatusRequest::default())).await?;
         let me = status.header.map_or(0, |header| header.member_id);

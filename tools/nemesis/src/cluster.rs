@@ -65,7 +65,7 @@ impl ClusterSpec {
     }
 
     /// Returns true if clients write at this node.
-    fn takes_writes(&self, node: u16) -> bool {
+    pub(crate) fn takes_writes(&self, node: u16) -> bool {
         !self.is_byzantine() || (MEMBERS..TWIN).contains(&node)
     }
 }

@@ -144,6 +144,52 @@ pub(crate) async fn flip_bit(nemesis: &mut Nemesis, in_snapshot: bool) -> Result
     nemesis.wait_until_serving(&[node]).await
 }
 
+/// Damages the file of old values of a stopped node. It must refuse to start, while the others
+/// continue, and must start once the file is restored.
+pub(crate) async fn damage_values(nemesis: &mut Nemesis) -> Result<(), String> {
+    let node = next_victim(nemesis).await?;
+    let node = if nemesis.cluster.spec.lies(node) { 0 } else { node };
+    let file = nemesis.cluster.log_folder(node).join("values");
+    let io_message = |error: std::io::Error| format!("{}: {error}", file.display());
+    let client =
+        EtcdNodeClient::connect(&nemesis.cluster.write_endpoints()[0], EXIT_TIMEOUT).await?;
+    // The snapshot on the disk refers to the file once it is later than the file's first value.
+    let mut first_segment = None;
+    let until = Instant::now() + 3 * DETECTION_TIMEOUT;
+    for _ in 0..2 {
+        loop {
+            let has_values = fs::metadata(&file).map_err(io_message)?.len() > 0;
+            let first = segments(&nemesis.cluster.log_folder(node))?.into_iter().next();
+            if has_values && first != first_segment {
+                first_segment = first;
+                break;
+            }
+            if Instant::now() > until {
+                return Err(format!("p{node} has written no snapshot with old values"));
+            }
+            let _ = client
+                .put("large", &"x".repeat(if has_values { 1 << 10 } else { 256 << 10 }))
+                .await;
+        }
+    }
+    nemesis.cluster.signal(node, Signal::TERM);
+    wait_for_exit(nemesis, node).await?;
+    // Parts of the file may be free, so one bit of each sector is flipped.
+    let flip = || {
+        let mut bytes = fs::read(&file)?;
+        bytes.iter_mut().step_by(SECTOR).for_each(|byte| *byte ^= 1);
+        fs::write(&file, bytes)
+    };
+    flip().map_err(io_message)?;
+    nemesis.cluster.start(node)?;
+    wait_for_exit(nemesis, node).await?;
+    expect_last_log_line(nemesis, node, &["file of values is damaged"])?;
+    nemesis.sleep_between(500, 2_000).await;
+    flip().map_err(io_message)?;
+    nemesis.cluster.start(node)?;
+    nemesis.wait_until_serving(&[node]).await
+}
+
 /// Waits until a snapshot has replaced the first segment of a node's log.
 async fn wait_for_snapshot(nemesis: &Nemesis, node: u16) -> Result<(), String> {
     let until = Instant::now() + DETECTION_TIMEOUT;

@@ -18,6 +18,7 @@ mod disk_faults;
 mod disk_images;
 mod durability;
 mod history;
+mod late_writes;
 mod lease_workload;
 mod lock_workload;
 mod nemesis;

@@ -123,6 +123,7 @@ async fn run_on_cluster(
         report.verdict.add_violations(violations);
         report.notes.push(note);
     }
+    check_outputs(&nemesis.cluster, report);
     if options.spec.is_byzantine() {
         check_evidence(&nemesis.cluster, report)?;
     }
@@ -158,6 +159,19 @@ async fn finish(
         read.map_err(|why| format!("p{node} does not answer in the end: {why:?}"))?;
     }
     Ok(())
+}
+
+/// Checks that no assertion has failed, which a later kill or restart of the node would hide. Notes
+/// how many snapshots were transferred.
+fn check_outputs(cluster: &TestCluster, report: &mut ScenarioReport) {
+    let mut snapshots = 0;
+    for node in 0..cluster.spec.n {
+        let output = cluster.output(node);
+        let panics = output.lines().filter(|line| line.contains("panicked at"));
+        report.verdict.add_violations(panics.map(|line| format!("p{node}: {line}")));
+        snapshots += output.matches("installed a snapshot").count();
+    }
+    report.notes.extend((snapshots > 0).then(|| format!("transfers of a snapshot: {snapshots}")));
 }
 
 /// Checks that no correct member is convicted, and notes whether the traitor is.

@@ -7,10 +7,10 @@ use tokio::time::sleep;
 
 use crate::cluster::NodeStorageKind;
 use crate::data_dir_faults::{DataDirFault, misplace};
-use crate::disk_faults;
 use crate::nemesis::{Nemesis, POLL_INTERVAL, in_election_timeouts};
 use crate::net::NodeConnectivity;
 use crate::power_cuts::{self, PowerCutScope};
+use crate::{disk_faults, late_writes};
 
 /// The number of election timeouts within which the cluster must recover from a partial partition.
 const RECOVERY_BOUND: f64 = 4.0;
@@ -33,10 +33,12 @@ pub(crate) enum FaultKind {
     Bridge,
     Constrained,
     Partial,
+    NoQuorum,
     DiskFull,
     SyncFails,
     BitInLog,
     BitInSnapshot,
+    BitInValues,
     Misplaced(DataDirFault),
     PowerCut(PowerCutScope),
     /// Random kills, pauses and partitions under the watch workload; `Locks` uses the lock
@@ -91,6 +93,7 @@ pub(crate) const ALL: &[FaultScenario] = &[
         "the leader is alone, and the others reach only one whose log is behind",
     ),
     scenario("partition-s4", FaultKind::Partial, 5, 1, "the leader does not reach two of four"),
+    scenario("no-quorum", FaultKind::NoQuorum, 3, 0, "writes time out at a node without a quorum"),
     scenario(
         "disk-full",
         FaultKind::DiskFull,
@@ -113,6 +116,7 @@ pub(crate) const ALL: &[FaultScenario] = &[
         4,
         "one bit of a node's snapshot is flipped",
     ),
+    scenario("bit-values", FaultKind::BitInValues, 3, 0, "bits of a node's old values are flipped"),
     misplaced("folder-exchanged", DataDirFault::Exchanged, "two nodes have each other's folders"),
     misplaced("folder-copied", DataDirFault::Copied, "a node has a copy of another's folder"),
     misplaced("folder-older", DataDirFault::Older, "a node has an older copy of its own folder"),
@@ -133,19 +137,23 @@ impl FaultKind {
     /// Returns whether the scenario can run only against Quorate.
     pub(crate) fn is_quorate_only(self) -> bool {
         matches!(self, Self::SyncFails | Self::BitInLog | Self::BitInSnapshot | Self::DiskFull)
-            || matches!(self, Self::Misplaced(_) | Self::PowerCut(_) | Self::Locks)
+            || matches!(
+                self,
+                Self::Misplaced(_) | Self::PowerCut(_) | Self::Locks | Self::BitInValues
+            )
     }
 
     /// Returns whether the scenario suits a group with gateways, in which nobody leads for long.
     pub(crate) fn suits_gateways(self) -> bool {
         matches!(self, Self::KillAny | Self::Halves | Self::Watches | Self::Locks)
+            || matches!(self, Self::NoQuorum | Self::BitInValues)
             || matches!(self, Self::PowerCut(PowerCutScope::Majority | PowerCutScope::All))
     }
 
     /// Returns the number of log entries between snapshots, if the scenario needs them often.
     pub(crate) fn snapshot(self, quick: bool) -> Option<u32> {
         let often = matches!(self, Self::DiskFull | Self::BitInSnapshot | Self::KillAny)
-            || matches!(self, Self::Watches | Self::Locks);
+            || matches!(self, Self::Watches | Self::Locks | Self::BitInValues);
         (often || matches!(self, Self::PowerCut(_))).then_some(if quick { 30 } else { 200 })
     }
 
@@ -176,6 +184,8 @@ impl FaultKind {
                 Self::Star | Self::Bridge | Self::Constrained | Self::Partial => {
                     partial_partition(self, nemesis).await?;
                 }
+                Self::NoQuorum => late_writes::lose_quorum(nemesis).await?,
+                Self::BitInValues => disk_faults::damage_values(nemesis).await?,
                 Self::DiskFull => disk_faults::fill_disk(nemesis).await?,
                 Self::SyncFails => disk_faults::sync_fails(nemesis).await?,
                 Self::BitInLog => disk_faults::flip_bit(nemesis, false).await?,
