@@ -17,15 +17,6 @@ pub fn abbreviate(text: &str, max_chars: usize) -> Cow<'_, str> {
     format!("{}...{}", &text[..end], &text[start..]).into()
 }
 
-/// Joins values with commas for use in a message. Returns `nothing` if there are none.
-pub(crate) fn format_values(values: &[Value]) -> String {
-    if values.is_empty() {
-        return "nothing".into();
-    }
-    let texts: Vec<String> = values.iter().map(ToString::to_string).collect();
-    texts.join(", ")
-}
-
 /// Formats a value for a message, abbreviated to 60 characters.
 pub(crate) fn format_value(value: &Value) -> String {
     abbreviate(&value.to_string(), 60).into_owned()

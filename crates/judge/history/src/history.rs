@@ -182,6 +182,10 @@ pub(crate) struct Pairing {
     /// The processes that had an `info`. Jepsen may log that twice.
     crashed: FxHashSet<Value>,
     events: u32,
+    /// Whether a completion has named a key that its invocation lacks.
+    has_late_keys: bool,
+    /// The first line of an operation that has no key, and may have taken effect.
+    first_without_key: Option<u32>,
     /// Whether an `info` had results, which nothing relies on.
     pub(crate) has_partial_results: bool,
 }
@@ -230,6 +234,7 @@ impl Pairing {
             }
             (Some(one), _) => one,
         };
+        self.take_key(&mut one, key.as_ref(), kind);
         if name.trim_start_matches("final-") != one.call.name.trim_start_matches("final-")
             || key.is_some() && key != one.key
         {
@@ -263,11 +268,27 @@ impl Pairing {
         Ok(Some((one, kind == EventType::Fail)))
     }
 
+    /// Gives an operation the key of its completion, if its invocation has none.
+    fn take_key(&mut self, one: &mut Operation, key: Option<&Value>, kind: EventType) {
+        if one.key.is_none() && key.is_some() {
+            (one.key, self.has_late_keys) = (key.cloned(), true);
+        } else if one.key.is_none() && kind != EventType::Fail {
+            self.first_without_key.get_or_insert(one.line);
+        }
+    }
+
     /// Adds the operations that never ended, and puts all in the order of their invocations.
-    pub(crate) fn finish(self, history: &mut History) {
+    pub(crate) fn finish(self, history: &mut History) -> Result<(), HistoryError> {
+        let open = self.pending.values().filter(|one| one.key.is_none()).map(|one| one.line);
+        if let Some(line) = open.chain(self.first_without_key).min().filter(|_| self.has_late_keys)
+        {
+            let message = "unlike others, this operation has no key: add it to each invocation";
+            return Err(HistoryError::new(line, message));
+        }
         history.operations.extend(self.pending.into_values());
         history.operations.sort_by_cached_key(|one| one.invoked);
         history.failed.sort_by_cached_key(|one| one.invoked);
+        Ok(())
     }
 }
 
@@ -314,6 +335,6 @@ pub(crate) fn pair_events(events: Vec<HistoryEvent>) -> Result<History, HistoryE
             history.push(operation, has_failed);
         }
     }
-    pairing.finish(&mut history);
+    pairing.finish(&mut history)?;
     Ok(history)
 }

@@ -43,7 +43,10 @@ impl History {
         if let Some(object) = given.filter(|it| it.has_transactions()) {
             return Ok(Self { object, ..self });
         } else if given.is_none_or(workloads::has_keys) && self.has_keys_in_values() {
-            self.each(|one| split_key(one).map(|()| map.replace_parts(one, source.has_results)))?;
+            let is_set = self.all().any(|one| one.call.name == "add");
+            self.each(|one| {
+                split_key(one, is_set).map(|()| map.replace_parts(one, source.has_results))
+            })?;
         }
         let object = given.map_or_else(|| infer_object::with_keys(&self), Ok)?;
         self.object = object;
@@ -53,7 +56,10 @@ impl History {
             .iter_mut()
             .for_each(|one| interpret_missing_result(object, start, one, source));
         if object.invariant().is_some() {
-            self.each(|one| workloads::validate_operation(object, one).map_or(Ok(()), Err))?;
+            self.each(|one| {
+                as_addition(&mut one.call)?;
+                workloads::validate_operation(object, one).map_or(Ok(()), Err)
+            })?;
             return Ok(self);
         }
         if matches!(object, ObjectType::Counter | ObjectType::FetchAndAdd) && !source.has_results {
@@ -229,8 +235,9 @@ fn interpret_missing_result(
     }
 }
 
-/// Moves the key out of the argument and the result.
-fn split_key(Operation { key, call, .. }: &mut Operation) -> Result<(), String> {
+/// Moves the key out of the argument and the result. A read of a set may return its elements
+/// without the key, if their number shows that they are no pair.
+fn split_key(Operation { key, call, .. }: &mut Operation, is_set: bool) -> Result<(), String> {
     let take = |whole: &mut Value| {
         let (key, value) = match whole.as_list() {
             Some([key, value]) => (key.clone(), value.clone()),
@@ -243,7 +250,10 @@ fn split_key(Operation { key, call, .. }: &mut Operation) -> Result<(), String> 
         Ok(key)
     };
     let invoked = take(&mut call.input)?;
-    let output = call.output.as_mut().filter(|it| !matches!(it, Value::Nil | Value::Bool(_)));
+    let output = call.output.as_mut().filter(|output| match output {
+        Value::List(all) if is_set && call.name.ends_with("read") => all.len() == 2,
+        _ => !matches!(output, Value::Nil | Value::Bool(_)),
+    });
     if let Some(other) = output.map(take).transpose()?.filter(|it| *it != invoked) {
         return Err(format!("key {invoked} is invoked, but key {other} completes"));
     }
@@ -354,6 +364,18 @@ fn check_result(
             has failed, and a rule such as --map result:0=false or result:0=null replaces a result"
         )
     })
+}
+
+/// Writes an increment or a decrement of an eventually consistent counter as an addition.
+fn as_addition(call: &mut OperationCall) -> Result<(), String> {
+    if matches!(&*call.name, "increment" | "decrement") {
+        check_argument(ObjectType::Counter, call)?;
+        if call.output.as_ref() == Some(&call.input) {
+            call.output = Some(Value::Nil);
+        }
+        simplify(ObjectType::Counter, call);
+    }
+    Ok(())
 }
 
 fn check_texts(call: &OperationCall) -> Result<(), String> {

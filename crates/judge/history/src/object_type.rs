@@ -126,7 +126,8 @@ impl ObjectType {
             Self::Set => &["add", "remove", "contains", "read"],
             Self::Counter | Self::FetchAndAdd => &["add", "increment", "decrement", "read"],
             Self::Broadcast => &["broadcast", "read", "final-read"],
-            Self::GSet | Self::PnCounter => &["add", "read", "final-read"],
+            Self::GSet => &["add", "read", "final-read"],
+            Self::PnCounter => &["add", "increment", "decrement", "read", "final-read"],
             Self::Bank | Self::OverdraftBank => &["transfer", "read", "final-read"],
             Self::Kafka => &[
                 "send",

@@ -15,9 +15,7 @@ use crate::recording::{Content, Recording};
 use crate::search::Limits;
 use crate::sequential;
 use crate::transactions::{self, Anomaly, IsolationLevel, Precedence, Ranking, Transactions};
-use crate::vacuity_and_coverage::{
-    OperationCounts, all_writes_failed, unchecked_aspects, vacuity_reason,
-};
+use crate::vacuity_and_coverage::{OperationCounts, unchecked_aspects, vacuity_reason};
 use crate::value::Value;
 use crate::workloads::{self, InvariantFailure};
 
@@ -112,7 +110,7 @@ impl HistoryQuery {
         let (mut answer, source) = (self.check_order(recording)?, &recording.source);
         self.compare_orders(recording, &mut answer)?;
         if matches!(answer.outcome, Outcome::Holds(_))
-            && let Some(why) = all_writes_failed(&recording.content)
+            && let Some(why) = self.all_writes_failed(recording)
         {
             answer.outcome = Outcome::Inconclusive(Vacuous(why));
         }
@@ -175,6 +173,12 @@ impl HistoryQuery {
         Ok(())
     }
 
+    /// Returns only the verdict on the order of the lines, unless the query does not fit.
+    pub(crate) fn outcome_of(&self, recording: &Recording) -> Option<Outcome> {
+        let query = Self { limits: Limits { shrinks: false, ..self.limits }, ..self.clone() };
+        query.check_order(recording).ok().map(|answer| answer.outcome)
+    }
+
     /// Checks the operations in the one order that they have in `recording`.
     fn check_order(&self, recording: &Recording) -> Result<Answer, HistoryError> {
         let (level, source) = (self.level(recording)?, &recording.source);
@@ -231,7 +235,12 @@ impl HistoryQuery {
         let (object, level) = (recording.object(), self.consistency.unwrap_or_default());
         let (model, name, is_timed) =
             (object.name(), level.as_str(), recording.source.format.has_real_time());
-        let message = match (self.initial.misfit(object), self.consistency, object.invariant()) {
+        let is_text = |start: &Value| matches!(start, Value::Nil | Value::Text(_));
+        let lacks_text = object == ObjectType::Kv
+            && !self.initial.known().is_none_or(is_text)
+            && recording.operations().iter().any(|one| one.call.name == "append");
+        let misfit = self.initial.misfit(object).or(lacks_text.then_some("a string to append to"));
+        let message = match (misfit, self.consistency, object.invariant()) {
             (Some(wanted), ..) => format!("for the model {model}, --initial must be {wanted}"),
             (_, Some(_), Some(invariant)) => format!(
                 "the model {model} is checked for {invariant}, not {name}: leave out --consistency"

@@ -53,6 +53,18 @@ impl Recording {
         !self.reordered.is_empty()
     }
 
+    /// Returns true if some polls are `ok` without their messages, which another file may have.
+    #[must_use]
+    pub fn lacks_polls(&self) -> bool {
+        self.source.lacks_polls
+    }
+
+    /// Returns a recording of the same file with other operations.
+    pub(crate) fn with_history(&self, history: History) -> Self {
+        let (content, source) = (Content::Operations(history), self.source.clone());
+        Self { content, source, bytes: self.bytes, reordered: Vec::new() }
+    }
+
     /// Returns the same operations, of which all that touch are concurrent.
     pub(crate) fn without_ties(&self) -> Self {
         let mut other = self.clone();
@@ -121,7 +133,7 @@ impl HistoryQuery {
             }
         })?;
         source.unread.extend(pairing.has_partial_results.then(|| "the results of an info".into()));
-        pairing.finish(&mut history);
+        pairing.finish(&mut history)?;
         let (orders, mut reordered) = (std::mem::take(&mut source.other_orders), Vec::new());
         if (orders.len() + 1) * (bytes + table.bytes()) > self.limits.bytes {
             return Err(ReadError::TooLarge);

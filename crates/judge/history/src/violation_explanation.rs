@@ -7,6 +7,7 @@ use crate::abbreviate::abbreviate;
 use crate::history::{History, Operation};
 use crate::linearizability::{ViolationWitness, WitnessMinimality};
 use crate::object_type::{InitialValue, ObjectType};
+use crate::search::UNOBSERVED_TEXT;
 use crate::value::Value;
 use crate::value_shapes::{observed_values, written_values};
 
@@ -283,6 +284,12 @@ impl ViolationExplainer<'_> {
             ObjectType::Kv => ("the store", "hold"),
             _ => ("the register", "hold"),
         };
+        if states.iter().any(|state| state == UNOBSERVED_TEXT) {
+            let failure = describe_operation(first_failure);
+            return Some(format!(
+                "{failure}: no order of the writes lets {object} give that result"
+            ));
+        }
         let but = if only.is_empty() { " or others then, but not that" } else { " then" };
         Some(format!(
             "{}: {object} could {only}{verb} {text}{but}",

@@ -69,12 +69,20 @@ impl HistoryQuery {
         witness: &ViolationWitness,
         format: HistoryFormat,
     ) -> History {
-        let shown = Vec::from_iter(witness.operations.iter().map(|at| &history.operations[*at]));
         let is_enough = witness.minimality != WitnessMinimality::RecentOnly;
-        let last = shown.iter().filter_map(|one| one.returned).max();
+        let last =
+            witness.operations.iter().filter_map(|at| history.operations[*at].returned).max();
+        // The write of an element is left out only together with that element in each read.
+        let mut shown = witness.with_writes(history);
+        shown.retain(|at| {
+            witness.operations.contains(at)
+                || element(history.object, &history.operations[*at]).is_none()
+        });
+        let shown = Vec::from_iter(shown.iter().map(|at| &history.operations[*at]));
         let whole = history.only(|one| {
             one.key == witness.key
                 && (last.is_none_or(|last| one.invoked < last)
+                    || shown.iter().any(|other| other.invoked == one.invoked)
                     || element(history.object, one).is_some())
         });
         // A value without its writer would look as if it came from nowhere.

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 
 use rustc_hash::FxBuildHasher;
 
-use crate::abbreviate::format_values;
 use crate::history::Operation;
 use crate::model::Model;
 use crate::models::ModelSubhistory;
@@ -213,7 +212,7 @@ impl Model for ContainerModel {
             .iter()
             .filter_map(|number| self.values.get(*number as usize).cloned())
             .collect();
-        format_values(&values)
+        if values.is_empty() { "nothing".into() } else { Value::List(values).to_string() }
     }
 }
 

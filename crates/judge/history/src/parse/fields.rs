@@ -1,9 +1,11 @@
 //! Gives the fields of an event, of a record, or of one of porcupine's operations their meaning.
 
+use std::collections::BTreeMap;
+
 use super::clock::Clock;
 use super::intervals::{self, Interval, Time, time};
 use super::maps::Fields;
-use super::unread_fields::{self, UnreadFields, is_annotation, may_be_server};
+use super::unread_fields::{self, UnreadFields, is_annotation, may_be_identifier, may_be_server};
 use super::{HistoryFormat, Sink, Source};
 use crate::abbreviate::{abbreviate, format_value};
 use crate::event::{EventType, HistoryError, HistoryEvent, OperationName, ReadError, intern_name};
@@ -94,6 +96,8 @@ pub(super) struct Interpreter<'a> {
     line: u32,
     known: [Option<Value>; Field::VersionRead as usize + 1],
     unknown: Vec<(String, Value)>,
+    /// The fields of the present line that are its key together, by name.
+    key_parts: BTreeMap<String, Value>,
     is_skipped: bool,
     is_porcupine: bool,
     has_dates: Option<bool>,
@@ -120,6 +124,7 @@ impl<'a> Interpreter<'a> {
             line,
             known,
             unknown,
+            key_parts: BTreeMap::new(),
             is_skipped: false,
             is_porcupine,
             has_dates: None,
@@ -140,6 +145,12 @@ impl<'a> Interpreter<'a> {
         self.known.fill_with(|| None);
         self.unknown.clear();
         fields.drain(..).try_for_each(|(name, value)| self.set(&name, value)).map_err(invalid)?;
+        let mut parts = Vec::from_iter(std::mem::take(&mut self.key_parts).into_values());
+        if !parts.is_empty() {
+            parts.extend(self.take(Field::Key));
+            self.known[Field::Key as usize] =
+                if parts.len() == 1 { parts.pop() } else { Some(Value::List(parts)) };
+        }
         if std::mem::take(&mut self.is_skipped)
             || self.known[Field::Process as usize].as_ref().and_then(Value::as_name)
                 == Some("nemesis")
@@ -207,7 +218,7 @@ impl<'a> Interpreter<'a> {
                 self.source.unread.insert(name.into());
                 return Ok(());
             }
-            (None, Value::Map(pairs)) if is_part || map.looks_into(name) => {
+            (None, Value::Map(pairs)) if is_part || name == "Metadata" || map.looks_into(name) => {
                 return pairs.iter().try_for_each(|(inner, value)| {
                     self.set(&format!("{name}.{}", inner.as_name().unwrap_or("?")), value.clone())
                 });
@@ -224,7 +235,12 @@ impl<'a> Interpreter<'a> {
         } else if field != Field::Result {
             map.replace(field, &mut value);
         }
-        match self.known[field as usize].replace(value) {
+        let previous = if field == Field::Key && Field::named(name) != Some(field) {
+            self.key_parts.insert(name.into(), value)
+        } else {
+            self.known[field as usize].replace(value)
+        };
+        match previous {
             None => Ok(()),
             Some(_) => Err(format!("{name} gives a field again: leave one out with --map NAME=")),
         }
@@ -276,10 +292,11 @@ impl<'a> Interpreter<'a> {
                 || !self.has(Field::Process)
                 || !self.has(Field::Value) && !self.has(Field::Result)
                 || kind == Some(EventType::Invoke) && matches!(value, Value::Bool(_));
+            let is_named = may_be_identifier(&name, &value) || may_be_server(&name, &value);
             match kind {
                 _ if is_annotation(&name, &value) => {}
                 Some(EventType::Fail | EventType::Info) => {}
-                _ if may_be_missing_field && name != "number" && !may_be_server(&name, &value) => {
+                _ if may_be_missing_field && !is_named => {
                     return Err(unread_fields::refusal(&name));
                 }
                 Some(EventType::Ok) => {

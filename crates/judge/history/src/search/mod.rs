@@ -14,11 +14,11 @@ mod visited_configurations;
 
 use depth_first::search_depth_first;
 use just_in_time_linearization::search_just_in_time;
-pub(crate) use specification::UNOBSERVED_STATE;
 pub use specification::{
     Limits, LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval,
     SequentialSpecification, StopReason,
 };
+pub(crate) use specification::{UNOBSERVED_STATE, UNOBSERVED_TEXT};
 
 /// Searches for a linearization of the operations `0..intervals.len()`. Adds the number of
 /// configurations explored to `configurations`.

@@ -61,6 +61,9 @@ pub trait SequentialSpecification {
 /// tries it last.
 pub(crate) const UNOBSERVED_STATE: u32 = u32::MAX - 1;
 
+/// The text of [`UNOBSERVED_STATE`], whose value is not known.
+pub(crate) const UNOBSERVED_TEXT: &str = "a value that is never read";
+
 /// The real-time interval of an operation, from its invocation to its completion.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RealTimeInterval {

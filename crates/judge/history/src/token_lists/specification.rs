@@ -1,7 +1,7 @@
 //! The sequential specification of token lists, whose states are lists interned in a trie.
 
 use super::tokens::{FastHashMap, TokenListOperation, TokenListSubhistory, TokenRange};
-use crate::search::{SequentialSpecification, UNOBSERVED_STATE};
+use crate::search::{SequentialSpecification, UNOBSERVED_STATE, UNOBSERVED_TEXT};
 
 /// The writes and appends of the operations that are left out of the subset being checked while a
 /// violation is shrunk.
@@ -306,7 +306,7 @@ impl SequentialSpecification for TokenListSpecification<'_> {
     fn format_state(&self, state: u32) -> String {
         match state {
             UNKNOWN_STATE => return "an unknown value".into(),
-            UNOBSERVED_STATE => return "a value that is never read".into(),
+            UNOBSERVED_STATE => return UNOBSERVED_TEXT.into(),
             _ => {}
         }
         let parent = |list: u32| self.trie.iter().find(|(_, trie)| **trie == list);

@@ -96,21 +96,19 @@ impl Case {
         all
     }
 
-    /// Returns true if an operation has failed, and none that is `ok` has written.
+    /// Returns true if a write was invoked, and no operation that is `ok` has written.
     fn has_only_failed_writes(&self) -> bool {
         let writes = |event: &HistoryEvent| {
             let steps = event.value.to_string();
             match &*event.name {
                 "write" | "put" => event.value != Value::Nil,
-                "cas" => event.value != Value::Bool(false),
+                "cas" | "add" => event.value != Value::Bool(false),
                 "txn" => [":w ", ":append ", ":send "].iter().any(|step| steps.contains(step)),
-                name => {
-                    ["append", "enqueue", "push", "add", "acquire", "broadcast", "transfer", "send"]
-                        .contains(&name)
-                }
+                name => ["append", "enqueue", "push", "acquire", "broadcast", "transfer", "send"]
+                    .contains(&name),
             }
         };
-        self.events.iter().any(|event| event.kind == EventType::Fail)
+        self.events.iter().any(|event| event.kind == EventType::Invoke && writes(event))
             && !self.events.iter().any(|event| event.kind == EventType::Ok && writes(event))
     }
 

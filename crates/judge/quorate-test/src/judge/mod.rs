@@ -33,9 +33,17 @@ pub(crate) fn command(args: &JudgeArgs) -> Result<u8, CommandError> {
         named.push(path);
     }
     let shrinks = !args.quiet || args.format != OutputFormat::Text || named.len() > paths.len();
-    let files = paths
-        .iter()
-        .map(|path| check(&args.options, &path.display().to_string(), open(path)?, shrinks));
+    let judge =
+        |path: &Path| check(&args.options, &path.display().to_string(), open(path)?, shrinks);
+    let files = args.files.iter().zip(&paths).map(|(given, path)| {
+        let checked = judge(path)?;
+        // The verdict on a folder must not ignore the messages that only its other file has.
+        let is_partial = given.is_dir()
+            && checked.recording.lacks_polls()
+            && !matches!(checked.answer.outcome, Outcome::Violated(_));
+        let other = other_file(&checked.file).filter(|_| is_partial);
+        other.map_or(Ok(checked), |other| judge(Path::new(&other)))
+    });
     let report = HistoryReport {
         files: files.collect::<Result<_, _>>()?,
         reproduce: Some(args.options.command(&args.files)),
@@ -154,7 +162,7 @@ pub(crate) fn check(
     }
     // The log lacks the mark of a final read, and history.edn can lack the messages of a poll.
     let may_differ = match (&answer.outcome, recording.object()) {
-        (Outcome::Holds(_), _) => false,
+        (Outcome::Holds(_), _) => recording.lacks_polls(),
         (Outcome::Inconclusive(_), ObjectType::Kafka) => true,
         (_, object) => {
             recording.source.format == HistoryFormat::JepsenLog

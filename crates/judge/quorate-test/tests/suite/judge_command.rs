@@ -96,6 +96,29 @@ fn a_refusal_names_the_other_file_of_the_run() {
     assert_eq!(difference(&file, "", "3", "history.edn, which has the same run"), None);
 }
 
+#[test]
+fn a_folder_is_judged_by_the_file_that_has_its_polls() {
+    let folder = temp_folder("histories-polls");
+    let run = |last: &str| {
+        expanded(&format!(
+            "0 send [[:send 1 7]] -> [[:send 1 [0 7]]]; \
+            1 poll [[:poll]] -> [[:poll {{1 [[0 7]]}}]]; 2 poll [[:poll]] -> {last}"
+        ))
+    };
+    let file = write_file(&folder, "history.edn", run("[[:poll]]"));
+    write_file(&folder, "history.txt", run("[[:poll {1 [[0 8]]}]]"));
+    assert_eq!(difference(&file, "", "0", "history.txt has the same run"), None);
+    assert_eq!(difference(&folder.display().to_string(), "", "10", "history.txt"), None);
+}
+
+#[test]
+fn a_model_that_only_ignores_the_violation_is_no_remedy() {
+    let history = expanded("0 add 1 -> 1; 1 read nil -> [1 1]");
+    let file = write_file(&temp_folder("histories-no-remedy"), "history", history);
+    let text = run_args(&["judge", &file]).out;
+    assert!(text.contains("has 1 twice") && !text.contains("--model"), "{text}");
+}
+
 /// Checks each row of the table `answers.tsv` in a folder, of which `path` names the files.
 fn assert_answers(path: fn(&str) -> String) {
     let table = std::fs::read_to_string(path("answers.tsv")).expect("the table is there");
@@ -174,6 +197,7 @@ fn a_witness_has_its_causes_and_no_more() {
         ),
         ("0 add 1 -> 1; 0 add 2 -> 2; 0 add 3 -> 3; 0 final-read nil -> [1 3]", 2, "g-set"),
         ("0 add 1 -> 1; 0 add 2 -> 2; 0 add 3 -> 3; 0 read nil -> [1 3]", 2, "2 is missing"),
+        ("0 append 1 -> 1; 0 append 2 -> 2; 0 append 3 -> 3; 1 read nil -> [1 2]", 4, "append 1"),
         ("0 write [1 2] -> [1 2]; 0 read nil -> [3]", 2, "no operation wrote [3]"),
     ] {
         run_args(&[
