@@ -291,7 +291,9 @@ fn unfinished_folder(args: &RestoreArgs) -> Result<TempDir, CommandError> {
     if !fs::read_dir(&args.data).map_or(!args.data.exists(), |mut all| all.next().is_none()) {
         return Err(CommandError::usage(format!("{folder} is not empty: name another folder")));
     }
-    if let (Ok(new), Ok(old)) = (std::path::absolute(parent), std::path::absolute(&args.file))
+    let existing =
+        parent.ancestors().find_map(|above| Path::new(".").join(above).canonicalize().ok());
+    if let (Some(new), Ok(old)) = (existing, args.file.canonicalize())
         && new.starts_with(old)
     {
         return Err(CommandError::usage(format!("{folder} is inside what is read: name another")));

@@ -57,6 +57,8 @@ pub(super) struct EndpointStatus {
 pub(super) struct MemberStatus {
     pub(super) id: u64,
     pub(super) leader: u64,
+    /// True if the member gets the data, but has no vote.
+    is_learner: bool,
     term: u64,
     index: u64,
     revision: i64,
@@ -83,6 +85,7 @@ impl MemberStatus {
             (0, _) => "alone",
             (_, Some(part)) => part,
             (leader, _) if leader == self.id => "leader",
+            _ if self.is_learner => "learner",
             _ => "follower",
         }
     }
@@ -265,6 +268,7 @@ async fn query_status(endpoint: MemberEndpoint) -> Result<MemberStatus, String> 
     Ok(MemberStatus {
         id: header.member_id,
         leader: status.leader,
+        is_learner: status.is_learner,
         term: status.raft_term,
         index: status.raft_index,
         revision: header.revision,

@@ -55,7 +55,12 @@ pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
             config.service = args.service(number, config.service.clone());
         }
         config.quota = args.quota.or(config.quota);
-        config.clients = clients.clone().or(config.clients.take());
+        if let Some(mut clients) = clients.clone() {
+            // A new certificate for the server must not let in clients without one.
+            clients.authority =
+                clients.authority.or(config.clients.take().and_then(|tls| tls.authority));
+            config.clients = Some(clients);
+        }
         if *config != old {
             config.write(at).map_err(|error| to_failure(&error))?;
         }
@@ -128,6 +133,27 @@ fn refuse_running(configs: &[(Config, PathBuf)], folder: &Path) -> Result<(), Co
     )))
 }
 
+/// Fails if `-f` or `--set` differs from what an existing group was made with.
+fn refuse_other_parameters(
+    args: &UpArgs,
+    config: &Config,
+    folder: &Path,
+) -> Result<(), CommandError> {
+    let is_kept = |given: &String| {
+        given
+            .split_once('=')
+            .is_some_and(|(key, value)| config.set.get(key).is_some_and(|kept| kept == value))
+    };
+    if args.set.iter().all(is_kept) && args.f.is_none_or(|f| config.f == Some(f)) {
+        return Ok(());
+    }
+    Err(CommandError::usage(format!(
+        "the group in {} keeps the parameters with which it was made: leave out -f and --set, or \
+         name another folder",
+        folder.display()
+    )))
+}
+
 /// Loads the configurations of an existing group, and checks them against the options.
 fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, CommandError> {
     let read = |at: PathBuf| {
@@ -157,6 +183,7 @@ fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>,
             folder.display()
         )));
     }
+    refuse_other_parameters(args, &first.0, folder)?;
     // Members may have joined and left since the group was created.
     let fixed = if first.0.member_slots.is_some() { 0 } else { listed };
     let others = lowest + 1..MEMBER_SLOTS_MAX;

@@ -32,7 +32,7 @@ pub(crate) struct UpArgs {
         STORE_PROTOCOLS.join(", ")
     ))]
     pub(super) protocol: String,
-    /// Number of processes [default: 3; 4 for simplex]
+    /// Number of processes [default: 3; 4 for simplex; for one decision, as with `run`]
     #[arg(short = 'n', long, value_name = "N")]
     pub(super) nodes: Option<u16>,
     /// Largest number of faulty processes [default: as many as the protocol tolerates]

@@ -285,7 +285,6 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
         let Member { shared, leadership, membership, .. } = &self.member;
         let (mut known, log) = (shared.lock(), state.positions(stable));
         (known.leadership, known.alive) = (leadership.counts(), membership.alive());
-        (known.voters, known.learners) = (membership.voters, membership.learners);
         (known.term, known.leader) = (L::FaultModel::term(state), leadership.leader.map(|it| it.0));
         (known.commit, known.last) = (log.commit, log.last);
         if self.queue.is_empty() {

@@ -262,7 +262,8 @@ async fn admit(
 ) {
     let mut waiting = None;
     let voters = handle.keys.as_ref().map(|keys| keys.public.voters());
-    let why = match admitted(&links, handle.me, voters, timing.election).await {
+    let is_sole_voter = handle.shared.status().voters == 1 << handle.me;
+    let why = match admitted(&links, handle.me, voters, (timing.election, is_sole_voter)).await {
         Ok(()) => {
             let _ = start.send(links.clone());
             refused(&links, voters).await

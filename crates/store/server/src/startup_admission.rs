@@ -66,7 +66,8 @@ fn verdict_of(
 
 /// Waits until this process and the peers that accept it form a majority, and all others have
 /// answered or are unreachable. After `grace` one accepting peer suffices: in a partition there may
-/// be no more, and a leader may still need this process.
+/// be no more, and a leader may still need this process. A process that `is_sole_voter` is a quorum,
+/// and then needs no peer at all.
 ///
 /// # Errors
 /// If a peer refuses this process for good, as when its log has lost data.
@@ -74,7 +75,7 @@ pub(crate) async fn admitted(
     links: &Arc<PeerLinks>,
     me: u16,
     voters: Option<Group>,
-    grace: Duration,
+    (grace, is_sole_voter): (Duration, bool),
 ) -> Result<(), HandshakeRefusal> {
     let mut answers = links.dial_outcomes();
     let mut until = None;
@@ -83,8 +84,8 @@ pub(crate) async fn admitted(
         match verdict {
             StartupAdmissionVerdict::Admitted => return Ok(()),
             StartupAdmissionVerdict::Refused(why) => return Err(why),
-            StartupAdmissionVerdict::NoAnswer => drop(answers.changed().await),
-            StartupAdmissionVerdict::Incomplete => {
+            StartupAdmissionVerdict::NoAnswer if !is_sole_voter => drop(answers.changed().await),
+            StartupAdmissionVerdict::NoAnswer | StartupAdmissionVerdict::Incomplete => {
                 let until = *until.get_or_insert_with(|| Instant::now() + grace);
                 if timeout_at(until, answers.changed()).await.is_err() {
                     return Ok(());

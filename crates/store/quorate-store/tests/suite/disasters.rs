@@ -199,3 +199,14 @@ fn old_delete_comes_back() {
 fn lone_member_keeps_its_revision() {
     case("lone-member-keeps-its-revision");
 }
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn sole_voter_restarts() {
+    case("sole-voter-restarts");
+}
+
+#[test]
+fn up_keeps_the_settings() {
+    case("up-keeps-the-settings");
+}

@@ -17,10 +17,10 @@ fn every_protocol_runs_to_a_verdict() {
     for protocol in protocols.step_by(step) {
         let question = Question::default().method(Method::Run).protocol(protocol.name);
         let example = Experiment::new(Catalogue::known(), &question).expect(protocol.name);
-        let nodes = example.group.n.to_string();
-        let output = run_args(&["up", protocol.name, "--nodes", &nodes, "--format", "json"]);
+        let output = run_args(&["up", protocol.name, "--format", "json"]);
         assert_eq!(output.code, 0, "{output:#?}");
         assert_eq!(output.json()["verdict"], "holds", "{output:#?}");
+        assert_eq!(output.json()["n"], example.group.n);
     }
 }
 

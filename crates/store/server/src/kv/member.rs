@@ -120,11 +120,12 @@ impl Member {
         known.alarmed = self.comparison.alarmed() | u64::from(self.is_broken) << self.me.0;
     }
 
-    /// Tells the client API how far the store has got.
+    /// Tells the client API how far the store has got, and who its members are.
     pub(super) fn publish_store(&self) {
         let store = self.shared.store();
         let mut known = self.shared.lock();
         (known.bytes, known.commands) = (store.bytes(), self.applied);
+        (known.voters, known.learners) = (self.membership.voters, self.membership.learners);
         drop(known);
         self.shared.publish_revision(store.revision());
     }
