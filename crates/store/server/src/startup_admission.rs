@@ -66,8 +66,8 @@ fn verdict_of(
 
 /// Waits until this process and the peers that accept it form a majority, and all others have
 /// answered or are unreachable. After `grace` one accepting peer suffices: in a partition there may
-/// be no more, and a leader may still need this process. A process that `is_sole_voter` is a quorum,
-/// and then needs no peer at all.
+/// be no more, and a leader may still need this process. A process that `is_sole_voter` is a
+/// quorum, and then needs no peer at all.
 ///
 /// # Errors
 /// If a peer refuses this process for good, as when its log has lost data.

@@ -16,8 +16,8 @@ const SMALL_BYTES: usize = 1 << 10;
 
 /// The prefix of every message between nodes.
 ///
-/// Its two clock readings let the receiver tell whether a deadline of the sender has passed, however
-/// long the message was delayed. The clocks need not agree (decision 0058).
+/// Its two clock readings let the receiver tell whether a deadline of the sender has passed,
+/// however long the message was delayed. The clocks need not agree (decision 0058).
 #[derive(Clone, Copy, Default, Debug)]
 pub struct MessageHeader {
     /// The number of batches in the sender's log.
