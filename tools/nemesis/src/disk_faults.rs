@@ -23,6 +23,8 @@ const DETECTION_TIMEOUT: Duration = Duration::from_secs(20);
 /// in a batch's first sector.
 const SECTOR: usize = 512;
 const SECTORS_AT: usize = 32;
+/// The file of old values, in the folder of the log.
+const VALUES_FILE: &str = "values";
 
 /// Chooses the target of the next fault, alternating between the leader and a follower.
 async fn next_victim(nemesis: &mut Nemesis) -> Result<u16, String> {
@@ -147,31 +149,13 @@ pub(crate) async fn flip_bit(nemesis: &mut Nemesis, in_snapshot: bool) -> Result
 /// Damages the file of old values of a stopped node. It must refuse to start, while the others
 /// continue, and must start once the file is restored.
 pub(crate) async fn damage_values(nemesis: &mut Nemesis) -> Result<(), String> {
+    if nemesis.faults == 0 {
+        write_old_values(nemesis).await?;
+    }
     let node = next_victim(nemesis).await?;
     let node = if nemesis.cluster.spec.lies(node) { 0 } else { node };
-    let file = nemesis.cluster.log_folder(node).join("values");
+    let file = nemesis.cluster.log_folder(node).join(VALUES_FILE);
     let io_message = |error: std::io::Error| format!("{}: {error}", file.display());
-    let client =
-        EtcdNodeClient::connect(&nemesis.cluster.write_endpoints()[0], EXIT_TIMEOUT).await?;
-    // The snapshot on the disk refers to the file once it is later than the file's first value.
-    let mut first_segment = None;
-    let until = Instant::now() + 3 * DETECTION_TIMEOUT;
-    for _ in 0..2 {
-        loop {
-            let has_values = fs::metadata(&file).map_err(io_message)?.len() > 0;
-            let first = segments(&nemesis.cluster.log_folder(node))?.into_iter().next();
-            if has_values && first != first_segment {
-                first_segment = first;
-                break;
-            }
-            if Instant::now() > until {
-                return Err(format!("p{node} has written no snapshot with old values"));
-            }
-            let _ = client
-                .put("large", &"x".repeat(if has_values { 1 << 10 } else { 256 << 10 }))
-                .await;
-        }
-    }
     nemesis.cluster.signal(node, Signal::TERM);
     wait_for_exit(nemesis, node).await?;
     // Parts of the file may be free, so one bit of each sector is flipped.
@@ -188,6 +172,31 @@ pub(crate) async fn damage_values(nemesis: &mut Nemesis) -> Result<(), String> {
     flip().map_err(io_message)?;
     nemesis.cluster.start(node)?;
     nemesis.wait_until_serving(&[node]).await
+}
+
+/// Writes large values until the snapshot on each node's disk refers to its file of old values.
+/// That is so for the second snapshot after the file's first value, since the first one may have
+/// begun earlier.
+async fn write_old_values(nemesis: &Nemesis) -> Result<(), String> {
+    let cluster = &nemesis.cluster;
+    let client = EtcdNodeClient::connect(&cluster.write_endpoints()[0], EXIT_TIMEOUT).await?;
+    // For each node, the segments with which its log has begun since it has old values.
+    let correct = cluster.correct_endpoints().into_iter();
+    let mut logs = Vec::from_iter(correct.map(|(node, _)| (cluster.log_folder(node), Vec::new())));
+    let until = Instant::now() + 6 * DETECTION_TIMEOUT;
+    while let Some((late, _)) = logs.iter().find(|(_, firsts)| firsts.len() < 3) {
+        if Instant::now() > until {
+            return Err(format!("{} has got no snapshot with old values", late.display()));
+        }
+        let _ = client.put("large", &"x".repeat(128 << 10)).await;
+        for (folder, firsts) in &mut logs {
+            let has_values =
+                fs::metadata(folder.join(VALUES_FILE)).is_ok_and(|file| file.len() > 0);
+            firsts.extend(segments(folder)?.into_iter().next().filter(|_| has_values));
+            firsts.dedup();
+        }
+    }
+    Ok(())
 }
 
 /// Waits until a snapshot has replaced the first segment of a node's log.
