@@ -47,4 +47,4 @@ pub use run_setup::RunSetup;
 pub use scheduled_events::{EnabledEvent, ScheduledEvent, pending_events};
 pub use seed_sweep::{SeedSweep, SweepProgress, SweepResult, SweepStats, SweepViolation};
 pub use simulation::{EVENTS_MAX, NEVER};
-pub use trace_recorder::{RECORDED_MAX, TraceRecorder};
+pub use trace_recorder::TraceRecorder;

@@ -17,7 +17,11 @@ use crate::plan::ByzantineTwin;
 
 /// The maximum number of events in a recorded trace. A longer run is still simulated, but has no
 /// trace.
-pub const RECORDED_MAX: usize = 400_000;
+const EVENTS_MAX: usize = 400_000;
+
+/// The maximum number of bytes of text in all states of a recorded trace. A state that grows in
+/// every round makes a trace quadratic in its events, so the number of events does not bound it.
+const STATE_BYTES_MAX: usize = 64 << 20;
 
 /// Collects the trace events of a message-passing run.
 #[derive(Debug)]
@@ -27,6 +31,8 @@ pub struct TraceRecorder {
     /// Whether outputs are recorded as decisions, of which each process makes one.
     decisions: bool,
     events: Vec<Event>,
+    /// The number of bytes of text in the states that were recorded.
+    state_bytes: usize,
     /// The bit set of the protocol's pseudocode rules that fired in the current step.
     cited: u64,
     /// The random choices and coin tosses of the current step, as trace events that are yet to be
@@ -56,6 +62,7 @@ impl TraceRecorder {
             rules,
             decisions,
             events,
+            state_bytes: 0,
             cited: 0,
             choices,
             computed,
@@ -83,13 +90,13 @@ impl TraceRecorder {
         twin.copied().unwrap_or((who, 0))
     }
 
-    /// Returns the recorded trace events, or `None` if there were more than [`RECORDED_MAX`].
+    /// Returns the recorded trace events, or `None` if the run was too long to be recorded.
     pub fn into_events(self) -> Option<Vec<Event>> {
         (!self.is_full()).then_some(self.events)
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.events.len() > RECORDED_MAX
+        self.events.len() > EVENTS_MAX || self.state_bytes > STATE_BYTES_MAX
     }
 
     fn push(&mut self, at: u64, who: Process, kind: EventKind) -> u32 {
@@ -285,6 +292,9 @@ impl TraceRecorder {
 
     /// Records the state at the end of a step, if it changed.
     pub fn state<P: Protocol, S: Stable>(&mut self, at: u64, who: Process, state: &P, stable: &S) {
+        if self.is_full() {
+            return;
+        }
         let name = |value| self.names.of(value);
         let mut fields = fields_of(stable, &name);
         let volatile = fields_of(state, &name);
@@ -304,6 +314,7 @@ impl TraceRecorder {
             let changed = all.filter(|(field, _)| !last_state.contains(field));
             figures.extend(changed.map(|((name, _), (_, figure))| (name.clone(), figure)));
             last_state.clone_from(&fields);
+            self.state_bytes += fields.iter().map(|(_, text)| text.len()).sum::<usize>();
             let computed = std::mem::take(&mut self.computed);
             self.push(at, who, EventKind::State { fields, computed });
         }
