@@ -116,7 +116,6 @@ class Output:
     trace: Any = None
     quiet: bool = False
     verbose: bool = False
-    point_of_no_return: bool = False
 
     def take(self, keywords: Mapping[str, Any]) -> dict[str, Any]:
         """Takes its own keywords, and returns the others that have a value."""

@@ -25,7 +25,6 @@ struct Output {
     trace: Option<PathBuf>,
     quiet: bool,
     verbose: bool,
-    point_of_no_return: bool,
     as_commands: bool,
 }
 
@@ -134,9 +133,6 @@ impl Engine {
     ) -> Result<Forms, quorate_cli::Failure> {
         let (mut answer, trace) = (Answer::new(verdict), verdict.trace());
         answer.notes = notes;
-        if output.point_of_no_return {
-            answer.find_point_of_no_return()?;
-        }
         write_outputs(verdict, &output.args())?;
         let data = answer.json().to_string();
         match &self.class {

@@ -111,6 +111,6 @@ pub use quorate_protocols as protocols;
 pub use quorate_threshold as threshold;
 pub use quorate_trace as trace;
 pub use quorate_trace::Outcome;
-pub use run::{Fault, PointOfNoReturn, ProcessSummary, Run, Witness};
+pub use run::{Fault, ProcessSummary, Run, Witness};
 pub use script::Script;
 pub use subject::{Subject, protocol, protocol_as, rounds, rounds_as};

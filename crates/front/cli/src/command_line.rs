@@ -2,7 +2,7 @@
 
 use clap::{Parser, Subcommand};
 
-use crate::commands::{AskArgs, ReplayArgs, RunArgs};
+use crate::commands::{AskArgs, ReplayArgs};
 use crate::course;
 
 /// Model-check and simulate agreement protocols under a chosen fault model
@@ -26,7 +26,7 @@ pub(crate) enum Command {
     /// Explain a protocol, a requirement or a term
     Explain(course::ExplainArgs),
     /// Simulate one run: show who decided what and when, and check the requirements
-    Run(RunArgs),
+    Run(AskArgs),
     /// Model-check all runs within bounds: find a shortest violation, or prove that there is none
     Check(AskArgs),
     /// Simulate many random runs: print distributions, and a minimised failing run

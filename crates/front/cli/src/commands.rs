@@ -3,15 +3,12 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate::engine::Pending;
-use quorate::script::read_ticks;
 use quorate::verdict::Note;
-use quorate::{Adapter, Catalogue, Experiment, Method, Question, Verdict};
+use quorate::{Adapter, Catalogue, Method, Question, Verdict};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::file_io::check_outputs;
-use quorate_terminal::output::{HEADING as OUTPUT, OutputArgs, OutputFormat, print};
-use quorate_terminal::text::{TICKS_PER_MS, ms_text, quoted};
-use serde_json::{Value as Json, json};
+use quorate_terminal::output::OutputArgs;
+use quorate_terminal::text::quoted;
 
 use crate::failure::Failure;
 use crate::interpreter::{Noted, Protocols, without_notes};
@@ -32,20 +29,6 @@ pub(crate) struct AskArgs {
     node: Option<Adapter>,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct RunArgs {
-    #[command(flatten)]
-    pub(crate) ask: AskArgs,
-    /// List the events pending at this time, each with the option that schedules it first: 5ms
-    #[arg(long, value_name = "TIME", help_heading = OUTPUT, value_parser = read_ticks)]
-    next: Option<u64>,
-    /// Find the last point at which the run could still have avoided the violation
-    ///
-    /// The run is compared with runs that have no faults after that point.
-    #[arg(long, help_heading = OUTPUT, conflicts_with_all = ["next", "node"])]
-    point_of_no_return: bool,
 }
 
 /// The options of the `replay` command, which repeats a saved run.
@@ -111,26 +94,6 @@ pub(crate) fn ask(
     answer.present(&args.output)
 }
 
-pub(crate) fn run(mut protocols: Protocols<'_>, args: &RunArgs) -> Result<u8, Failure> {
-    let AskArgs { question, node, output } = &args.ask;
-    let question = question.question(&protocols.catalogue, Method::Run)?;
-    if let Some(at) = args.next {
-        if node.is_some() || question.subject.protocol.as_deref().is_some_and(is_python) {
-            return Err(Failure::usage("--next is for protocols in Rust: see the events with -v"));
-        }
-        let pending = Experiment::new(&protocols.catalogue, &question)?.pending(at)?;
-        print(&pending_text(&pending, at, output.format))?;
-        return Ok(exit::AS_EXPECTED);
-    }
-    let (verdict, notes) = args.ask.ask(&mut protocols, &question)?;
-    let mut answer = Answer::new(&verdict);
-    answer.notes = notes;
-    if args.point_of_no_return {
-        answer.find_point_of_no_return()?;
-    }
-    answer.present(output)
-}
-
 pub(crate) fn replay(mut protocols: Protocols<'_>, args: &ReplayArgs) -> Result<u8, Failure> {
     check_outputs(&args.output, &[&args.file])?;
     if let Some(other) = args.python.as_ref().filter(|file| !is_python(file)) {
@@ -155,34 +118,4 @@ pub(crate) fn replay(mut protocols: Protocols<'_>, args: &ReplayArgs) -> Result<
     // A run that has only followed the trace is a new one, with the exit code of its verdict.
     let is_new = verdict.notes.iter().any(|note| matches!(note, Note::Followed { .. }));
     answer.present(&args.output).map(|code| if is_new { code } else { exit::AS_EXPECTED })
-}
-
-fn pending_text(all: &[Pending], at: u64, format: OutputFormat) -> String {
-    let ms = |ticks: u64| ticks as f64 / TICKS_PER_MS as f64;
-    let width = all.iter().map(|one| one.text.chars().count()).max().unwrap_or(0);
-    let all = all
-        .iter()
-        .map(|it| (&it.text, format!("--{}", it.event.kind()), it.event.to_string(), ms(it.due)));
-    if format == OutputFormat::Json {
-        let next: Json = all
-            .map(|(text, option, value, due)| {
-                json!({"text": text,
-            "option": option, "value": value, "due": due})
-            })
-            .collect();
-        return format!(
-            "{}\n",
-            json!({"schema": "quorate/next", "version": 1, "at": ms(at), "next": next})
-        );
-    }
-    let lines: String = all
-        .map(|(text, option, value, _)| format!("  {text:<width$}  {option} {}\n", quoted(&value)))
-        .collect();
-    match lines.is_empty() {
-        true => format!("No event is pending after {}.\n", ms_text(at)),
-        false => format!(
-            "Pending after {}, with the option that schedules each first:\n{lines}",
-            ms_text(at)
-        ),
-    }
 }

@@ -21,6 +21,9 @@ const SHORTHANDS: [(&str, &str, &str); 5] = [
     ("byzantine", "faults", "byzantine"),
 ];
 
+/// Options that compare the search with a slower form of itself, which only tests need.
+const HIDDEN: [&str; 3] = ["wide-fingerprints", "no-reduction", "no-symmetry"];
+
 /// The name and the keys of a question, as they were given.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct QuestionArgs {
@@ -78,7 +81,8 @@ fn option(key: &'static Key) -> Arg {
     let arg = Arg::new(key.name)
         .help(&paragraphs[0])
         .long_help(paragraphs.join("\n\n"))
-        .help_heading(heading);
+        .help_heading(heading)
+        .hide(HIDDEN.contains(&key.name));
     let arg = match key.name.parse::<char>() {
         Ok(letter) => arg.short(letter),
         Err(_) if key.name == "protocol" => arg.required_unless_present("node").num_args(1..),

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use quorate::question::{Expect, Keyword as _, Labels};
 use quorate::verdict::Note;
-use quorate::{Fault, Method, Outcome, PointOfNoReturn, ProcessSummary, Question, Run, Verdict};
+use quorate::{Fault, Method, Outcome, ProcessSummary, Question, Run, Verdict};
 use quorate_diagram::TextOptions;
 use quorate_kernel::RequirementClass;
 use quorate_terminal::command_error::exit;
@@ -40,8 +40,6 @@ pub struct Answer<'v> {
     pub reproduce: String,
     /// Further paragraphs, which are printed as they are.
     pub notes: Vec<String>,
-    /// The fault after which its violation cannot be avoided.
-    pub point_of_no_return: Option<PointOfNoReturn>,
     /// Writes a question, if that is not to be a command line.
     spell: Option<fn(&Question) -> String>,
 }
@@ -54,7 +52,6 @@ impl<'v> Answer<'v> {
             command: verdict.asked.question.method.word(),
             reproduce: verdict.reproduce(),
             notes: Vec::new(),
-            point_of_no_return: None,
             spell: None,
         }
     }
@@ -63,17 +60,6 @@ impl<'v> Answer<'v> {
     pub fn spell_with(&mut self, spell: fn(&Question) -> String) {
         self.reproduce = spell(&self.verdict.again());
         self.spell = Some(spell);
-    }
-
-    /// Adds the point of no return, if there is a violation.
-    ///
-    /// # Errors
-    /// If the run cannot be scripted.
-    pub fn find_point_of_no_return(&mut self) -> Result<(), Failure> {
-        if let (Some(run), Some(violation)) = (&self.verdict.run, self.verdict.violation()) {
-            self.point_of_no_return = run.point_of_no_return(violation.required.name)?;
-        }
-        Ok(())
     }
 
     /// Writes the files that are asked for, prints the answer, and returns the exit code.
@@ -109,7 +95,6 @@ impl<'v> Answer<'v> {
         json["reproduce"] = json!(self.reproduce);
         json["notes"] =
             self.verdict.notes.iter().map(Note::to_string).chain(self.notes.clone()).collect();
-        self.point_of_no_return.iter().for_each(|point| json["point_of_no_return"] = json!(point));
         json
     }
 
@@ -132,13 +117,8 @@ impl<'v> Answer<'v> {
                 lines.reverse();
             }
             head.extend(lines.concat().iter().map(|line| format!("  {line}")));
-            let point = self.point_of_no_return.iter().map(|point| point.text.clone());
-            let notes: Vec<String> = notes
-                .iter()
-                .map(|it| it.to_string())
-                .chain(point)
-                .chain(self.notes.clone())
-                .collect();
+            let notes: Vec<String> =
+                notes.iter().map(|it| it.to_string()).chain(self.notes.clone()).collect();
             let options = TextOptions { colour, framed: false, ..TextOptions::default() };
             paragraphs.extend(picture(verdict, &options, is_verbose));
             paragraphs.extend(reached(verdict, &options, is_verbose));

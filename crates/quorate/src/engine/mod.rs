@@ -26,7 +26,6 @@ use std::time::{Duration, Instant};
 use quorate_checker::SearchBudget;
 
 pub use self::network::NetworkRunner;
-pub use self::network_run::Pending;
 pub use self::rounds::{RoundsRunner, erase_inputs};
 pub(crate) use self::sweep::SWEEP_RUNS;
 pub(crate) use self::variations::tight_groups;

@@ -3,15 +3,13 @@
 use std::time::{Duration, Instant};
 
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Bits as _, Faults, Message as _, Protocol as _, Setup, Timing, humanise};
+use quorate_kernel::{Bits as _, Faults, Message as _, Protocol as _, Setup, Timing};
 use quorate_simulator::semantics::LieChoice;
 use quorate_simulator::{
-    AvailableLies, EnabledEvent, MessageId, MessageOutcome, Probability, RandomLinkModel, RunPlan,
-    ScheduledEvent, ScheduledRequest,
+    AvailableLies, MessageId, MessageOutcome, Probability, RandomLinkModel, RunPlan,
+    ScheduledRequest,
 };
-use serde::Serialize;
 
-use crate::ask::with_example;
 use crate::engine::scripted_adversary::{find_label, listed, with_flipped_bit};
 use crate::engine::{NetworkRunner, RoundsRunner};
 use crate::error::{Error, Result, refuse};
@@ -20,17 +18,6 @@ use crate::experiment::Experiment;
 use crate::run::Run;
 use crate::script::{Event, Lie, Message, NEVER, after_any_end};
 use crate::verdict::Note;
-
-/// A delivery or a timeout that can come next.
-#[derive(Clone, Debug, Serialize)]
-pub struct Pending {
-    /// The time at which it comes otherwise, in ticks.
-    pub due: u64,
-    /// What happens, in words.
-    pub text: String,
-    /// The event of a script that lets it come first.
-    pub event: Event,
-}
 
 pub(super) fn run(experiment: &Experiment) -> Result<Run> {
     let (experiment, note) = NetworkRunner::new(experiment)?.within_budget().with_late_request()?;
@@ -77,40 +64,6 @@ impl Experiment {
         let runner = NetworkRunner::new(&silent)?;
         let _ = runner.find_lie(&runner.plan_with_lies()?.0, id, UNKNOWN, &mut labels);
         Ok(labels)
-    }
-
-    /// Returns the deliveries and timeouts that are pending after `at` ticks of the scripted
-    /// run, in
-    /// the order in which they would come.
-    ///
-    /// # Errors
-    /// If the run is in synchronous rounds, or its script is invalid.
-    pub fn pending(&self, at: u64) -> Result<Vec<Pending>> {
-        let (experiment, _) =
-            NetworkRunner::new(&with_example(self.clone())?.0)?.with_late_request()?;
-        let runner = NetworkRunner::new(&experiment)?;
-        let plan = RunPlan { end_time: at, events_min: 0, ..runner.plan_with_lies()?.0 };
-        let name = |value| self.names.of(value);
-        let describe = |ScheduledEvent { due, since, event }: ScheduledEvent<AnyProtocol>| {
-            let ticks = at + 1 - since;
-            match event {
-                EnabledEvent::Message(id, message) => {
-                    let text = format!("{} gets {} from {}", id.to, message.label(&name), id.from);
-                    Pending {
-                        due,
-                        text,
-                        event: Event::Deliver { message: id.into(), delays: vec![ticks] },
-                    }
-                }
-                EnabledEvent::Timer(who, number, timer) => {
-                    let timer = humanise(&timer, &name);
-                    let text =
-                        format!("timer {} of {who} fires", timer.trim_start_matches("timer "));
-                    Pending { due, text, event: Event::Timeout { process: who.0, number, ticks } }
-                }
-            }
-        };
-        Ok(runner.instance.as_dyn().pending(&plan).into_iter().map(describe).collect())
     }
 }
 

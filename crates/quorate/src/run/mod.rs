@@ -1,6 +1,5 @@
 //! One run of a protocol, as the simulator has made it.
 
-mod point_of_no_return;
 mod replay;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +17,6 @@ use quorate_trace::{
     Trace,
 };
 
-pub use self::point_of_no_return::PointOfNoReturn;
 pub(crate) use self::replay::{difference, repeat};
 use crate::engine::{NetworkRunner, run_once};
 use crate::error::{Result, refuse};

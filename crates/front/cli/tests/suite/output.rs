@@ -24,6 +24,9 @@ fn every_option_of_a_question_is_in_a_group() {
         for group in ["Question:", "Model:", "Events of a run:", "Search:", "Output:"] {
             assert_eq!(output.matches(&format!("\n{group}\n")).count(), 1, "{group}: {output}");
         }
+        for for_tests in ["--wide-fingerprints", "--no-reduction", "--no-symmetry"] {
+            assert!(!output.contains(for_tests), "{output}");
+        }
         let rest = output.split("\nOptions:\n").nth(1).and_then(|rest| rest.split("\n\n\n").next());
         let loose = rest.unwrap_or_default().matches("\n      --").count();
         assert!(loose == 0 || output.find("Options:") < output.find("Question:"), "{output}");
@@ -70,28 +73,6 @@ fn the_tour_the_duel_and_a_proof_are_short() {
     for (line, most) in [("", 39), ("run paxos-duel", 79), ("prove rounds -n 3 -f 1", 30)] {
         let out = quorate(line).out;
         assert!((1..=most).contains(&out.lines().count()), "{out}");
-    }
-}
-
-/// Scenarios, each with the event after which a violation is inevitable.
-const POINTS_OF_NO_RETURN: &[(&str, &str)] = &[
-    // p1 has lost its vote, so only p0 knows that 0 was chosen.
-    ("paxos-forgetful-disk", "p0 crashes"),
-    ("three-generals", "p2 to p1: says retreat (lie: should say attack)"),
-];
-
-#[test]
-fn point_of_no_return_is_the_event_that_makes_the_violation_inevitable() {
-    for (name, wanted) in POINTS_OF_NO_RETURN {
-        let page = crate::program::temp_folder("turning").join(format!("{name}.html"));
-        let line = format!("run {name} --point-of-no-return --format json");
-        let result = quorate(&format!("{line} --html {}", page.display())).json();
-        let event = result["point_of_no_return"]["event"].as_u64().expect("there is an event");
-        let page = std::fs::read_to_string(&page).expect("the page is there");
-        let (_, data) = page.split_once("id=\"data\">").expect("the page has its data");
-        let (data, _) = data.split_once("</script>").expect("the data ends");
-        let data: serde_json::Value = serde_json::from_str(data).expect("the data is JSON");
-        assert_eq!(data["words"][event as usize], *wanted, "{name}: {result:#}");
     }
 }
 
