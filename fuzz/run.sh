@@ -4,7 +4,7 @@
 #     fuzz/run.sh [SECONDS] [TARGET]      by default, 60 seconds for each target
 #     fuzz/run.sh FILE TARGET             reproduces a failure
 #
-# Corpora, logs and failing inputs stay in the target folder. FUZZ_SEED seeds the mutations.
+# Corpora, logs and failing inputs stay in the target folder. SOAK_SEED seeds the mutations.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 out="${CARGO_TARGET_DIR:-$here/../target}/fuzz"
@@ -24,7 +24,7 @@ for target in $targets; do
     corpus="$out/corpus/$target" log="$out/$target.log"
     mkdir -p "$corpus"
     if FUZZ_CORPUS="$corpus" "$out/$host/debug/$target" "$corpus" -max_total_time="${1:-60}" \
-        -seed="${FUZZ_SEED:-1}" -max_len=65536 -timeout=20 -rss_limit_mb=2048 \
+        -seed="${SOAK_SEED:-1}" -max_len=65536 -timeout=20 -rss_limit_mb=2048 \
         -artifact_prefix="$out/$target-" >"$log" 2>&1; then
         echo "$target: $(grep -a DONE "$log")"
     else

@@ -4,18 +4,18 @@
 #
 #   packaging/machines.sh [PROGRAM [HEADING...]]
 #
-# Needs root, ip and etcdctl, and reports a skip without them.
+# Needs root, ip and etcdctl, and fails without them.
 set -euo pipefail
 program=$(realpath "${1:-target/debug/quorate-store}")
 guide=$(realpath "$(dirname "$0")/../docs/operators.md")
 for need in ip etcdctl; do
-    command -v "$need" >/dev/null || { echo "skipped: several machines: there is no $need"; exit 0; }
+    command -v "$need" >/dev/null || { echo "error: there is no $need" >&2; exit 1; }
 done
 # All that a runbook starts ends with these namespaces.
 isolated=(unshare --net --mount --pid --fork --kill-child --mount-proc)
 if ! "${isolated[@]}" true 2>/dev/null; then
-    echo "skipped: several machines: namespaces cannot be made here"
-    exit 0
+    echo "error: namespaces cannot be made here" >&2
+    exit 1
 fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

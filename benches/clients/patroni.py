@@ -36,15 +36,10 @@ FAILOVER = TTL + 4 * LOOP + 30
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
 
-def skip(why):
-    print(f"skipped: {why}")
-    sys.exit(0)
-
-
 def postgres_folder():
     """Returns the directory of PostgreSQL's binaries."""
     found = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin/postgres"))
-    return found[-1].parent if found else skip("postgresql is not installed here")
+    return found[-1].parent if found else sys.exit("postgresql is not installed here")
 
 
 def free_port():
@@ -326,11 +321,11 @@ def main():
     words.add_argument("--rounds", type=int, default=1)
     asked = words.parse_args()
     if not shutil.which("patroni"):
-        skip("patroni is not installed here")
+        sys.exit("patroni is not installed here")
     try:
         import etcd, psycopg2  # noqa: F401, E401
     except ImportError as error:
-        skip(f"{error}: run it with the Python of the system")
+        sys.exit(f"{error}: run it with the Python of the system")
     programs = postgres_folder()
     folder = tempfile.mkdtemp(prefix="quorate-patroni-")
     os.chmod(folder, 0o777)

@@ -13,8 +13,8 @@ if [ -z "${KUBERNETES_BIN:-}" ]; then
     prefix=$(realpath -m "${CARGO_TARGET_DIR:-$here/../../target}/kubernetes-$version")
     if [ ! -x "$prefix/bin/kubectl" ] || [ ! -x "$prefix/bin/kube-apiserver" ]; then
         if ! command -v micromamba >/dev/null; then
-            echo "== skipped: Kubernetes: there is no micromamba to install it"
-            exit 0
+            echo "error: install micromamba, or name Kubernetes' programs in KUBERNETES_BIN" >&2
+            exit 1
         fi
         micromamba create -q -y -p "$prefix" -c conda-forge \
             "kubernetes-server=$version" "kubernetes-client=$version"

@@ -56,8 +56,8 @@ record strict-serializable sqlite3 "$dir/sqlite.db"
 "$python" -c 'import psycopg2' 2>/dev/null || python=/usr/bin/python3
 initdb="$(command -v initdb || printf '%s\n' /usr/lib/postgresql/*/bin/initdb | tail -1)"
 if [[ ! -x "$initdb" ]] || ! "$python" -c 'import psycopg2' 2>/dev/null; then
-    printf '\n== skipped: PostgreSQL: it needs the packages postgresql and python3-psycopg2\n'
-    exit
+    echo 'error: install the packages postgresql and python3-psycopg2' >&2
+    exit 1
 fi
 tools="$(dirname "$initdb")"
 [[ "$(id -u)" != 0 ]] || chown nobody "$dir"

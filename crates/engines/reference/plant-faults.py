@@ -1,23 +1,21 @@
 #!/usr/bin/env python3
-"""Mutation-tests the differential tests: they must find each fault planted in the engines.
+"""Mutation-tests the tests: they must notice each fault that is planted in the sources.
 
 Run it from the repository root. All faults go into one build, each behind a switch that the
-environment variable FAULT enables (mutant schemata: Untch, Offutt, Harrold 1993). A fault is found
-if the engines disagree on one of the cases that `cargo test` compares. Arguments select faults by
-number. With `histories` as the first argument, the faults go into the history checker. With
-`verdicts` they go into `plan` and `judge`, and a fast test of the crate `quorate` must fail. With
-`store` they go into the store, and the output says whether one of its assertions or the checks of its
-simulation notice each first.
+environment variable FAULT enables (mutant schemata: Untch, Offutt, Harrold 1993). The build stays in
+the target folder. The faults of `engines` are in the checker and the simulator, those of `histories`
+in the history checker, those of `verdicts` in `plan` and `judge`, and those of `store` in the store.
+The output says for each fault which test notices it first, and whether the fast tier has that test.
 """
 
+import argparse
 import collections
 import itertools
 import json
+import os
 import re
-import shutil
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
 NETWORK = "crates/engines/checker/src/network/"
@@ -252,83 +250,106 @@ STORE_FAULTS = [
      "Some(if ON { Lessor::default() } else { Lessor::new(&self.shared.store()) })"),
 ]
 
-# The faults, the crates that get them, cargo's target that compares, and the arguments of its runs.
-Suite = collections.namedtuple("Suite", "faults crates target runs")
-ENGINES = Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], "-p quorate-reference",
-                [[str(cases), "--first", str(first)] for first, cases in SEEDS])
-HISTORIES = Suite(HISTORY_FAULTS, ["judge/history"], "-p quorate-history --test reference",
-                  [["the_checker_agrees"], ["long_histories"], ["witnesses::"]])
-VERDICTS = Suite(VERDICT_FAULTS, ["quorate"], "-p quorate --tests",
-                 [["judge::"], ["a_plan_"], ["generated_protocols"]])
-STORE = Suite(STORE_FAULTS, ["store/runtime", "store/wal", "store/server"], "-p quorate-server --test suite",
-              [["simulated_faults_lose"], ["membership_changes_under"]])
+# A suite has its faults, the crates that get them, the executables that must notice them, as folder
+# and target, and the arguments of their runs. These runs are part of the fast tier. Only if none of
+# them notices a fault, they are repeated at full size with each of `soak_seeds`.
+Suite = collections.namedtuple("Suite", "faults crates targets runs soak_seeds", defaults=[[]])
+SUITES = {
+    "engines": Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], ["reference/quorate-reference"],
+                     [[str(cases), "--first", str(first)] for first, cases in SEEDS]),
+    "histories": Suite(HISTORY_FAULTS, ["judge/history"], ["history/reference"],
+                       [["the_checker_agrees"], ["long_histories"], ["witnesses::"]]),
+    "verdicts": Suite(VERDICT_FAULTS, ["quorate"], ["quorate/quorate", "quorate/suite", "quorate/differential"],
+                      [["judge::"], ["a_plan_"], ["generated_protocols"]]),
+    "store": Suite(STORE_FAULTS, ["store/runtime", "store/wal", "store/server"], ["server/suite"],
+                   [["simulated_faults_lose"], ["membership_changes_under"]], range(0, 1_000, 100)),
+}
+BUILDS = ["-p quorate-reference --bins", "-p quorate-history --test reference", "-p quorate --tests",
+          "-p quorate-server --test suite"]
+COPY = Path(os.environ.get("CARGO_TARGET_DIR", "target")).absolute() / "planted"
 
 SWITCH = """
-fn is_planted(number: usize) -> bool {
-    static FAULT: std::sync::LazyLock<Option<usize>> =
-        std::sync::LazyLock::new(|| std::env::var("FAULT").ok()?.parse().ok());
-    *FAULT == Some(number)
+fn is_planted(name: &str) -> bool {
+    static FAULT: std::sync::LazyLock<Option<String>> = std::sync::LazyLock::new(|| std::env::var("FAULT").ok());
+    FAULT.as_deref() == Some(name)
 }
 """
 
 
-def plant(suite, copy):
-    """Plants all faults in a copy of the sources."""
-    for number, (what, name, right, wrong) in enumerate(suite.faults, 1):
-        text = (copy / name).read_text()
-        if text.count(right) != 1:
-            sys.exit(f"fault {number} ({what}): {name} has changed; update this script")
-        (copy / name).write_text(text.replace(right, re.sub(r"\bON\b", f"crate::is_planted({number})", wrong)))
-    for crate in suite.crates:
-        with open(copy / f"crates/{crate}/src/lib.rs", "a") as lib:
-            lib.write(SWITCH)
+def copy_with_faults():
+    """Copies the sources with all faults. It writes only files that differ, so that Cargo rebuilds little."""
+    names = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], text=True).splitlines()
+    files = {name: Path(name).read_bytes() for name in names if Path(name).is_file()}
+    for kind, suite in SUITES.items():
+        for number, (what, name, right, wrong) in enumerate(suite.faults, 1):
+            if files[name].count(right.encode()) != 1:
+                sys.exit(f"fault {number} of {kind} ({what}): {name} has changed; update this script")
+            wrong = re.sub(r"\bON\b", f'crate::is_planted("{kind} {number}")', wrong)
+            files[name] = files[name].replace(right.encode(), wrong.encode())
+        for crate in suite.crates:
+            files[f"crates/{crate}/src/lib.rs"] += SWITCH.encode()
+    for old in (COPY / "sources").rglob("*"):
+        if old.is_file() and str(old.relative_to(COPY / "sources")) not in files:
+            old.unlink()
+    for name, content in files.items():
+        path = COPY / "sources" / name
+        if not path.exists() or path.read_bytes() != content:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
 
 
-def build(suite, copy):
-    """Copies the sources, plants all faults, and returns the paths of the programs."""
-    for name in subprocess.check_output(["git", "ls-files"], text=True).splitlines():
-        (copy / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy2(name, copy / name, follow_symlinks=False)
-    plant(suite, copy)
-    command = ["cargo", "build", "--quiet", "--profile", "test", *suite.target.split(),
+def build():
+    """Builds the copy, and returns the paths of its executables by folder and target."""
+    copy_with_faults()
+    command = ["cargo", "build", "--quiet", "--target-dir", COPY, *" ".join(BUILDS).split(),
                "--message-format", "json-render-diagnostics"]
-    built = map(json.loads, subprocess.check_output(command, cwd=copy, text=True).splitlines())
-    return [one["executable"] for one in built if one.get("executable")]
+    built = map(json.loads, subprocess.check_output(command, cwd=COPY / "sources", text=True).splitlines())
+    return {f"{Path(one['manifest_path']).parent.name}/{one['target']['name']}": one["executable"]
+            for one in built if one.get("executable")}
 
 
-def first_disagreement(suite, programs, number):
-    """Returns the first disagreement reported with fault `number` on (0 for no fault), or None."""
-    for arguments, program in itertools.product(suite.runs, programs):
-        command = [program, *arguments]
-        environment = {"FAULT": str(number)}
-        if suite is STORE and number:
-            environment["QUORATE_LONG"] = "1"
-        ran = subprocess.run(command, env=environment, capture_output=True, text=True)
+def first_failure(suite, programs, environment):
+    """Returns what the first failing test says, or None if all pass."""
+    for arguments, target in itertools.product(suite.runs, suite.targets):
+        ran = subprocess.run([programs[target], *arguments], env=environment, capture_output=True, text=True)
         lines = [line for line in ran.stdout.splitlines() if line.startswith("seed ")]
-        if suite is STORE:
+        if suite is SUITES["store"]:
             asserted = re.findall(r"panicked at crates/store/\w+/src/.*\n(?:assertion .* failed: )?(.*)", ran.stdout)
             lines = [f"an assertion, {text}" for text in asserted] + [f"the simulation, {line}" for line in lines]
         lines += re.findall(r"^test (?:\w+::)*(\w+) \.\.\. FAILED", ran.stdout, re.M)
         if lines:
-            return lines[0]
+            return lines[0].split(":")[0]
         ran.check_returncode()
     return None
 
 
+def noticed_by(suite, programs, fault):
+    """Returns which test of which tier notices a fault, or None."""
+    if line := first_failure(suite, programs, {"FAULT": fault}):
+        return f"fast tier, {line}"
+    for seed in suite.soak_seeds:
+        if line := first_failure(suite, programs, {"FAULT": fault, "SOAK_SEED": str(seed)}):
+            return f"full size, {line}"
+    return None
+
+
 def main():
-    suite = {"histories": HISTORIES, "verdicts": VERDICTS, "store": STORE}.get("".join(sys.argv[1:2]), ENGINES)
-    words = sys.argv[1 if suite is ENGINES else 2:]
-    numbers = [int(word) for word in words] or range(1, len(suite.faults) + 1)
-    missed = 0
-    with tempfile.TemporaryDirectory() as copy:
-        programs = build(suite, Path(copy))
-        if line := first_disagreement(suite, programs, 0):
-            sys.exit(f"there is a disagreement without any fault: {line}")
-        for number in numbers:
-            line = first_disagreement(suite, programs, number)
-            missed += line is None
-            print(f"{number:2} {suite.faults[number - 1][0]}: {(line or 'MISSED').split(':')[0]}", flush=True)
-    print(f"{len(numbers) - missed} of {len(numbers)} faults were found")
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("kind", nargs="?", choices=SUITES, help="the faults to try; without it, only build")
+    parser.add_argument("--part", default="1/1", metavar="I/N", help="try every N-th fault, from fault I")
+    args = parser.parse_args()
+    programs = build()
+    if not args.kind:
+        return
+    suite, (part, parts) = SUITES[args.kind], map(int, args.part.split("/"))
+    if part == 1 and (line := first_failure(suite, programs, {})):
+        sys.exit(f"a test fails without any fault: {line}")
+    numbers, missed = range(part, len(suite.faults) + 1, parts), 0
+    for number in numbers:
+        line = noticed_by(suite, programs, f"{args.kind} {number}")
+        missed += line is None
+        print(f"{number:2} {suite.faults[number - 1][0]}: {line or 'MISSED'}", flush=True)
+    print(f"{len(numbers) - missed} of {len(numbers)} faults were noticed")
     sys.exit(missed > 0)
 
 

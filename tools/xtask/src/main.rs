@@ -1,26 +1,38 @@
-//! The project's development tasks: the rules that no other tool checks, and building the lab.
+//! The project's development tasks: the rules that no other tool checks, soak runs, and the lab.
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
 mod lab;
+mod soak;
 mod tidy;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
-const USAGE: &str = "\
-usage: cargo xtask tidy   the project's rules beyond those of rustfmt and Clippy
-       cargo xtask lab    the program for a browser";
+use clap::Parser;
+
+/// The development tasks of Quorate
+#[derive(Parser)]
+#[command(name = "cargo xtask", bin_name = "cargo xtask")]
+enum Task {
+    /// Check the project's rules beyond those of rustfmt and Clippy
+    Tidy,
+    /// Run the tests at full size, as units with new seeds, and record the results in .ci/soak.tsv
+    Soak(soak::Args),
+    /// Build the lab as a static page, with the library as WebAssembly
+    Lab,
+}
 
 fn main() -> ExitCode {
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    let passed = match args[..] {
-        ["tidy"] => report(tidy::check_project(&root())),
-        ["lab"] => report(lab::build(&root())),
-        _ => {
-            eprintln!("{USAGE}");
-            return ExitCode::from(2);
-        }
+    let passed = match Task::parse() {
+        Task::Tidy => report(tidy::check_project(&root())),
+        Task::Lab => report(lab::build(&root())),
+        Task::Soak(args) => match soak::run(&args) {
+            Ok(passed) => passed,
+            Err(error) => {
+                eprintln!("error: {error:#}");
+                return ExitCode::from(2);
+            }
+        },
     };
     if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

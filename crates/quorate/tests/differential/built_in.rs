@@ -3,6 +3,7 @@
 use quorate::prelude::*;
 use quorate::question::SCENARIOS;
 use quorate::{Catalogue, Method};
+use quorate_seeds::seed;
 
 use crate::round_trip::assert_repeatable;
 
@@ -78,7 +79,7 @@ fn every_scenario() {
 fn every_mutant() {
     assert_all_repeatable(Catalogue::known().descriptors().flat_map(|protocol| {
         protocol.mutant_variants.iter().map(|mutant| {
-            let mut question = Question::default().method(Method::Sweep).runs(20);
+            let mut question = Question::default().method(Method::Sweep).runs(20).seed(seed(1));
             question.sweep.no_minimise = true;
             question.script.push(quorate::script::Event::Until(300_000));
             question.protocol(protocol.name).mutant(&mutant.id)

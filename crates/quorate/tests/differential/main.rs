@@ -1,8 +1,8 @@
 //! Asks generated protocols through [`quorate::ask`], with options drawn at random, and compares
 //! each answer with the reference checker (`docs/verification.md`).
 //!
-//! `QUORATE_SEEDS=7..9` selects the cases.
-#![expect(clippy::print_stdout, reason = "a long run reports as it goes")]
+//! With `SOAK_SEED=7`, the first case is that of seed 7.
+#![expect(clippy::print_stdout, reason = "each disagreement is reported")]
 
 mod built_in;
 mod case;
@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 use quorate::prelude::*;
 use quorate::question::{KEYS, Keyword, Section};
 use quorate::{Catalogue, Method};
+use quorate_seeds::seeds;
 
 use crate::case::Case;
 
@@ -53,9 +54,6 @@ fn assert_agreement(seeds: impl IntoIterator<Item = u64>) -> Tally {
             }
         }
         seen.into_iter().for_each(|word| *tally.entry(word).or_default() += 1);
-        if tally["cases"].is_multiple_of(5_000) {
-            println!("{tally:?}");
-        }
     }
     assert_eq!(tally.get("disagreements"), None, "{tally:?}");
     tally
@@ -63,13 +61,8 @@ fn assert_agreement(seeds: impl IntoIterator<Item = u64>) -> Tally {
 
 #[test]
 fn generated_protocols_get_the_verdicts_of_the_reference() {
-    if let Ok(seeds) = std::env::var("QUORATE_SEEDS") {
-        let (first, end) = seeds.split_once("..").expect("it is a range");
-        assert_agreement(first.parse().expect(first)..end.parse().expect(end));
-        return;
-    }
-    let cases = if std::env::var_os("QUORATE_LONG").is_some() { 100_000 } else { 150 };
-    let tally = assert_agreement(0..cases);
+    let tally = assert_agreement(seeds(150, 2_000));
+    let cases = tally["cases"];
     // The comparison means something only while the questions and the answers are varied.
     let keys = KEYS.iter().filter(|key| matches!(key.section, Section::Model | Section::Bounds));
     for key in keys.map(|key| key.name).chain(["inputs", "traitor", Method::Sweep.word()]) {

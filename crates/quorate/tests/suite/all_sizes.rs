@@ -2,8 +2,7 @@
 
 use quorate::prelude::*;
 use quorate::protocols::multicast::{MulticastHandlers, PerMulticast};
-
-use crate::by_tier;
+use quorate_seeds::size;
 
 /// The one-third rule (Charron-Bost, Schiper 2009). It is safe however many crash. Beyond n > 3f
 /// its invariant says how many processes hold a value, and a node says only which are held.
@@ -46,7 +45,7 @@ impl ThresholdRounds for OneThird {
 fn the_one_third_rule_is_never_called_violated() -> quorate::Result<()> {
     let rule = rounds::<Synchronous<OneThird>>().with_automaton();
     rule.check(&Question::default().all_sizes())?.assert_proved();
-    for (n, f) in [(6, 3), (7, 6), (10, 5)].into_iter().take(by_tier(1, 3)) {
+    for (n, f) in [(6, 3), (7, 6), (10, 5)].into_iter().take(size(1, 3)) {
         let verdict = rule.check(&Question::new(n, f).all_sizes().require("agreement"))?;
         assert_ne!(verdict.outcome, Outcome::Violated, "{verdict}");
     }

@@ -8,8 +8,7 @@ use quorate::threshold::Extraction;
 use quorate::{Catalogue, CatalogueEntry};
 use quorate_all_sizes::{FaultKind, Prover, Sizes, Theorem, WitnessSearch, find_run, is_covered};
 use quorate_reference::generator::Random;
-
-use crate::by_tier;
+use quorate_seeds::{seed, size};
 
 fn entry(name: &str) -> &'static CatalogueEntry {
     Catalogue::known().find(name).expect("it is built in")
@@ -24,7 +23,7 @@ fn variants(name: &str) -> Vec<Question> {
     let few = ["at-least", "keep-at-one-less", "tosses-anyway", "f-acks", "yes-not-stored"];
     let is_chosen =
         |it: &Question| it.subject.mutant.as_deref().is_some_and(|id| few.contains(&id));
-    let takes_all = by_tier(!mutants.clone().any(|it| is_chosen(&it)), true);
+    let takes_all = size(!mutants.clone().any(|it| is_chosen(&it)), true);
     mutants.filter(|it| takes_all || is_chosen(it)).chain([plain.clone()]).collect()
 }
 
@@ -104,7 +103,7 @@ fn compare(question: &Question, n: u16, f: u16) -> bool {
 fn groups(is_byzantine: bool) -> Vec<(u16, u16)> {
     let f_max = |n: u16| if is_byzantine { 1 + u16::from(n == 3 || n == 4) } else { 3 };
     let all = (1..=7).flat_map(|n| (0..n.min(f_max(n) + 1)).map(move |f| (n, f)));
-    by_tier(vec![(2, 0), (3, 1), (4, 1)], all.collect())
+    size(vec![(2, 0), (3, 1), (4, 1)], all.collect())
 }
 
 /// Asserts that each mutant in rounds is proved exactly where the search finds nothing.
@@ -121,7 +120,7 @@ fn compare_in_rounds(name: &str) {
 #[test]
 fn no_king_that_crashes_is_both_proved_and_violated() {
     for question in ["phase-king", "phase-king-3f"].into_iter().flat_map(variants) {
-        for (n, f) in by_tier(vec![(3, 1)], vec![(2, 1), (3, 1), (4, 2)]) {
+        for (n, f) in size(vec![(3, 1)], vec![(2, 1), (3, 1), (4, 2)]) {
             compare(&question.clone().faults(Faults::Crash), n, f);
         }
     }
@@ -129,9 +128,9 @@ fn no_king_that_crashes_is_both_proved_and_violated() {
 
 #[test]
 fn random_thresholds_are_proved_exactly_where_the_search_finds_nothing() {
-    let (mut random, groups) = (Random::new(1), groups(true));
+    let (mut random, groups) = (Random::new(seed(1)), groups(true));
     let mut below = |limit: usize| random.below(limit);
-    let (protocols, mut violated) = (by_tier(12, 10_000), 0);
+    let (protocols, mut violated) = (size(12, 1_000), 0);
     for _ in 0..protocols {
         let name = ["phase-king", "phase-king", "phase-king-3f"][below(3)];
         let keys = entry(name).code.symbolic.as_ref().map_or(&[][..], |code| code.thresholds);

@@ -7,12 +7,11 @@
 //! accepted only that value. The next round is therefore split in the same way. No message is lost.
 
 use quorate::trace::EventKind;
-
-use crate::by_tier;
+use quorate_seeds::size;
 
 /// Returns the number of rounds, of 30 ms each, in which the adversary prevents a decision.
 fn rounds() -> usize {
-    by_tier(8, 24)
+    size(8, 24)
 }
 
 /// A scripted delay: the link, the index of the message within the round, and its delay in ms.
@@ -111,7 +110,7 @@ fn observed_coins(seed: u64, coins: &[u8]) -> (Vec<u8>, usize) {
 #[test]
 fn adversary_that_learns_coins_early_prevents_termination() {
     let mut seeds = 0;
-    for seed in 2..=by_tier(2, 5) {
+    for seed in 2..=size(2, 5) {
         let mut coins = vec![1];
         // The adversary needs each coin only after it is tossed, so learn them run by run.
         loop {
@@ -135,7 +134,7 @@ fn adversary_that_learns_coins_early_prevents_termination() {
         }
     }
     assert!(
-        seeds >= by_tier(1, 3),
+        seeds >= size(1, 3),
         "only {seeds} seeds begin with the coin that the first round is for"
     );
 }

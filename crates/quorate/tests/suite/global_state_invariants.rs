@@ -6,8 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use quorate::prelude::*;
-
-use crate::by_tier;
+use quorate_seeds::{seed, size};
 
 const N: u16 = 3;
 const INPUTS: [&str; 3] = ["0", "0", "-"];
@@ -147,7 +146,7 @@ fn reachable(seed: u64, model: LinkKind) -> BTreeSet<GlobalState> {
 #[test]
 fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
     let mut counts = [0, 0];
-    for seed in by_tier(1..3, 0..200) {
+    for seed in seed(1)..seed(size(3, 200)) {
         let everywhere =
             [LinkKind::Reliable, LinkKind::Fifo, LinkKind::Lossy].map(|m| (m, reachable(seed, m)));
         let all: Vec<&GlobalState> = everywhere.iter().flat_map(|(_, states)| states).collect();
@@ -162,7 +161,7 @@ fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
                 .invariant("known", move |s| known.contains(&snapshot(s)));
             within.check(&question)?.assert_proved();
             // Sample states from all three models, some with p0 and p2 swapped.
-            for draw in 0..by_tier(2, 6) {
+            for draw in 0..size(2, 6) {
                 let mut target = all[mix(seed << 8 | draw) as usize % all.len()].clone();
                 if draw == 0 {
                     target.0.swap(0, 2);
@@ -177,7 +176,7 @@ fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
             }
         }
     }
-    assert!(counts.iter().all(|count| *count >= by_tier(2, 10)), "both answers occur: {counts:?}");
+    assert!(counts.iter().all(|count| *count >= size(2, 10)), "both answers occur: {counts:?}");
     Ok(())
 }
 
@@ -189,7 +188,7 @@ fn no_reachable_state_is_skipped() -> quorate::Result<()> {
         let mut question = Question::new(N, 0).inputs(INPUTS).set("table", seed).max_timeouts(0);
         question.model.fifo = model == LinkKind::Fifo;
         let states = reachable(seed, model);
-        let stride = states.len().div_ceil(by_tier(60, 5_000));
+        let stride = states.len().div_ceil(size(60, 5_000));
         for target in states.into_iter().step_by(stride) {
             let absent = protocol::<RandomTableProtocol>()
                 .invariant("absent", move |s| snapshot(s) != target);

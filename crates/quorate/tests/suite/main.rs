@@ -9,8 +9,3 @@ mod library_api;
 mod own_problems;
 mod saturation;
 mod unfinished;
-
-/// Returns `long` if `QUORATE_LONG` is set, and otherwise `fast`.
-fn by_tier<T>(fast: T, long: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { long } else { fast }
-}

@@ -1,9 +1,9 @@
 //! The saturated search, as a user meets it: any restarts, proofs within bounds, and its runs.
 
+use quorate::Result;
 use quorate::kernel::{Bits, Renamed, Signed};
 use quorate::prelude::*;
 use quorate::verdict::Note;
-use quorate::{Catalogue, Result};
 
 /// Checks a protocol of the catalogue, with options that each have a value.
 fn check(line: &str) -> Result<Verdict> {
@@ -78,22 +78,6 @@ fn figure_8_is_found_and_not_called_shortest() -> Result<()> {
     )?;
     verdict.assert_violated("log-agreement");
     assert!(verdict.notes.iter().any(|it| matches!(it, Note::Minimal(_))), "{verdict}");
-    Ok(())
-}
-
-#[test]
-#[ignore = "slow: ten minutes"]
-fn a_plain_check_proves_the_safety_of_the_catalogue() -> Result<()> {
-    let only_sampled = ["heartbeat", "consensus-order-chandra-toueg", "consensus-order-ben-or"];
-    for own in Catalogue::known().descriptors().filter(|it| it.timing != Timing::Synchronous) {
-        let verdict = check(own.name)?;
-        verdict.assert_no_violation();
-        assert_eq!(
-            verdict.leading_outcome() != Outcome::Proved,
-            only_sampled.contains(&own.name),
-            "{verdict}"
-        );
-    }
     Ok(())
 }
 

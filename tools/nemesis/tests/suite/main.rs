@@ -17,6 +17,17 @@ fn all_scenarios_are_listed() {
 }
 
 #[test]
+fn each_scenario_and_each_traitor_is_in_a_soak_unit() {
+    let units = include_str!("../../../../.ci/soak.toml");
+    let listed = String::from_utf8_lossy(&program(&["--list"]).stdout).into_owned();
+    let scenarios = listed.lines().filter_map(|line| line.split(' ').next());
+    let traitors = quorate_server::TraitorStrategy::ALL.map(|(_, name)| name);
+    for name in scenarios.chain(traitors) {
+        assert!(units.contains(&format!("\"{name}\",")), "add {name} to .ci/soak.toml");
+    }
+}
+
+#[test]
 fn an_unknown_scenario_is_refused() {
     let refused = program(&["--skip-if-impossible", "kill-nobody"]);
     let text = String::from_utf8_lossy(&refused.stderr).into_owned();

@@ -4,3 +4,4 @@ mod dependencies;
 mod docs;
 #[cfg(unix)]
 mod guides;
+mod soak;

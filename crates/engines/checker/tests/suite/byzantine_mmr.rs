@@ -7,6 +7,7 @@ use quorate_checker::network::{
 };
 use quorate_kernel::{Domain, Group, Links, Process, ProcessSet, Value};
 use quorate_protocols::consensus::mmr;
+use quorate_seeds::soak_seed;
 
 use crate::models::named;
 
@@ -43,7 +44,7 @@ fn one_round(values: [u16; 3], symmetry: bool, threads: usize) -> ExplorationSta
 fn one_round_of_four_is_safe_against_all_lies() {
     assert_eq!(one_round([0, 0, 0], true, 1).states, 101);
     assert_eq!(one_round([0, 0, 0], false, 1).states, 436);
-    if crate::is_long() {
+    if soak_seed().is_some() {
         assert_eq!(one_round([0, 0, 1], false, 2).states, 20_972);
     }
 }

@@ -10,10 +10,11 @@ use quorate_checker::network::{
 use quorate_checker::{SearchProgress, StopReason};
 use quorate_kernel::{Domain, Group, Links, Process, ProcessSet, Protocol, Value};
 use quorate_protocols::consensus::mmr;
+use quorate_seeds::size;
 
 use crate::models::unreplicated_register::SingleCopy;
 use crate::models::{named, paxos, register, two_phase};
-use crate::{signed_value_fixture, size};
+use crate::signed_value_fixture;
 
 /// Returns a separate checkpoint file for each test.
 fn checkpoint_file(name: &str) -> CheckpointFile {

@@ -3,6 +3,7 @@
 use quorate_checker::network::{NetworkQuestion, SearchFindings, explore};
 use quorate_checker::{SearchProgress, StopReason};
 use quorate_kernel::Protocol;
+use quorate_seeds::size;
 
 use crate::models::unreplicated_register::SingleCopy;
 use crate::models::{paxos_commit, register, two_phase};
@@ -44,7 +45,7 @@ fn search_with_least_memory<P: Protocol>(
 fn spilling_preserves_the_counts() {
     let plenty = search(&mut two_phase::question(7), 1 << 30, 1);
     assert_eq!(plenty.explored.spilled, 0);
-    for threads in crate::size(2, 1)..=2 {
+    for threads in size(2, 1)..=2 {
         // Spilling starts at half of the memory limit. Each thread also holds the chunk that it
         // expands and the successors, about 2 MB, depending on thread scheduling.
         let memory_bytes = 2 * plenty.explored.bytes + threads as u64 * (2 << 20);

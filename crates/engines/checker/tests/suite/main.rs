@@ -27,16 +27,6 @@ use quorate_kernel::any::{AnyData, AnyRounds};
 use quorate_kernel::{Domain, Faults, Group, Process, Rounds, Setup, Value};
 use quorate_simulator::semantics::{FaultModel, RoundSetup};
 
-/// Returns true in the long tier, where tests have their full size.
-fn is_long() -> bool {
-    std::env::var_os("QUORATE_LONG").is_some()
-}
-
-/// Returns the size of a test in the tier that is running.
-fn size<T>(short: T, long: T) -> T {
-    if is_long() { long } else { short }
-}
-
 /// The stop reason, the numbers of runs, states and transitions, and the counterexamples of a
 /// search.
 type SearchSummary = (Option<StopReason>, u128, u64, u64, Vec<(usize, u32, u32, u128, String)>);

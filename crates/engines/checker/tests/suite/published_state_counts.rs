@@ -4,6 +4,7 @@
 use quorate_checker::SearchProgress;
 use quorate_checker::network::{NetworkQuestion, SearchFindings, explore};
 use quorate_kernel::Protocol;
+use quorate_seeds::size;
 
 use crate::models::abd::Abd;
 use crate::models::paxos_register::Paxos;
@@ -12,7 +13,6 @@ use crate::models::{
     atomic_commit, centralised_paxos, diffusion_broadcast, nonblocking_commit, paxos, paxos_commit,
     register, tla_specs, two_phase,
 };
-use crate::size;
 
 fn search<P: Protocol>(question: &NetworkQuestion<'_, P>, threads: usize) -> SearchFindings {
     explore(question, threads, &SearchProgress::default())

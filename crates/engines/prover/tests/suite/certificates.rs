@@ -3,9 +3,10 @@
 use quorate_prover::{
     Answer, Certificate, ChainLink, ProofSearchLimits, Question, RoundModel, prove, verify,
 };
+use quorate_seeds::size;
 
 use crate::message_loss::with_loss_patterns;
-use crate::{question, size};
+use crate::question;
 
 /// A linear congruential generator, for reproducible pseudo-random numbers.
 struct LinearCongruentialRng(u64);

@@ -1,8 +1,9 @@
 //! Tests the round lower bound for synchronous consensus with crashes.
 
 use quorate_prover::{ExecutionsExamined, RoundModel};
+use quorate_seeds::size;
 
-use crate::{chain_len, prove_exhaustively, prove_with, question, size};
+use crate::{chain_len, prove_exhaustively, prove_with, question};
 
 #[test]
 fn runs_views_and_components_are_those_of_an_independent_computation() {

@@ -10,11 +10,6 @@ use quorate_prover::{
     RoundModel, prove_by, verify,
 };
 
-/// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
-fn size<T>(short: T, full: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { full } else { short }
-}
-
 fn question(model: RoundModel, n: u16, f: u16, rounds: u16) -> Question {
     Question::new(model, n, f, rounds)
 }

@@ -2,6 +2,7 @@
 //! protocols.
 
 use quorate_reference::differential::{ComparisonCounter, compare};
+use quorate_seeds::size;
 
 pub(crate) fn assert_agreement(seeds: std::ops::Range<u64>) {
     let tally = compare(seeds, 1);
@@ -11,7 +12,7 @@ pub(crate) fn assert_agreement(seeds: std::ops::Range<u64>) {
 
 /// The comparison means something only while the generated cases are varied.
 pub(crate) fn the_cases_are_varied() {
-    let tally = compare(0..crate::size(150, 3_000), 1);
+    let tally = compare(0..size(150, 3_000), 1);
     let share = |count| tally.percent(count, ComparisonCounter::Cases);
     assert!((40.0..60.0).contains(&share(ComparisonCounter::Violating)), "{tally}");
     assert!(

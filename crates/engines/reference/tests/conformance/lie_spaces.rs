@@ -2,6 +2,7 @@
 //! covers every message that a receiver can distinguish.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use quorate_kernel::any::{AnyMessage, AnyOutput, AnyRounds};
 use quorate_kernel::{
@@ -9,12 +10,12 @@ use quorate_kernel::{
     Rounds, Value, engine,
 };
 use quorate_protocols::ProtocolDescriptor;
+use quorate_seeds::seeds;
 use quorate_simulator::semantics::{
     ByzantineStrategy, FaultModel, RoundAdversary, RoundEngine, StrategyAdversary,
 };
 
 use crate::rounds_fixture::{RoundsFixture, erased_inputs, test_groups};
-use crate::size;
 
 /// Tries silence, if the protocol claims to cover that, and every flip of one bit in the honest
 /// message and in the first 64 lies. Some lie must have the same effect on the receiver.
@@ -22,7 +23,7 @@ pub(crate) fn lies_cover_every_distinguishable_message(descriptor: &ProtocolDesc
     for group in test_groups(descriptor).into_iter().filter(|g| g.f > 0 && g.n > 2) {
         for domain in [Domain::BINARY, Domain { size: 3 }] {
             let Ok(fixture) = RoundsFixture::new(descriptor, group, domain, &[]) else { continue };
-            check_runs(&fixture, size(group.n.into(), 12)).expect("a run with one traitor");
+            check_runs(&fixture, seeds(group.n.into(), 12)).expect("a run with one traitor");
         }
     }
 }
@@ -42,8 +43,8 @@ pub(crate) fn distinct_lies_have_distinct_labels(descriptor: &ProtocolDescriptor
 }
 
 /// Checks each link of one traitor in each round of some random runs.
-fn check_runs(fixture: &RoundsFixture, seeds: u64) -> Result<(), String> {
-    for seed in 0..seeds {
+fn check_runs(fixture: &RoundsFixture, seeds: Range<u64>) -> Result<(), String> {
+    for seed in seeds {
         let from = Process((seed % u64::from(fixture.group.n)) as u16);
         let inputs: Vec<Option<Value>> = fixture
             .inputs()

@@ -17,6 +17,7 @@ use libtest_mimic::{Arguments, Trial};
 use quorate_catalogue::Catalogue;
 use quorate_kernel::Parameter;
 use quorate_protocols::ProtocolDescriptor;
+use quorate_seeds::seed;
 
 /// Pairs each function with its name.
 macro_rules! named {
@@ -68,10 +69,11 @@ const ONCE: &[(&str, fn())] = named![
 fn main() {
     let mut trials =
         Vec::from_iter(ONCE.iter().map(|(name, check)| trial(name.to_string(), check)));
-    // `plant-faults.py` tries the same seeds.
+    // `plant-faults.py` tries the seeds of the fast tier.
     for first in (0..3_000).step_by(50) {
         let name = format!("generated::the_engines_agree_with_the_reference::from_seed_{first}");
-        trials.push(trial(name, move || generated::assert_agreement(first..first + 50)));
+        trials
+            .push(trial(name, move || generated::assert_agreement(seed(first)..seed(first + 50))));
     }
     for protocol in Catalogue::known().descriptors() {
         for (name, check) in if protocol.in_rounds { IN_ROUNDS } else { ON_A_NETWORK } {
@@ -86,15 +88,6 @@ fn trial(name: String, check: impl FnOnce() + Send + 'static) -> Trial {
         check();
         Ok(())
     })
-}
-
-fn is_long() -> bool {
-    std::env::var_os("QUORATE_LONG").is_some()
-}
-
-/// Returns the size of a test in the tier that is running.
-fn size<T>(short: T, long: T) -> T {
-    if is_long() { long } else { short }
 }
 
 /// Returns the texts of the rules whose bits are not set in `fired`.

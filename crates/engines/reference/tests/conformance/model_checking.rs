@@ -11,6 +11,7 @@ use quorate_checker::{SearchBudget, SearchProgress};
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{Faults, Group, Process, Protocol, Timing, Value};
 use quorate_protocols::ProtocolDescriptor;
+use quorate_seeds::{size, soak_seed};
 use quorate_simulator::EVENTS_MAX;
 use quorate_simulator::semantics::SystemModel;
 
@@ -104,7 +105,7 @@ static BOUNDS: LazyLock<SearchBounds> = LazyLock::new(|| SearchBounds {
     rounds: Some(2),
     timers: 1,
     copies: 0,
-    memory_bytes: crate::size(1 << 20, 16 << 20),
+    memory_bytes: size(1 << 20, 16 << 20),
 });
 
 /// Groups the requirements that a protocol claims for given n and f by the weakest system model in
@@ -193,12 +194,12 @@ pub(crate) fn no_reduction_changes_a_verdict(descriptor: &ProtocolDescriptor) {
     all.extend(claimed_instances(descriptor, Group { n: 2, f: 1 }));
     all.extend(claimed_instances(descriptor, Group { n: 3, f: 1 }));
     for (instance, context) in all {
-        let both = SearchBounds { memory_bytes: crate::size(1 << 20, 8 << 20), ..*BOUNDS };
+        let both = SearchBounds { memory_bytes: size(1 << 20, 8 << 20), ..*BOUNDS };
         let postponed = SearchBounds { symmetry: false, ..both };
         let orbits = SearchBounds { reduce_order: false, ..both };
         let plain = SearchBounds { symmetry: false, ..orbits };
         let Some(plain) = check_and_replay(&instance, plain, &context) else { continue };
-        if !plain.finished && !crate::is_long() {
+        if !plain.finished && soak_seed().is_none() {
             continue;
         }
         for (bounds, which) in [(both, "both"), (postponed, "put off"), (orbits, "orbits")] {

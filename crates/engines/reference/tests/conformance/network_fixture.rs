@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
+use std::ops::Range;
+
 use quorate_catalogue::{CatalogueEntry, ProposalSource, ProposalWorkload, entry};
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{
@@ -11,6 +13,7 @@ use quorate_kernel::{
     WeakerAssumption,
 };
 use quorate_protocols::ProtocolDescriptor;
+use quorate_seeds::size;
 use quorate_simulator::semantics::SystemModel;
 use quorate_simulator::{
     EVENTS_MAX, FaultPlanGenerator, ProtocolInstance, ScriptedFaults, SeedSweep, SimulationRunner,
@@ -75,11 +78,11 @@ pub(crate) fn runner(fixture: &Fixture) -> Box<dyn SimulationRunner + '_> {
     (fixture.entry.code.runner)(fixture.as_dyn())
 }
 
-/// Simulates up to `runs` seeded runs. Stops at the first violation or determinism error, or after
+/// Simulates a run for each seed. Stops at the first violation or determinism error, or after
 /// the batch in which the runs reach a total of `events_max` events.
 pub(crate) fn sweep(
     instance: &Fixture,
-    runs: u64,
+    seeds: Range<u64>,
     events_max: u64,
     check_determinism: bool,
 ) -> SweepResult {
@@ -90,7 +93,7 @@ pub(crate) fn sweep(
         runner: &*runner,
         requirements: &names,
         unpromised: &[],
-        seeds: (from, (from + crate::size(2, 20)).min(1 + runs)),
+        seeds: (from, (from + size(2, 20)).min(seeds.end)),
         threads: 1,
         keep_going: false,
         check_determinism,
@@ -98,10 +101,10 @@ pub(crate) fn sweep(
         until: None,
         progress: &progress,
     };
-    let mut result = part(1).run();
+    let mut result = part(seeds.start).run();
     while result.failure.is_none()
         && result.determinism_error.is_none()
-        && result.next_seed <= runs
+        && result.next_seed < seeds.end
         && result.stats.events < events_max
     {
         let next = part(result.next_seed).run();

@@ -3,10 +3,11 @@
 
 use quorate_kernel::{Claim, Domain, Faults, Group};
 use quorate_protocols::ProtocolDescriptor;
+use quorate_seeds::size;
 use quorate_simulator::semantics::FaultModel;
 
 use crate::rounds_fixture::{RoundsFixture, searched_groups};
-use crate::{idle_rules, settings, size};
+use crate::{idle_rules, settings};
 
 /// Returns the kinds of fault under which a protocol guarantees anything.
 fn claimed_fault_kinds(descriptor: &ProtocolDescriptor) -> Vec<Faults> {

@@ -4,6 +4,7 @@
 use quorate_kernel::any::{AnyMessage, AnyRounds};
 use quorate_kernel::{Bits, Domain, Faults, Group, Observations, Process, ProcessSet, Value};
 use quorate_protocols::ProtocolDescriptor;
+use quorate_seeds::{seeds, size};
 use quorate_simulator::semantics::{
     ByzantineStrategy, FaultModel, FaultScript, FinishedSynchronousRun, RandomAdversary,
     RoundEngine, RoundFault, RoundTraceRecorder, StrategyAdversary, ValueNames, run,
@@ -11,7 +12,7 @@ use quorate_simulator::semantics::{
 
 use crate::round_claims::claimed_requirements;
 use crate::rounds_fixture::{RoundsFixture, erased_inputs, test_groups};
-use crate::{settings, size};
+use crate::settings;
 
 /// The groups in which costs must also be right if they are outside a protocol's bound.
 const OUTSIDE: [(u16, u16); 7] = [(2, 1), (3, 1), (4, 1), (4, 2), (5, 1), (5, 3), (6, 2)];
@@ -98,7 +99,7 @@ fn random_run(fixture: &RoundsFixture, seed: u64) -> Result<Run, String> {
 pub(crate) fn the_same_seed_makes_the_same_trace(descriptor: &ProtocolDescriptor) {
     for group in test_groups(descriptor) {
         let fixture = RoundsFixture::binary(descriptor, group);
-        for seed in 0..size(4, 20) {
+        for seed in seeds(4, 20) {
             let once = random_run(&fixture, seed).expect("the world grants it");
             let again = random_run(&fixture, seed).expect("the world grants it");
             assert_eq!(once.events, again.events, "{} at {group:?}, seed {seed}", descriptor.name);
@@ -152,7 +153,7 @@ pub(crate) fn claims_hold_in_random_runs(descriptor: &ProtocolDescriptor) {
         for faults in Faults::ALL {
             let names = claimed_requirements(descriptor, faults, fixture.group);
             let model = FaultModel::of(fixture.group, faults);
-            for seed in (0..size(20, 5_000)).take_while(|_| !names.is_empty()) {
+            for seed in seeds(20, 5_000).take_while(|_| !names.is_empty()) {
                 let mut random = RandomAdversary::new(seed);
                 let inputs = fixture.inputs().into_iter().map(|all| all[random.below(all.len())]);
                 let inputs = erased_inputs(&Vec::from_iter(inputs));
@@ -183,7 +184,7 @@ pub(crate) fn no_flipped_bit_makes_a_protocol_panic(descriptor: &ProtocolDescrip
         let fixture = RoundsFixture::binary(descriptor, Group { n, f });
         let (group, inputs) = (fixture.group, erased_inputs(&alternating(&fixture, 1)));
         let model = FaultModel { flips_max: u16::MAX, ..FaultModel::of(group, Faults::None) };
-        for seed in 0..size(10, 100) {
+        for seed in seeds(10, 100) {
             let mut random = RandomAdversary::<AnyMessage>::new(seed);
             let mut bit_of = |bits: u32| (bits > 0).then(|| random.below(bits as usize) as u32);
             let (setup, nobody) = (fixture.round_setup(), ProcessSet::new());

@@ -7,6 +7,7 @@ use quorate_kernel::any::AnyRounds;
 use quorate_kernel::{Domain, Faults, Group};
 use quorate_protocols::{ProtocolDescriptor, descriptors};
 use quorate_reference::model::{RoundsCheckParameters, round_runs};
+use quorate_seeds::size;
 use quorate_simulator::semantics::FaultModel;
 
 use crate::rounds_fixture::{RoundsFixture, searched_groups};
@@ -155,7 +156,7 @@ pub(crate) fn crash_runs_are_as_many_as_the_formula_says() {
 pub(crate) fn symmetry_changes_no_verdict_and_no_number_of_runs(descriptor: &ProtocolDescriptor) {
     for group in searched_groups(descriptor)
         .into_iter()
-        .filter(|g| g.n <= if descriptor.signed { crate::size(3, 4) } else { 4 })
+        .filter(|g| g.n <= if descriptor.signed { size(3, 4) } else { 4 })
     {
         for kind in [Faults::Crash, descriptor.faults] {
             let fixture = RoundsFixture::binary(descriptor, group);

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 
 use quorate_kernel::{Claim, Faults, Group, ProcessSet, Setup, Value};
 use quorate_protocols::{ProtocolDescriptor, descriptors};
+use quorate_seeds::{seed, size};
 use quorate_simulator::semantics::{FaultEvent, MidStepCrash};
 use quorate_simulator::{CounterexampleMinimiser, EVENTS_MAX};
 
 use crate::network_fixture::{
     Fixture, groups_within, instance, model_beyond, runner, sweep, weakest_model,
 };
-use crate::{idle_rules, settings, size};
+use crate::{idle_rules, settings};
 
 /// The maximum number of simulated runs per claimed guarantee and (n, f) within its resilience
 /// bound. The next constant is the maximum outside that bound.
@@ -76,7 +77,12 @@ pub(crate) fn claims_hold_in_their_weakest_model(descriptor: &ProtocolDescriptor
                 continue;
             };
             assert!(!instance.requirements.is_empty(), "{} is known", claim.requirement);
-            let result = sweep(&instance, RUNS_INSIDE_BOUND, size(5_000, EVENT_BUDGET), false);
+            let result = sweep(
+                &instance,
+                seed(1)..seed(1 + RUNS_INSIDE_BOUND),
+                size(5_000, EVENT_BUDGET),
+                false,
+            );
             let context = format!("{} {group:?} {}", descriptor.name, claim.requirement);
             assert_eq!(result.failure, None, "{context}");
             runs += result.stats.runs;
@@ -113,7 +119,7 @@ const MINIMISER_BUDGET: (u64, u64) = (200, 1_000_000);
 
 pub(crate) fn declared_violations_are_found_and_minimised(descriptor: &ProtocolDescriptor) {
     for (instance, context) in declared_violations(descriptor) {
-        let failing = sweep(&instance, RUNS_OUTSIDE_BOUND, u64::MAX, false).failure;
+        let failing = sweep(&instance, 1..1 + RUNS_OUTSIDE_BOUND, u64::MAX, false).failure;
         let failing = failing.unwrap_or_else(|| panic!("{context} does not break"));
         let class = instance.requirements[failing.requirement].class;
         let runner = runner(&instance);
@@ -155,7 +161,7 @@ pub(crate) fn runs_are_deterministic_and_recovery_is_faithful(descriptor: &Proto
             && descriptor.claims.iter().any(|claim| claim.requirement == "log-agreement")
             && !(descriptor.bound.admits)(instance.group);
         if !grows {
-            let result = sweep(&instance, 60, size(2_000, EVENT_BUDGET / 4), true);
+            let result = sweep(&instance, seed(1)..seed(61), size(2_000, EVENT_BUDGET / 4), true);
             assert_eq!(result.determinism_error, None, "{:?}", instance.group);
         }
     }
@@ -176,7 +182,7 @@ fn remove_fired(descriptor: &ProtocolDescriptor, idle: &mut Vec<&str>) {
         if is_done(idle) {
             return;
         }
-        let left = idle_rules(descriptor, sweep(&instance, 30_000, events, false).stats.cited);
+        let left = idle_rules(descriptor, sweep(&instance, 1..30_001, events, false).stats.cited);
         idle.retain(|rule| left.contains(rule) || is_done(&[rule]));
     }
 }
@@ -205,7 +211,8 @@ pub(crate) fn rounds_in_lockstep_keep_their_claims(descriptor: &ProtocolDescript
         let claim = &Claim { faults: claim.faults.min(Faults::Crash), ..*claim };
         let (model, names) = (weakest_model(claim, group), [claim.requirement]);
         let instance = instance(descriptor, group, model, &claim.settings(), &names).unwrap();
-        assert_eq!(sweep(&instance, size(10, 1_000), u64::MAX, false).failure, None, "{names:?}");
+        let swept = sweep(&instance, seed(1)..seed(size(11, 1_001)), u64::MAX, false);
+        assert_eq!(swept.failure, None, "{names:?}");
     }
 }
 

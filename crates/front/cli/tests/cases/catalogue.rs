@@ -5,13 +5,12 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use libtest_mimic::Trial;
-use quorate::Catalogue;
-use quorate::kernel::Faults;
+use quorate::kernel::{Faults, Timing};
+use quorate::{Catalogue, Outcome, Question};
+use quorate_seeds::{size, soak_seed};
 use serde_json::Value as Json;
 
-use crate::program::{
-    by_tier, file_names, items, judged, quorate, split, temp_folder, text, violated,
-};
+use crate::program::{file_names, items, judged, quorate, split, temp_folder, text, violated};
 use crate::{PROGRAM, trial};
 
 static PROTOCOLS: LazyLock<Json> = LazyLock::new(|| quorate("list --format json").json());
@@ -24,11 +23,14 @@ pub(crate) fn trials() -> Vec<Trial> {
         let name = descriptor.name;
         all.push(trial(format!("protocol::{name}"), || is_explained_and_runs(name)));
         all.push(trial(format!("mutants::{name}"), || mutants_are_judged_as_listed(name)));
+        if descriptor.timing != Timing::Synchronous && soak_seed().is_some() {
+            all.push(trial(format!("plain_check::{name}"), || a_plain_check_proves_safety(name)));
+        }
         if descriptor.faults == Faults::Byzantine {
             all.push(trial(format!("traitor::{name}"), || the_default_traitor_lies(name)));
         }
     }
-    for row in errata().filter(|row| seconds(row[4]) + seconds(row[8]) <= by_tier(0.15, 2.0)) {
+    for row in errata().filter(|row| seconds(row[4]) + seconds(row[8]) <= size(0.15, 2.0)) {
         all.push(trial(format!("errata::{}::{}", row[0], row[1]), move || matches_its_row(&row)));
     }
     let chapters = file_names(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/course"));
@@ -62,12 +64,20 @@ fn is_explained_and_runs(name: &str) {
     assert_eq!(run.code == 0, failing.count() == 0, "{run:#?}");
 }
 
+fn a_plain_check_proves_safety(name: &str) {
+    let only_sampled = ["heartbeat", "consensus-order-chandra-toueg", "consensus-order-ben-or"];
+    let verdict = quorate::check(&Question::default().protocol(name)).expect("it is valid");
+    verdict.assert_no_violation();
+    let is_proved = verdict.leading_outcome() == Outcome::Proved;
+    assert_eq!(is_proved, !only_sampled.contains(&name), "{verdict}");
+}
+
 /// A traitor lies both in rounds and in time, unless the protocol gives it no opportunity.
 fn the_default_traitor_lies(name: &str) {
     let saved = temp_folder(&format!("lies-{name}")).join("run.jsonl");
     let last = answer(&format!("run {name}"))["n"].as_u64().expect("it has a size") - 1;
     // Without time to search for the worst lie, a timed run shows an example.
-    let brief = by_tier("--budget 0s", "");
+    let brief = size("--budget 0s", "");
     let in_rounds = Catalogue::known().find(name).is_some_and(|it| it.descriptor.in_rounds);
     let (usual, timed) =
         (if in_rounds { "--budget 1s" } else { brief }, format!("--links reliable {brief}"));
@@ -96,8 +106,8 @@ fn mutants_are_judged_as_listed(protocol: &str) {
     let listed = items(&PROTOCOLS["protocols"]).iter().find(|it| it["name"] == protocol);
     // A bounded default search never gives a proof, so a short budget suffices for it.
     let budgets: &[&str] = match listed.expect("it is listed")["search"] == "bounded" {
-        true => &[by_tier("10ms", "50ms")],
-        false => by_tier(&["600s"][..], &["1s", "3s", "600s"]),
+        true => &[size("10ms", "50ms")],
+        false => size(&["600s"][..], &["1s", "3s", "600s"]),
     };
     let mut harmful = Vec::new();
     for entry in mutants(protocol) {
@@ -107,12 +117,12 @@ fn mutants_are_judged_as_listed(protocol: &str) {
             harmful.push((mutant, breaks));
             continue;
         }
-        for command in by_tier(&["sweep --runs 5"][..], &["sweep --runs 200", "check"]) {
+        for command in size(&["sweep --runs 5"][..], &["sweep --runs 200", "check"]) {
             let result = quorate(&format!("{command} {mutant} -q"));
             assert_eq!(result.code, 0, "{command} {mutant}: {result:#?}");
         }
     }
-    for (mutant, breaks) in harmful.into_iter().step_by(by_tier(40, 1)) {
+    for (mutant, breaks) in harmful.into_iter().step_by(size(40, 1)) {
         for budget in budgets {
             let json = quorate(&format!("check {mutant} --budget {budget} --format json")).json();
             let proved = [judged(&json, "holds"), judged(&json, "proved")].concat();
@@ -157,7 +167,7 @@ fn is_known_and_its_evidence_is_true(chapter: &Json) {
     for command in ["explain", "course"] {
         assert_eq!(quorate(&format!("{command} {name}")).code, 0, "{command}");
     }
-    for (method, budget) in [("run", 60_000), ("check", by_tier(10, 300))] {
+    for (method, budget) in [("run", 60_000), ("check", size(10, 300))] {
         let ask = |line: &str| quorate(&format!("{line} --budget {budget}ms -q"));
         let mut result = ask(&format!("{method} {name}"));
         // A chapter about several protocols lists questions, and the first is asked.
@@ -177,7 +187,7 @@ fn is_known_and_its_evidence_is_true(chapter: &Json) {
 fn the_examples_work(command: &str) {
     let (at, help) = (temp_folder(&format!("help-{command}")), quorate(&format!("{command} -h")));
     let (_, examples) = help.out.split_once("Examples:\n").expect("there are examples");
-    let is_cut = by_tier(["check", "sweep", "errata", "harden"].contains(&command), false);
+    let is_cut = size(["check", "sweep", "errata", "harden"].contains(&command), false);
     assert!(examples.contains("  quorate "), "{examples}");
     for line in examples.lines().filter_map(|line| line.trim().strip_prefix("quorate ")) {
         let limit = (is_cut && !line.contains("--budget")).then_some("--budget=50ms");
@@ -202,7 +212,7 @@ const BROADCASTS: [(&str, &str); 8] = [
 fn each_sender_alone_has_the_same_violations(protocol: &str, options: &str) {
     let mutants = mutants(protocol).map(|it| format!("--mutant {}", text(&it["mutant"])));
     let mut violations = 0;
-    for mutant in mutants.step_by(by_tier(5, 1)).chain([String::new()]) {
+    for mutant in mutants.step_by(size(5, 1)).chain([String::new()]) {
         let question = format!("check {protocol} {options} --max-timeouts 0 {mutant}");
         let (parts, whole) = (answer(&question), answer(&format!("{question} --no-reduction")));
         assert!(judged(&parts, "inconclusive").is_empty(), "{question}: {parts}");

@@ -1,5 +1,5 @@
-//! Runs each file of `tests/transcripts` with trycmd, in a new folder. Those in `long` run only if
-//! `QUORATE_LONG` is set. `TRYCMD=overwrite` writes the present output into them.
+//! Runs each file of `tests/transcripts` with trycmd, in a new folder. Those in `long` run only in
+//! a soak run. `TRYCMD=overwrite` writes the present output into them.
 //!
 //! A code block with a file name after its language is written to that folder first. The attributes
 //! of a block, as in `console,replay`, ask more of its commands than their text can show.
@@ -10,10 +10,11 @@ use std::process::{Command, ExitCode};
 use std::{env, fs};
 
 use libtest_mimic::Trial;
+use quorate_seeds::size;
 use serde_json::Value as Json;
 
 use crate::program::{
-    assert_rejected, by_tier, file_names, items, quorate, run_printed, temp_folder, text, violated,
+    assert_rejected, file_names, items, quorate, run_printed, temp_folder, text, violated,
 };
 use crate::schema::assert_verdict_shape;
 use crate::{PROGRAM, trial};
@@ -22,7 +23,7 @@ const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/transcripts");
 
 pub(crate) fn trials() -> Vec<Trial> {
     let mut trials = Vec::new();
-    for tier in by_tier(&[""][..], &["", "long/"]) {
+    for tier in size(&[""][..], &["", "long/"]) {
         let files = file_names(&Path::new(FOLDER).join(tier));
         for name in files.iter().filter_map(|file| file.strip_suffix(".md")) {
             let name = format!("{tier}{name}");

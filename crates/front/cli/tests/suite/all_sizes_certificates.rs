@@ -3,9 +3,10 @@
 use std::process::Command;
 
 use quorate_all_sizes::certificate::Certificate;
+use quorate_seeds::size;
 use serde_json::Value as Json;
 
-use crate::program::{assert_rejected, by_tier, quorate, temp_folder, write_file};
+use crate::program::{assert_rejected, quorate, temp_folder, write_file};
 
 /// One protocol for each kind of proof.
 const PROTOCOLS: [&str; 6] =
@@ -34,13 +35,13 @@ fn pointers(json: &Json, wanted: &str, prefix: &str) -> Vec<String> {
 }
 
 /// Returns copies of a document, each with one value under the key `wanted` changed: a few that are
-/// spread over it, or in the long tier many.
+/// spread over it, or in a soak run many.
 fn changed(
     json: &Json,
     wanted: &str,
     change: impl Fn(&mut Json) -> Option<()>,
 ) -> Vec<(String, Json)> {
-    let (all, most) = (pointers(json, wanted, ""), by_tier(2, 200));
+    let (all, most) = (pointers(json, wanted, ""), size(2, 200));
     let copies = all.iter().step_by(all.len() / most + 1).filter_map(|pointer| {
         let mut copy = json.clone();
         change(copy.pointer_mut(pointer)?).map(|()| (pointer.clone(), copy))
@@ -76,7 +77,7 @@ fn a_changed_factor_node_case_or_bound_is_refused() {
             changed(&json, "per_f", lower),
         ]
         .concat();
-        assert!(copies.len() >= by_tier(3, 5), "{protocol}");
+        assert!(copies.len() >= size(3, 5), "{protocol}");
         for (pointer, copy) in copies {
             let copy: Certificate = serde_json::from_value(copy).expect("it keeps its form");
             assert!(quorate_all_sizes::verify(&copy).is_err(), "{protocol}: {pointer}");

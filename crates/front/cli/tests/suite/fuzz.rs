@@ -1,6 +1,8 @@
 //! Fuzzes command lines and traces: the program never panics, and exits with a documented code.
 
-use crate::program::{assert_rejected, by_tier, quorate, run_args, temp_folder, write_file};
+use quorate_seeds::{seed, size};
+
+use crate::program::{assert_rejected, quorate, run_args, temp_folder, write_file};
 
 /// A seeded xorshift generator of pseudo-random numbers.
 struct Random(u64);
@@ -87,8 +89,8 @@ fn line(random: &mut Random) -> Vec<String> {
 
 #[test]
 fn random_command_lines_exit_with_a_documented_code() {
-    let mut random = Random::new(2026);
-    let (lines, mut ran) = (by_tier(60, 500), 0);
+    let mut random = Random::new(seed(2026));
+    let (lines, mut ran) = (size(60, 500), 0);
     for _ in 0..lines {
         let line = line(&mut random);
         let result = run_args(&line);
@@ -119,7 +121,7 @@ fn non_ascii_arguments_are_rejected() {
 
 #[test]
 fn unspecified_flip_hits_an_existing_bit() {
-    for seed in 1..=by_tier(7, 20) {
+    for seed in seed(1)..=seed(size(7, 20)) {
         for flip in ["p1@1", "p2@2", "p0@2"] {
             let result = quorate(&format!("run om -n 4 -f 1 --flip {flip} --seed {seed}"));
             assert!(result.out.contains("Survives"), "{flip}, seed {seed}: {}", result.out);
@@ -140,8 +142,8 @@ fn saved(name: &str) -> (std::path::PathBuf, String) {
 #[test]
 fn any_flipped_byte_is_refused_or_harmless() {
     let (at, good) = saved("bytes");
-    let mut random = Random::new(5);
-    for _ in 0..by_tier(40, 150) {
+    let mut random = Random::new(seed(5));
+    for _ in 0..size(40, 150) {
         let mut bytes = good.clone().into_bytes();
         let offset = random.below(bytes.len());
         bytes[offset] ^= 1 << random.below(8);

@@ -1,6 +1,8 @@
 //! Tests forged certificates of `quorate prove`, and the proofs that `quorate advise` names.
 
-use crate::program::{by_tier, quorate, run_printed, temp_folder};
+use quorate_seeds::size;
+
+use crate::program::{quorate, run_printed, temp_folder};
 
 #[test]
 fn a_dishonest_certificate_is_refused_with_its_first_bad_link() {
@@ -28,7 +30,7 @@ fn a_dishonest_certificate_is_refused_with_its_first_bad_link() {
 fn every_proof_that_advise_suggests_shows_impossibility() {
     let mut lines = std::collections::BTreeSet::new();
     let sizes = [(2, 1), (3, 1), (3, 2), (4, 1), (4, 2), (5, 1), (40, 20)];
-    for (n, f) in &sizes[..by_tier(3, sizes.len())] {
+    for (n, f) in &sizes[..size(3, sizes.len())] {
         for faults in ["crash", "general-omission", "byzantine", "byzantine --signed"] {
             for timing in ["synchronous", "partial", "asynchronous"] {
                 let arguments = format!("advise -n {n} -f {f} --faults {faults} --timing {timing}");
@@ -44,7 +46,7 @@ fn every_proof_that_advise_suggests_shows_impossibility() {
             }
         }
     }
-    assert!(lines.len() > by_tier(5, 10), "{lines:?}");
+    assert!(lines.len() > size(5, 10), "{lines:?}");
     for line in lines {
         let result = run_printed(&format!("{line} -q"));
         assert!(result.out.starts_with("impossible: "), "{line}: {result:?}");

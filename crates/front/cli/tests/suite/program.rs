@@ -162,11 +162,6 @@ pub(crate) fn check_help(command: &str) {
     assert!(long.contains("Exit codes:") || command == "prove", "{long}");
 }
 
-/// Returns `long` if `QUORATE_LONG` is set, and otherwise `fast`.
-pub(crate) fn by_tier<T>(fast: T, long: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { long } else { fast }
-}
-
 /// Returns the items of a JSON list.
 #[track_caller]
 pub(crate) fn items(list: &Json) -> &[Json] {

@@ -15,11 +15,6 @@ use quorate_diagram::{TextOptions, html, svg, table, text};
 
 use samples::saved;
 
-/// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
-fn size<T>(short: T, full: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { full } else { short }
-}
-
 fn golden(name: &str, actual: &str) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden").join(name);
     if std::env::var_os("UPDATE_GOLDEN").is_some() {

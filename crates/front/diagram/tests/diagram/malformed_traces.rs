@@ -1,6 +1,7 @@
 //! Tests the renderers on damaged, hostile and very large traces.
 
 use quorate_diagram::{TextOptions, counterexample, html, itf, mermaid, shiviz, svg, table, text};
+use quorate_seeds::size;
 use quorate_trace::{DistinguishedProcess, EventKind, FaultyProcess, MessageFlip, Trace};
 
 use crate::samples::{self, flooding, saved};
@@ -38,12 +39,12 @@ fn converted(trace: &Trace) -> String {
     states + &log + &diagram
 }
 
-/// Returns the indices of the events to damage: the first of each kind, or in the long tier all.
+/// Returns the indices of the events to damage: the first of each kind, or in a soak run all.
 pub(crate) fn places(trace: &Trace) -> impl Iterator<Item = usize> {
     let mut kinds = std::collections::HashSet::new();
     let mut is_first =
         move |at: usize| kinds.insert(std::mem::discriminant(&trace.events[at].kind));
-    (0..trace.events.len()).filter(move |at| crate::size(is_first(*at), true))
+    (0..trace.events.len()).filter(move |at| size(is_first(*at), true))
 }
 
 #[test]

@@ -16,6 +16,7 @@ mod workloads;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::ops::Range;
 use std::path::Path;
 
 use fastrand::Rng;
@@ -25,6 +26,7 @@ use quorate_history::{
     InconclusiveReason, InitialValue, Limits, ObjectType, Outcome, Recording, Value, parse_events,
 };
 
+use quorate_seeds::{seeds, size};
 use stores::{StoreConcurrencyControl, TransactionWorkload};
 
 use crate::formats::{Format, damage};
@@ -177,7 +179,7 @@ fn compare(seed: u64, path: &Path) -> Vec<(String, &'static str)> {
     rows.into_iter().flat_map(|row| [(row.clone(), word), (row, damaged)]).collect()
 }
 
-fn compare_on_all_cores(cases: u64) -> Tally {
+fn compare_on_all_cores(seeds: &Range<u64>) -> Tally {
     let (cores, tally) = (
         std::thread::available_parallelism().map_or(1, usize::from),
         std::sync::Mutex::new(Tally::new()),
@@ -185,7 +187,7 @@ fn compare_on_all_cores(cases: u64) -> Tally {
     let work = |first: u64| {
         let path = Path::new(env!("CARGO_TARGET_TMPDIR"))
             .join(format!("history-{}-{first}", std::process::id()));
-        for seed in (first..cases).step_by(cores) {
+        for seed in (seeds.start + first..seeds.end).step_by(cores) {
             // `plant-faults.py` looks for a line that begins with "seed".
             let seen = std::panic::catch_unwind(|| compare(seed, &path))
                 .unwrap_or_else(|_| panic!("seed {seed}: see above"));
@@ -199,16 +201,11 @@ fn compare_on_all_cores(cases: u64) -> Tally {
     tally.into_inner().expect("counting does not fail")
 }
 
-/// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
-fn size<T>(short: T, full: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { full } else { short }
-}
-
 #[test]
 #[expect(clippy::print_stdout, reason = "--nocapture shows the figures")]
 fn the_checker_agrees_with_the_reference() {
-    let cases = size(3_400, 1_000_000);
-    let tally = compare_on_all_cores(cases);
+    let seeds = seeds(3_400, 100_000);
+    let (cases, tally) = (seeds.end - seeds.start, compare_on_all_cores(&seeds));
     tally.iter().for_each(|((row, word), count)| println!("{row:20} {word:20} {count:7}"));
     let count = |row: &str, word| tally.get(&(row.into(), word)).copied().unwrap_or(0);
     assert!(count("all", "inconclusive") < cases / 1_000);
@@ -250,7 +247,7 @@ fn long_histories_satisfy_their_stores_level_but_no_stronger_one() {
             Some(IsolationLevel::READ_ATOMIC),
         ),
     ];
-    for (seed, (store, satisfied, violated)) in (0..size(10, 20)).zip(stores.into_iter().cycle()) {
+    for (seed, (store, satisfied, violated)) in seeds(10, 20).zip(stores.into_iter().cycle()) {
         let has_lists = seed % 2 == 0;
         let mut text = Vec::new();
         let workload = TransactionWorkload {

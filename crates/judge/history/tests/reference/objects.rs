@@ -405,7 +405,7 @@ mod tests {
     #[test]
     fn witnesses_are_minimal_violations() {
         let mut witnesses = 0;
-        for seed in 0..crate::size(1_200, 40_000) {
+        for seed in quorate_seeds::seeds(1_200, 40_000) {
             let (object, names) = OBJECTS[[0, 1, 3, 4, 5][seed as usize % 5]];
             let model = ObjectSequentialSpec { object, add_returns_bool: false, initial_value: 0 };
             let mut all = generate_operations(&mut Rng::with_seed(seed), model, names);

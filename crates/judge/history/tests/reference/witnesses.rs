@@ -6,8 +6,8 @@ use quorate_history::transactions::{
     Anomaly, IsolationLevel, Transaction, TransactionStep, Transactions, Verdict, check, strongest,
 };
 use quorate_history::{History, InitialValue, Limits, ObjectType, Value, parse_events};
+use quorate_seeds::{seeds, size};
 
-use crate::size;
 use crate::stores::{StoreConcurrencyControl, TransactionWorkload};
 
 /// Generates a history. One in eleven is long.
@@ -96,7 +96,7 @@ fn assert_witness(all: &Transactions, level: IsolationLevel, anomaly: &Anomaly) 
 #[test]
 fn every_witness_is_violated_alone_and_minimal_and_rankings_agree_with_each_level() {
     let mut violations = 0;
-    for seed in 0..size(100, 5_000) {
+    for seed in seeds(100, 2_000) {
         let all = generate(seed);
         let ranking = strongest(&all, IsolationLevel::ALL[0], &InitialValue::Default, Limits::NONE);
         for level in IsolationLevel::ALL {

@@ -10,6 +10,7 @@ use quorate_history::workloads::{InvariantFailure, check};
 use quorate_history::{
     EventType, History, HistoryEvent, InitialValue, ObjectType, ParsedEvents, Value,
 };
+use quorate_seeds::seeds;
 
 /// An operation, with the times of its two events.
 struct Call {
@@ -241,7 +242,7 @@ pub(crate) fn case(seed: u64) -> (ObjectType, Vec<HistoryEvent>, Option<bool>) {
 #[test]
 fn workloads_agree_with_the_reference() {
     let (mut verdicts, mut kinds) = (HashSet::new(), HashMap::new());
-    for seed in 0..crate::size(5_000, 1_000_000) {
+    for seed in seeds(5_000, 1_000_000) {
         let (object, events, holds) = case(seed);
         let history = History::new(ParsedEvents { events, ..Default::default() }, Some(object))
             .unwrap_or_else(|error| panic!("seed {seed}: {error}"));

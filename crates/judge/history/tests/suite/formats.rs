@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use quorate_history::{HistoryFormat, parse_events};
+use quorate_seeds::{seed, size};
 
 use crate::recorded;
 
@@ -95,8 +96,8 @@ fn samples() -> [String; 4] {
 
 #[test]
 fn parsers_never_panic_on_corrupted_input() {
-    let mut rng = fastrand::Rng::with_seed(11);
-    for round in 0..crate::size(4_000, 20_000) {
+    let mut rng = fastrand::Rng::with_seed(seed(11));
+    for round in 0..size(4_000, 20_000) {
         let mut characters: Vec<char> = samples()[round % 4].chars().collect();
         for _ in 0..=rng.usize(..4) {
             let at = rng.usize(..characters.len());
@@ -117,7 +118,7 @@ fn parsers_never_panic_on_corrupted_input() {
 
 #[test]
 fn adversarial_input_parses_in_linear_time() {
-    let size = crate::size(60_000, 300_000);
+    let size = size(60_000, 300_000);
     let event = "0 :invoke :write 1\n";
     for text in [
         "[".repeat(size),

@@ -3,6 +3,7 @@
 use quorate_history::{
     History, Limits, ObjectType, Operation, OperationCall, Value, Verdict, check_linearizability,
 };
+use quorate_seeds::size;
 
 /// Builds a stack history that inserts many values in ascending order and then removes
 /// those in `out`.
@@ -26,7 +27,7 @@ fn long_history(out: impl Iterator<Item = i64>) -> History {
 
 /// Returns the number of values that are pushed.
 fn count() -> i64 {
-    crate::size(3_000, 50_000)
+    size(3_000, 50_000)
 }
 
 #[test]

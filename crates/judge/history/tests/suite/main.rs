@@ -16,11 +16,6 @@ use quorate_history::{
 };
 use quorate_history::{check_linearizability, parse_events};
 
-/// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
-fn size<T>(short: T, full: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { full } else { short }
-}
-
 fn read(text: &str, object: Option<ObjectType>) -> Result<History, HistoryError> {
     History::new(parse_events(text, None)?, object)
 }

@@ -4,8 +4,9 @@ use quorate_history::{
     Limits, LinearizationOutcome, RealTimeInterval, SequentialSpecification, Verdict,
     check_linearizability, search,
 };
+use quorate_seeds::seeds;
 
-use crate::{history, size};
+use crate::history;
 
 /// A bag of up to 32 items. `Ok` inserts an item, and `Err` removes any item and reports only
 /// whether it is even, so a step can have several outcomes.
@@ -118,7 +119,7 @@ fn thirty_clients_of_one_register_take_little_search() {
 #[test]
 fn both_searches_agree_on_histories_that_are_too_long_for_brute_force() {
     let mut counts = [0; 2];
-    for seed in 0..size(100, 3_000) {
+    for seed in seeds(100, 3_000) {
         let history = history(&busy_register(seed, 2 + seed as usize % 6, 40, 10));
         let [one, other] = [0, u64::MAX].map(|depth_first_budget| {
             let limits = Limits { depth_first_budget, shrinks: false, ..Limits::NONE };

@@ -4,8 +4,9 @@
 use std::time::Duration;
 
 use quorate_maelstrom::{PlanGenerationOptions, Verdict, Workload, run, shrink};
+use quorate_seeds::{size, soak_seed};
 
-use crate::{failing, node, options, size, verdict};
+use crate::{failing, node, options, verdict};
 
 /// Returns the verdict expected when the node script runs without its bug. It is inconclusive for
 /// the two scripts that do not support `cas`.
@@ -19,7 +20,7 @@ fn expected_pass(script: &str) -> Verdict {
 }
 
 /// Asserts that the given faults expose a bug, while the correct node gets its expected verdict.
-/// The long tier also asserts that partitions alone hide the bug, that five faults suffice, and
+/// A soak run also asserts that partitions alone hide the bug, that five faults suffice, and
 /// that it reproduces in ten of ten replays.
 fn assert_bug_is_caught(script: &str, bug: &str, faulty: &PlanGenerationOptions) {
     let correct = node(script);
@@ -27,7 +28,7 @@ fn assert_bug_is_caught(script: &str, bug: &str, faulty: &PlanGenerationOptions)
     let failed = failing(&wrong, faulty).expect("the mistake is found");
     let same = PlanGenerationOptions { seed: failed.plan.seed, ..faulty.clone() };
     assert_eq!(verdict(&correct, &same), expected_pass(script), "without the mistake");
-    if std::env::var_os("QUORATE_LONG").is_none() {
+    if soak_seed().is_none() {
         return;
     }
     let only_partitions = PlanGenerationOptions {

@@ -9,11 +9,7 @@ use quorate_maelstrom::{
     NodeLaunchCommand, PlanGenerationOptions, RequestAndFaultPlan, RunOutcome, Verdict, Workload,
     run, shrink,
 };
-
-/// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
-fn size<T>(short: T, full: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { full } else { short }
-}
+use quorate_seeds::size;
 
 /// Returns the command for a script in `tests/nodes`, followed by its options.
 fn node(args: &str) -> NodeLaunchCommand {

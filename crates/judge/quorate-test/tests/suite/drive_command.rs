@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use quorate_seeds::size;
+
 use crate::program::{assert_rejected, run_args, run_printed, temp_folder};
 
 /// Returns the path of one of the Python nodes in the tests of `quorate-maelstrom`.
@@ -10,17 +12,13 @@ fn node(name: &str) -> String {
     path.display().to_string()
 }
 
-fn is_long() -> bool {
-    std::env::var_os("QUORATE_LONG").is_some()
-}
-
 #[test]
 #[ignore = "needs python3"]
 fn failing_run_is_shrunk_and_reproducible() {
     let node = node("broadcast.py");
     let at = temp_folder("drives");
     let [saved, picture] = ["run.json", "run.svg"].map(|name| at.join(name).display().to_string());
-    let requests = if is_long() { 20 } else { 4 };
+    let requests = size(4, 20);
     let command =
         format!("drive -w broadcast --nodes 3 --requests {requests} --loss 20 --budget 5m");
     let mut line: Vec<&str> = command.split(' ').collect();
@@ -48,7 +46,7 @@ fn failing_run_is_shrunk_and_reproducible() {
 fn reported_lines_refer_to_the_history_file() {
     let node = node("primary.py");
     let history = temp_folder("drives-history").join("history.jsonl").display().to_string();
-    let size = if is_long() { "" } else { " --requests 60" };
+    let size = size(" --requests 60", "");
     let command = format!("drive -w lin-kv --nodes 3{size} --duplicates 50 --budget 0s --history");
     let mut line: Vec<&str> = command.split(' ').collect();
     line.extend([&history, "--", "python3", "-B", &node, "--twice"]);

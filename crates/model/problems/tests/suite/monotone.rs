@@ -7,6 +7,7 @@ use quorate_kernel::monotone::LocalEvent::{Crashed, Input, Output, Restarted};
 use quorate_kernel::monotone::{History, LocalEvent, Monotone, Witnesses, each_output};
 use quorate_kernel::{Observations, Problem, Process, Requirement, RunEnd, Value};
 use quorate_problems::*;
+use quorate_seeds::{seed, size};
 
 /// A linear congruential generator, with the constants of Knuth's MMIX.
 struct Random(u64);
@@ -126,8 +127,8 @@ fn violating_run<P: Problem>(
 
 /// Returns the shortest generated run whose violation the facts do not show.
 fn missed<P: Problem>(requirement: &Requirement<P>, draws: Draws<P>) -> Option<Events<P>> {
-    let runs = if std::env::var_os("QUORATE_LONG").is_some() { 300_000 } else { 2_000 };
-    let random = &mut Random(1);
+    let runs = size(2_000, 300_000);
+    let random = &mut Random(seed(1));
     let violating =
         Vec::from_iter((0..runs).filter_map(|_| violating_run(requirement, draws, random)));
     assert!(violating.len() > runs / 100, "few runs violate {}", requirement.name);

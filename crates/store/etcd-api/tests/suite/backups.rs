@@ -5,6 +5,7 @@ use std::io::{Cursor, Read, Seek, SeekFrom};
 
 use quorate_etcd_api::backup::{ChecksumStatus, Error, SnapshotHasher, load, load_from, save};
 use quorate_mvcc::{Command, KeyRange, Put, Range, Store};
+use quorate_seeds::{seed, size};
 
 use crate::request_generator::RequestGenerator;
 
@@ -128,8 +129,8 @@ fn corrupted_pages_never_cause_a_panic() {
     (0..300).for_each(|at| put(&mut store, &format!("{at}"), 50));
     let whole = saved(&store);
     let (inner, mut generator, mut refused) =
-        (&whole[..whole.len() - 32], RequestGenerator::new(5), 0);
-    let tries = crate::size(500, 2_000);
+        (&whole[..whole.len() - 32], RequestGenerator::new(seed(5)), 0);
+    let tries = size(500, 2_000);
     for _ in 0..tries {
         let mut bytes = inner.to_vec();
         for _ in 0..1 + generator.below(3) {

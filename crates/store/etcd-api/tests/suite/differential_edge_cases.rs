@@ -6,6 +6,7 @@ use quorate_etcd_api::proto::etcdserverpb::{
     CompactionRequest, Compare, DeleteRangeRequest, HashKvRequest, PutRequest, RangeRequest,
     RequestOp, TxnRequest,
 };
+use quorate_seeds::{seed, size};
 
 use crate::differential::{self, ComparedRequest, ComparedServerClient};
 use crate::etcd::EtcdProcess;
@@ -24,8 +25,8 @@ async fn start_both() -> (TestServer, ComparedServerClient, EtcdProcess, Compare
 #[ignore = "needs etcd"]
 async fn random_requests_are_answered_as_etcd_answers_them() {
     let (running, mut ours, _etcd, mut theirs) = start_both().await;
-    let requests = crate::size(3_000, 100_000);
-    let count = differential::compare(&mut ours, &mut theirs, 1, requests).await;
+    let requests = size(3_000, 20_000);
+    let count = differential::compare(&mut ours, &mut theirs, seed(1), requests).await;
     let count = count.unwrap_or_else(|difference| panic!("{difference}"));
     assert!(count.refused > 300 && count.hashes > 30 && count.events > 500, "{count:?}");
     drop(ours);

@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use quorate_seeds::size;
+
 use crate::differential::ComparedServerClient;
 use crate::fuzz_corpus::neighbours;
 use crate::fuzz_service::{GRPC, requests, send};
@@ -31,7 +33,7 @@ async fn corrupted_requests_do_not_harm_the_server() {
     }));
     let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let mut client = ComparedServerClient::connect(&running.url).await.expect("it listens");
-    let stride = crate::size(67, 11);
+    let stride = size(67, 11);
     let full = (0..).zip(calls()).map(|(at, call)| [vec![GRPC, at], filled(&call, "a")].concat());
     let begun = resident();
     for seed in requests().chain(full) {

@@ -36,8 +36,3 @@ mod request_generator;
 mod snapshots;
 mod tls;
 mod watches;
-
-/// Returns the size of a test: `long` if `QUORATE_LONG` is set, and otherwise `short`.
-fn size<T>(short: T, long: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { long } else { short }
-}

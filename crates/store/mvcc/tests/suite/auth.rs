@@ -4,6 +4,7 @@ use quorate_mvcc::{
     AuthChange, AuthError, Caller, Command, CommandResult, Compare, CompareOp, Delete, Error,
     Expirable, KeyRange, PermissionType, Put, Range, SecretHash, Store, Txn, TxnOperation,
 };
+use quorate_seeds::seeds;
 
 use crate::fuzz_corpus::neighbours;
 use crate::request_generator::RequestGenerator;
@@ -198,7 +199,7 @@ fn a_range_is_allowed_if_its_keys_are() {
 #[test]
 fn auth_state_round_trips_and_detects_corruption() {
     let (mut commands, mut snapshots, mut enabled) = (0, 0, 0);
-    for seed in 0..150 {
+    for seed in seeds(150, 1_500) {
         let mut generator = RequestGenerator::new(seed);
         (generator.leases, generator.users) = (seed % 2 == 0, true);
         let store = random_stores::random_store(&mut generator, 120);

@@ -3,6 +3,7 @@
 use quorate_mvcc::{
     Command, Delete, Event, Expirable, KeyRange, LONG_WORK, Put, Range, Store, WatchFilter,
 };
+use quorate_seeds::{seeds, size};
 
 use crate::random_stores::{assert_equivalent, execute};
 use crate::request_generator::RequestGenerator;
@@ -51,12 +52,12 @@ fn assert_same_history(one: &Store, other: &Store, generator: &mut RequestGenera
 /// periodically reloaded from its snapshot in chunks of varying size.
 #[test]
 fn responses_do_not_depend_on_garbage_collection() {
-    let (seeds, mut with_garbage) = (crate::size(1, 12), 0);
-    for seed in 0..seeds {
+    let (seeds, mut with_garbage) = (seeds(1, 12), 0);
+    for seed in seeds.clone() {
         let (mut lazy, mut eager, mut generator) =
             (Store::default(), Store::default(), RequestGenerator::new(seed));
         generator.leases = true;
-        for turn in 0..crate::size(150, 300) {
+        for turn in 0..size(150, 300) {
             let (first, count) = (generator.below(600), [0, 0, 3, 300][generator.below(4)]);
             for store in [&mut lazy, &mut eager] {
                 (first..first + count).for_each(|key| put(store, key, 0));
@@ -85,7 +86,10 @@ fn responses_do_not_depend_on_garbage_collection() {
             }
         }
     }
-    assert!(with_garbage > 5 * seeds / 2, "only {with_garbage} comparisons had garbage");
+    assert!(
+        with_garbage > 5 * (seeds.end - seeds.start) / 2,
+        "only {with_garbage} comparisons had garbage"
+    );
 }
 
 #[test]
@@ -127,7 +131,7 @@ fn commands_on_many_keys_are_estimated_as_long() {
 #[test]
 fn batched_deletion_equals_deletion_one_by_one() {
     let mut generator = RequestGenerator::new(1);
-    for keys in [255, 256, 257, 512, crate::size(700, 3_000)] {
+    for keys in [255, 256, 257, 512, size(700, 3_000)] {
         let mut store = Store::default();
         store.grant(7, 60).expect("the number is free");
         store.grant(8, 60).expect("the number is free");
@@ -141,6 +145,6 @@ fn batched_deletion_equals_deletion_one_by_one() {
         store.revoke(7).expect("it is there");
         assert_eq!(store.len(), left);
         let loaded = Store::load(&store.save()).expect("it was just saved");
-        (0..crate::size(4, 20)).for_each(|_| assert_same_history(&store, &loaded, &mut generator));
+        (0..size(4, 20)).for_each(|_| assert_same_history(&store, &loaded, &mut generator));
     }
 }

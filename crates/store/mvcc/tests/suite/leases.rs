@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_mvcc::{
     Command, CommandResult, Error, Expirable, KeyRange, Put, Range, Store, TTL_MAX,
 };
+use quorate_seeds::seeds;
 
 use crate::random_stores;
 use crate::request_generator::RequestGenerator;
@@ -85,7 +86,7 @@ fn invalid_grants_are_rejected() {
 #[test]
 fn lease_key_sets_match_the_keys_lease_ids() {
     let mut met = 0;
-    for seed in 0..100 {
+    for seed in seeds(100, 1_000) {
         let mut generator = RequestGenerator::new(seed);
         generator.leases = true;
         let store = random_stores::random_store(&mut generator, 80);

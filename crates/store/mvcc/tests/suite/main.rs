@@ -71,8 +71,3 @@ fn a_transaction_that_is_refused_changes_nothing() {
     assert_eq!(store.txn(&txn), Err(Error::KeyNotFound));
     assert_eq!(store, before);
 }
-
-/// Returns the size of a test: `long` if `QUORATE_LONG` is set, and otherwise `short`.
-fn size<T>(short: T, long: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { long } else { short }
-}

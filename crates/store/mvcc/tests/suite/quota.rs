@@ -3,6 +3,7 @@
 use quorate_mvcc::{
     Command, CommandResult, Delete, Error, KeyRange, Put, Quota, Store, Txn, TxnOperation,
 };
+use quorate_seeds::{seed, size};
 
 fn put(key: &str, bytes: usize) -> Command {
     Command::Put(Put { key: key.into(), value: vec![7; bytes].into(), ..Put::default() })
@@ -64,10 +65,10 @@ fn alarms_and_the_quota_are_part_of_the_state() {
 /// The store's size depends only on what it retains, not on the commands that led there.
 #[test]
 fn size_equals_the_retained_changes_and_leases() {
-    let mut generator = crate::request_generator::RequestGenerator::new(3);
+    let mut generator = crate::request_generator::RequestGenerator::new(seed(3));
     generator.leases = true;
     let mut store = Store::default();
-    for _ in 0..crate::size(800, 2_000) {
+    for _ in 0..size(800, 2_000) {
         let _ = store.apply(&generator.command());
         (generator.revision, generator.compacted) =
             (store.revision(), store.compacted().unwrap_or(0));

@@ -6,6 +6,7 @@ use quorate_mvcc::{
     Command, CorruptData, Delete, KeyRange, Put, Range, SortField, Store, Txn, TxnOperation,
     WatchFilter,
 };
+use quorate_seeds::seeds;
 
 use crate::memory_file::MemoryFile;
 use crate::random_stores::execute;
@@ -40,7 +41,7 @@ fn put(store: &mut Store, key: usize, bytes: usize) {
 #[test]
 fn a_store_on_a_file_matches_one_in_memory() {
     let mut peak = 0;
-    for seed in 0..crate::size(3, 24) {
+    for seed in seeds(3, 24) {
         let (mut store, mut file) = store_on(MemoryFile::default(), seed % 3 * 2_000);
         file.contents().full_every = seed % 2 * 5;
         let mut saved = (checkpoint(&store), Store::default());

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use quorate_mvcc::{
     Bytes, Delete, Error, Event, KeyRange, KeyValue, Put, Range, Store, WatchFilter,
 };
+use quorate_seeds::seeds;
 
 use crate::random_stores;
 use crate::request_generator::RequestGenerator;
@@ -35,7 +36,7 @@ fn watch(store: &Store, filter: &WatchFilter, mut from: i64) -> Vec<Event> {
 #[test]
 fn events_are_the_differences_between_revisions() {
     let mut delivered = 0;
-    for seed in 0..60 {
+    for seed in seeds(60, 600) {
         let mut generator = RequestGenerator::new(seed);
         generator.leases = seed % 2 == 0;
         let store = random_stores::random_store(&mut generator, 60);

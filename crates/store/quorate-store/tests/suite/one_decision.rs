@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use quorate::{Catalogue, Experiment, Method, Question};
+use quorate_seeds::size;
 use quorate_server::replication::STORE_PROTOCOLS;
 
 use crate::program::run_args;
@@ -11,7 +12,7 @@ use crate::program::run_args;
 /// Each protocol runs at the size of its simulated example. The fast tier takes every twentieth.
 #[test]
 fn every_protocol_runs_to_a_verdict() {
-    let step = if std::env::var_os("QUORATE_LONG").is_some() { 1 } else { 20 };
+    let step = size(20, 1);
     let protocols = Catalogue::known().descriptors();
     let protocols = protocols.filter(|protocol| !STORE_PROTOCOLS.contains(&protocol.name));
     for protocol in protocols.step_by(step) {

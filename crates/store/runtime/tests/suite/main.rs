@@ -15,6 +15,7 @@ use quorate_protocols::{ProtocolDescriptor, descriptors};
 use quorate_runtime::{
     LogOwner, Node, PassThroughApplication, ProcessSetup, RuntimeRandomness, Storage,
 };
+use quorate_seeds::{seed, size};
 use quorate_wal::Settings;
 use quorate_wal::memory::MemoryDisk;
 
@@ -263,10 +264,9 @@ fn runs_as_bytes(descriptor: &ProtocolDescriptor) {
 
 /// A peer may send arbitrary bytes: they must be rejected or handled without a panic.
 fn survives_corruption(descriptor: &ProtocolDescriptor) {
-    let seeds = if std::env::var_os("QUORATE_LONG").is_some() { 20 } else { 4 };
     let groups = (2..=5).map(|n| Group { n, f: u16::from(n > 3) });
     for group in groups.filter(|group| (descriptor.bound.admits)(*group)) {
-        for seed in 1..=seeds {
+        for seed in seed(1)..=seed(size(4, 20)) {
             let Some((protocol, requests)) = workload(descriptor, group) else { continue };
             let mut world = SimCluster::new(group, protocol.config());
             world.corruption = Some(RuntimeRandomness::seeded(seed, 0));

@@ -11,17 +11,13 @@ mod raft_scenes;
 mod traitors;
 
 use cluster_simulation::{Tally, simulate};
-
-/// Returns the size of a test: `long` if `QUORATE_LONG` is set, and otherwise `short`.
-fn size<T>(short: T, long: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { long } else { short }
-}
+use quorate_seeds::seeds;
 
 /// Under all faults, acknowledged writes survive and the history is linearizable.
 #[test]
 fn simulated_faults_lose_no_acknowledged_write() {
     let mut tally = Tally::default();
-    (0..size(20, 1_000)).for_each(|seed| tally.add(&simulate(seed, false)));
+    seeds(20, 200).for_each(|seed| tally.add(&simulate(seed, false)));
     let Tally { in_commits, torn, full, fails, .. } = tally;
     let faults = [in_commits, torn, full, fails, tally.flips, tally.silent, tally.refused];
     let forgotten = [tally.replaced, tally.remembered];
@@ -39,7 +35,7 @@ fn simulated_faults_lose_no_acknowledged_write() {
 #[test]
 fn membership_changes_under_simulated_faults_are_safe() {
     let mut tally = Tally::default();
-    (0..size(4, 1_000)).for_each(|seed| tally.add(&simulate(seed, true)));
+    seeds(4, 100).for_each(|seed| tally.add(&simulate(seed, true)));
     let observed = [tally.changes, tally.left, tally.installed, tally.acknowledged, tally.reads];
     assert!(observed.iter().all(|count| *count > 0) && tally.undecided == 0, "{tally}");
 }

@@ -10,6 +10,7 @@ use quorate_protocols::log::simplex::{
     Vote, VoteKind,
 };
 use quorate_runtime::Envelope;
+use quorate_seeds::{seeds, size};
 use quorate_server::replication::{Evidence, LogCommand};
 use quorate_server::{KvRequest, TraitorStrategy};
 use quorate_wal::memory::MemoryDisk;
@@ -252,9 +253,9 @@ fn a_member_stops_serving_only_if_more_than_f_differ() {
 /// Runs a traitor at p2 beside random faults, while two clients at each gateway read and write.
 fn under_faults(strategy: TraitorStrategy) {
     use TraitorStrategy::{ConflictingVotes, Equivocate, FalseSnapshots, Twins, Worst};
-    let ((seeds, ticks), mut tally) =
-        (crate::size((1, 1_200 * MS), (100, FAULT_PHASE_MAX)), Tally::default());
-    for seed in (0..seeds).map(|seed| 100 * seed + strategy as u64) {
+    let (seeds, ticks) = (seeds(1, 10), size(1_200 * MS, FAULT_PHASE_MAX));
+    let mut tally = Tally::default();
+    for seed in seeds.clone().map(|seed| 100 * seed + strategy as u64) {
         let homes = GATEWAYS.repeat(2).into_iter().map(|at| Process(at as u16));
         let mut world = World::with_traitors(seed, &[(2, strategy)]);
         if strategy == FalseSnapshots {
@@ -267,7 +268,9 @@ fn under_faults(strategy: TraitorStrategy) {
         tally.add(&world.run().unwrap_or_else(|why| panic!("seed {seed}, {why}")));
     }
     match strategy {
-        Worst | Equivocate | ConflictingVotes => assert_eq!(tally.convicted, seeds),
+        Worst | Equivocate | ConflictingVotes => {
+            assert_eq!(tally.convicted, seeds.end - seeds.start)
+        }
         Twins => {}
         _ => assert_eq!(tally.convicted, 0, "it signs no conflicting votes"),
     }

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use quorate_seeds::{seeds, size};
 use quorate_transport::DeliveryGuarantee::{self, Lossy, Reliable};
 use quorate_transport::{Error, PeerSecurity, Settings};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -151,8 +152,8 @@ async fn cut_and_lose_nothing(seed: u64, count: u64, change: impl Fn(&mut Settin
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reliable_links_lose_repeat_and_reorder_nothing_where_connections_are_cut() {
-    for seed in 0..crate::size(1, 2) {
-        cut_and_lose_nothing(10 * seed, crate::size(MESSAGES / 4, MESSAGES), |_| {}).await;
+    for seed in seeds(1, 2) {
+        cut_and_lose_nothing(10 * seed, size(MESSAGES / 4, MESSAGES), |_| {}).await;
     }
 }
 

@@ -13,8 +13,3 @@ mod fuzz_wire;
 mod handshake_refusals;
 mod harness;
 mod malicious_peers;
-
-/// Returns the size of a test: `long` if `QUORATE_LONG` is set, and otherwise `short`.
-fn size<T>(short: T, long: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { long } else { short }
-}

@@ -8,52 +8,49 @@ use quorate_wal::memory::MemoryDisk;
 use quorate_wal::{Error, LockedDirectory, SECTOR_BYTES, Settings, Wal, durable_files};
 
 use fault_injection::FaultCounts;
-
-fn is_long() -> bool {
-    std::env::var_os("QUORATE_LONG").is_some()
-}
+use quorate_seeds::{seed, size};
 
 /// Returns the number of random runs of each test.
-fn seeds() -> u64 {
-    if is_long() { 100_000 } else { 1_000 }
+fn runs() -> u64 {
+    size(1_000, 100_000)
 }
 
 #[test]
 fn committed_records_survive_every_crash() {
-    let (mut tally, crashes) = (FaultCounts::default(), if is_long() { 8 } else { 5 });
-    for seed in 0..seeds() {
+    let (mut tally, crashes) = (FaultCounts::default(), size(5, 8));
+    for seed in seed(0)..seed(runs()) {
         fault_injection::crashes(seed, crashes, &mut tally);
     }
-    assert!(tally.crashes > 5 * seeds() && tally.torn > seeds() / 4, "{tally:?}");
-    assert!(tally.batches > 10 * seeds() && tally.resets > 2 * seeds(), "{tally:?}");
-    assert!(tally.checkpoints > seeds() / 5, "{tally:?}");
+    assert!(tally.crashes > 5 * runs() && tally.torn > runs() / 4, "{tally:?}");
+    assert!(tally.batches > 10 * runs() && tally.resets > 2 * runs(), "{tally:?}");
+    assert!(tally.checkpoints > runs() / 5, "{tally:?}");
 }
 
 #[test]
 fn a_flipped_bit_is_found() {
     let mut tally = FaultCounts::default();
-    for seed in 0..seeds() {
+    for seed in seed(0)..seed(runs()) {
         fault_injection::bit_flips(seed, &mut tally);
     }
-    assert!(tally.damaged > seeds() / 2, "{tally:?}");
+    assert!(tally.damaged > runs() / 2, "{tally:?}");
 }
 
 #[test]
 fn lost_or_misdirected_write_is_detected() {
     let mut tally = FaultCounts::default();
-    for seed in 0..seeds() {
+    for seed in seed(0)..seed(runs()) {
         fault_injection::lost_writes(seed, &mut tally);
     }
-    assert!(tally.damaged > seeds() / 50, "{tally:?}");
+    assert!(tally.damaged > runs() / 50, "{tally:?}");
 }
 
 #[test]
 fn io_error_poisons_the_log_until_reopened() {
     let mut tally = FaultCounts::default();
-    for seed in 0..seeds() {
+    for seed in seed(0)..seed(runs()) {
         fault_injection::io_errors(seed, &mut tally);
     }
-    assert!(tally.batches > seeds(), "{tally:?}");
+    assert!(tally.batches > runs(), "{tally:?}");
 }
 
 /// Losing one chunk of a snapshot that is written in chunks must not be taken for a torn write.
@@ -154,7 +151,7 @@ fn invalid_segment_is_reported_as_corruption() {
 /// written.
 #[test]
 fn arbitrary_corruption_never_invents_records() {
-    for seed in 0..seeds() {
+    for seed in seed(0)..seed(runs()) {
         fault_injection::arbitrary_corruption(seed);
     }
 }
