@@ -1,11 +1,9 @@
-//! Tests of the readers on damaged, long and recorded input. `quorate-test` has the small cases.
+//! Tests of the readers on damaged and long input. `quorate-test` has the small cases.
 
 use std::fmt::Write;
 
 use quorate_history::{HistoryFormat, parse_events};
 use quorate_seeds::{seed, size};
-
-use crate::recorded;
 
 #[test]
 fn events_are_found_after_any_log_prefix() {
@@ -139,22 +137,5 @@ fn adversarial_input_parses_in_linear_time() {
     ] {
         let read = parse_events(&text, None);
         assert!(read.is_ok_and(|read| read.events.len() < size) || text.len() >= size);
-    }
-}
-
-#[test]
-#[ignore = "needs recorded histories"]
-fn recorded_histories_parse_without_losing_events() {
-    for name in ["etcd", "kv", "reports"] {
-        for file in recorded::folder(name) {
-            let text = recorded::text(&file);
-            if file.extension().is_some_and(|extension| extension == "md") {
-                continue;
-            }
-            let read = parse_events(&text, None).unwrap_or_else(|bad| panic!("{file:?}: {bad}"));
-            let marks = [":invoke", ":ok", ":fail", ":info", "\"invoke\"", "\"ok\"", "\"info\""];
-            let marked: usize = marks.iter().map(|mark| text.matches(mark).count()).sum();
-            assert_eq!(read.events.len() + text.matches(":nemesis").count(), marked, "{file:?}");
-        }
     }
 }

@@ -6,6 +6,7 @@ mod recorded;
 mod resource_limits;
 mod search;
 mod sequential;
+mod simulated_store;
 mod timeline_drawing;
 mod transactions;
 mod witnesses;

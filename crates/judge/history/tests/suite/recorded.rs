@@ -1,76 +1,84 @@
-//! Tests on recorded histories with known verdicts.
+//! Tests on histories with known verdicts, in the forms in which testers record them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use quorate_history::{
-    HistoryQuery, InconclusiveReason, InitialValue, ObjectType, Outcome, Value, Verdict,
-    WitnessMinimality,
+    HistoryQuery, InconclusiveReason, InitialValue, ObjectType, Outcome, Value, WitnessMinimality,
+    parse_events,
 };
 
-use crate::{check_text, history, witness};
+use crate::simulated_store::Operations;
+use crate::{history, witness};
 
-/// The numbers in the names of those recorded etcd history files that are linearizable. Only
-/// even-numbered files are in the collection.
-const LINEARIZABLE_ETCD_FILES: [u32; 11] = [2, 18, 38, 48, 56, 76, 80, 92, 98, 100, 102];
+/// The files of `data/reports`, each with its verdict. Each imitates a kind of history that testers
+/// have asked about in public, with the quirks of its format.
+const REPORTS: [(&str, &str); 21] = [
+    ("cas-as-key-and-two-values.edn", "holds"),
+    ("cas-fits-on-neither-side.log", "violated"),
+    ("everything-failed.log", "no evidence"),
+    ("log-of-2018.log", "holds"),
+    ("new-value-then-old.log", "violated"),
+    ("nothing-was-answered.log", "no evidence"),
+    ("one-key-loses-its-value.jsonl", "violated"),
+    ("only-the-nemesis.edn", "no evidence"),
+    ("pasted-with-line-numbers.log", "holds"),
+    ("read-of-a-failed-write.edn", "violated"),
+    ("register-begins-at-zero.edn", "violated"),
+    ("registers-begin-at-zero.edn", "violated"),
+    ("sequential-but-not-linearizable.log", "violated"),
+    ("set-read-as-a-list.edn", "holds"),
+    ("transactions-named-read-and-write.log", "holds"),
+    ("two-cas-from-one-value.edn", "violated"),
+    ("two-writes-get-one-version.log", "violated"),
+    ("versioned-registers.log", "holds"),
+    ("words-after-a-value.log", "holds"),
+    ("write-skew-without-f.edn", "violated"),
+    ("write-takes-effect-late.log", "holds"),
+];
 
-/// Returns the files of one collection of histories. The collections are stored outside the
-/// repository.
-pub(crate) fn folder(name: &str) -> Vec<PathBuf> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let found = root.join("../../../../shared/data/histories").join(name);
-    assert!(found.is_dir(), "there is no {}", found.display());
-    let files = fs::read_dir(&found).expect("the folder can be read");
-    let mut files: Vec<PathBuf> = files.map(|file| file.expect("an entry").path()).collect();
-    files.sort();
-    assert!(!files.is_empty(), "{} is empty", found.display());
-    files
+fn reports() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/reports")
 }
 
-pub(crate) fn text(file: &Path) -> String {
-    fs::read_to_string(file).expect("the file can be read")
-}
-
-#[test]
-#[ignore = "needs recorded histories"]
-fn etcd_register_histories_get_their_known_verdicts() {
-    let files = folder("etcd");
-    for file in &files {
-        let name = file.file_stem().expect("a name").to_string_lossy();
-        let number: u32 = name.trim_start_matches("etcd_").parse().expect("a number");
-        let history = history(&text(file));
-        assert_eq!(history.object, ObjectType::Cas, "{name}");
-        let witness = witness(&history);
-        assert_eq!(witness.is_none(), LINEARIZABLE_ETCD_FILES.contains(&number), "{name}");
-        if let Some(witness) = witness {
-            let few = witness.operations.len() <= 12;
-            let shows = matches!(
-                witness.minimality,
-                WitnessMinimality::Minimal | WitnessMinimality::SufficientSince(_)
-            );
-            assert!(few && shows, "{name}: {witness:?}");
-        }
-    }
-    assert!(!files.is_empty());
+pub(crate) fn report(name: &str) -> String {
+    fs::read_to_string(reports().join(name)).expect(name)
 }
 
 #[test]
-#[ignore = "needs recorded histories"]
-fn key_value_histories_get_the_verdict_in_their_file_name() {
-    let files = folder("kv");
-    for file in &files {
-        let name = file.file_stem().expect("a name").to_string_lossy();
-        let result = check_text(&text(file), None);
-        let ok = name.ends_with("-ok");
-        assert_eq!(result.verdict == Verdict::Holds, ok, "{name}: {result:?}");
-        if let Verdict::Violated(witness) = result.verdict {
-            assert!(
-                witness.minimality == WitnessMinimality::Minimal && witness.operations.len() <= 3,
-                "{name}: {witness:?}"
-            );
-        }
+fn jepsen_logs_of_a_register_are_linearizable_unless_a_read_is_stale() {
+    let mut violations = 0;
+    for seed in 0..50 {
+        let (right, gap) = (Operations::of_register(seed), ["\t", "   "][seed as usize % 2]);
+        let linearizable = history(&right.jepsen_log(gap));
+        assert_eq!(linearizable.object, ObjectType::Cas, "seed {seed}");
+        assert_eq!(witness(&linearizable), None, "seed {seed}");
+        let Some(stale) = right.with_stale_read() else { continue };
+        let witness = witness(&history(&stale.jepsen_log(gap)));
+        let witness = witness.unwrap_or_else(|| panic!("seed {seed}: the stale read is missed"));
+        let shows = matches!(
+            witness.minimality,
+            WitnessMinimality::Minimal | WitnessMinimality::SufficientSince(_)
+        );
+        assert!(witness.operations.len() <= 12 && shows, "seed {seed}: {witness:?}");
+        violations += 1;
     }
-    assert!(!files.is_empty());
+    assert!(violations >= 40, "only {violations} histories have a stale read");
+}
+
+#[test]
+fn key_value_histories_are_linearizable_unless_a_read_is_stale() {
+    for (seed, clients) in (0..10).zip([1, 10].into_iter().cycle()) {
+        let right = Operations::of_key_value_store(seed, clients);
+        assert_eq!(witness(&history(&right.edn())), None, "seed {seed}");
+        let stale = right.with_stale_read().expect("some key is read, updated and read again");
+        let witness = witness(&history(&stale.edn()));
+        let witness = witness.unwrap_or_else(|| panic!("seed {seed}: the stale read is missed"));
+        assert!(
+            witness.minimality == WitnessMinimality::Minimal && witness.operations.len() <= 3,
+            "seed {seed}: {witness:?}"
+        );
+    }
 }
 
 /// Checks a history and returns a short label for the outcome.
@@ -85,43 +93,26 @@ fn verdict_label(text: &str, initial: InitialValue) -> &'static str {
 }
 
 #[test]
-#[ignore = "needs recorded histories"]
-fn user_reported_histories_get_their_known_verdicts() {
-    let files = folder("reports");
-    let known = [
-        ("01-canonical-raft-begins-at-0.edn", "violated"),
-        ("03-jepsen-log-of-2018-form.log", "holds"),
-        ("05-read-of-a-failed-write.edn", "violated"),
-        ("07-knossos-13.log", "violated"),
-        ("08-knossos-10-as-pasted.log", "holds"),
-        ("09-scylla-6154-two-cas.edn", "violated"),
-        ("09-scylla-6299-two-reads.log", "holds"),
-        ("10-omnipaxos-kv-triples.edn", "holds"),
-        ("13-list-append-no-f.edn", "violated"),
-        ("13-set-no-model.edn", "holds"),
-        ("13-several-registers-in-one-txn.edn", "violated"),
-        ("14-only-nemesis.edn", "no evidence"),
-        ("16-long-fork-read-as-one-register.log", "holds"),
-        ("17-everything-failed.log", "no evidence"),
-        ("17-nothing-was-answered.log", "no evidence"),
-        ("18-json-lines.jsonl", "violated"),
-        ("19-jepsen-etcd-versioned-registers-violated.log", "violated"),
-        ("19-jepsen-etcd-versioned-registers.log", "holds"),
-        ("20-words-after-an-answer.log", "holds"),
-        ("21-new-value-then-old.log", "violated"),
-        ("22-eth-exam-sequential-not-linearizable.log", "violated"),
-    ];
-    let zero = ["01-canonical-raft-begins-at-0.edn", "13-several-registers-in-one-txn.edn"];
-    for file in files.iter().filter(|file| !file.ends_with("README.md")) {
-        let right = known.iter().find(|(name, _)| file.ends_with(name));
-        let Some((name, right)) = right else { continue };
-        assert_eq!(verdict_label(&text(file), InitialValue::Default), *right, "{name}");
-        if zero.contains(name) {
-            assert_eq!(
-                verdict_label(&text(file), InitialValue::Value(Value::Int(0))),
-                "holds",
-                "{name}"
-            );
-        }
+fn reported_histories_get_their_known_verdicts() {
+    assert_eq!(fs::read_dir(reports()).expect("the folder exists").count(), REPORTS.len());
+    for (name, verdict) in REPORTS {
+        assert_eq!(verdict_label(&report(name), InitialValue::Default), verdict, "{name}");
+    }
+    for name in ["register-begins-at-zero.edn", "registers-begin-at-zero.edn"] {
+        let zero = InitialValue::Value(Value::Int(0));
+        assert_eq!(verdict_label(&report(name), zero), "holds", "{name}");
+    }
+}
+
+#[test]
+fn no_event_of_a_client_is_lost_in_parsing() {
+    let register = Operations::of_register(0);
+    let store = Operations::of_key_value_store(0, 10);
+    let generated = [register.jepsen_log("\t"), register.jepsen_log("   "), store.edn()];
+    for text in REPORTS.map(|(name, _)| report(name)).into_iter().chain(generated) {
+        let read = parse_events(&text, None).unwrap_or_else(|error| panic!("{error}\n{text}"));
+        let marks = [":invoke", ":ok", ":fail", ":info", "\"invoke\"", "\"ok\"", "\"info\""];
+        let marked: usize = marks.iter().map(|mark| text.matches(mark).count()).sum();
+        assert_eq!(read.events.len() + text.matches(":nemesis").count(), marked, "{text}");
     }
 }
