@@ -35,12 +35,10 @@ fn diagrams_match_golden_files() {
             golden(&format!("{name}.svg"), &svg(&trace));
         }
     }
-    golden("three-generals.html", &html(&saved("three-generals")));
     let plain = TextOptions { unicode: false, ..options };
     golden("three-generals.ascii.txt", &text(&saved("three-generals"), &plain));
     let colour = TextOptions { colour: true, ..options };
     golden("three-generals.colour.txt", &text(&saved("three-generals"), &colour));
-    golden("paxos-duel.html", &html(&saved("paxos-duel")));
     golden("paxos-duel.colour.txt", &text(&saved("paxos-duel"), &colour));
     golden("upsets.ascii.txt", &text(&saved("upsets"), &plain));
 }
@@ -72,6 +70,30 @@ fn ascii_mode_replaces_every_symbol() {
         let all = text(&trace, &options) + &table(&trace, &options);
         assert!(all.is_ascii(), "{name}");
         assert!(!all.contains('?'), "{name} loses no mark:\n{all}");
+    }
+}
+
+/// Returns the parts of a text that stand between `start` and the next `end`.
+fn between<'a>(text: &'a str, start: &str, end: &str) -> Vec<&'a str> {
+    text.split(start).skip(1).map(|rest| rest.split_once(end).expect(end).0).collect()
+}
+
+#[test]
+fn html_has_the_picture_the_trace_and_a_sentence_for_each_event() {
+    for (name, trace) in samples::all() {
+        let page = html(&trace);
+        let data = between(&page, r#"<script type="application/json" id="data">"#, "</script>");
+        let data: serde_json::Value = serde_json::from_str(data[0]).expect("the data is JSON");
+        assert_eq!(data["trace"], serde_json::json!(trace), "{name}");
+        let sentences = data["words"].as_array().expect("the sentences are a list");
+        assert_eq!(sentences.len(), trace.events.len(), "{name}");
+        assert!(sentences.iter().all(|sentence| sentence != ""), "{name}");
+        assert!(between(&page, "<h1>", "</h1>")[0].contains(&trace.header.protocol), "{name}");
+        assert!(between(&page, "<footer><code>", "</code>")[0].contains("quorate "), "{name}");
+        assert!(between(&page, "<svg", "</svg>")[0].contains(">p0<"), "{name}");
+        assert!(between(&page, "<script>", "</script>")[0].contains("keydown"), "{name}");
+        let unit = if trace.header.time.is_some() { "moment" } else { "round" };
+        assert!(page.contains(&format!("to the end of the {unit}<")), "{name}");
     }
 }
 
