@@ -8,6 +8,7 @@ mod built_in;
 mod case;
 mod network;
 mod options;
+mod regressions;
 mod round_trip;
 mod rounds;
 
@@ -69,29 +70,4 @@ fn generated_protocols_get_the_verdicts_of_the_reference() {
         assert!(tally.contains_key(key), "no question has {key}");
     }
     assert!(["proved", "violated", "decisive"].iter().all(|it| tally[it] > cases / 2), "{tally:?}");
-}
-
-#[test]
-fn a_process_that_stops_at_a_flipped_bit_does_not_count_as_omitting() {
-    assert_agreement([5_112]);
-}
-
-#[test]
-fn a_strongly_fair_lasso_takes_a_timer_that_is_renewed() {
-    assert_agreement([1_727]);
-}
-
-#[test]
-fn a_message_that_is_ignored_is_not_shown_as_one_more_loss() {
-    assert_agreement([20_390]);
-}
-
-#[test]
-fn a_scenario_shows_that_processes_restart_if_a_fifo_link_skips() {
-    assert_agreement([28_631, 96_160]);
-}
-
-#[test]
-fn a_run_that_is_given_up_ends_between_two_instants() {
-    assert_agreement([54_454]);
 }
