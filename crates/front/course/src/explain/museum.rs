@@ -2,8 +2,6 @@
 //! shows its effect. The data is in `museum.toml`.
 
 #[cfg(test)]
-mod format_run_steps;
-#[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
@@ -22,11 +20,14 @@ use quorate_trace::text::{hanging, wrapped};
 /// protocol. The header of `museum.toml` describes the keys.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[cfg_attr(not(test), expect(dead_code, reason = "only tests read the seeds and what is slow"))]
 struct Entry {
     question: Question,
-
     #[serde(default)]
-    #[cfg_attr(not(test), expect(dead_code, reason = "only tests ask about the correct protocol"))]
+    seeds: BTreeMap<String, u64>,
+    #[serde(default)]
+    slow_mutants: Vec<String>,
+    #[serde(default)]
     is_slow: bool,
     #[serde(default)]
     violates: BTreeMap<String, Vec<String>>,

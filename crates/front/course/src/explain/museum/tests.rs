@@ -1,20 +1,22 @@
 //! Checks that every mutant has its documented effect, and that the correct protocol satisfies the
 //! requirements that its mutants violate.
 //!
-//! The shortest runs are kept in `tests/museum.txt`, and the table in `docs/museum.md`. Both are
-//! written again by `UPDATE_GOLDEN=1 cargo test --lib museum -- --ignored`.
+//! Each protocol has a module of three tests, so that the filter `museum::tests::paxos::` selects
+//! one protocol. `UPDATE_GOLDEN=1 cargo test --lib museum::tests::the_page` writes
+//! `docs/museum.md` again.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
 use quorate::engine::NetworkRunner;
+use quorate::question::Keyword;
 use quorate::{Experiment, Method, Outcome, Verdict};
 use quorate_protocols::descriptors;
 
 use super::*;
 
-/// Asks on one thread and in effect without a time limit, so that counts are the same everywhere.
+/// Asks on one thread and in effect without a time limit, so that every machine answers alike.
 fn answer(question: &Question) -> Verdict {
     let mut question = question.clone().budget(Duration::from_secs(3600));
     question.budget.threads = Some(1);
@@ -41,27 +43,9 @@ fn expect_cost(report: &Verdict, figure: CostMetric, expected: u64) -> Option<St
     (mean.round() as u64 != expected).then(|| format!("{figure:?}: {mean:.0}, not {expected}"))
 }
 
-fn golden(path: &str) -> String {
-    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect(path)
-}
-
-fn assert_golden(path: &str, text: &str) {
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::write(Path::new(env!("CARGO_MANIFEST_DIR")).join(path), text).expect(path);
-    }
-    assert!(text == golden(path), "{path} differs; if it should, set UPDATE_GOLDEN=1");
-}
-
-/// The golden files, relative to the crate.
-const RUNS: &str = "tests/museum.txt";
-const TABLE: &str = "../../../docs/museum.md";
-
-/// Returns the exhibits of a protocol, each with the first three cells of its row.
-fn rows_of(descriptor: &ProtocolDescriptor) -> impl Iterator<Item = (Exhibit, String)> {
-    descriptor.mutant_variants.iter().flat_map(|mutant| {
-        let head = format!("| {} | {} | {}", descriptor.name, mutant.id, mutant.breaks.join(", "));
-        exhibits(descriptor.name, &mutant.id).into_iter().map(move |it| (it, head.clone()))
-    })
+fn entries_of(protocol: &str) -> impl Iterator<Item = &'static Entry> {
+    let all = experiments().iter();
+    all.filter(move |entry| entry.question.subject.protocol.as_deref() == Some(protocol))
 }
 
 /// Returns a failure message unless the report has the exhibit's violation, or none if it has none.
@@ -71,95 +55,46 @@ fn expect_effect(exhibit: &Exhibit, report: &Verdict) -> Option<String> {
     (!violates).then(|| "nothing is violated".into())
 }
 
-/// Returns the entry of `RUNS` for a trial. It is empty unless an exhaustive search found the run.
-fn shortest_run(trial: &Question, report: &Verdict) -> String {
-    let is_shortest = trial.method == Method::Check
-        && report.violation().is_some_and(|it| !it.remark.contains("views"));
-    let Some(trace) = report.trace().filter(|_| is_shortest) else { return String::new() };
-    let steps = format_run_steps::lines(&trace.events).replace('\n', "\n    ");
-    format!("{}\n    {}\n\n", trial.command(), steps.trim_end())
-}
-
-/// The most states of a search, and the runs of a sweep that finds nothing, in the short form.
-const SHORT_STATES: u64 = 30_000;
+/// The runs of a sweep that finds nothing, in the short form.
 const SHORT_RUNS: u64 = 3;
 
-/// Returns true if the run of a seed violates the one requirement of a sweep. It is not recorded,
-/// since that takes minutes for a run that never ends.
-fn fails_at(sweep: &Question, seed: u64) -> bool {
+/// Returns the first of the seeds whose run violates the one requirement of a sweep. The run is not
+/// recorded, since that takes minutes for a run that never ends.
+fn first_failure(sweep: &Question, seeds: impl IntoIterator<Item = u64>) -> Option<u64> {
     let asked = Experiment::new(Catalogue::known(), sweep).expect("the question is valid");
     let runner = NetworkRunner::new(&asked).expect("a sweep has a network");
     let simulator = runner.simulator();
-    simulator.run_to_violation(&simulator.plan(seed), 0).violates(0)
+    seeds.into_iter().find(|seed| simulator.run_to_violation(&simulator.plan(*seed), 0).violates(0))
 }
 
-/// The short form of the two slow tests. A sweep goes straight to the seed that the table names,
-/// where the mutant must fail and the correct protocol must not.
-fn assert_effects_of(protocol: &str) {
-    let (table, runs) = (golden(TABLE), golden(RUNS));
-    let mut rows = table.lines().filter(|row| row.starts_with(&format!("| {protocol} |")));
-    for (exhibit, head) in rows_of(&Catalogue::known().find(protocol).expect(protocol).descriptor) {
-        let row = rows.next().filter(|row| row.starts_with(&head)).expect(&head);
-        let mut last_cells = row.rsplit('|').skip(1).map(str::trim);
-        let size: u64 = last_cells.next().and_then(|cell| cell.parse().ok()).expect(row);
-        let seed = last_cells.next().and_then(|cell| cell.strip_prefix("seed ")?.parse().ok());
-        let mut trial = exhibit.trial();
-        match (trial.method, seed) {
-            (_, Some(seed)) => {
-                assert!(fails_at(&trial, seed), "{row}");
-                trial.subject.mutant = None;
-                assert!(!fails_at(&trial, seed), "without the mutant: {row}");
-                continue;
-            }
-            (Method::Sweep, _) => trial = trial.runs(size.min(SHORT_RUNS)),
-            _ if size > SHORT_STATES || row.contains("by views") => continue,
-            _ => {}
+/// The short form of the two slow tests. One run of a sweep must fail with the mutant, and the run
+/// with the same seed must not fail without it.
+fn assert_effects_briefly(protocol: &str) {
+    for exhibit in entries_of(protocol).flat_map(Entry::exhibits) {
+        let Exhibit { entry, mutant, .. } = exhibit;
+        let (mut trial, command) = (exhibit.trial(), exhibit.trial().command());
+        if entry.slow_mutants.iter().any(|slow| slow == mutant) {
+            continue;
         }
-        let report = answer(&trial);
-        assert_eq!(expect_effect(&exhibit, &report), None, "{}", trial.command());
-        if trial == exhibit.trial() {
-            assert_eq!(format!("{head} | {} |", cells(&exhibit, &report)), row);
-            assert!(runs.contains(&shortest_run(&trial, &report)), "{RUNS} differs: {row}");
+        if trial.method == Method::Sweep && exhibit.violated().is_some() {
+            let all = 1..=trial.sweep.runs.expect("a sweep of the museum states its runs");
+            let likely = entry.seeds.get(mutant).copied().filter(|seed| all.contains(seed));
+            let seed = first_failure(&trial, likely.into_iter().chain(all));
+            assert!(seed.is_some(), "{command}: nothing is violated");
+            trial.subject.mutant = None;
+            assert_eq!(first_failure(&trial, seed), None, "{command} fails without the mutant");
+            continue;
         }
+        if trial.method == Method::Sweep {
+            trial = trial.runs(SHORT_RUNS);
+        }
+        assert_eq!(expect_effect(&exhibit, &answer(&trial)), None, "{command}");
     }
-    assert_eq!(rows.next(), None);
 }
 
-/// Defines a test for each protocol, and one that no protocol with mutants is left out.
-macro_rules! test_effects_of {
-    ($($protocol:ident)*) => {
-        $(#[test]
-        fn $protocol() {
-            assert_effects_of(&stringify!($protocol).replace('_', "-"));
-        })*
-
-        #[test]
-        fn every_protocol_has_a_test() {
-            for name in experiments().iter().flat_map(|it|
-                &it.question.subject.protocol).map(|it| it.replace('-', "_")) {
-                assert!([$(stringify!($protocol)),*].contains(&&*name), "{name}");
-            }
-        }
-    };
-}
-
-test_effects_of! {
-    b_multicast ben_or ben_or_byzantine bracha bully causal chandra_toueg consensus_from_order
-    consensus_from_vector consensus_from_vector_signed consensus_order consensus_order_ben_or
-    consensus_order_chandra_toueg craq dolev_strong dpaxos early_deciding early_stopping eig fab
-    fifo flood_set generals_from_consensus generals_from_vector heartbeat hotstuff
-    interactive_consistency interactive_consistency_signed isis kafka lattice_agreement min_flood
-    mmr multi_paxos om omh paxos pbft phase_king phase_king_3f raft raft_core
-    raft_plain raft_single_server reliable ripple sequencer simplex sm tendermint three_phase_commit
-    turpin_coan two_generals two_generals_random two_phase_commit uniform vector_from_consensus
-    viewstamped_replication wait_for_all wait_for_all_asynchronous zab
-}
-
-#[test]
-#[ignore = "slow: every search and sweep of the museum"]
-fn every_mutant_has_its_documented_effect() {
-    let (mut wrong, mut runs, mut rows) = (Vec::new(), String::new(), String::new());
-    for (exhibit, head) in Catalogue::known().descriptors().flat_map(rows_of) {
+fn assert_effects(protocol: &str) {
+    let mut wrong = Vec::new();
+    for exhibit in entries_of(protocol).flat_map(Entry::exhibits) {
         let trial = exhibit.trial();
         let report = answer(&trial);
         let mut complaint = expect_effect(&exhibit, &report);
@@ -167,19 +102,13 @@ fn every_mutant_has_its_documented_effect() {
             complaint = complaint.or_else(|| expect_cost(&report, cost.figure, cost.mutated));
         }
         wrong.extend(complaint.map(|text| format!("{}: {text}", trial.command())));
-        runs += &shortest_run(&trial, &report);
-        let _ = writeln!(rows, "{head} | {} |", cells(&exhibit, &report));
     }
-    assert_golden(RUNS, &runs);
-    assert_golden(TABLE, &document(&rows));
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-#[test]
-#[ignore = "slow: every search and sweep of the museum, to its end"]
-fn correct_protocols_satisfy_what_their_mutants_violate() {
+fn assert_correct(protocol: &str) {
     let mut wrong = Vec::new();
-    for one in experiments().iter().filter(|one| !one.is_slow) {
+    for one in entries_of(protocol).filter(|one| !one.is_slow) {
         let mut ask = |trial: Question, judge: &dyn Fn(&Verdict) -> Option<String>| {
             let report = answer(&trial);
             let complaint = expect_holds(&report).or_else(|| judge(&report));
@@ -203,9 +132,65 @@ fn correct_protocols_satisfy_what_their_mutants_violate() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Formats a mutant's effect, the method (`check` or `sweep`), the violation found and the number
-/// of states or runs as cells of a Markdown table.
-fn cells(exhibit: &Exhibit, report: &Verdict) -> String {
+/// Defines the tests of each protocol, and a test that exactly the museum's protocols are named.
+macro_rules! test_protocols {
+    ($($protocol:ident)*) => {
+        $(mod $protocol {
+            fn name() -> String {
+                stringify!($protocol).replace('_', "-")
+            }
+
+            #[test]
+            fn mutants_show_their_effects_in_short_checks() {
+                super::assert_effects_briefly(&name());
+            }
+
+            #[test]
+            #[ignore = "slow: every search and sweep of the protocol's mutants"]
+            fn mutants_have_their_documented_effects() {
+                super::assert_effects(&name());
+            }
+
+            #[test]
+            #[ignore = "slow: every search and sweep of the correct protocol, to its end"]
+            fn correct_protocol_satisfies_what_its_mutants_violate() {
+                super::assert_correct(&name());
+            }
+        })*
+
+        #[test]
+        fn every_protocol_has_its_tests() {
+            let asked = experiments().iter().flat_map(|entry| &entry.question.subject.protocol);
+            let tested = [$(stringify!($protocol).replace('_', "-")),*];
+            assert_eq!(BTreeSet::from_iter(asked), BTreeSet::from_iter(&tested));
+        }
+    };
+}
+
+test_protocols! {
+    b_multicast ben_or ben_or_byzantine bracha bully causal chandra_toueg consensus_from_order
+    consensus_from_vector consensus_from_vector_signed consensus_order consensus_order_ben_or
+    consensus_order_chandra_toueg craq dolev_strong dpaxos early_deciding early_stopping eig fab
+    fifo flood_set generals_from_consensus generals_from_vector heartbeat hotstuff
+    interactive_consistency interactive_consistency_signed isis kafka lattice_agreement min_flood
+    mmr multi_paxos om omh paxos pbft phase_king phase_king_3f raft raft_core
+    raft_plain raft_single_server reliable ripple sequencer simplex sm tendermint three_phase_commit
+    turpin_coan two_generals two_generals_random two_phase_commit uniform vector_from_consensus
+    viewstamped_replication wait_for_all wait_for_all_asynchronous zab
+}
+
+#[test]
+fn the_page_lists_the_museum() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/museum.md");
+    if std::env::var_os("UPDATE_GOLDEN").is_some() {
+        std::fs::write(&path, document()).expect("the page can be written");
+    }
+    let page = std::fs::read_to_string(&path).expect("the page can be read");
+    assert!(page == document(), "docs/museum.md differs; if it should, set UPDATE_GOLDEN=1");
+}
+
+/// Formats a mutant's effect and the method that shows it as cells of a Markdown table.
+fn cells(exhibit: &Exhibit) -> String {
     let outcome = match exhibit.outcome {
         Effect::Violates(requirement) => requirement.into(),
         Effect::Preserves(kept) => format!("{} holds", kept.requirement),
@@ -213,31 +198,32 @@ fn cells(exhibit: &Exhibit, report: &Verdict) -> String {
             format!("{figure:?}: {mutated} for {correct}").to_lowercase()
         }
     };
-    match &report.statistics.sweep {
-        Some(swept) => {
-            let seed = swept.first_failure.map_or(String::new(), |seed| format!("seed {seed}"));
-            format!("{outcome} | sweep | {seed} | {}", swept.tally.runs)
-        }
-        None => {
-            let found = report.violation().map_or("", |line| &line.remark);
-            format!("{outcome} | check | {found} | {}", report.states().unwrap_or(0))
-        }
-    }
+    format!("{outcome} | {}", exhibit.entry.question.method.word())
 }
 
 const DOCUMENT_HEADER: &str = "# The museum
 
-Bugs that were put into the protocols on purpose (mutants), and how quickly each is found. Decision
+Bugs that were put into the protocols on purpose (mutants), and what each of them breaks. Decision
 0012 defines what it means to leave a rule out. `quorate list --museum` describes each mutant and
-gives the command that exposes it. A test writes this file. Another test checks that the correct
-protocol satisfies each requirement under the same question.
+gives the command that exposes it. A test writes this file. Other tests check each row, and that
+the correct protocol satisfies each requirement under the same question.
 
-| protocol | mutant | rule | outcome | engine | found | states or runs |
-| - | - | - | - | - | - | -: |
+| protocol | mutant | rule | outcome | engine |
+| - | - | - | - | - |
 ";
 
-fn document(rows: &str) -> String {
-    let mut out = format!("{DOCUMENT_HEADER}{rows}\n## Mutants that survive\n\n");
+fn document() -> String {
+    let mut out = String::from(DOCUMENT_HEADER);
+    for descriptor in Catalogue::known().descriptors() {
+        let name = descriptor.name;
+        for MutantInfo { id, breaks, .. } in &descriptor.mutant_variants {
+            for exhibit in exhibits(name, id) {
+                let (rules, cells) = (breaks.join(", "), cells(&exhibit));
+                let _ = writeln!(out, "| {name} | {id} | {rules} | {cells} |");
+            }
+        }
+    }
+    out.push_str("\n## Mutants that survive\n\n");
     for exhibit in experiments().iter().flat_map(Entry::exhibits) {
         if let Effect::Preserves(kept) = exhibit.outcome {
             let _ = writeln!(out, "- `{}`. {}", exhibit.trial().command(), kept.why);
@@ -320,6 +306,15 @@ fn every_rule_is_broken_by_a_mutant_that_violates_something() {
     assert_eq!(spared, RULES_WITHOUT_VIOLATING_MUTANT);
     let all = experiments().iter().flat_map(Entry::exhibits);
     assert_eq!(all.count(), count, "an exhibit names a mutant that does not exist");
+}
+
+#[test]
+fn seeds_and_slow_mutants_name_mutants_of_their_question() {
+    for entry in experiments() {
+        for name in entry.seeds.keys().chain(&entry.slow_mutants) {
+            assert!(entry.violates.values().flatten().any(|mutant| mutant == name), "{name}");
+        }
+    }
 }
 
 #[test]
