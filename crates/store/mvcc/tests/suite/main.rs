@@ -25,36 +25,21 @@ mod watch_events;
 use quorate_mvcc::{Error, Put, Store, Txn, TxnOperation};
 use serde_json::Value as Json;
 
-/// Requests and responses recorded from etcd, one pair per line.
+/// Requests and responses that `benches/etcd/record.py` recorded from etcd, one pair per line.
 const RECORDED: &str = include_str!("../golden/etcd-3.4.23.jsonl");
 
-/// Replays requests recorded from etcd against a new store, and compares every response and hash
-/// with etcd's. Returns the number of lines.
-fn replay(recorded: &str) -> usize {
+/// Replays the recorded requests against a new store, and compares every response and hash with
+/// etcd's. The tests of `quorate-etcd-api` compare longer sequences with a running etcd.
+#[test]
+fn responses_match_the_etcd_recording() {
     let mut store = Store::default();
-    for (at, line) in recorded.lines().enumerate() {
+    for (at, line) in RECORDED.lines().enumerate() {
         let line: Json = serde_json::from_str(line).expect("a line is an object");
         let actual = recorded_responses::answer(&mut store, &line);
         let expected = recorded_responses::recorded_response(&line);
         assert_eq!(actual, expected, "line {}: {line:#}", at + 1);
     }
-    recorded.lines().count()
-}
-
-#[test]
-fn responses_match_the_etcd_recording() {
-    assert!(replay(RECORDED) > 500);
-}
-
-/// Checks the store's responses against a longer recording of etcd's, made by
-/// `benches/etcd/record.py`.
-#[test]
-#[ignore = "needs QUORATE_ETCD_RECORDED"]
-fn responses_match_a_long_etcd_recording() {
-    let path =
-        std::env::var_os("QUORATE_ETCD_RECORDED").expect("QUORATE_ETCD_RECORDED names a recording");
-    let recorded = std::fs::read_to_string(&path).expect("the recording can be read");
-    assert!(replay(&recorded) > 0, "the recording is empty");
+    assert!(RECORDED.lines().count() > 500);
 }
 
 /// A rejected transaction leaves the store unchanged. Here its second put has `ignore_value` on a
