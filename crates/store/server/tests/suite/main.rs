@@ -39,11 +39,3 @@ fn membership_changes_under_simulated_faults_are_safe() {
     let observed = [tally.changes, tally.left, tally.installed, tally.acknowledged, tally.reads];
     assert!(observed.iter().all(|count| *count > 0) && tally.undecided == 0, "{tally}");
 }
-
-/// A peer needs a snapshot whose copy on the sender's disk is corrupted. It is served from the
-/// in-memory store, so nothing is lost and all members converge.
-#[test]
-fn snapshot_corrupted_on_disk_is_not_sent_to_peers() {
-    let tally = simulate(7_002_387, false);
-    assert!(tally.silent > 0 && tally.installed > 0, "{tally}");
-}

@@ -3,6 +3,7 @@
 use quorate_etcd_api::LeaseTtl;
 use quorate_mvcc::{Command, Expirable, Put};
 use quorate_server::KvRequest;
+use quorate_wal::Disk;
 use tokio::sync::oneshot::{Receiver, channel};
 
 use crate::cluster_simulation::{MemberInput, RaftWorld};
@@ -87,6 +88,30 @@ fn the_bytes_in_flight_to_a_follower_are_bounded() {
     let in_flight: usize = world.members[2].inbox.iter().map(size).sum();
     assert!(in_flight < 100 << 10, "{in_flight}");
     world.converge();
+}
+
+/// A follower needs a snapshot whose copies on the other members' disks are corrupted. It is served
+/// from the store in memory, so all members converge.
+#[test]
+fn a_snapshot_that_is_corrupted_on_disk_is_not_sent_to_peers() {
+    let often = [("snapshot".into(), "5".into()), ("trim".into(), "0".into())];
+    let mut world = RaftWorld::quiet_with(&often);
+    world.start_all();
+    world.execute(0, &put(0)).expect("all are up");
+    world.cut_off(&[2]);
+    (0..50).for_each(|_| drop(world.execute(0, &put(1 << 10)).expect("two are up")));
+    world.run_for(500);
+    assert!(world.oracle.borrow().tally.checkpoints >= 2, "no snapshot is on disk");
+    for disk in world.members[..2].iter_mut().map(|member| &mut member.disk) {
+        for name in disk.names().expect("the disk works") {
+            let size = disk.size(&name).expect("the file exists") as usize;
+            (0..size).step_by(64).for_each(|byte| disk.flip(&name, byte, 0));
+        }
+    }
+    assert_eq!(world.oracle.borrow().tally.installed, 0);
+    world.heal();
+    world.converge();
+    assert!(world.oracle.borrow().tally.installed > 0, "the follower got no snapshot");
 }
 
 /// More commands wait at a follower than one message holds, and their first messages are lost.
