@@ -32,6 +32,6 @@ status=0
 shown="$("$name" "$@" 2>"$SCRATCH/errors")" || status=$?
 printf %s "$shown"
 case "$status" in
-0 | 10 | 11 | 12 | "${MAY_STOP:-0}") ;;
+0 | 10 | 11 | 12) ;;
 *) cat "$SCRATCH/errors" && exit "$status" ;;
 esac

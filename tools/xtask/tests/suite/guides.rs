@@ -2,13 +2,42 @@
 //!
 //! A block `console` must print what it shows, where `...` stands for any lines. A block
 //! `console,slow` runs only if `QUORATE_LONG` is set, and `console,go` only if Go is installed.
-//! A question in the first cell of a table runs briefly, to see that it is accepted.
+//! A question in a table must get the verdict in the last cell of its row.
 
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
 use crate::docs::{read, root};
+
+/// The questions in tables that take more than two seconds. They run with the blocks
+/// `console,slow`.
+const SLOW: [&str; 7] = [
+    "check paxos",
+    "check bracha -n 4",
+    "check mmr -n 4 -f 1 --rounds 1 --inputs 0,0,1,0 --traitor p3 --require agreement",
+    "check fab --mutant old-evidence",
+    "check tendermint --mutant proposes-anything",
+    "check ben-or --mutant common-coin",
+    "sweep raft --links tcp",
+];
+
+/// Returns the question in a row of a table, and the pattern of its answer's first line. In the
+/// verdict of the row, `…` stands for any text.
+fn question_in(row: &str) -> Option<(&str, String)> {
+    let (question, cells) = row.split_once("| `quorate ")?.1.split_once('`')?;
+    // The other commands give no verdict, or need the reader's files.
+    let (verb, _) = question.split_once(' ')?;
+    if !["run", "check", "sweep", "prove"].contains(&verb) {
+        return None;
+    }
+    let last = cells.strip_suffix("` |").and_then(|cells| cells.rsplit_once("| `"));
+    let (_, verdict) = last.unwrap_or_else(|| panic!("`quorate {question}` has no verdict"));
+    let words = ["proved", "no-violation", "holds", "violated: ", "impossible", "solvable"];
+    assert!(words.iter().any(|word| verdict.starts_with(word)), "`{verdict}` is no verdict");
+    // A violation may be marked as "(not promised here)".
+    Some((question, verdict.replace("violated:", "violated[..]:").replace(" … ", "[..]") + "[..]"))
+}
 
 /// Returns the page as a transcript for this tier and this machine.
 fn transcript(page: &str) -> String {
@@ -20,15 +49,13 @@ fn transcript(page: &str) -> String {
     for (block, runs) in [("```console,slow", is_long), ("```console,go", has_go)] {
         text = text.replace(block, if runs { "```console" } else { "```console,ignore" });
     }
-    let cells = text.lines().filter_map(|line| line.strip_prefix("| `quorate ")?.split('`').next());
-    // Only these commands take a budget. The others start servers, or are tested elsewhere.
-    let verbs = ["run ", "check ", "sweep ", "prove "];
-    let budget = if is_long { "1s" } else { "100ms" };
-    let briefly: String = cells
-        .filter(|cell| verbs.iter().any(|verb| cell.starts_with(verb)))
-        .map(|cell| format!("$ MAY_STOP=20 quorate {cell} --budget {budget} -q\n...\n"))
+    let asked: String = text
+        .lines()
+        .filter_map(question_in)
+        .filter(|(question, _)| is_long || !SLOW.contains(question))
+        .map(|(question, answer)| format!("$ quorate {question}\n{answer}\n...\n"))
         .collect();
-    format!("{text}\n```console\n{briefly}```\n")
+    format!("{text}\n```console\n{asked}```\n")
 }
 
 /// Runs a page in a new folder, with `shell.sh` in the place of every program.
@@ -73,4 +100,5 @@ pages! {
     databases: "docs/databases.md",
     implementers: "docs/implementers.md",
     embedded: "docs/embedded.md",
+    byzantine: "docs/byzantine.md",
 }
