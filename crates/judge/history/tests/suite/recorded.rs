@@ -9,7 +9,7 @@ use quorate_history::{
 };
 
 use crate::simulated_store::Operations;
-use crate::{history, witness};
+use crate::{history, size, witness};
 
 /// The files of `data/reports`, each with its verdict. Each imitates a kind of history that testers
 /// have asked about in public, with the quirks of its format.
@@ -47,8 +47,8 @@ pub(crate) fn report(name: &str) -> String {
 
 #[test]
 fn jepsen_logs_of_a_register_are_linearizable_unless_a_read_is_stale() {
-    let mut violations = 0;
-    for seed in 0..50 {
+    let (count, mut violations) = (size(20, 50), 0);
+    for seed in 0..count {
         let (right, gap) = (Operations::of_register(seed), ["\t", "   "][seed as usize % 2]);
         let linearizable = history(&right.jepsen_log(gap));
         assert_eq!(linearizable.object, ObjectType::Cas, "seed {seed}");
@@ -63,7 +63,7 @@ fn jepsen_logs_of_a_register_are_linearizable_unless_a_read_is_stale() {
         assert!(witness.operations.len() <= 12 && shows, "seed {seed}: {witness:?}");
         violations += 1;
     }
-    assert!(violations >= 40, "only {violations} histories have a stale read");
+    assert!(violations >= count * 4 / 5, "only {violations} histories have a stale read");
 }
 
 #[test]
