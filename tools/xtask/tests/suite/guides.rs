@@ -1,12 +1,12 @@
 //! Runs the commands of the guides with trycmd, after `cargo build --workspace --bins --tests`.
 //!
 //! A block `console` must print what it shows, where `...` stands for any lines. A block
-//! `console,slow` runs only if `QUORATE_LONG` is set, and `console,go` only if Go is installed.
+//! `console,slow` runs only in a soak run, and `console,go` only if Go is installed.
 //! A question in a table must get the verdict in the last cell of its row.
 
+use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::{env, fs};
 
 use crate::docs::{read, root};
 
@@ -41,7 +41,7 @@ fn question_in(row: &str) -> Option<(&str, String)> {
 
 /// Returns the page as a transcript for this tier and this machine.
 fn transcript(page: &str) -> String {
-    let is_long = env::var_os("QUORATE_LONG").is_some();
+    let is_long = quorate_seeds::soak_seed().is_some();
     let mut text = read(page);
     assert!(text.contains("```console") || text.contains("| `quorate"), "{page} has no command");
     assert!(!text.contains("```text\n$ "), "{page} has a command outside a block `console`");
