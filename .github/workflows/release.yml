@@ -86,7 +86,7 @@ jobs:
       - name: Try the wheel
         run: |
           python -m pip install wheels/*.whl
-          quorate check python/assignments/phase-king/wrong/one-king.py --expect violated
+          python python/tests/wrong_solutions.py python/assignments/phase-king wrong && quorate check wrong/one-king.py --expect violated
       - uses: actions/upload-artifact@v4
         with:
           name: programs-wheel-${{ matrix.os }}

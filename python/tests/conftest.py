@@ -3,16 +3,20 @@
 import re
 import subprocess
 import sys
+import tempfile
 import textwrap
 from pathlib import Path
 
 import pytest
+from wrong_solutions import write_wrong_solutions
 
 from quorate._loading import load
 
 ROOT = Path(__file__).resolve().parents[2]
 ASSIGNMENTS = ROOT / "python" / "assignments"
 QUORATE = str(Path(sys.executable).with_name("quorate"))
+#: The wrong solutions are written here.
+_WRITTEN = tempfile.TemporaryDirectory()
 
 
 def quorate(*arguments, cwd=None):
@@ -21,9 +25,19 @@ def quorate(*arguments, cwd=None):
     return subprocess.run(command, capture_output=True, text=True, cwd=cwd, check=False)
 
 
+def solution_file(name):
+    """Returns the file of a solution, such as "paxos/right/tuples" or "paxos/wrong/half"."""
+    assignment, kind, _ = name.split("/")
+    if kind == "right":
+        return ASSIGNMENTS / f"{name}.py"
+    file = Path(_WRITTEN.name, f"{name}.py")
+    if not file.parent.exists():
+        write_wrong_solutions(ASSIGNMENTS / assignment, file.parent)
+    return file
+
+
 def solution(name):
-    """Loads a solution of an assignment, such as "paxos/right/tuples"."""
-    return load(str(ASSIGNMENTS / f"{name}.py"), None)
+    return load(str(solution_file(name)), None)
 
 
 def python_blocks(path):

@@ -8,11 +8,11 @@ import subprocess
 import sys
 
 import pytest
-from conftest import ASSIGNMENTS, QUORATE, quorate, solution
+from conftest import ASSIGNMENTS, QUORATE, quorate, solution, solution_file
 
 import quorate as q
 
-WRONG = ASSIGNMENTS / "phase-king" / "wrong" / "one-king.py"
+WRONG = solution_file("phase-king/wrong/one-king")
 
 
 def test_the_last_lines_of_a_report_repeat_it():
@@ -30,7 +30,7 @@ def test_the_last_lines_of_a_verdict_are_python():
 
 @pytest.mark.parametrize("file", ["run.json", "run.toml"])
 def test_a_saved_run_is_repeated_under_another_hash_seed(file, tmp_path, monkeypatch):
-    wrong = ASSIGNMENTS / "paxos" / "wrong" / "ignores-reports.py"
+    wrong = solution_file("paxos/wrong/ignores-reports")
     monkeypatch.setenv("PYTHONHASHSEED", "1")
     assert quorate("sweep", wrong, "--trace", file, cwd=tmp_path).returncode == 10
     monkeypatch.setenv("PYTHONHASHSEED", "2")

@@ -8,7 +8,8 @@ import subprocess
 import sys
 
 import pytest
-from conftest import ASSIGNMENTS, ROOT, quorate
+from conftest import ASSIGNMENTS, ROOT, quorate, solution_file
+from wrong_solutions import wrong_solutions
 
 import quorate as q
 from quorate._assignment import read_assignment
@@ -34,17 +35,24 @@ def test_a_right_solution_gets_all_points(file):
     assert grade.points == grade.max_points, grade.first_failure.report
 
 
-@each("*/wrong/*.py")
-def test_a_wrong_solution_fails_as_its_first_line_says(file):
-    assignment = file.parents[1] / "assignment.toml"
+WRONG = {
+    f"{file.parent.name}/wrong/{name}": wrong.failure
+    for file in sorted(ASSIGNMENTS.glob("*/assignment.toml"))
+    for name, wrong in wrong_solutions(file.parent).items()
+}
+
+
+@pytest.mark.parametrize("name", WRONG)
+def test_a_wrong_solution_fails_as_its_table_says(name):
+    assignment, file = ASSIGNMENTS / name.split("/")[0] / "assignment.toml", solution_file(name)
     if IS_LONG:
         table = json.loads(quorate("grade", assignment, file, "--format", "json").stdout)
         tests = table["solutions"][0]["tests"]
     else:
         # These are made one by one, up to the failure.
         tests = results(read_assignment(assignment), str(file))
-    verb, what = re.match(r'"""(Violates|Is) ([\w -]+):', file.read_text()).groups()
-    expected = rf"^(  also )?violated: ([\w-]+, )*{what}\b" if verb == "Violates" else f"^{what}"
+    _, violated, what = WRONG[name].rpartition("violated: ")
+    expected = rf"^(  also )?violated: ([\w-]+, )*{what}\b" if violated else f"^{what}"
     assert any(re.search(expected, test.get("report", ""), re.M) for test in tests)
 
 
@@ -207,7 +215,7 @@ def test_a_mistake_in_the_properties_is_not_held_against_students(old, new, text
 
 
 def test_a_solution_cannot_change_what_is_required(write):
-    source = (ASSIGNMENTS / "flood-set" / "wrong" / "f-rounds.py").read_text()
+    source = solution_file("flood-set/wrong/f-rounds").read_text()
     weakened = write(source + "    faults, promises, problem = 'none', ['termination'], None")
     assert q.grade(FLOOD_SET, weakened).points == 0
 

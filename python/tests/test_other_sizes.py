@@ -3,10 +3,9 @@
 import os
 
 import pytest
-from conftest import ASSIGNMENTS, ROOT, quorate
+from conftest import ROOT, quorate, solution_file
 
 IBFT = ROOT / "python" / "tests" / "cases" / "ibft.py"
-KING = ASSIGNMENTS / "phase-king"
 #: The short form leaves out the exhaustive search of the smallest group.
 SHORT = [] if os.environ.get("QUORATE_LONG") else ["--guided", 1]
 
@@ -26,16 +25,18 @@ def test_quorums_that_meet_in_a_correct_process_cannot_be_split():
 
 @pytest.mark.parametrize(("name", "n"), [("plus-one", 9), ("four-rounds", 9), ("two-thirds", 10)])
 def test_a_plain_check_in_rounds_reaches_two_traitors(name, n):
-    line = headline(KING / "wrong" / f"{name}.py")
+    line = headline(solution_file(f"phase-king/wrong/{name}"))
     assert line.startswith("violated: agreement") and f"n = {n}, f = 2" in line
 
 
 def test_a_large_group_is_split_before_it_is_searched():
-    assert headline(KING / "wrong" / "quorum.py", "-n", 10, "-f", 2).startswith("violated")
+    file = solution_file("phase-king/wrong/quorum")
+    assert headline(file, "-n", 10, "-f", 2).startswith("violated")
 
 
 def test_guided_searches_prove_nothing():
-    assert headline(KING / "right" / "counter.py", "--guided", 5).startswith("no-violation in 100")
+    file = solution_file("phase-king/right/counter")
+    assert headline(file, "--guided", 5).startswith("no-violation in 100")
 
 
 @pytest.mark.parametrize(
