@@ -1,5 +1,6 @@
 """Helpers for the tests, which run against the installed package."""
 
+import os
 import re
 import subprocess
 import sys
@@ -14,9 +15,58 @@ from quorate._loading import load
 
 ROOT = Path(__file__).resolve().parents[2]
 ASSIGNMENTS = ROOT / "python" / "assignments"
-QUORATE = str(Path(sys.executable).with_name("quorate"))
+BIN = Path(sys.executable).parent
+QUORATE = str(BIN / "quorate")
 #: The wrong solutions are written here.
 _WRITTEN = tempfile.TemporaryDirectory()
+
+# The tests get no Rust on their PATH.
+os.environ["PATH"] = f"{BIN}:/usr/bin:/bin"
+
+
+def _soak_seed():
+    """Returns the first seed of the tests at full size, or `None` for their short forms."""
+    text = os.environ.get("SOAK_SEED")
+    if text is not None and not (text.isdecimal() and int(text) < 2**31):
+        raise pytest.UsageError(f"SOAK_SEED must be a whole number below 2^31, not {text!r}")
+    return None if text is None else int(text)
+
+
+def sized(*, short, full):
+    """Returns `full` if SOAK_SEED is set, and otherwise `short`."""
+    return short if _soak_seed() is None else full
+
+
+def seeds(*, short, full):
+    """Returns `full` seeds from SOAK_SEED on if that is set, and otherwise `short` from 0 on."""
+    first = _soak_seed() or 0
+    return range(first, first + sized(short=short, full=full))
+
+
+def cases(names, *, slow):
+    """Returns the parameters of a test, of which the `slow` ones run at full size only."""
+    assert set(slow) < set(names)
+    return [pytest.param(name, marks=[pytest.mark.full_size] * (name in slow)) for name in names]
+
+
+def pytest_report_header():
+    return sized(short="short forms", full=f"full size, SOAK_SEED={_soak_seed()}")
+
+
+def pytest_collection_modifyitems(config, items):
+    slow = [item for item in items if item.get_closest_marker("full_size")]
+    left_out = sized(short=slow, full=[])
+    config.hook.pytest_deselected(items=left_out)
+    items[:] = [item for item in items if item not in left_out]
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    """A skipped test fails, so that a run that passes has run all its tests."""
+    report = yield
+    if report.skipped:
+        report.outcome, report.longrepr = "failed", f"The test was skipped: {report.longrepr}"
+    return report
 
 
 def quorate(*arguments, cwd=None):

@@ -146,12 +146,12 @@ def forked(work, *arguments):
     return reader.recv() if reader.poll() else None
 
 
-def examine(folder, count):
-    """Returns how many of the first `count` mutants have each outcome."""
+def examine(folder, skip, count):
+    """Returns how many of the `count` mutants after the first `skip` have each outcome."""
     assignment, outcomes = read_assignment(folder / "assignment.toml"), collections.Counter()
     with tempfile.TemporaryDirectory() as scratch:
         file = Path(scratch, "mutant.py")
-        for source, change in mutants(folder)[:count]:
+        for source, change in mutants(folder)[skip : skip + count]:
             file.write_text(source, encoding="utf-8")
             outcome = forked(grade, assignment, str(file)) or "out of resources"
             if outcome == "survived":
@@ -167,5 +167,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folders", metavar="FOLDER", nargs="+", type=Path)
     parser.add_argument("--count", type=int, default=100, help="mutants of each [default: 100]")
+    parser.add_argument("--skip", type=int, default=0, help="mutants to leave out before those")
     given = parser.parse_args()
-    sys.exit(sum(examine(folder, given.count)["gap"] for folder in given.folders) > 0)
+    gaps = [examine(folder, given.skip, given.count)["gap"] for folder in given.folders]
+    sys.exit(any(gaps))

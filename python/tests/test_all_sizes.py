@@ -63,6 +63,13 @@ class ShortFlood(Flood):
 def test_a_right_class_is_proved_for_all_sizes(cls, sizes):
     verdict = q.check(cls, all_sizes=True)
     assert verdict.proved and str(verdict).startswith(f"proved for {sizes} ")
+
+
+@pytest.mark.parametrize(
+    ("cls", "sizes"),
+    [pytest.param(King, "all n > 4f", marks=pytest.mark.full_size), (Flood, "all n > f")],
+)
+def test_a_plain_check_adds_the_proof_for_all_sizes(cls, sizes):
     assert f"also proved for {sizes}" in str(q.check(cls))
 
 

@@ -1,7 +1,6 @@
 """The command `quorate`, options, errors and interruption."""
 
 import json
-import os
 import shlex
 import signal
 import subprocess
@@ -102,7 +101,6 @@ def test_judge_names_the_event_that_is_wrong():
         q.judge([(0, "invoke", "read", None), (0, "ok")])
 
 
-@pytest.mark.skipif(os.name != "posix", reason="needs signals")
 @pytest.mark.parametrize(
     ("line", "waiting"), [("check -n 13 -f 3", "0"), ("run", "sum(range(10**12))")]
 )
@@ -137,7 +135,6 @@ except KeyboardInterrupt:
 """
 
 
-@pytest.mark.skipif(os.name != "posix", reason="needs signals")
 @pytest.mark.parametrize(
     ("call", "waiting"),
     [

@@ -7,11 +7,15 @@ import shlex
 import nbclient
 import nbformat
 import pytest
-from conftest import ROOT, python_blocks, quorate
+from conftest import ROOT, cases, python_blocks, quorate
 
 import quorate as q
 
 GUIDE = ROOT / "docs" / "python.md"
+BLOCKS = python_blocks(ROOT / "docs" / "problems.md")
+#: The examples of docs/problems.md, by the class that each checks first.
+EXAMPLES = {re.findall(r"check.(\w+)", block)[0]: block for block in BLOCKS}
+assert len(EXAMPLES) == len(BLOCKS)
 
 
 @pytest.mark.parametrize("page", [GUIDE, ROOT / "python" / "README.md"], ids=lambda it: it.name)
@@ -21,12 +25,9 @@ def test_the_programs_of_a_page_run(page):
     exec(compile("\n".join(blocks), page.name, "exec"), {"__name__": "page"})
 
 
-@pytest.mark.parametrize(
-    "example",
-    python_blocks(ROOT / "docs" / "problems.md"),
-    ids=lambda it: re.findall(r"check.(\w+)", it)[0],
-)
-def test_a_short_example_is_proved_and_its_flaw_is_found_without_options(example):
+@pytest.mark.parametrize("name", cases(EXAMPLES, slow=["CasPaxos", "Safra"]))
+def test_a_short_example_is_proved_and_its_flaw_is_found_without_options(name):
+    example = EXAMPLES[name]
     assert len(example.splitlines()) < 45 and re.search(r"check\(\w+\)\.violated", example)
     exec(compile(example, "problems.md", "exec"), {"__name__": "page", "q": q})
 

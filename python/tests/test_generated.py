@@ -8,17 +8,18 @@ import collections
 import dataclasses
 import enum
 import json
-import os
 import re
 import subprocess
 
 import pytest
+from conftest import BIN, seeds, sized
 
 import quorate as q
 
 PROMISES = ["agreement", "irrevocability", "integrity", "termination"]
 BOTTOM = 65535
-COUNT = 5000 if os.environ.get("QUORATE_LONG") else 60
+#: The example passes over seeds of other problems, and goes on until it has as many protocols.
+SEEDS = seeds(short=20, full=400)
 
 
 def parse(text):
@@ -299,36 +300,42 @@ def on_a_network(table, restarts, wrap, unwrap):
 
 
 @pytest.fixture(scope="module")
-def lines():
-    program = os.path.join(os.environ["QUORATE_EXAMPLES"], "generated_verdicts")
-    return subprocess.check_output([program, "0", str(COUNT)], text=True).splitlines()
+def generated():
+    command = [BIN / "generated_verdicts", str(SEEDS.start), str(len(SEEDS))]
+    return [json.loads(line) for line in subprocess.check_output(command, text=True).splitlines()]
 
 
-@pytest.mark.skipif("QUORATE_EXAMPLES" not in os.environ, reason="needs the examples: run test.sh")
+def compare(case, style):
+    """Yields for each requirement the verdict on which both languages agree, or "undecided"."""
+    if case["verdict"] is None:
+        return
+    table = parse(case["table"])
+    options = {key: it for key, it in case["question"].items() if key != "method"}
+    restarts = options.get("max-restarts", 0) > 0
+    is_in_rounds = type(table).__name__ == "RoundRuleTable"
+    cls = in_rounds(table, *style) if is_in_rounds else on_a_network(table, restarts, *style)
+    try:
+        ours = q.check(cls, **options).requirements
+    except q.ProtocolError as error:
+        assert "so far" in error.message, case
+        return
+    # A Python class promises no earlier deadline than its last round.
+    for line in case["verdict"]["requirements"]:
+        if line["name"] in ("deadline", "no-panic"):
+            continue
+        pair = {line["verdict"], ours[line["name"]]}
+        assert pair != {"holds", "violated"}, (line["name"], options)
+        yield pair.pop() if len(pair) == 1 else "undecided"
+
+
 @pytest.mark.parametrize("name", STYLES)
-def test_generated_protocols_get_the_verdicts_that_they_get_in_rust(name, lines):
-    style, share = STYLES[name], 1 if name == "plain" else 4
-    count, compared = COUNT // share, collections.Counter()
-    for case in map(json.loads, lines[: len(lines) // share]):
-        if case["verdict"] is None:
-            continue
-        table = parse(case["table"])
-        options = {key: it for key, it in case["question"].items() if key != "method"}
-        restarts = options.get("max-restarts", 0) > 0
-        is_in_rounds = type(table).__name__ == "RoundRuleTable"
-        cls = in_rounds(table, *style) if is_in_rounds else on_a_network(table, restarts, *style)
+def test_generated_protocols_get_the_verdicts_that_they_get_in_rust(name, generated):
+    share = 1 if name == "plain" else sized(short=2, full=4)
+    count, compared = len(SEEDS) // share, collections.Counter()
+    for case in generated[:count]:
         try:
-            ours = q.check(cls, **options).requirements
-        except q.ProtocolError as error:
-            assert "so far" in error.message, case
-            continue
-        # A Python class promises no earlier deadline than its last round.
-        for line in case["verdict"]["requirements"]:
-            if line["name"] in ("deadline", "no-panic"):
-                continue
-            pair = {line["verdict"], ours[line["name"]]}
-            assert pair != {"holds", "violated"}, (line["name"], case["seed"], options)
-            compared[pair.pop() if len(pair) == 1 else "undecided"] += 1
-    assert min(compared["holds"], compared["violated"]) > count / 2 > compared["undecided"], (
-        compared
-    )
+            compared.update(compare(case, STYLES[name]))
+        except Exception as error:
+            raise AssertionError(f"the protocol of seed {case['seed']}: {error}") from error
+    decided = min(compared["holds"], compared["violated"])
+    assert decided > count / 2 > compared["undecided"], (SEEDS, compared)

@@ -1,80 +1,22 @@
-"""The assignments, their right and wrong solutions, and solutions that misbehave."""
+"""Grading: its reports, solutions that misbehave, and mistakes in an assignment."""
 
 import csv
 import json
-import os
 import re
-import subprocess
 import sys
 
 import pytest
-from conftest import ASSIGNMENTS, ROOT, quorate, solution_file
-from wrong_solutions import wrong_solutions
+from conftest import ASSIGNMENTS, quorate, sized, solution_file
 
 import quorate as q
 from quorate._assignment import read_assignment
 from quorate._grading_worker import results
 
-IS_LONG = bool(os.environ.get("QUORATE_LONG"))
 FLOOD_SET = ASSIGNMENTS / "flood-set" / "assignment.toml"
 MUTEX = ASSIGNMENTS / "mutual-exclusion" / "assignment.toml"
 RIGHT = ASSIGNMENTS / "flood-set" / "right" / "sets.py"
 
 test_homework = q.homework_tests(FLOOD_SET, RIGHT)
-
-
-def each(pattern):
-    files = sorted(ASSIGNMENTS.glob(pattern))
-    assert files
-    return pytest.mark.parametrize("file", files, ids=lambda it: str(it.relative_to(ASSIGNMENTS)))
-
-
-@each("*/right/*.py")
-def test_a_right_solution_gets_all_points(file):
-    grade = q.grade(file.parents[1] / "assignment.toml", file)
-    assert grade.points == grade.max_points, grade.first_failure.report
-
-
-WRONG = {
-    f"{file.parent.name}/wrong/{name}": wrong.failure
-    for file in sorted(ASSIGNMENTS.glob("*/assignment.toml"))
-    for name, wrong in wrong_solutions(file.parent).items()
-}
-
-
-@pytest.mark.parametrize("name", WRONG)
-def test_a_wrong_solution_fails_as_its_table_says(name):
-    assignment, file = ASSIGNMENTS / name.split("/")[0] / "assignment.toml", solution_file(name)
-    if IS_LONG:
-        table = json.loads(quorate("grade", assignment, file, "--format", "json").stdout)
-        tests = table["solutions"][0]["tests"]
-    else:
-        # These are made one by one, up to the failure.
-        tests = results(read_assignment(assignment), str(file))
-    _, violated, what = WRONG[name].rpartition("violated: ")
-    expected = rf"^(  also )?violated: ([\w-]+, )*{what}\b" if violated else f"^{what}"
-    assert any(re.search(expected, test.get("report", ""), re.M) for test in tests)
-
-
-def mutate(*arguments):
-    command = [sys.executable, ROOT / "python" / "tests" / "mutants.py", *arguments]
-    return subprocess.run(command, capture_output=True, text=True, check=False)
-
-
-@pytest.mark.skipif(not IS_LONG, reason="it takes minutes")
-@each("*/assignment.toml")
-def test_no_mutant_with_all_points_breaks_in_longer_checks(file):
-    result = mutate(file.parent)
-    assert result.returncode == 0 and ": 100 mutants" in result.stdout, result.stdout
-
-
-def test_mutants_show_the_gap_of_a_weak_assignment(tmp_path):
-    (tmp_path / "right").mkdir()
-    (tmp_path / "right" / "sets.py").write_text(RIGHT.read_text())
-    test = '[[test]]\nname = "two"\npoints = 1\nn = 2\nf = 1'
-    (tmp_path / "assignment.toml").write_text(f'model = "rounds"\n{test}')
-    result = mutate(tmp_path, "--count", "15")
-    assert result.returncode == 1 and "gap: sets.py" in result.stdout
 
 
 @pytest.mark.parametrize(
@@ -89,18 +31,12 @@ def test_mutants_show_the_gap_of_a_weak_assignment(tmp_path):
 )
 def test_a_coin_counts_if_the_runs_depend_on_it(coin, is_random, write, tmp_path):
     head, *tests = (ASSIGNMENTS / "ben-or" / "assignment.toml").read_text().split("[[test]]")
-    tests = [it for it in tests if IS_LONG or "randomised" in it]
+    tests = sized(short=[test for test in tests if "randomised" in test], full=tests)
     (tmp_path / "a.toml").write_text("[[test]]".join([head, *tests]))
     source = (ASSIGNMENTS / "ben-or" / "right" / "two-phases.py").read_text()
     file = write(source.replace("self.choose([0, 1])", coin))
     text = quorate("grade", tmp_path / "a.toml", file).stdout
     assert re.search(r"protocol +(\d+) / \1\n" if is_random else "not randomised", text), text
-
-
-@each("*/skeleton.py")
-def test_a_skeleton_runs_and_gets_no_points(file):
-    grade = q.grade(file.parent / "assignment.toml", file)
-    assert grade.points == 0 and grade.first_failure.report.startswith("violated")
 
 
 def receiving(statement):
@@ -110,13 +46,13 @@ def receiving(statement):
 MISBEHAVING = {
     "zero": (RIGHT.read_text().replace("min(self.seen)", "0"), "violated: validity-all"),
     "loop": (receiving("while True: pass"), "does not return"),
-    "loop-at-import": ("while True: pass", "out of time"),
     "exit": (receiving("raise SystemExit(0)"), "violated: no-exception"),
     "exit-at-import": ("import os; os._exit(0)", "has ended the process"),
     "input": ("input()", "EOFError"),
     "syntax": ("class", "SyntaxError"),
     "own-lies": (RIGHT.read_text() + "    def lies(self, round, to): return []", "may not choose"),
 }
+MISBEHAVING |= sized(short={}, full={"loop-at-import": ("while True: pass", "out of time")})
 if sys.platform == "linux":
     MISBEHAVING["memory"] = ("hoard = bytearray(5_000_000_000)", "MemoryError")
 
@@ -136,6 +72,13 @@ def test_solutions_that_misbehave_get_no_points_and_harm_no_other(write, tmp_pat
     assert "reproduce: quorate run zero.py" in (students / "zero.txt").read_text(encoding="utf-8")
     assert (students / "zero.svg").exists() and not (students / "sets.svg").exists()
     assert json.loads((students / "sets.results.json").read_text())["score"] == 10
+
+
+def test_a_solution_that_never_finishes_loading_is_out_of_time(write, tmp_path):
+    assignment = tmp_path / "assignment.toml"
+    assignment.write_text(FLOOD_SET.read_text().replace("seconds = 20", "seconds = 1"))
+    grade = q.grade(assignment, write("while True: pass"))
+    assert grade.points == 0 and grade.first_failure.report.startswith("out of time")
 
 
 def test_a_refusal_is_no_number_of_points_in_any_format(write, tmp_path):

@@ -1,13 +1,11 @@
 """A plain check finds thresholds that are right only for the smallest group."""
 
-import os
-
 import pytest
-from conftest import ROOT, quorate, solution_file
+from conftest import ROOT, quorate, sized, solution_file
 
 IBFT = ROOT / "python" / "tests" / "cases" / "ibft.py"
 #: The short form leaves out the exhaustive search of the smallest group.
-SHORT = [] if os.environ.get("QUORATE_LONG") else ["--guided", 1]
+SHORT = sized(short=["--guided", 1], full=[])
 
 
 def headline(*arguments):

@@ -5,7 +5,7 @@ import enum
 from typing import Literal, NamedTuple
 
 import pytest
-from conftest import quorate, solution
+from conftest import quorate, sized, solution
 
 import quorate as q
 
@@ -92,6 +92,12 @@ class DolevStrong(q.Rounds):
 
 
 def test_signatures_let_three_generals_agree_if_they_are_checked():
+    assert q.check(DolevStrong, n=3, f=1).proved
+    assert "ic1" in q.check(DolevStrong, n=3, f=1, rounds=1).violated
+
+
+@pytest.mark.full_size
+def test_a_traitor_exploits_a_chain_of_signatures_that_is_half_checked():
     class CountsOneTwice(DolevStrong):
         def is_valid(self, chain, round):
             return chain.signers[0] == 0 and len(chain.signers) == round
@@ -100,8 +106,6 @@ def test_signatures_let_three_generals_agree_if_they_are_checked():
         def is_valid(self, chain, round):
             return len(set(chain.signers)) == len(chain.signers) == round
 
-    assert q.check(DolevStrong, n=3, f=1).proved
-    assert "ic1" in q.check(DolevStrong, n=3, f=1, rounds=1).violated
     assert "ic1" in q.check(CountsOneTwice, n=3, f=1).violated
     assert "ic2" in q.check(TrustsAnyone, n=3, f=1).violated
 
@@ -333,7 +337,7 @@ def test_a_sequencer_replicates_a_log_only_over_fifo_links():
     class Unordered(Sequencer):
         fifo = False
 
-    assert q.check(Sequencer, n=2, f=0, set={"each": 2}).proved
+    assert q.check(Sequencer, n=2, f=0, set={"each": sized(short=1, full=2)}).proved
     assert "in-order" in q.check(Unordered, n=2, f=0).violated
 
 

@@ -1,10 +1,10 @@
 """Compares the search with zones to a plain enumeration of the timings of generated protocols."""
 
 import itertools
-import os
 import random
 
 import pytest
+from conftest import seeds
 
 import quorate as q
 
@@ -61,7 +61,7 @@ def check(events, allowed):
     return q.check(Generated, n=3, max_timeouts=3, require="invariant")
 
 
-@pytest.mark.parametrize("seed", range(400 if os.environ.get("QUORATE_LONG") else 20))
+@pytest.mark.parametrize("seed", seeds(short=20, full=400))
 def test_the_search_has_the_orders_that_real_durations_allow_and_no_others(seed):
     events = generate(seed)
     orders = frozenset(possible_orders(events))
