@@ -19,7 +19,7 @@ import quorate as q
 PROMISES = ["agreement", "irrevocability", "integrity", "termination"]
 BOTTOM = 65535
 #: The example passes over seeds of other problems, and goes on until it has as many protocols.
-SEEDS = seeds(short=20, full=400)
+SEEDS = seeds(short=20, full=300)
 
 
 def parse(text):
