@@ -1,4 +1,5 @@
 // Times the first picture and a click, with the page's thread slowed four times.
+// The page is the static one if QUORATE_LAB_WASM is set.
 // An earlier page may be named, as `quorate lab --out` wrote it.
 import { pathToFileURL } from "node:url";
 

@@ -18,11 +18,12 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target wasm32-wasip1
       - run: cargo install mdbook --version 0.5.2 --locked
       - run: |
-          cargo run --locked -- lab --out site
-          cargo run --locked -- lab --slides --out site/slides.html
+          cargo xtask lab
+          mkdir site
+          cp target/lab/*.html site
           mdbook build docs
           mv target/book site/book
       - uses: actions/upload-pages-artifact@v4

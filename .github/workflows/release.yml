@@ -24,7 +24,12 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: lab
-          path: lab/src/quorate.wasm.gz
+          path: target/lab/quorate.wasm.gz
+      - run: tar -czf "quorate-$GITHUB_REF_NAME-lab.tar.gz" -C target/lab index.html slides.html
+      - uses: actions/upload-artifact@v4
+        with:
+          name: programs-lab
+          path: "*.tar.gz"
 
   build:
     needs: lab
@@ -44,9 +49,11 @@ jobs:
       - uses: actions/download-artifact@v5
         with:
           name: lab
-          path: lab/src
+          path: built
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - name: Build and pack
+        env:
+          QUORATE_LAB_WASM: ${{ github.workspace }}/built/quorate.wasm.gz
         run: |
           name="quorate-$GITHUB_REF_NAME-$(rustc --print host-tuple)"
           mkdir "$name"
@@ -56,6 +63,7 @@ jobs:
             cargo build --release --locked --package "$package" --features "$features"
             cp "target/release/$program" "$name"
           done
+          env -u QUORATE_LAB_WASM "$name/quorate" lab --out lab.html
           cp README.md CHANGELOG.md LICENSE-APACHE LICENSE-MIT "$name"
           tar -czf "$name.tar.gz" "$name"
       - uses: actions/upload-artifact@v4
@@ -74,19 +82,24 @@ jobs:
       - uses: actions/download-artifact@v5
         with:
           name: lab
-          path: lab/src
+          path: built
       - uses: actions/setup-python@v6
         with:
           python-version: "3.10"
       - uses: PyO3/maturin-action@v1
+        env:
+          QUORATE_LAB_WASM: ${{ github.workspace }}/built/quorate.wasm.gz
         with:
+          docker-options: -e QUORATE_LAB_WASM
           rust-toolchain: ${{ env.RUSTUP_TOOLCHAIN }}
           manylinux: "2_28"
           args: --release --manifest-path python/Cargo.toml --out wheels
       - name: Try the wheel
         run: |
           python -m pip install wheels/*.whl
-          python python/tests/wrong_solutions.py python/assignments/phase-king wrong && quorate check wrong/one-king.py --expect violated
+          python python/tests/wrong_solutions.py python/assignments/phase-king wrong
+          quorate check wrong/one-king.py --expect violated
+          quorate lab --out lab.html
       - uses: actions/upload-artifact@v4
         with:
           name: programs-wheel-${{ matrix.os }}

@@ -1,14 +1,16 @@
 // Calls the lab's program.
+/** @import { Connection, Message } from "./connection.js" */
+import { toServer, toWorker } from "./connection.js";
 import { $ } from "./dom.js";
 
-// The program is at the end of the page.
+// A static page has the program at its end. A page without one asks its server.
 const isRead = new Promise((resolve) => document.addEventListener("DOMContentLoaded", resolve));
 
 /** The error of a call that nobody waits for any more. */
 export class Stopped extends Error {}
 
 class Program {
-  /** @type {Promise<Worker> | undefined} */ #worker;
+  /** @type {Promise<Connection> | undefined} */ #connection;
   /** @type {Map<number, { resolve: (reply: any) => void, reject: (error: Error) => void, report?: (text: string) => void }>} */
   #waiting = new Map();
   #calls = 0;
@@ -21,38 +23,39 @@ class Program {
    */
   call(name, argument, report) {
     const id = (this.#calls += 1);
-    this.start().then((worker) => worker.postMessage({ id, call: { [name]: argument } }));
+    this.start().then((connection) => connection.send(id, { [name]: argument }));
     return new Promise((resolve, reject) => this.#waiting.set(id, { resolve, reject, report }));
   }
 
   start() {
-    return (this.#worker ??= isRead.then(() => {
-      const worker = new Worker(
-        URL.createObjectURL(new Blob([$("worker").textContent ?? ""], { type: "text/javascript" })),
+    return (this.#connection ??= isRead.then(() => {
+      const connect = $("program").textContent ? toWorker : toServer;
+      return connect(
+        (message) => this.#receive(message),
+        (error) => this.stop(error),
       );
-      worker.onmessage = ({ data: { id, progress, reply } }) => {
-        const waiting = this.#waiting.get(id);
-        if (!reply) return waiting?.report?.(progress);
-        this.#waiting.delete(id);
-        return reply.error ? waiting?.reject(new Error(reply.error)) : waiting?.resolve(reply);
-      };
-      worker.onerror = () => this.stop(new Error("the program cannot be started"));
-      worker.postMessage($("program").textContent);
-      return worker;
     }));
+  }
+
+  /** @param {Message} message */
+  #receive({ id, progress = "", reply }) {
+    const waiting = this.#waiting.get(id);
+    if (!reply) return waiting?.report?.(progress);
+    this.#waiting.delete(id);
+    return reply.error ? waiting?.reject(new Error(reply.error)) : waiting?.resolve(reply);
   }
 
   /** Ends the calls that are under way. */
   stop(error = new Stopped("stopped")) {
     if (this.#waiting.size === 0) return;
-    this.#worker?.then((it) => it.terminate());
-    this.#worker = undefined;
+    this.#connection?.then((connection) => connection.close());
+    this.#connection = undefined;
     for (const { reject } of this.#waiting.values()) reject(error);
     this.#waiting.clear();
   }
 }
 
-/** Searches have a worker of their own, so that single runs never wait for them. */
+/** Searches have a connection of their own, so that single runs never wait for them. */
 export const program = new Program();
 export const searcher = new Program();
 

@@ -1,13 +1,13 @@
 // The lab's WebAssembly must answer as the native program does.
 //
-// If they differ, rebuild it with `cargo xtask lab`, and commit it. A change that alters no output
-// needs no rebuild. When you fix a wrong verdict, add its question to SEARCHES.
+// When you fix a wrong verdict, add its question to SEARCHES.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { call, json } from "../native.js";
+import { call, json, replyTo } from "../native.js";
 import { compile, execute } from "../src/wasi.js";
+import { draw, sample, seeds } from "./size.js";
 
 // Searches that finish without a time limit, so that their results are deterministic.
 const SEARCHES = [
@@ -24,7 +24,8 @@ const SEARCHES = [
   "check two-phase-commit -n 3 -f 1 --faults byzantine --timing asynchronous --max-timeouts 0 --require uniform-agreement",
 ];
 
-const module = await compile(readFileSync(new URL("../src/quorate.wasm.gz", import.meta.url)));
+const module = await compile(readFileSync(process.env.QUORATE_LAB_WASM));
+const protocols = json("list").protocols.map(({ name }) => name);
 
 function compare(name, ...requests) {
   test(`the page answers like the program: ${name}`, () => {
@@ -32,10 +33,28 @@ function compare(name, ...requests) {
   });
 }
 
-for (const line of SEARCHES) compare(line, { read: [line] }, { ask: call({ read: [line] }).question });
-for (const { name: protocol } of json("list").protocols) {
+for (const line of sample(SEARCHES, 3)) compare(line, { read: [line] }, { ask: call({ read: [line] }).question });
+for (const protocol of sample(protocols, 3))
   compare(protocol, { ask: { method: "run", protocol } }, { ask: { method: "sweep", protocol, runs: 3 } });
-}
-for (const { name: protocol } of json("list", "--scenarios").scenarios)
+for (const { name: protocol } of sample(json("list", "--scenarios").scenarios, 3))
   compare(protocol, { ask: { method: "run", protocol } });
-for (const { name } of json("exercise").exercises) compare(`exercise ${name}`, { pose: { name } });
+for (const { name } of sample(json("exercise").exercises, 3)) compare(`exercise ${name}`, { pose: { name } });
+
+test("the page answers like the program: drawn questions, of which the model refuses some", () => {
+  const replies = seeds(10, 150).map((seed) => {
+    const protocol = draw(protocols, seed, "protocol");
+    const { mutants } = call({ ask: { method: "run", protocol } }).run.algorithm;
+    const ask = {
+      protocol,
+      seed,
+      ...draw([{ method: "run" }, { method: "sweep", runs: 3 }], seed, "method"),
+      ...draw([{}, {}, { n: 3 }, { n: 4 }, { n: 5 }], seed, "size"),
+      ...draw([{}, {}, { faults: "crash" }, { faults: "byzantine" }, { links: "lossy" }], seed, "model"),
+      ...draw([{}, { mutant: draw(mutants, seed, "mutant")?.id }], seed, "variant"),
+    };
+    const reply = replyTo({ ask });
+    assert.deepEqual(execute(module, { ask }), reply, `the answers to ${JSON.stringify(ask)} differ`);
+    return reply;
+  });
+  assert.ok(replies.filter((reply) => reply.outcome).length > replies.length / 3, "too many questions are refused");
+});

@@ -1,4 +1,5 @@
-// Opens the lab's page from disk in Chromium, offline. CHROMIUM may name the browser.
+// Opens the lab in Chromium, which CHROMIUM may name. If QUORATE_LAB_WASM is set, the page is the static one, from disk
+// and offline. Otherwise it is the one that `quorate lab` serves.
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +9,7 @@ import { pathToFileURL } from "node:url";
 
 import { chromium } from "playwright-core";
 
-import { call, chapters, quorate } from "../native.js";
+import { call, chapters, quorate, serve } from "../native.js";
 import { fromHash } from "../src/link.js";
 
 export const folder = mkdtempSync(join(tmpdir(), "quorate-lab-"));
@@ -21,6 +22,11 @@ export function written(...words) {
   return pathToFileURL(file).href;
 }
 
+const isStatic = "QUORATE_LAB_WASM" in process.env;
+
+/** Returns the address of the page that `quorate lab` has with these words. */
+export const addressOf = async (...words) => (isStatic ? written(...words, "--out") : (await serve(...words)).url);
+
 const names = ["chromium", "chromium-browser", "google-chrome"];
 const paths = process.env.PATH.split(delimiter).flatMap((it) => names.map((name) => join(it, name)));
 export const browser = await chromium.launch({
@@ -30,10 +36,10 @@ export const browser = await chromium.launch({
 export const page = await browser.newPage({
   viewport: { width: 1280, height: 720 },
   reducedMotion: "reduce",
-  offline: true,
+  offline: isStatic,
 });
 
-export const address = written("--out");
+export const address = await addressOf();
 export const errors = [];
 page.on("pageerror", (error) => errors.push(error.stack));
 page.on("console", (it) => it.type() === "error" && errors.push(it.text()));
@@ -115,6 +121,38 @@ export async function asked() {
   const hash = await page.locator("#menu a").getAttribute("href");
   await page.keyboard.press("Escape");
   return call({ read: [fromHash(hash).words] }).question;
+}
+
+/** Returns what is wrong with the look of the page. It runs in the browser. */
+export function flaws(least) {
+  const size = (it) => parseFloat(getComputedStyle(it).fontSize) * (it.getScreenCTM?.().a ?? 1);
+  const all = (selector, within = document) => [...within.querySelectorAll(selector)];
+  const texts = all("header *, #page *").filter(
+    (it) => [...it.childNodes].some((one) => one.data?.trim()) && it.checkVisibility(),
+  );
+  const found = texts.filter((it) => size(it) < least).map((it) => `small: ${it.textContent}`);
+  for (const it of all("html, .view")) {
+    if (it.scrollWidth > it.clientWidth || (innerWidth > 900 && it.scrollHeight > it.clientHeight + 1))
+      found.push(`${it.tagName} scrolls`);
+  }
+  for (const picture of all("#page .picture")) {
+    const { left, right } = picture.getBoundingClientRect();
+    const isOutside = (it) =>
+      it.textContent.trim() && (it.getBoundingClientRect().left < left || it.getBoundingClientRect().right > right + 1);
+    found.push(
+      ...all("text", picture)
+        .filter(isOutside)
+        .map((it) => `cut off: ${it.textContent}`),
+    );
+    const isLabelled = ({ dataset }) =>
+      picture.querySelector(`[data-transfer="${dataset.transfer}"][role=button] text`);
+    found.push(
+      ...all("[data-transfer]", picture)
+        .filter((it) => !isLabelled(it))
+        .map((it) => `no content: ${it.dataset.transfer}`),
+    );
+  }
+  return [...found, ...all("#page [role=alert]").map((it) => it.textContent)];
 }
 
 /** Fails each test in which the page has had an error, and closes the browser after the last. */

@@ -7,6 +7,7 @@ import { book, folder } from "../book.js";
 import { call, chapters, runsOf } from "../native.js";
 import { Frame } from "../src/frame.js";
 import { momentOf } from "../src/picture.js";
+import { sample } from "./size.js";
 
 test("the book has the same course", () => {
   const files = book();
@@ -32,7 +33,7 @@ test("each rule of each chapter's protocol fires in some scene", () => {
   );
 });
 
-for (const { name, scenes, proof } of chapters) {
+for (const { name, scenes, proof } of sample(chapters, 2)) {
   test(`"Break it" asks a valid question in each scene of ${name}`, () => {
     const checks = [...scenes, ...proof.steps].flatMap(runsOf).map((it) => JSON.stringify(it.check));
     for (const check of new Set(checks)) assert.ok(call({ ask: { ...JSON.parse(check), budget: "10ms" } }).outcome);

@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { quorate } from "../native.js";
-import { change, click, guard, open, page, pages, ready, seek, text, until, written } from "./browser.js";
+import { addressOf, change, click, guard, open, page, pages, seek, text, until } from "./browser.js";
+import { sample } from "./size.js";
 
 guard();
 
@@ -62,7 +63,10 @@ async function check(button = "Check") {
   return text(".status");
 }
 
-for (const { hash, exercise } of pages.filter((it) => it.exercise)) {
+for (const { hash, exercise } of sample(
+  pages.filter((it) => it.exercise),
+  2,
+)) {
   test(`${exercise} is solved with the mouse`, async () => {
     const steps = SOLUTIONS[exercise];
     await open(hash);
@@ -80,24 +84,7 @@ for (const { hash, exercise } of pages.filter((it) => it.exercise)) {
 }
 
 test("a teacher's own exercise can have a crash that reaches some", async () => {
-  await open("", written(fileURLToPath(new URL("crash-reaches-some.toml", import.meta.url)), "--out"));
+  await open("", await addressOf(fileURLToPath(new URL("crash-reaches-some.toml", import.meta.url))));
   await solve([[1, "p0", "crashes while it sends", { p1: true }]]);
   assert.match(await check(), /^Solved/);
-});
-
-test("a sheet hides the traitor and the solution, and its link names the student", async () => {
-  await open("", written("four-generals-who-lies", "--exercise"));
-  await page.getByLabel("Your name").fill("Ann Lee");
-  await page.keyboard.press("Tab");
-  await page.locator("input[value='Ann Lee']").waitFor();
-  await ready();
-  assert.doesNotMatch(await text("#page"), /solution/);
-  assert.equal(await page.locator(".view :is(.lie, .traitor)").count(), 0);
-  await solve(["p3"]);
-  assert.match(quorate(["grade", "four-generals-who-lies", page.url()]), /Ann Lee +1 of 1/);
-});
-
-test("the teacher's sheet opens with the solution", async () => {
-  await open("", written("three-generals", "--solution"));
-  assert.match(await text(".status"), /violated: ic2/);
 });

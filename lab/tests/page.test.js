@@ -1,15 +1,13 @@
 // The parts of the page: links, menus, rules, keys and files.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 
-import { chapters, json, program } from "../native.js";
+import { chapters, json } from "../native.js";
 import {
+  addressOf,
   asked,
-  browser,
   change,
   choose,
   click,
@@ -22,8 +20,8 @@ import {
   slide,
   text,
   until,
-  written,
 } from "./browser.js";
+import { sample, seeds } from "./size.js";
 
 guard();
 
@@ -41,9 +39,11 @@ test("the first screen has a card for each chapter", async () => {
   await until("#title", chapters[2].title);
 });
 
-test("the keys lead through all slides", async () => {
-  await open(pages[0].hash, written("--slides", "--out"));
-  for (const { scene, chapter } of pages.filter((it) => !it.exercise)) {
+test("the keys lead through the slides to their end", async () => {
+  const last = chapters.slice(-seeds(2, chapters.length).length);
+  const slides = pages.filter((it) => !it.exercise && last.includes(it.chapter));
+  await open(slides[0].hash, await addressOf("--slides"));
+  for (const { scene, chapter } of slides) {
     await page.waitForFunction(
       (it) => document.querySelector(".told")?.textContent === it,
       scene?.text ?? chapter.homework,
@@ -150,7 +150,7 @@ const EVENTS = {
 };
 const [declared] = /^export type Event = .*/m.exec(readFileSync(new URL("../src/types.d.ts", import.meta.url), "utf8"));
 
-for (const [, kind] of declared.matchAll(/"([a-z-]+)"/g)) {
+for (const [, kind] of sample(declared.matchAll(/"([a-z-]+)"/g), 3)) {
   test(`the mouse adds the event ${kind}`, async () => {
     const [hash, target, entry] = EVENTS[kind];
     await open(hash);
@@ -165,7 +165,7 @@ for (const [, kind] of declared.matchAll(/"([a-z-]+)"/g)) {
   });
 }
 
-for (const { name } of json("list").protocols) {
+for (const { name } of sample(json("list").protocols, 3)) {
   test(`${name} is drawn in both views`, async () => {
     await open(`#run+${name}`);
     assert.doesNotMatch(await page.locator(".view").innerHTML(), /NaN|undefined|Infinity/);
@@ -278,14 +278,17 @@ test("a picture is saved", async () => {
 });
 
 for (const colorScheme of ["light", "dark"]) {
-  for (const hash of [
-    "#chapters",
-    "#run+om",
-    "#exercise=three-generals",
-    "#chapter=phase-king",
-    "#chapter=summary",
-    "#chapter=dead-or-slow&scene=2",
-  ]) {
+  for (const hash of sample(
+    [
+      "#chapters",
+      "#run+om",
+      "#exercise=three-generals",
+      "#chapter=phase-king",
+      "#chapter=summary",
+      "#chapter=dead-or-slow&scene=2",
+    ],
+    1,
+  )) {
     test(`${hash} is accessible, ${colorScheme}`, async () => {
       await page.emulateMedia({ colorScheme });
       await open(hash);
@@ -299,11 +302,3 @@ for (const colorScheme of ["light", "dark"]) {
     });
   }
 }
-
-test("the page is served on a local port", async (context) => {
-  const server = spawn(program, ["lab"]);
-  context.after(() => server.kill());
-  const [online, [said]] = await Promise.all([browser.newPage(), once(server.stdout, "data")]);
-  await online.goto(`${/http:\S+/.exec(said)}#chapter=paxos`);
-  await online.locator(".view svg").waitFor();
-});

@@ -4,41 +4,10 @@ import { test } from "node:test";
 
 import { runsOf } from "../native.js";
 import { named } from "../src/frame.js";
-import { asked, choose, click, guard, open, page, pages, text, until } from "./browser.js";
+import { asked, choose, click, flaws, guard, open, page, pages, text, until } from "./browser.js";
+import { sample } from "./size.js";
 
 guard();
-
-/** Returns what is wrong with the look of the page. */
-function flaws(least) {
-  const size = (it) => parseFloat(getComputedStyle(it).fontSize) * (it.getScreenCTM?.().a ?? 1);
-  const all = (selector, within = document) => [...within.querySelectorAll(selector)];
-  const texts = all("header *, #page *").filter(
-    (it) => [...it.childNodes].some((one) => one.data?.trim()) && it.checkVisibility(),
-  );
-  const found = texts.filter((it) => size(it) < least).map((it) => `small: ${it.textContent}`);
-  for (const it of all("html, .view")) {
-    if (it.scrollWidth > it.clientWidth || (innerWidth > 900 && it.scrollHeight > it.clientHeight + 1))
-      found.push(`${it.tagName} scrolls`);
-  }
-  for (const picture of all("#page .picture")) {
-    const { left, right } = picture.getBoundingClientRect();
-    const isOutside = (it) =>
-      it.textContent.trim() && (it.getBoundingClientRect().left < left || it.getBoundingClientRect().right > right + 1);
-    found.push(
-      ...all("text", picture)
-        .filter(isOutside)
-        .map((it) => `cut off: ${it.textContent}`),
-    );
-    const isLabelled = ({ dataset }) =>
-      picture.querySelector(`[data-transfer="${dataset.transfer}"][role=button] text`);
-    found.push(
-      ...all("[data-transfer]", picture)
-        .filter((it) => !isLabelled(it))
-        .map((it) => `no content: ${it.dataset.transfer}`),
-    );
-  }
-  return [...found, ...all("#page [role=alert]").map((it) => it.textContent)];
-}
 
 /** Checks that the last frame shows the messages, decisions and violations that a scene states. */
 async function showsFacts({ facts, generic, messages, view }, names) {
@@ -80,7 +49,7 @@ async function changeOneThing() {
   assert.equal(await choose("is delayed", { takes: 3 }), undefined);
 }
 
-for (const { hash, scene, chapter } of pages) {
+for (const { hash, scene, chapter } of sample(pages, 10)) {
   test(hash, async () => {
     await open(hash);
     assert.deepEqual(await page.evaluate(flaws, 15.95), []);
@@ -102,19 +71,4 @@ for (const { hash, scene, chapter } of pages) {
     assert.equal(await page.locator(".view :is(.violation, .reached)").count(), Number(verdict === "violated"));
     await click("Undo");
   });
-}
-
-for (const [width, height, least] of [
-  [1920, 1080, 23.95],
-  [390, 844, 10],
-]) {
-  for (const { name } of new Set(pages.map((it) => it.chapter))) {
-    test(`${name} fits ${width} x ${height}`, async () => {
-      await page.setViewportSize({ width, height });
-      for (const { hash } of pages.filter((it) => it.chapter.name === name)) {
-        await open(hash);
-        assert.deepEqual([hash, await page.evaluate(flaws, least)], [hash, []]);
-      }
-    });
-  }
 }

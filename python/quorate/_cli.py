@@ -6,6 +6,7 @@ import contextlib
 import os
 import signal
 import sys
+import sysconfig
 from collections.abc import Iterator
 
 from . import _core, _grading
@@ -20,8 +21,9 @@ LOADING_SECONDS = 10.0
 def _prepare_for_rust() -> None:
     """Lets Ctrl-C end the process at once, and lets each program find its siblings."""
     signal.signal(signal.SIGINT, signal.SIG_DFL)
-    scripts = os.path.dirname(os.path.abspath(sys.argv[0]))
-    os.environ["PATH"] = os.pathsep.join([scripts, os.environ.get("PATH", "")])
+    # With `python -m quorate`, the first argument is not among the scripts.
+    scripts = [os.path.dirname(os.path.abspath(sys.argv[0])), sysconfig.get_path("scripts")]
+    os.environ["PATH"] = os.pathsep.join([*scripts, os.environ.get("PATH", "")])
 
 
 @contextlib.contextmanager

@@ -5,6 +5,7 @@ import shlex
 import signal
 import subprocess
 import sys
+import urllib.request
 
 import pytest
 from conftest import ASSIGNMENTS, QUORATE, quorate, solution, solution_file
@@ -86,14 +87,31 @@ def test_a_verdict_has_no_truth_value():
         assert q.check("om", n=3, f=1)
 
 
-def test_the_wheel_has_the_catalogue_the_lab_and_judge(tmp_path):
+def test_the_wheel_has_the_catalogue_and_judge(tmp_path):
     assert quorate("check", "om", "-n", "3", "-f", "1").returncode == 11
     assert "byzantine" in quorate("explain", WRONG).stdout.lower()
-    assert quorate("lab", "--out", tmp_path / "site").returncode == 0
-    assert (tmp_path / "site" / "index.html").exists()
     history = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read nil\n"
     (tmp_path / "history.log").write_text(history)
     assert quorate("judge", tmp_path / "history.log").returncode == 10
+
+
+@pytest.mark.parametrize("command", [[QUORATE], [sys.executable, "-m", "quorate"]])
+def test_the_lab_answers_its_page(command, tmp_path):
+    # The server must find its workers although the environment is not activated.
+    environment = {**os.environ, "PATH": os.defpath}
+    with subprocess.Popen(
+        [*command, "lab"], stdout=subprocess.PIPE, text=True, cwd=tmp_path, env=environment
+    ) as server:
+        try:
+            url = next(word for word in server.stdout.readline().split() if "://" in word)
+            call = json.dumps({"ask": {"method": "check", "protocol": "om", "n": 3, "f": 1}})
+            request = urllib.request.Request(url, call.encode(), {"Origin": url.rsplit("/", 2)[0]})
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(request, timeout=60) as response:
+                last = response.read().splitlines()[-1]
+        finally:
+            server.kill()
+    assert json.loads(last)["reply"]["outcome"] == "violated"
 
 
 def test_judge_names_the_event_that_is_wrong():

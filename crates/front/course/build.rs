@@ -8,7 +8,23 @@ type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 #[allow(clippy::print_stdout)]
 fn main() -> Result<()> {
     println!("cargo::rustc-env=LAB={}", folder("lab")?.display());
+    include_webassembly()?;
     include("course", "toml").and(include("exercises", "toml")).and(include("lab", "js"))
+}
+
+/// Copies the file that `QUORATE_LAB_WASM` names to where the lab includes it. Without that
+/// variable the copy is empty.
+#[allow(clippy::print_stdout)]
+fn include_webassembly() -> Result<()> {
+    println!("cargo::rerun-if-env-changed=QUORATE_LAB_WASM");
+    let mut bytes = Vec::new();
+    if let Ok(file) = std::env::var("QUORATE_LAB_WASM") {
+        println!("cargo::rerun-if-changed={file}");
+        bytes = std::fs::read(&file).map_err(|error| {
+            format!("QUORATE_LAB_WASM must be the absolute path of a file: {file}: {error}")
+        })?;
+    }
+    Ok(std::fs::write(Path::new(&std::env::var("OUT_DIR")?).join("quorate.wasm.gz"), bytes)?)
 }
 
 /// Returns a folder of the project. The crate has a symbolic link to it, for its package.

@@ -1,4 +1,4 @@
-//! Builds the course as compressed WebAssembly for the browser lab.
+//! Builds the lab's static page, which contains the course as compressed WebAssembly.
 
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
@@ -7,8 +7,8 @@ use std::{env, fs};
 
 use zopfli::{Format, Options};
 
-/// The path of the compressed WebAssembly file, relative to the project root.
-const OUTPUT_PATH: &str = "lab/src/quorate.wasm.gz";
+/// The variable that gives `quorate` the compressed WebAssembly, when it is built or when it runs.
+const WASM_VARIABLE: &str = "QUORATE_LAB_WASM";
 
 /// The target triple for compiling `quorate` to WebAssembly.
 const TARGET: &str = "wasm32-wasip1";
@@ -19,36 +19,65 @@ const LIBC: &str = "/usr/lib/wasm32-wasi";
 /// The linker flag for an 8 MiB stack, so that searches can recurse as deep as on native targets.
 const STACK: &str = "-Clink-arg=-zstack-size=8388608";
 
-/// The maximum size in bytes of the compressed WebAssembly file. That file is committed to the
-/// repository.
+/// The maximum size in bytes of the compressed WebAssembly file, which every visitor downloads.
 const SIZE_MAX: usize = 5_000_000;
 
 /// The number of Zopfli iterations.
 const PASSES: NonZeroU64 = NonZeroU64::new(5).unwrap();
 
-/// Builds the course as WebAssembly for the browser lab, compresses it, and writes it to
-/// `OUTPUT_PATH`. The lab's test `answers.js` detects when a rebuild is needed.
+/// Writes `quorate.wasm.gz`, `index.html` and `slides.html` into `target/lab`. The pages are
+/// written by the program that the variable `QUORATE` names, or else by that of `cargo build`.
 ///
 /// # Errors
 /// Returns a message that names the missing tool or the failed step.
 pub(crate) fn build(root: &Path) -> Result<String, String> {
-    let root = root.canonicalize().map_err(|error| format!("{}: {error}", root.display()))?;
-    let program = compile(&root)?;
-    let built = fs::read(&program).map_err(|error| format!("the program: {error}"))?;
-    let compressed = compress(&built)?;
-    let path = root.join(OUTPUT_PATH);
-    let sizes = format!("{} bytes, {} compressed", built.len(), compressed.len());
-    if compressed.len() > SIZE_MAX {
-        return Err(format!(
-            "{OUTPUT_PATH} would be too large: {sizes}, and {SIZE_MAX} is the most"
-        ));
+    let root = root.canonicalize().map_err(failed_at(root))?;
+    let target = root.join(env::var_os("CARGO_TARGET_DIR").unwrap_or("target".into()));
+    let folder = target.join("lab");
+    fs::create_dir_all(&folder).map_err(failed_at(&folder))?;
+    let wasm = folder.join("quorate.wasm.gz");
+    update_compressed(&compile(&root, &target)?, &wasm)?;
+    let program = native_program(&target)?;
+    for (options, page) in [(&[][..], "index.html"), (&["--slides"], "slides.html")] {
+        let mut quorate = Command::new(&program);
+        quorate.arg("lab").args(options).arg("--out").arg(folder.join(page));
+        if !super::succeeds(quorate.env(WASM_VARIABLE, &wasm)) {
+            return Err(format!("{} cannot write {page}", program.display()));
+        }
     }
-    fs::write(&path, &compressed).map_err(|error| format!("{}: {error}", path.display()))?;
-    Ok(format!("wrote {OUTPUT_PATH}: {sizes}"))
+    Ok(format!("for other pages, set {WASM_VARIABLE}={}", wasm.display()))
+}
+
+fn failed_at(path: &Path) -> impl Fn(std::io::Error) -> String {
+    move |error| format!("{}: {error}", path.display())
+}
+
+/// Returns the path of `quorate`, which is built unless the variable `QUORATE` names it.
+fn native_program(target: &Path) -> Result<PathBuf, String> {
+    if let Some(program) = env::var_os("QUORATE") {
+        return Ok(program.into());
+    }
+    match super::succeeds(super::cargo().args(["build", "--locked"]).env_remove(WASM_VARIABLE)) {
+        true => Ok(target.join("debug/quorate")),
+        false => Err("quorate cannot be built".into()),
+    }
+}
+
+/// Compresses the file `program` into the file `output`, unless that is newer.
+fn update_compressed(program: &Path, output: &Path) -> Result<(), String> {
+    let modified = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
+    if modified(output) > modified(program) {
+        return Ok(());
+    }
+    let compressed = compress(&fs::read(program).map_err(failed_at(program))?)?;
+    match compressed.len() {
+        ..=SIZE_MAX => fs::write(output, compressed).map_err(failed_at(output)),
+        size => Err(format!("the WebAssembly has {size} bytes, and {SIZE_MAX} is the most")),
+    }
 }
 
 /// Compiles the program to WebAssembly and returns the path of the binary.
-fn compile(root: &Path) -> Result<PathBuf, String> {
+fn compile(root: &Path, target: &Path) -> Result<PathBuf, String> {
     let sysroot = PathBuf::from(first_output_line("rustc", &["--print", "sysroot"])?);
     let own = sysroot.join("lib/rustlib").join(TARGET);
     let library = sysroot.join("lib/rustlib/src/rust/library");
@@ -69,8 +98,8 @@ fn compile(root: &Path) -> Result<PathBuf, String> {
         ));
     }
     flags.extend(remap_flags(root, &sysroot));
-    let target = env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
-    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}")).env("CARGO_TARGET_DIR", &target);
+    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}")).env("CARGO_TARGET_DIR", target);
+    cargo.env_remove(WASM_VARIABLE);
     if !super::succeeds(&mut cargo) {
         return Err("the program cannot be built for WebAssembly".into());
     }

@@ -18,7 +18,7 @@ enum Task {
     Tidy,
     /// Run the tests at full size, as units with new seeds, and record the results in .ci/soak.tsv
     Soak(soak::Args),
-    /// Build the lab as a static page, with the library as WebAssembly
+    /// Build the lab's static page, in target/lab
     Lab,
 }
 

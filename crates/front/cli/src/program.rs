@@ -135,7 +135,7 @@ fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
         Some(Command::Exercise(args)) => course::exercises::exercise(catalogue, &args),
         Some(Command::Grade(args)) => course::exercises::grade(catalogue, &args),
         #[cfg(feature = "lab")]
-        Some(Command::Lab(args)) => course::lab::lab(catalogue, &args),
+        Some(Command::Lab(args)) => course::lab::lab(&protocols, &args),
         Some(Command::Run(args)) => commands::ask(protocols, Method::Run, &args),
         Some(Command::Check(args)) => commands::ask(protocols, Method::Check, &args),
         Some(Command::Sweep(args)) => commands::ask(protocols, Method::Sweep, &args),

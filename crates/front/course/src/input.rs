@@ -1,7 +1,9 @@
 //! Reads a question from a file, an answer or a link: a table of keys, or options that were typed.
+//!
+//! Such a question may come from a stranger, so it can name no file and no command.
 
-use quorate::question::{Arity, Files, Key, Keyword};
-use quorate::{Catalogue, Error, Method, Question, Result};
+use quorate::question::{Arity, Key, Keyword};
+use quorate::{Error, Method, Question, Result};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value as Json;
@@ -24,13 +26,39 @@ pub(crate) fn read(given: &Json, base: &Question) -> Result<Question> {
         entries.remove(at).1.as_str().map(String::from)
     };
     let method = take("method").map_or(Ok(base.method), |word| Method::from_word(&word));
-    let named = take("protocol").map(|name| Question::open(Catalogue::known(), &name));
-    let base = named.transpose()?.unwrap_or_else(|| base.clone());
-    let question = base.method(method.map_err(Error::question)?).read(entries)?;
-    match question.files == Files::default() {
-        true => Ok(question),
+    let built_in =
+        |name: String| Question::scenario(&name).unwrap_or(Question::default().protocol(&name));
+    let base = take("protocol").map_or_else(|| base.clone(), built_in);
+    confine(base.method(method.map_err(Error::question)?).read(entries)?)
+}
+
+/// Refuses a question that has more than the parts listed here, none of which reaches beyond the
+/// process. A part that is added to [`Question`] is refused until it is listed.
+fn confine(question: Question) -> Result<Question> {
+    let given = question.clone();
+    let allowed = Question {
+        method: given.method,
+        subject: given.subject,
+        group: given.group,
+        model: given.model,
+        bounds: given.bounds,
+        search: given.search,
+        sweep: given.sweep,
+        script: given.script,
+        budget: given.budget,
+        labels: given.labels,
+        origin: given.origin,
+        ..Question::default()
+    };
+    match question == allowed {
+        true => Ok(allowed),
         false => Err(Error::question("only the command line can name files: leave them out")),
     }
+}
+
+/// Deserialises a question as [`Question`] itself does, but refuses one that names a file.
+pub(crate) fn confined<'d, D: Deserializer<'d>>(from: D) -> Result<Question, D::Error> {
+    confine(Question::deserialize(from)?).map_err(D::Error::custom)
 }
 
 /// Returns the keys and values of `[quorate] [METHOD] [PROTOCOL] OPTIONS...`.

@@ -1,112 +1,132 @@
-//! A minimal HTTP server that serves the web page of `quorate lab` to browsers on this machine.
+//! A minimal HTTP server that serves the web page of `quorate lab`, and answers that page's calls.
+//!
+//! It has one path, which is a random token: `GET` returns the page, and `POST` makes a call. The
+//! token keeps out other users of the machine. Other web sites do not know it either, and are also
+//! refused by their `Origin`, or by their `Host` if they rebind a name to this address.
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::time::Duration;
 
+use subtle::ConstantTimeEq as _;
+
+use super::lab_worker::Workers;
+use crate::failure::Failure;
+
 /// The maximum size of an HTTP request head.
-const REQUEST_BYTES_MAX: u64 = 16 << 10;
+const HEAD_BYTES_MAX: u64 = 16 << 10;
+/// The maximum size of a call.
+const CALL_BYTES_MAX: u64 = 1 << 20;
 /// The read and write timeout of a connection.
 const IO_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The HTTP server of `quorate lab`, with the web page that it serves.
 pub(super) struct LabHttpServer {
-    /// The required `Host` header. Checking it prevents DNS rebinding attacks.
-    pub(super) address: String,
-    pub(super) page: String,
+    /// The address on which it listens, as in a `Host` header.
+    address: String,
+    /// The only path that is answered. It is a secret.
+    path: String,
+    page: String,
+    workers: Workers,
 }
 
-/// An HTTP response: status line, content type and body.
-type HttpResponse = (&'static str, &'static str, Vec<u8>);
-
-const TEXT: &str = "text/plain; charset=utf-8";
+/// What the head of a request leads to.
+enum Route {
+    Page,
+    /// A call, which follows the head and has this many bytes.
+    Call(u64),
+    /// An HTTP status, and its reason for the user.
+    Refusal(&'static str, &'static str),
+}
 
 impl LabHttpServer {
+    /// Creates a server with a new token.
+    pub(super) fn new(address: String, page: String, workers: Workers) -> Result<Self, Failure> {
+        let mut token = [0; 16];
+        getrandom::fill(&mut token)
+            .map_err(|error| Failure::internal(format!("there are no random numbers: {error}")))?;
+        Ok(Self { address, path: format!("/{:032x}/", u128::from_le_bytes(token)), page, workers })
+    }
+
+    /// Returns the address of the page, with the token.
+    pub(super) fn url(&self) -> String {
+        format!("http://{}{}", self.address, self.path)
+    }
+
     /// Serves connections until the program exits.
     pub(super) fn serve(&self, listener: &TcpListener) {
         std::thread::scope(|scope| {
             for stream in listener.incoming().flatten() {
-                // Ignore I/O errors: they mean that the client has disconnected.
-                scope.spawn(move || drop(self.handle_connection(&stream)));
+                // An I/O error means that the client has gone. Without a thread, it is turned away.
+                let handle = move || drop(self.handle_connection(&stream));
+                let _ = std::thread::Builder::new().spawn_scoped(scope, handle);
             }
         });
     }
 
-    fn handle_connection(&self, mut stream: &TcpStream) -> std::io::Result<()> {
+    fn handle_connection(&self, mut stream: &TcpStream) -> io::Result<()> {
         stream.set_read_timeout(Some(IO_TIMEOUT))?;
         stream.set_write_timeout(Some(IO_TIMEOUT))?;
-        let mut lines = BufReader::new(stream.take(REQUEST_BYTES_MAX)).lines();
-        let mut request = Vec::new();
-        while let Some(line) = lines.next().transpose()?.filter(|line| !line.is_empty()) {
-            request.push(line);
+        stream.set_nodelay(true)?;
+        let mut reader = BufReader::new(stream);
+        let lines = reader.by_ref().take(HEAD_BYTES_MAX).lines();
+        let head = lines.take_while(|line| !line.as_ref().is_ok_and(String::is_empty));
+        match self.route(&head.collect::<io::Result<Vec<_>>>()?) {
+            Route::Page => respond(stream, "200 OK", "text/html", &self.page),
+            Route::Call(length) => {
+                let mut call = Vec::new();
+                reader.take(length).read_to_end(&mut call)?;
+                respond(stream, "200 OK", "application/x-ndjson", "")?;
+                self.workers.answer(&call, &mut stream)
+            }
+            Route::Refusal(status, reason) => {
+                respond(stream, status, "text/plain", &format!("{reason}\n"))?;
+                // Closing with unread input would reset the connection, and lose the reason.
+                stream.shutdown(Shutdown::Write)?;
+                io::copy(&mut reader.take(4 * CALL_BYTES_MAX), &mut io::sink()).map(drop)
+            }
         }
-        let (status, kind, body) = self.respond(&request);
-        let head = format!(
-            "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\nCache-Control: \
-             no-cache\r\nX-Content-Type-Options: nosniff\r\nCross-Origin-Resource-Policy: \
-             same-origin\r\nX-Frame-Options: DENY\r\nConnection: close\r\n\r\n",
-            body.len(),
-        );
-        stream.write_all(head.as_bytes())?;
-        stream.write_all(&body)
     }
 
-    /// Returns the response to a request, given as its request line and header lines.
-    fn respond(&self, request: &[String]) -> HttpResponse {
+    /// Decides on a request, given as its request line and header lines.
+    fn route(&self, head: &[String]) -> Route {
         let header = |wanted: &str| {
-            let headers = request.iter().skip(1).filter_map(|line| line.split_once(':'));
+            let headers = head.iter().skip(1).filter_map(|line| line.split_once(':'));
             let mut values = headers.filter(|(name, _)| name.eq_ignore_ascii_case(wanted));
             values.next().map(|(_, value)| value.trim())
         };
-        let origin = header("origin").and_then(|origin| origin.strip_prefix("http://"));
-        let hosts = [self.address.clone(), self.address.replace("127.0.0.1", "localhost")];
-        let is_ours = header("host").is_some_and(|host| hosts.iter().any(|it| it == host))
-            && (header("origin").is_none() || origin == header("host"));
-        if !is_ours {
-            return ("403 Forbidden", TEXT, b"only pages of this server are answered\n".into());
+        let mut words = head.first().map(String::as_str).unwrap_or_default().split([' ', '?']);
+        let (method, path) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+        let host = header("host").unwrap_or_default();
+        let is_our_host = host.replace("localhost", "127.0.0.1") == self.address;
+        // A browser names the origin of every POST.
+        let is_our_origin =
+            header("origin").map_or(method == "GET", |origin| origin == format!("http://{host}"));
+        let has_token = bool::from(path.as_bytes().ct_eq(self.path.as_bytes()));
+        if !(is_our_host && is_our_origin && has_token) {
+            return Route::Refusal(
+                "403 Forbidden",
+                "open the address that `quorate lab` has printed",
+            );
         }
-        let first = request.first().map(String::as_str).unwrap_or_default();
-        let mut parts = first.split(' ');
-        let (method, path) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-        let (path, _) = path.split_once('?').unwrap_or((path, ""));
-        match (method, path) {
-            ("GET", "/" | "/index.html") => {
-                ("200 OK", "text/html; charset=utf-8", self.page.clone().into())
+        match (method, header("content-length").and_then(|length| length.parse().ok())) {
+            ("GET", _) => Route::Page,
+            ("POST", Some(length @ ..=CALL_BYTES_MAX)) => Route::Call(length),
+            ("POST", Some(_)) => {
+                Route::Refusal("413 Content Too Large", "this question is too long for the lab")
             }
-            ("GET", _) => ("404 Not Found", TEXT, b"there is no such file\n".into()),
-            _ => ("405 Method Not Allowed", TEXT, b"only GET is answered\n".into()),
+            ("POST", None) => Route::Refusal("411 Length Required", "a call needs Content-Length"),
+            _ => Route::Refusal("405 Method Not Allowed", "only GET and POST are answered"),
         }
     }
 }
 
-#[cfg(test)]
-mod tests {
-
-    use super::LabHttpServer;
-
-    fn status(lines: &[&str]) -> &'static str {
-        let site = LabHttpServer { address: "127.0.0.1:8000".into(), page: "page".into() };
-        let request: Vec<String> = lines.iter().map(|line| (*line).to_owned()).collect();
-        site.respond(&request).0
-    }
-
-    #[test]
-    fn rejects_foreign_host_and_origin() {
-        let host = "Host: 127.0.0.1:8000";
-        let ours = "origin: http://127.0.0.1:8000";
-        assert_eq!(status(&["GET / HTTP/1.1", host]), "200 OK");
-        assert_eq!(status(&["GET /?a HTTP/1.1", ours, host]), "200 OK");
-        assert_eq!(status(&["GET /../secret HTTP/1.1", host]), "404 Not Found");
-        assert_eq!(status(&["POST / HTTP/1.1", host]), "405 Method Not Allowed");
-        for foreign in [
-            &["GET / HTTP/1.1"][..],
-            &["GET / HTTP/1.1", "Host: example.org:8000"],
-            &["GET / HTTP/1.1", host, "Origin: http://example.org"],
-            &["GET / HTTP/1.1", host, "Origin: null"],
-            &["GET / HTTP/1.1", host, "Origin: https://127.0.0.1:8000"],
-            &[],
-        ] {
-            assert_eq!(status(foreign), "403 Forbidden", "{foreign:?}");
-        }
-    }
+/// Writes the head of a response, and the start of its body. The body ends with the connection.
+fn respond(mut stream: &TcpStream, status: &str, kind: &str, body: &str) -> io::Result<()> {
+    let response = format!(
+        "HTTP/1.1 {status}\r\nContent-Type: {kind}; charset=utf-8\r\nCache-Control: no-store\r\n\
+         X-Content-Type-Options: nosniff\r\nCross-Origin-Resource-Policy: same-origin\r\n\
+         Referrer-Policy: same-origin\r\nX-Frame-Options: DENY\r\nConnection: close\r\n\r\n{body}"
+    );
+    stream.write_all(response.as_bytes())
 }

@@ -4,15 +4,16 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use quorate::Catalogue;
 use quorate_course::exercise::Exercise;
 use quorate_course::lab::page::{Audience, Page};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::file_io;
 use quorate_terminal::output::print;
 
-use super::http_server;
+use super::http_server::LabHttpServer;
+use super::lab_worker::{self, Workers};
 use crate::failure::Failure;
+use crate::interpreter::Protocols;
 
 /// The options of the `lab` command, which serves or exports a web page for exploring runs.
 #[derive(Args, Debug)]
@@ -31,7 +32,8 @@ pub(crate) struct LabArgs {
     student: Option<String>,
     /// Write the page to this file, or to index.html in this folder, instead of serving it
     ///
-    /// The page opens from disk and needs no network.
+    /// The page opens from disk and needs no network. It contains the checker as WebAssembly. A
+    /// release has that built in; otherwise QUORATE_LAB_WASM names what `cargo xtask lab` builds.
     #[arg(long, value_name = "FILE|FOLDER")]
     out: Option<PathBuf>,
     /// Write the exercise for students: lab.html is a page, sheet.md is text to print
@@ -40,18 +42,16 @@ pub(crate) struct LabArgs {
     /// Write the exercise with its solution, as a page or as text
     #[arg(long, value_name = "FILE", requires = "subject")]
     solution: Option<PathBuf>,
-    /// Answer the calls on standard input, one on each line, as the program in the page does
+    /// Answer the call of the page that is on standard input
     #[arg(long, hide = true, exclusive = true)]
-    calls: bool,
+    call: bool,
 }
 
 /// Serves the page until Ctrl-C, or writes it to files.
-pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, Failure> {
-    if args.calls {
-        for line in std::io::stdin().lines().map_while(Result::ok) {
-            print(&format!("{}\n", quorate_course::lab::call(catalogue, &line)))?;
-        }
-        return Ok(exit::AS_EXPECTED);
+pub(crate) fn lab(protocols: &Protocols<'_>, args: &LabArgs) -> Result<u8, Failure> {
+    let catalogue = &protocols.catalogue;
+    if args.call {
+        return lab_worker::answer_call(catalogue);
     }
     let (name, student) = (super::name(catalogue, &args.subject), args.student.as_deref());
     // A sheet is made of an exercise, which may have the name of its chapter.
@@ -66,7 +66,7 @@ pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, Failure> 
         let (Some(file), Some(name)) = (file, page.exercise) else { continue };
         let shown = file.display().to_string();
         let text = match file.extension().and_then(|end| end.to_str()) {
-            Some("html") => page.html(catalogue, audience)?,
+            Some("html") => page.standalone(catalogue, audience)?,
             Some("md") => Exercise::open(name, student)?.sheet(
                 catalogue,
                 name,
@@ -82,10 +82,12 @@ pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, Failure> 
         wrote.push(shown);
     }
     if let Some(out) = &args.out {
-        wrote.push(write(out, &page.html(catalogue, Audience::Anybody)?)?);
+        wrote.push(write(out, &page.standalone(catalogue, Audience::Anybody)?)?);
     }
     match wrote.is_empty() {
-        true => serve(page.html(catalogue, Audience::Anybody)?, args.port)?,
+        true => {
+            serve(page.served(catalogue)?, Workers::new(protocols.python.is_some())?, args.port)?
+        }
         false => print(&format!("wrote {}\n", wrote.join(", ")))?,
     }
     Ok(exit::AS_EXPECTED)
@@ -105,14 +107,15 @@ fn write(out: &Path, page: &str) -> Result<String, Failure> {
     Ok(file.display().to_string())
 }
 
-fn serve(page: String, port: Option<u16>) -> Result<(), Failure> {
+fn serve(page: String, workers: Workers, port: Option<u16>) -> Result<(), Failure> {
     let failed = |error| match port {
         Some(port) => Failure::file(format!("port {port} cannot be used: {error}; take another")),
         None => Failure::file(format!("no port on this machine can be used: {error}")),
     };
     let listener = TcpListener::bind(("127.0.0.1", port.unwrap_or(0))).map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?.to_string();
-    print(&format!("the lab is at http://{address}/ until Ctrl-C\n"))?;
-    http_server::LabHttpServer { address, page }.serve(&listener);
+    let server = LabHttpServer::new(address, page, workers)?;
+    print(&format!("the lab is at {} until Ctrl-C\n", server.url()))?;
+    server.serve(&listener);
     Ok(())
 }

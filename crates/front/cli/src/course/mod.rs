@@ -7,6 +7,8 @@ pub(crate) mod exercises;
 mod http_server;
 #[cfg(feature = "lab")]
 pub(crate) mod lab;
+#[cfg(feature = "lab")]
+mod lab_worker;
 
 use std::fmt::Display;
 

@@ -161,19 +161,22 @@ fn parse<T: DeserializeOwned>(name: &str, text: &str) -> Result<T> {
 
 /// Returns the TOML text of a built-in exercise or of an exercise file.
 pub(crate) fn text(subject: &str) -> Result<String> {
-    let built_in = ALL.iter().find(|(name, _)| *name == subject);
-    match built_in {
-        Some((_, text)) => Ok((*text).to_owned()),
-        None if subject.ends_with(".toml") => std::fs::read_to_string(subject)
-            .map_err(|error| Error::File(format!("{subject} cannot be read: {error}"))),
-        None => {
-            let near = hint(subject, ALL.iter().map(|(name, _)| *name));
-            Err(Error::question(format!(
-                "there is no exercise {subject:?}{near} (`quorate exercise` lists them; a file \
-                 ends in .toml)"
-            )))
-        }
+    if !subject.ends_with(".toml") {
+        return built_in_text(subject);
     }
+    std::fs::read_to_string(subject)
+        .map_err(|error| Error::File(format!("{subject} cannot be read: {error}")))
+}
+
+/// Returns the TOML text of a built-in exercise.
+pub(crate) fn built_in_text(name: &str) -> Result<String> {
+    let found = ALL.iter().find(|(known, _)| *known == name);
+    found.map(|(_, text)| (*text).to_owned()).ok_or_else(|| {
+        Error::question(format!(
+            "there is no exercise {name:?}{} (`quorate exercise` lists them; a file ends in .toml)",
+            hint(name, names())
+        ))
+    })
 }
 
 /// Returns the names of the built-in exercises.

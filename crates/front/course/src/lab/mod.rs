@@ -1,4 +1,4 @@
-//! The lab: one web page that opens from disk, with this library inside as WebAssembly.
+//! The lab: one web page, which asks this library on a local server or as WebAssembly inside it.
 //!
 //! The page has one [`call`], with JSON in and JSON out. Its sources are in the folder `lab`.
 
@@ -6,6 +6,8 @@
 mod bundle;
 #[cfg(feature = "lab")]
 pub mod page;
+#[cfg(test)]
+mod tests;
 pub(crate) mod timeline;
 #[cfg(all(test, feature = "lab"))]
 mod typescript;
@@ -27,17 +29,21 @@ use crate::{exercise, input};
 /// The largest group that is drawn.
 const PROCESSES_MAX: u16 = 16;
 
-/// What the page wants to know.
+/// What the page wants to know. Every question in it is read by [`input`], and so names no file.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 enum Call {
     /// The verdict of a question, with its run.
-    Ask(Question),
+    Ask(#[serde(deserialize_with = "input::confined")] Question),
     /// The question that a user's input stands for. Each item adds to those before it.
     Read(#[cfg_attr(test, ts(type = "Array<object | string>"))] Vec<Json>),
     /// What a traitor can say in place of a message of a run.
-    Lies { question: Question, message: Message },
+    Lies {
+        #[serde(deserialize_with = "input::confined")]
+        question: Question,
+        message: Message,
+    },
     /// The story and the task of an exercise.
     Pose(Assignment),
     /// What an answer to it is worth.
@@ -124,6 +130,8 @@ struct Mutant {
 }
 
 /// Answers a call of the page. If it is invalid, the answer is `{"error": TEXT}`.
+///
+/// A call can name no file and no command, but it can take any time and memory.
 pub fn call(catalogue: &Catalogue, request: &str) -> Json {
     let call =
         serde_json::from_str(request).and_then(serde_json::from_value).map_err(Error::question);
@@ -160,7 +168,7 @@ fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
 
 impl Assignment {
     fn open(&self) -> Result<Exercise> {
-        let text = self.text.clone().map_or_else(|| exercise::text(&self.name), Ok)?;
+        let text = self.text.clone().map_or_else(|| exercise::built_in_text(&self.name), Ok)?;
         Exercise::read(&self.name, text, self.student.as_deref())
     }
 }

@@ -14,8 +14,14 @@ use crate::errata::errata;
 use crate::exercise::{self, Exercise, Posed};
 use crate::input;
 
-/// The lab's program as gzipped WebAssembly, built by `cargo xtask lab`.
-const PROGRAM: &[u8] = include_bytes!(concat!(env!("LAB"), "/quorate.wasm.gz"));
+/// The variable that names the file which `cargo xtask lab` builds: the lab's program as gzipped
+/// WebAssembly.
+const WASM_VARIABLE: &str = "QUORATE_LAB_WASM";
+
+/// The content of the file that this variable named during the build, or nothing.
+const BUILT_IN_WASM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/quorate.wasm.gz"));
+
+const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 
 /// What the first screen needs.
 #[derive(Serialize)]
@@ -90,16 +96,29 @@ pub struct Page<'a> {
 }
 
 impl Page<'_> {
-    /// Returns the page as one HTML file.
+    /// Returns the static page: one HTML file that has its program inside, as WebAssembly.
     ///
     /// # Errors
-    /// If the exercise is invalid, or the page would give its answer to a student.
-    pub fn html(self, catalogue: &Catalogue, audience: Audience) -> Result<String> {
-        if PROGRAM.is_empty() {
-            return Err(Error::question(
-                "this build lacks the page's program: run `cargo xtask lab`, and build again",
-            ));
-        }
+    /// If there is no WebAssembly, the exercise is invalid, or the page would give its answer to a
+    /// student.
+    pub fn standalone(self, catalogue: &Catalogue, audience: Audience) -> Result<String> {
+        self.html(catalogue, audience, Some(&webassembly()?))
+    }
+
+    /// Returns the page that posts each [call](super::call) to its own address.
+    ///
+    /// # Errors
+    /// If the exercise is invalid.
+    pub fn served(self, catalogue: &Catalogue) -> Result<String> {
+        self.html(catalogue, Audience::Anybody, None)
+    }
+
+    fn html(
+        self,
+        catalogue: &Catalogue,
+        audience: Audience,
+        wasm: Option<&[u8]>,
+    ) -> Result<String> {
         let start = Start {
             chapter: self.chapter.map(String::from),
             // Links that were handed in have this name.
@@ -134,18 +153,36 @@ impl Page<'_> {
             }
         }
         let parts = [
+            ("CONNECT", if wasm.is_some() { "'none'" } else { "'self'" }.into()),
             ("STYLE", include_str!(concat!(env!("LAB"), "/lab.css")).into()),
             ("START", embedded(&start)),
             ("CARDS", bundle("cards")),
             ("CONTENT", embedded(&content)),
             ("WORKER", bundle("worker")),
             ("MAIN", bundle("main")),
-            ("PROGRAM", STANDARD.encode(PROGRAM)),
+            ("PROGRAM", STANDARD.encode(wasm.unwrap_or_default())),
         ];
         Ok(quorate_diagram::fill_template(
             include_str!(concat!(env!("LAB"), "/index.html")),
             &parts,
         ))
+    }
+}
+
+/// Returns the WebAssembly that the environment names, or else that of this build.
+fn webassembly() -> Result<Vec<u8>> {
+    let bytes = match std::env::var_os(WASM_VARIABLE) {
+        Some(file) => std::fs::read(&file).map_err(|error| {
+            Error::File(format!("{WASM_VARIABLE}: {} cannot be read: {error}", file.display()))
+        })?,
+        None => BUILT_IN_WASM.into(),
+    };
+    match bytes.starts_with(GZIP_MAGIC) {
+        true => Ok(bytes),
+        false => Err(Error::question(format!(
+            "a page in a file needs the lab's WebAssembly: run `cargo xtask lab` in Quorate's \
+             repository, and set {WASM_VARIABLE} to the file quorate.wasm.gz that it writes"
+        ))),
     }
 }
 
