@@ -84,7 +84,7 @@ test("a link cannot name a file", async () => {
 
 test("a search ends when it is stopped, and when its page is left", async () => {
   const { url, server } = await serve();
-  for (const abandon of [() => click("Stop"), () => page.goto(`${url}#examples`), () => page.goto("about:blank")]) {
+  for (const abandon of [() => page.goto(`${url}#examples`), () => page.goto("about:blank"), () => click("Stop")]) {
     await search(url);
     await eventually("one worker searches, and one waits", () => workersOf(server).length === 2);
     await abandon();
@@ -95,7 +95,7 @@ test("a search ends when it is stopped, and when its page is left", async () => 
 test("the page tells of a worker that has crashed, and the server goes on", async () => {
   const { url, server } = await serve();
   await search(url);
-  // The worker that waits was started after the one that searches, and has no second thread.
+  // The worker that waits has only one thread.
   const searching = workersOf(server).find((pid) => readdirSync(`/proc/${pid}/task`).length > 1);
   process.kill(Number(searching), "SIGKILL");
   await until(".status.bad", /the program has failed.*SIGKILL/);
