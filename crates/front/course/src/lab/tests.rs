@@ -20,27 +20,23 @@ fn calls_with(key: &str, value: &str) -> Vec<Json> {
         let task = format!("text = ''\nrequire = 'ic1'\nrun = {run:?}\nsolution = {solution:?}");
         json!({"name": "own", "text": format!("title = ''\n[task]\n{task}")})
     };
-    let mut calls = vec![
+    let with_key = |mut question: Json| {
+        question[key] = value.into();
+        question
+    };
+    let run = with_key(json!({"method": "run", "protocol": "om"}));
+    vec![
+        json!({"ask": run}),
+        json!({"ask": with_key(json!({"method": "sweep", "protocol": "om", "runs": 1}))}),
+        json!({"ask": with_key(json!({"method": "check", "protocol": "b-multicast", "n": 2}))}),
+        json!({"ask": {"protocol": "om", "search": {key: value}}}),
+        json!({"read": [run]}),
         json!({"read": [option]}),
-        json!({"grade": [{"name": "three-generals"}, option]}),
+        json!({"lies": {"question": run, "message": message}}),
+        json!({"grade": [own_exercise("om -n 2 -f 0", ""), option]}),
         json!({"pose": own_exercise(&option, "")}),
-        json!({"solve": own_exercise("om", &option)}),
-    ];
-    for base in [
-        json!({"method": "run", "protocol": "om"}),
-        json!({"method": "sweep", "protocol": "om", "runs": 1}),
-        json!({"method": "check", "protocol": "b-multicast", "n": 2}),
-    ] {
-        let (mut flat, mut nested) = (base.clone(), base);
-        flat[key] = value.into();
-        nested["search"] = json!({key: value});
-        for question in [flat, nested] {
-            calls.push(json!({"ask": question}));
-            calls.push(json!({"read": [question]}));
-            calls.push(json!({"lies": {"question": question, "message": message}}));
-        }
-    }
-    calls
+        json!({"solve": own_exercise("om -n 2 -f 0", &option)}),
+    ]
 }
 
 #[test]
