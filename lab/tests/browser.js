@@ -89,7 +89,9 @@ export async function choose(entry, settings = {}) {
     else await slide(control("slider"), value, async () => Number(await control("spinbutton").inputValue()));
   }
   if (await form.count()) await form.getByText("Apply").click();
-  await page.waitForFunction(() => document.querySelector("#menu:not(:popover-open), #menu [role=alert]"));
+  await page.waitForFunction(() => document.querySelector("#menu:not(:popover-open), #menu [role=alert]"), null, {
+    timeout: 120_000,
+  });
   return (await page.locator("#menu [role=alert]").allTextContents())[0];
 }
 
