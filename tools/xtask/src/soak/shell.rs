@@ -54,7 +54,7 @@ impl Shell {
     pub(super) fn command(&self, program: &str) -> Result<Command> {
         let (tools, path) =
             (self.target.join("tools/bin"), env::var_os("PATH").unwrap_or_default());
-        let mut command = Command::new(program);
+        let mut command = crate::command(program);
         command.env("PATH", env::join_paths([tools].into_iter().chain(env::split_paths(&path)))?);
         command.env("BIN", self.bin()).env_remove("SOAK_SEED").stdin(Stdio::null());
         Ok(command)
