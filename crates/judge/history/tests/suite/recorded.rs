@@ -7,9 +7,10 @@ use quorate_history::{
     HistoryQuery, InconclusiveReason, InitialValue, ObjectType, Outcome, Value, WitnessMinimality,
     parse_events,
 };
+use quorate_seeds::size;
 
 use crate::simulated_store::Operations;
-use crate::{history, size, witness};
+use crate::{history, witness};
 
 /// The files of `data/reports`, each with its verdict. Each imitates a kind of history that testers
 /// have asked about in public, with the quirks of its format.
