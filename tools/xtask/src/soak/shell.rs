@@ -57,6 +57,8 @@ impl Shell {
         let mut command = crate::command(program);
         command.env("PATH", env::join_paths([tools].into_iter().chain(env::split_paths(&path)))?);
         command.env("BIN", self.bin()).env_remove("SOAK_SEED").stdin(Stdio::null());
+        // A backtrace would push the message of a failure out of the lines that are printed.
+        command.env("RUST_BACKTRACE", "0");
         Ok(command)
     }
 
