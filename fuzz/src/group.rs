@@ -1,5 +1,6 @@
 //! A three-member store on in-memory disks and in virtual time, for the fuzz targets.
 
+use std::any::Any;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,6 +32,8 @@ pub struct Member<L: LogProtocol> {
     node: Node<L, KvStateMachine<L>, MemoryDisk>,
     me: Process,
     now: u64,
+    /// The clients' ends of the writes. A member gives a write up once its client has gone.
+    clients: Vec<Box<dyn Any>>,
 }
 
 impl<L: LogProtocol> Member<L> {
@@ -52,7 +55,7 @@ impl<L: LogProtocol> Member<L> {
         let randomness = RuntimeRandomness::seeded(me.0.into(), 7);
         let mut node = Node::new(ProcessSetup { me, group, config }, found, randomness, kv);
         node.boot(0);
-        Some(Self { node, me, now: 0 })
+        Some(Self { node, me, now: 0, clients: Vec::new() })
     }
 
     /// Handles an event, and returns the messages that the member sends.
@@ -65,7 +68,8 @@ impl<L: LogProtocol> Member<L> {
             }
             // The service proposes only what it has encoded itself.
             PROPOSE if Command::decode(rest).is_ok() => {
-                let (to, _client) = oneshot::channel();
+                let (to, client) = oneshot::channel();
+                self.clients.push(Box::new(client));
                 node.request(KvRequest::Propose(rest.to_vec(), u64::MAX, to), now);
             }
             READ => node.request(KvRequest::Barrier(oneshot::channel().0), now),
