@@ -15,6 +15,9 @@ use super::{
     VoteRequest, VoterLogSuffix,
 };
 
+/// The longest election timeout, which leaves room to add the jitter and the present time.
+const TIMEOUT_TICKS_MAX: u64 = 1 << 60;
+
 /// The state of a candidate that is collecting votes or pre-votes.
 #[derive(Clone, Data)]
 #[data(except(Debug))]
@@ -52,7 +55,9 @@ impl<C: Payload> Raft<C> {
     pub(super) fn expect_heartbeat(&mut self, multiplier: u32, cx: &mut Cx<'_, C>) {
         (self.leader_recently_heard, self.timeout_multiplier) =
             (cx.config.check_quorum, multiplier);
-        let least = u64::from(cx.config.election_timeout) * u64::from(multiplier);
+        // The multiplier comes from a message, so a lie or a flipped bit can make it huge.
+        let least = (u64::from(cx.config.election_timeout) * u64::from(multiplier))
+            .min(TIMEOUT_TICKS_MAX / cx.config.heartbeat_interval_ticks.max(1));
         // With CheckQuorum, the jitter is added only when the minimum timeout expires, since that
         // expiry also allows voting again.
         if self.leader_recently_heard {
