@@ -99,6 +99,8 @@ pub(crate) enum Gap {
     FairCoins,
     #[display("the run ended before it was due")]
     Pending,
+    #[display("the run was cut off before its end")]
+    Truncated,
     #[display("a trace does not show the global state")]
     NoGlobalState,
     #[display("a run was found, and could not be repeated with the real durations")]
@@ -217,6 +219,8 @@ impl Evidence {
     /// Returns the evidence of a single run.
     pub(crate) fn of_run(run: Run, source: &Source) -> Self {
         let (mut evidence, run) = (Self::new(&run.experiment), Arc::new(run));
+        // The rest of the run could violate anything, and the rest of its script has not happened.
+        let is_truncated = run.notes.iter().any(|note| matches!(note, Note::Truncated(_)));
         for (required, status) in &run.requirements {
             let finding = match status {
                 Status::Violated(_) => Finding::Violated(Counterexample {
@@ -225,6 +229,7 @@ impl Evidence {
                     source: source.clone(),
                 }),
                 Status::Pending(_) => Finding::Open(Gap::Pending),
+                Status::Holds if is_truncated => Finding::Open(Gap::Truncated),
                 Status::Holds => Finding::Sampled,
             };
             evidence.findings.push((*required, finding));

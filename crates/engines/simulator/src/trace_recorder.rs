@@ -19,9 +19,18 @@ use crate::plan::ByzantineTwin;
 /// trace.
 const EVENTS_MAX: usize = 400_000;
 
-/// The maximum number of bytes of text in all states of a recorded trace. A state that grows in
-/// every round makes a trace quadratic in its events, so the number of events does not bound it.
-const STATE_BYTES_MAX: usize = 64 << 20;
+/// The maximum number of bytes of text in the states and messages of a recorded trace. The number
+/// of events does not bound it: a state can grow in every round, and so can a message of EIG.
+pub(crate) const TEXT_BYTES_MAX: usize = 64 << 20;
+
+/// Returns the number of bytes that an event counts towards [`TEXT_BYTES_MAX`].
+pub(crate) fn text_bytes(event: &EventKind) -> usize {
+    match event {
+        EventKind::State { fields, .. } => fields.iter().map(|(_, text)| text.len()).sum(),
+        EventKind::Send { message, .. } => message.len(),
+        _ => 0,
+    }
+}
 
 /// Collects the trace events of a message-passing run.
 #[derive(Debug)]
@@ -31,8 +40,8 @@ pub struct TraceRecorder {
     /// Whether outputs are recorded as decisions, of which each process makes one.
     decisions: bool,
     events: Vec<Event>,
-    /// The number of bytes of text in the states that were recorded.
-    state_bytes: usize,
+    /// The sum of [`text_bytes`] over those events.
+    text_bytes: usize,
     /// The bit set of the protocol's pseudocode rules that fired in the current step.
     cited: u64,
     /// The random choices and coin tosses of the current step, as trace events that are yet to be
@@ -62,7 +71,7 @@ impl TraceRecorder {
             rules,
             decisions,
             events,
-            state_bytes: 0,
+            text_bytes: 0,
             cited: 0,
             choices,
             computed,
@@ -96,7 +105,7 @@ impl TraceRecorder {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.events.len() > EVENTS_MAX || self.state_bytes > STATE_BYTES_MAX
+        self.events.len() > EVENTS_MAX || self.text_bytes > TEXT_BYTES_MAX
     }
 
     fn push(&mut self, at: u64, who: Process, kind: EventKind) -> u32 {
@@ -104,6 +113,7 @@ impl TraceRecorder {
         if self.is_full() {
             return i;
         }
+        self.text_bytes += text_bytes(&kind);
         let rules = self.fired();
         let (Process(process), copy) = self.identity(who);
         self.events.push(Event {
@@ -314,7 +324,6 @@ impl TraceRecorder {
             let changed = all.filter(|(field, _)| !last_state.contains(field));
             figures.extend(changed.map(|((name, _), (_, figure))| (name.clone(), figure)));
             last_state.clone_from(&fields);
-            self.state_bytes += fields.iter().map(|(_, text)| text.len()).sum::<usize>();
             let computed = std::mem::take(&mut self.computed);
             self.push(at, who, EventKind::State { fields, computed });
         }

@@ -84,6 +84,9 @@ impl<'v> Answer<'v> {
         if !output.quiet && wants_run && self.verdict.run.is_none() {
             text += "wrote no file of a run: no run that breaks a requirement was found\n";
         }
+        if wants_run && wrote.is_empty() && self.verdict.run.is_some() {
+            text += "wrote no file of the run: it is too long\n";
+        }
         print(&text)?;
         Ok(exit_code(self.verdict))
     }

@@ -1,5 +1,6 @@
 //! Reads and writes trace files, and writes diagrams of runs.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
@@ -7,7 +8,7 @@ use quorate::question::Files;
 use quorate::{Question, Verdict};
 use quorate_terminal::file_io::{check_output, check_outputs, write};
 use quorate_terminal::output::OutputArgs;
-use quorate_trace::{Event, Footer, Header, SCHEMA, Trace, VERSION};
+use quorate_trace::{Event, EventKind, Footer, Header, SCHEMA, Trace, VERSION};
 
 use crate::failure::Failure;
 use crate::{ProcessNames, plot};
@@ -38,43 +39,36 @@ pub fn unfit(path: &Path, why: Failure) -> Failure {
 
 /// Writes the pictures, the trace and the plot that are asked for, and returns their names. A
 /// verdict
-/// without a violation may have no run to write.
+/// without a violation may have no run to write, and a run may be too long to have a trace.
 ///
 /// # Errors
-/// If a file cannot be written, or the run is too long.
+/// If a file cannot be written, or would be too large.
 pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<String>, Failure> {
     let (question, mut files) = (&verdict.asked.question, Vec::new());
     files.extend(
         question.files.plot.iter().filter_map(|path| Some((path, plot(verdict)?.into_bytes()))),
     );
     if let Some(run) = &verdict.run {
-        let too_long =
-            "the run is too long for a picture or a trace: take fewer processes or rounds";
-        let trace = || run.trace.as_ref().ok_or_else(|| Failure::usage(too_long));
-        if let Some(path) = &output.svg {
+        if let (Some(path), Some(trace)) = (&output.svg, &run.trace) {
             let names = ProcessNames(question.labels.names.clone());
             let draw = if verdict.asked.is_library() {
                 quorate_diagram::listing_svg
             } else {
                 quorate_diagram::svg
             };
-            files.push((path, names.in_svg(&draw(trace()?)).into_bytes()));
+            files.push((path, names.in_svg(&draw(trace)).into_bytes()));
         }
-        if let Some(path) = &output.html {
-            files.push((path, quorate_diagram::html(trace()?).into_bytes()));
+        if let (Some(path), Some(trace)) = (&output.html, &run.trace) {
+            files.push((path, quorate_diagram::html(trace).into_bytes()));
         }
         if let Some(path) = &output.trace {
-            let is_scenario = path.extension().is_some_and(|end| end == "toml");
-            files.push((
-                path,
-                if is_scenario {
-                    let mut question = run.question()?;
-                    question.labels.names.clone_from(&run.experiment.question.labels.names);
-                    question.to_toml().into_bytes()
-                } else {
-                    encoded(path, trace()?)
-                },
-            ));
+            if path.extension().is_some_and(|end| end == "toml") {
+                let mut question = run.question()?;
+                question.labels.names.clone_from(&run.experiment.question.labels.names);
+                files.push((path, question.to_toml().into_bytes()));
+            } else if let Some(trace) = &run.trace {
+                files.push((path, encoded(path, trace)?));
+            }
         }
     }
     files.iter().try_for_each(|(path, bytes)| write(path, bytes))?;
@@ -82,15 +76,37 @@ pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<Strin
 }
 
 /// Encodes a trace in the format that the file's suffix selects.
-fn encoded(path: &Path, trace: &Trace) -> Vec<u8> {
+fn encoded(path: &Path, trace: &Trace) -> Result<Vec<u8>, Failure> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let converted = match &*name {
+        name if name.ends_with(".itf.json") && itf_bytes(trace) > ITF_BYTES_MAX => {
+            return Err(Failure::usage(format!(
+                "{name} would be too large, since ITF repeats all states at each event: end its \
+                 name in .jsonl, or take a shorter run"
+            )));
+        }
         name if name.ends_with(".itf.json") => quorate_diagram::itf(trace),
         name if name.ends_with(".shiviz") => quorate_diagram::shiviz(trace),
         name if name.ends_with(".mmd") => quorate_diagram::mermaid(trace),
         _ => quorate_diagram::json_lines(trace),
     };
-    converted.into_bytes()
+    Ok(converted.into_bytes())
+}
+
+/// The maximum size of the states in a file in ITF, which is put together in memory.
+const ITF_BYTES_MAX: usize = 100 << 20;
+
+/// Returns about how many bytes the states of a trace take in ITF.
+fn itf_bytes(trace: &Trace) -> usize {
+    let (mut by_process, mut now) = (BTreeMap::new(), 0);
+    let sizes = trace.events.iter().map(|event| {
+        if let EventKind::State { fields, .. } = &event.kind {
+            let bytes: usize = fields.iter().map(|(name, text)| name.len() + text.len()).sum();
+            now = now + bytes - by_process.insert(event.process, bytes).unwrap_or(0);
+        }
+        now
+    });
+    sizes.sum()
 }
 
 /// The maximum size of a trace file that is read, in bytes.

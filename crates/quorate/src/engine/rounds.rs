@@ -259,7 +259,7 @@ impl<'e> RoundsRunner<'e> {
             inputs,
         };
         let header = run.header(self.last_round);
-        Ok(run.with_trace(header, self.is_recordable().then_some(done.events), None))
+        Ok(run.with_trace(header, Some(done.events).filter(|events| !events.is_empty()), None))
     }
 
     /// Says which requirements survive a flipped bit, and which only if its process counts as

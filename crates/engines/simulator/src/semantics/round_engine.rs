@@ -430,6 +430,7 @@ impl<'a, R: Rounds> RoundEngine<'a, R> {
         let cited = self.annotations.take_cited();
         self.cited |= cited;
         let lies = self.model.faults == Faults::Byzantine && self.faulty.contains(to);
+        self.recorder.take_if(|recorder| recorder.is_full());
         if let Some(recorder) = &mut self.recorder {
             let shown = output.as_ref().filter(|_| !lies);
             let shown = shown.map(|it| {
@@ -519,6 +520,7 @@ impl<'a, R: Rounds> RoundEngine<'a, R> {
             self.cost.items += message.items(to);
             self.cost.bits += message.cost_bits(to, domain);
         }
+        self.recorder.take_if(|recorder| recorder.is_full());
         if let Some(recorder) = self.recorder.as_mut().filter(|_| from != to) {
             recorder.record_message(self.round, transit, sent.as_ref(), missed);
         }

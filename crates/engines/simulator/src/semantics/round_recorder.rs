@@ -10,6 +10,7 @@ use quorate_trace::{Event, EventKind, MessageFlip, RuleText};
 
 use crate::semantics::drawing;
 use crate::semantics::message_faults::{MessageFault, MessageInTransit};
+use crate::trace_recorder::{TEXT_BYTES_MAX, text_bytes};
 
 /// The display names, such as `attack` and `retreat`, of the values that processes may propose,
 /// indexed by value.
@@ -34,6 +35,8 @@ pub struct RoundTraceRecorder {
     names: ValueNames,
     rules: Vec<&'static str>,
     events: Vec<Event>,
+    /// The sum of [`text_bytes`] over those events.
+    text_bytes: usize,
     /// For each process, the bit set of the protocol rules that fired in its `send` of this round.
     send_rules: Vec<u64>,
     /// The messages in transit to each process, as (sender, index of the send event, outcome).
@@ -59,12 +62,17 @@ impl RoundTraceRecorder {
     pub fn new(n: u16, names: ValueNames, rules: &[Rule]) -> Self {
         let rules = rules.iter().map(|rule| rule.id).collect();
         let arrivals = vec![Vec::new(); usize::from(n)];
-        Self { names, rules, events: Vec::new(), send_rules: Vec::new(), arrivals }
+        Self { names, rules, events: Vec::new(), text_bytes: 0, send_rules: Vec::new(), arrivals }
     }
 
     /// Returns the trace events recorded so far.
     pub fn into_events(self) -> Vec<Event> {
         self.events
+    }
+
+    /// Returns true if the run is too long to be recorded.
+    pub(crate) fn is_full(&self) -> bool {
+        self.text_bytes > TEXT_BYTES_MAX
     }
 
     pub(crate) fn name(&self, value: Value) -> String {
@@ -78,6 +86,7 @@ impl RoundTraceRecorder {
 
     fn push(&mut self, round: u16, process: Process, cited: u64, kind: EventKind) -> u32 {
         let i = self.events.len() as u32;
+        self.text_bytes += text_bytes(&kind);
         let rules = self.ids(cited);
         self.events.push(Event {
             i,

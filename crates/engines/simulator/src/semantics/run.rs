@@ -25,7 +25,7 @@ pub struct FinishedSynchronousRun<R: Rounds> {
     pub cited: u64,
     /// The processes in whose state or sent messages a bit flipped.
     pub hit: ProcessSet,
-    /// The trace events; empty if the run was not recorded.
+    /// The trace events; empty if the run was not recorded, or was too long for that.
     pub events: Vec<Event>,
     /// The recorded history and the faulty processes after each round but the last, for checking
     /// requirements on prefixes of the run.
