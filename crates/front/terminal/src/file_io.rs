@@ -82,7 +82,14 @@ pub fn check_output(path: &Path, others: &[&Path]) -> Result<(), CommandError> {
 
 /// Returns true if two paths name the same regular file. A device may be named any number of times.
 fn is_same_file(a: &Path, b: &Path) -> bool {
-    let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_path_buf());
+    let real = |path: &Path| {
+        // A file that does not exist yet is known by its folder and its name.
+        let in_folder = || {
+            let folder = std::path::absolute(path).ok()?.parent()?.canonicalize().ok()?;
+            Some(folder.join(path.file_name()?))
+        };
+        path.canonicalize().ok().or_else(in_folder).unwrap_or_else(|| path.to_path_buf())
+    };
     real(a) == real(b) && (!a.exists() || a.is_file())
 }
 

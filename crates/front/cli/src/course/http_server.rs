@@ -56,7 +56,12 @@ impl LabHttpServer {
     /// Serves connections until the program exits.
     pub(super) fn serve(&self, listener: &TcpListener) {
         std::thread::scope(|scope| {
-            for stream in listener.incoming().flatten() {
+            for stream in listener.incoming() {
+                let Ok(stream) = stream else {
+                    // Without a free file descriptor, this fails at once until a connection ends.
+                    std::thread::sleep(Duration::from_millis(100));
+                    continue;
+                };
                 // An I/O error means that the client has gone. Without a thread, it is turned away.
                 let handle = move || drop(self.handle_connection(&stream));
                 let _ = std::thread::Builder::new().spawn_scoped(scope, handle);

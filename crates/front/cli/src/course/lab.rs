@@ -59,7 +59,8 @@ pub(crate) fn lab(protocols: &Protocols<'_>, args: &LabArgs) -> Result<u8, Failu
     let chapter = name.as_ref().filter(|_| !is_sheet).and_then(|it| Some(it.for_lab()?.name));
     let exercise = name.as_ref().filter(|_| chapter.is_none()).map(|it| it.for_exercise());
     let page = Page { chapter, exercise: exercise.transpose()?, student, slides: args.slides };
-    let mut wrote = Vec::new();
+    // No file is written unless all can be made.
+    let mut files = Vec::new();
     for (file, audience) in
         [(&args.exercise, Audience::Student), (&args.solution, Audience::Teacher)]
     {
@@ -78,12 +79,18 @@ pub(crate) fn lab(protocols: &Protocols<'_>, args: &LabArgs) -> Result<u8, Failu
                 )));
             }
         };
-        file_io::write(file, text.as_bytes())?;
-        wrote.push(shown);
+        files.push((file.clone(), text));
     }
     if let Some(out) = &args.out {
-        wrote.push(write(out, &page.standalone(catalogue, Audience::Anybody)?)?);
+        let text = page.standalone(catalogue, Audience::Anybody)?;
+        files.push((page_file(out)?, text));
     }
+    let paths: Vec<&Path> = files.iter().map(|(file, _)| file.as_path()).collect();
+    for (at, path) in paths.iter().enumerate() {
+        file_io::check_output(path, &paths[..at])?;
+    }
+    files.iter().try_for_each(|(file, text)| file_io::write(file, text.as_bytes()))?;
+    let wrote: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
     match wrote.is_empty() {
         true => {
             serve(page.served(catalogue)?, Workers::new(protocols.python.is_some())?, args.port)?
@@ -93,18 +100,15 @@ pub(crate) fn lab(protocols: &Protocols<'_>, args: &LabArgs) -> Result<u8, Failu
     Ok(exit::AS_EXPECTED)
 }
 
-/// Writes the interactive web page to the file `out`, or to `index.html` in that folder, and
-/// returns its path.
-fn write(out: &Path, page: &str) -> Result<String, Failure> {
-    let is_file = out.extension().is_some_and(|end| end == "html");
-    let file = if is_file { out.to_owned() } else { out.join("index.html") };
-    if !is_file {
-        std::fs::create_dir_all(out).map_err(|error| {
-            Failure::file(format!("{} cannot be created: {error}", out.display()))
-        })?;
+/// Returns `out` if it names a page. Otherwise it is made as a folder, and gets `index.html`.
+fn page_file(out: &Path) -> Result<PathBuf, Failure> {
+    let end = out.extension().unwrap_or_default().to_ascii_lowercase();
+    if end == "html" || end == "htm" {
+        return Ok(out.to_owned());
     }
-    file_io::write(&file, page.as_bytes())?;
-    Ok(file.display().to_string())
+    std::fs::create_dir_all(out)
+        .map_err(|error| Failure::file(format!("{} cannot be created: {error}", out.display())))?;
+    Ok(out.join("index.html"))
 }
 
 fn serve(page: String, workers: Workers, port: Option<u16>) -> Result<(), Failure> {

@@ -171,15 +171,18 @@ impl Page<'_> {
 
 /// Returns the WebAssembly that the environment names, or else that of this build.
 fn webassembly() -> Result<Vec<u8>> {
-    let bytes = match std::env::var_os(WASM_VARIABLE) {
-        Some(file) => std::fs::read(&file).map_err(|error| {
-            Error::File(format!("{WASM_VARIABLE}: {} cannot be read: {error}", file.display()))
-        })?,
-        None => BUILT_IN_WASM.into(),
-    };
-    match bytes.starts_with(GZIP_MAGIC) {
-        true => Ok(bytes),
-        false => Err(Error::question(format!(
+    match std::env::var_os(WASM_VARIABLE).filter(|file| !file.is_empty()) {
+        Some(file) => {
+            let wrong = |why| Error::File(format!("{WASM_VARIABLE}: {} {why}", file.display()));
+            let bytes =
+                std::fs::read(&file).map_err(|why| wrong(format!("cannot be read: {why}")))?;
+            match bytes.starts_with(GZIP_MAGIC) {
+                true => Ok(bytes),
+                false => Err(wrong("is not the quorate.wasm.gz of `cargo xtask lab`".into())),
+            }
+        }
+        None if BUILT_IN_WASM.starts_with(GZIP_MAGIC) => Ok(BUILT_IN_WASM.into()),
+        None => Err(Error::question(format!(
             "a page in a file needs the lab's WebAssembly: run `cargo xtask lab` in Quorate's \
              repository, and set {WASM_VARIABLE} to the file quorate.wasm.gz that it writes"
         ))),
