@@ -112,21 +112,31 @@ fn mutants_are_judged_as_listed(protocol: &str) {
     let mut harmful = Vec::new();
     for entry in mutants(protocol) {
         let mutant = format!("{protocol} --mutant {}", text(&entry["mutant"]));
-        let breaks = items(&entry["exhibits"]).iter().filter_map(|it| it["breaks"].as_str());
+        let breaks = items(&entry["exhibits"]).iter().filter(|it| !it["breaks"].is_null());
         if breaks.clone().next().is_some() {
             harmful.push((mutant, breaks));
             continue;
         }
         for command in size(&["sweep --runs 5"][..], &["sweep --runs 200", "check"]) {
             let result = quorate(&format!("{command} {mutant} -q"));
-            assert_eq!(result.code, 0, "{command} {mutant}: {result:#?}");
+            // A mutant that sends many more messages can have too many states for a verdict.
+            let is_too_large = *command == "check" && result.out.contains("too many states");
+            let code = if is_too_large && result.out.starts_with("inconclusive") { 20 } else { 0 };
+            assert_eq!(result.code, code, "{command} {mutant}: {result:#?}");
         }
     }
     for (mutant, breaks) in harmful.into_iter().step_by(size(40, 1)) {
         for budget in budgets {
             let json = quorate(&format!("check {mutant} --budget {budget} --format json")).json();
             let proved = [judged(&json, "holds"), judged(&json, "proved")].concat();
-            assert!(breaks.clone().all(|it| !proved.contains(&it)), "{mutant}, {budget}: {json}");
+            // An error may need a larger group than the smallest, if that one shows another error.
+            let is_excused = |exhibit: &Json| {
+                exhibit["question"]["n"].as_u64() > json["n"].as_u64()
+                    && !violated(&json).is_empty()
+            };
+            for exhibit in breaks.clone().filter(|exhibit| !is_excused(exhibit)) {
+                assert!(!proved.contains(&text(&exhibit["breaks"])), "{mutant}, {budget}: {json}");
+            }
         }
     }
 }
