@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Tests failover of unmodified Patroni and PostgreSQL, with a Quorate group in place of etcd.
 
-    benches/clients/patroni.py [--quorate PROGRAM] [--rounds N]
+    benches/clients/patroni.py [--quorate PROGRAM] [--faults primary leader both cut]
 
 Patroni runs one PostgreSQL server as the primary and another as its replica, while a client writes
 numbers. Each round kills, with SIGKILL: the primary and its Patroni; the leader of the group; both
@@ -274,7 +274,7 @@ def cut(servers, writer):
     wait("a write after that", FAILOVER, lambda: len(writer.confirmed) > before + 10)
 
 
-def play(store, servers, rounds, psycopg2):
+def play(store, servers, faults, psycopg2):
     for server in servers:
         server.start()
         wait("the first primary", 180, lambda: primary(servers))
@@ -283,8 +283,8 @@ def play(store, servers, rounds, psycopg2):
     with writer.connect(primary(servers)) as connection, connection.cursor() as cursor:
         cursor.execute("CREATE TABLE numbers (number int PRIMARY KEY)")
     writer.start()
-    for at in range(rounds * 3):
-        kills_primary, kills_leader = at % 3 != 1, at % 3 != 0
+    for fault in (fault for fault in faults if fault != "cut"):
+        kills_primary, kills_leader = fault != "leader", fault != "primary"
         enough = len(writer.confirmed) + 50
         wait("some writes", 120, lambda: len(writer.confirmed) > enough)
         wait("a leader and a primary", 120, lambda: store.leader() and primary(servers))
@@ -302,7 +302,8 @@ def play(store, servers, rounds, psycopg2):
         if kills_primary:
             killed.start()
         wait("a synchronous replica", 180, lambda: replicated(servers))
-    cut(servers, writer)
+    if "cut" in faults:
+        cut(servers, writer)
     writer.stops = True
     writer.join()
     with writer.connect(primary(servers)) as connection, connection.cursor() as cursor:
@@ -318,7 +319,9 @@ def main():
     words = argparse.ArgumentParser(description=__doc__,
                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     words.add_argument("--quorate", default=str(ROOT / "target/release/quorate-store"))
-    words.add_argument("--rounds", type=int, default=1)
+    faults = ["primary", "leader", "both", "cut"]
+    words.add_argument("--faults", nargs="+", choices=faults, default=faults,
+                       help="whom to kill, in this order; cut partitions the primary at the end")
     asked = words.parse_args()
     if not shutil.which("patroni"):
         sys.exit("patroni is not installed here")
@@ -332,7 +335,7 @@ def main():
     store, servers = Store(asked.quorate, f"{folder}/store"), []
     try:
         servers = [Server(name, folder, store.endpoints, programs) for name in ("a", "b")]
-        play(store, servers, asked.rounds, psycopg2)
+        play(store, servers, asked.faults, psycopg2)
     except BaseException:
         for log in pathlib.Path(folder).glob("*.log"):
             last = "\n".join(log.read_text().splitlines()[-15:])

@@ -155,11 +155,12 @@ fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
             let question = Question::new(N, 0).inputs(INPUTS).links(links).set("table", seed);
             let mut question = question.max_timeouts(0);
             question.model.fifo = *model == LinkKind::Fifo;
-            // The checker reaches no state that the reference lacks.
+            // The checker reaches no state that the reference lacks. Only the invariant is
+            // required, since some tables end in a state that counts as a deadlock.
             let known = states.clone();
             let within = protocol::<RandomTableProtocol>()
                 .invariant("known", move |s| known.contains(&snapshot(s)));
-            within.check(&question)?.assert_proved();
+            within.check(&question.clone().require("known"))?.assert_proved();
             // Sample states from all three models, some with p0 and p2 swapped.
             for draw in 0..size(2, 6) {
                 let mut target = all[mix(seed << 8 | draw) as usize % all.len()].clone();
@@ -169,7 +170,7 @@ fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
                 let is_reachable = states.contains(&target);
                 let absent = protocol::<RandomTableProtocol>()
                     .invariant("absent", move |s| snapshot(s) != target);
-                let verdict = absent.check(&question)?;
+                let verdict = absent.check(&question.clone().require("absent"))?;
                 let expected = if is_reachable { Outcome::Violated } else { Outcome::Proved };
                 assert_eq!(verdict.outcome, expected, "{question}, draw {draw}\n{verdict}");
                 counts[usize::from(is_reachable)] += 1;

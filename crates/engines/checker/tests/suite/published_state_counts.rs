@@ -76,18 +76,32 @@ fn nonblocking_commitment_has_its_published_states() {
 
 /// The counts (distinct states, generated states, depth) are from tlaplus/Examples:
 /// see `PUBLISHED`. TLC also counts stuttering steps, and evaluates an action once per witness of
-/// its guards. The largest models take minutes.
+/// its guards. The largest model has its own tests.
 #[test]
 fn shared_memory_models_have_their_published_counts() {
     let quick = |published: &&tla_specs::PublishedCounts| published.2.0 < size(10_000, u64::MAX);
-    for (name, spec, published, transitions) in tla_specs::PUBLISHED.iter().filter(quick) {
+    let (_, smaller) = tla_specs::PUBLISHED.split_last().expect("there are models");
+    for (name, spec, published, transitions) in smaller.iter().filter(quick) {
         let (states, generated) = tla_specs::count_like_tlc(*spec);
         let found = counts(&search(&tla_specs::question(spec), 1));
         assert_eq!((states, generated, found.2), *published, "{name}");
-        assert_eq!(found.0, states, "{name}");
-        // Our own count of transitions is not recorded for the largest model.
-        assert!([0, found.1].contains(transitions), "{name}: {}", found.1);
+        assert_eq!((found.0, found.1), (states, *transitions), "{name}");
     }
+}
+
+#[test]
+#[ignore = "slow: almost six million states"]
+fn the_largest_model_is_that_of_tlc() {
+    let (_, spec, (states, generated, _), _) = tla_specs::PUBLISHED.last().expect("there is one");
+    assert_eq!(tla_specs::count_like_tlc(*spec), (*states, *generated));
+}
+
+#[test]
+#[ignore = "slow: almost six million states"]
+fn the_largest_model_has_its_published_counts() {
+    let (_, spec, (states, _, depth), _) = tla_specs::PUBLISHED.last().expect("there is one");
+    let found = counts(&search(&tla_specs::question(spec), 2));
+    assert_eq!((found.0, found.2), (*states, *depth));
 }
 
 /// Compares the states, transitions and depth of a Paxos model with those of

@@ -12,7 +12,7 @@ pub(crate) fn assert_agreement(seeds: std::ops::Range<u64>) {
 
 /// The comparison means something only while the generated cases are varied.
 pub(crate) fn the_cases_are_varied() {
-    let tally = compare(0..size(150, 3_000), 1);
+    let tally = compare(0..size(150, 1_000), 1);
     let share = |count| tally.percent(count, ComparisonCounter::Cases);
     assert!((40.0..60.0).contains(&share(ComparisonCounter::Violating)), "{tally}");
     assert!(

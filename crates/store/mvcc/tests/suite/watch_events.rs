@@ -51,7 +51,12 @@ fn events_are_the_differences_between_revisions() {
                 while let Some(event) = events.next_if(|event| event.revision == revision) {
                     delivered += 1;
                     assert_eq!(event.previous.as_ref(), before.get(&event.key), "seed {seed}");
-                    changed.insert(event.key, event.value);
+                    // A transaction may create a key and delete it again, which no revision shows.
+                    let was_created =
+                        changed.remove(&event.key).is_some() && event.previous.is_none();
+                    if !(was_created && event.value.is_none()) {
+                        changed.insert(event.key, event.value);
+                    }
                 }
                 let is_new = |(key, one): &(&Bytes, &KeyValue)| before.get(*key) != Some(*one);
                 let put = now.iter().filter(is_new).map(|(key, one)| (key.clone(), Some(one)));

@@ -17,7 +17,7 @@ use quorate_seeds::seeds;
 #[test]
 fn simulated_faults_lose_no_acknowledged_write() {
     let mut tally = Tally::default();
-    seeds(20, 200).for_each(|seed| tally.add(&simulate(seed, false)));
+    seeds(20, 1_000).for_each(|seed| tally.add(&simulate(seed, false)));
     let Tally { in_commits, torn, full, fails, .. } = tally;
     let faults = [in_commits, torn, full, fails, tally.flips, tally.silent, tally.refused];
     let forgotten = [tally.replaced, tally.remembered];
@@ -35,7 +35,7 @@ fn simulated_faults_lose_no_acknowledged_write() {
 #[test]
 fn membership_changes_under_simulated_faults_are_safe() {
     let mut tally = Tally::default();
-    seeds(4, 100).for_each(|seed| tally.add(&simulate(seed, true)));
+    seeds(4, 1_000).for_each(|seed| tally.add(&simulate(seed, true)));
     let observed = [tally.changes, tally.left, tally.installed, tally.acknowledged, tally.reads];
     assert!(observed.iter().all(|count| *count > 0) && tally.undecided == 0, "{tally}");
 }

@@ -13,7 +13,7 @@ const AGES: [u64; 4] = [(1 << 16) - 3, (1 << 31) - 3, (1 << 32) - 3, (1 << 62) -
 
 #[test]
 fn raft_survives_faults_at_each_age() {
-    for (seed, age) in seeds(8, 100).zip(AGES.into_iter().cycle()) {
+    for (seed, age) in seeds(8, 400).zip(AGES.into_iter().cycle()) {
         let tally = RaftWorld::new(seed, seed % 3 == 0).and_then(|world| world.aged(age).run());
         let tally = tally.unwrap_or_else(|why| panic!("seed {seed}, age {age}, {why}"));
         assert!(tally.reads > 0 && tally.undecided == 0, "{tally}");
@@ -22,7 +22,7 @@ fn raft_survives_faults_at_each_age() {
 
 #[test]
 fn simplex_survives_faults_and_a_traitor_at_each_age() {
-    for (seed, age) in seeds(4, 20).zip(AGES.into_iter().cycle()) {
+    for (seed, age) in seeds(4, 40).zip(AGES.into_iter().cycle()) {
         let world = World::with_traitors(seed, &[(2, TraitorStrategy::Equivocate)]).aged(age);
         let homes = GATEWAYS.into_iter().map(|at| Process(at as u16));
         let tally = world.with_clients_and_faults(homes, size(400, 3_000) * MS).run();
