@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::ErrorKind;
-use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::units::Unit;
@@ -38,6 +37,8 @@ pub(super) struct Row {
     /// The [`Unit::fingerprint`] at the time of the build. Unlike the commit, it stays right after
     /// a rebase, and for changes that were not yet committed.
     pub(super) fingerprint: String,
+    /// A hash of the names of the Rust tests that the unit had, or `-` for a command.
+    pub(super) tests: String,
 }
 
 /// What is known about a unit for the files as they are now. Units run in this order.
@@ -56,13 +57,26 @@ pub(super) struct Ledger(BTreeMap<String, Row>);
 impl Ledger {
     /// Reads the ledger. A missing file is an empty ledger.
     pub(super) fn read() -> Result<Self> {
-        let file = match File::open(PATH) {
+        let text = match fs::read_to_string(PATH) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Self(BTreeMap::new())),
-            opened => opened.context(PATH)?,
+            read => read.context(PATH)?,
         };
-        let rows = csv::ReaderBuilder::new().delimiter(b'\t').from_reader(file).into_deserialize();
-        let rows = rows.map(|row| row.map(|row: Row| (row.unit.clone(), row)));
-        Ok(Self(rows.collect::<Result<_, _>>().context(PATH)?))
+        Self::parse(&text).with_context(|| {
+            format!("{PATH} is damaged (after a merge, keep one row of each unit: the failed one)")
+        })
+    }
+
+    fn parse(text: &str) -> Result<Self> {
+        ensure!(text.is_empty() || text.starts_with("unit\tresult\t"), "it has no header");
+        let mut rows = BTreeMap::new();
+        for row in
+            csv::ReaderBuilder::new().delimiter(b'\t').from_reader(text.as_bytes()).deserialize()
+        {
+            let row: Row = row?;
+            ensure!(!rows.contains_key(&row.unit), "{} has two rows", row.unit);
+            rows.insert(row.unit.clone(), row);
+        }
+        Ok(Self(rows))
     }
 
     pub(super) fn row(&self, unit: &Unit) -> Option<&Row> {
@@ -78,27 +92,41 @@ impl Ledger {
         }
     }
 
-    /// Returns the seed with which a unit has failed, until it passes with that seed.
-    pub(super) fn failed_seed(&self, unit: &Unit) -> Option<u32> {
-        self.row(unit).filter(|row| row.result == Outcome::Failed).map(|row| row.seed)
+    /// Returns the last run of a unit, if it has failed.
+    pub(super) fn failure(&self, unit: &Unit) -> Option<&Row> {
+        self.row(unit).filter(|row| row.result == Outcome::Failed)
     }
 
-    /// Writes a row into the file, and drops the rows of units that are no longer listed. A failure
-    /// is replaced only by a run with the same seed. Several shards may call this at once.
-    pub(super) fn record(row: Row, units: &[Unit], lock: &Path) -> Result<()> {
-        let lock = File::create(lock)?;
-        lock.lock()?;
-        let Self(mut rows) = Self::read()?;
+    /// Returns the failures of units that have since been renamed or removed.
+    pub(super) fn orphaned_failures(&self, units: &[Unit]) -> Vec<&Row> {
+        let is_orphaned = |row: &&Row| units.iter().all(|unit| unit.name != row.unit);
+        self.0.values().filter(|row| row.result == Outcome::Failed).filter(is_orphaned).collect()
+    }
+
+    /// Adds the result of a run. A failure is replaced only by a run with the same seed.
+    pub(super) fn record(&mut self, row: Row) {
         let hides_failure = |old: &Row| {
             old.result == Outcome::Failed
                 && (row.result == Outcome::Skipped || row.seed != old.seed)
         };
-        if !rows.get(&row.unit).is_some_and(hides_failure) {
-            rows.insert(row.unit.clone(), row);
+        if !self.0.get(&row.unit).is_some_and(hides_failure) {
+            self.0.insert(row.unit.clone(), row);
         }
+    }
+
+    /// Drops each row that has not failed and for which `is_valid` is false.
+    pub(super) fn retain(&mut self, is_valid: impl Fn(&Row) -> bool) {
+        self.0.retain(|_, row| row.result == Outcome::Failed || is_valid(row));
+    }
+
+    /// Changes the ledger in its file. Several shards may call this at once.
+    pub(super) fn update(change: impl FnOnce(&mut Self)) -> Result<()> {
+        let lock = File::open(".ci")?;
+        lock.lock()?;
+        let mut ledger = Self::read()?;
+        change(&mut ledger);
         let mut writer = csv::WriterBuilder::new().delimiter(b'\t').from_writer(Vec::new());
-        let is_listed = |row: &&Row| units.iter().any(|unit| unit.name == row.unit);
-        rows.values().filter(is_listed).try_for_each(|row| writer.serialize(row))?;
+        ledger.0.values().try_for_each(|row| writer.serialize(row))?;
         let new = format!("{PATH}.new");
         fs::write(&new, writer.into_inner()?).and_then(|()| fs::rename(&new, PATH)).context(PATH)
     }

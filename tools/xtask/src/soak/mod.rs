@@ -21,6 +21,11 @@ use self::workspace::Workspace;
 /// Seeds are below this number, so that a test can add to one, and stay within 31 bits.
 const SEED_LIMIT: u32 = 1_000_000_000;
 
+const NOT_REPRODUCED: &str = "\
+    The seed of the last failure has now passed, but nothing that the unit guards has changed.\n\
+    So that failure depends on timing, on this machine, or on a folder that is not guarded.\n\
+    Repair its cause. If that lies outside the project, delete the unit's row from the ledger.";
+
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Start units for this time after the build, as in 20m
@@ -59,34 +64,37 @@ pub(crate) fn run(args: &Args) -> Result<bool> {
     let git = |args: &[&str]| output(Command::new("git").args(args));
     std::env::set_current_dir(git(&["rev-parse", "--show-toplevel"])?)?;
     let (list, ledger) = (UnitList::read().context(units::PATH)?, Ledger::read()?);
-    let mut units = select(&list.units, args)?;
-    units.sort_by_key(|unit| (ledger.status(unit), ledger.row(unit).map(|row| &row.date)));
     if args.status {
-        return Ok(print_status(&units, &ledger));
-    }
-    let mut queue = VecDeque::from(units.clone());
-    if args.time.is_none() && args.units.is_empty() {
-        queue.retain(|unit| ledger.status(unit) != Status::Passed);
+        return print_status(args, true);
     }
     let is_dirty = !git(&["status", "--porcelain", &format!(":!{}", ledger::PATH)])?.is_empty();
     let commit = git(&["rev-parse", "--short=8", "HEAD"])? + if is_dirty { "-dirty" } else { "" };
-    let mut is_good = true;
-    if !queue.is_empty() {
-        let (workspace, builds) = (Workspace::build(&list.units)?, BTreeMap::new());
-        let mut runner = Runner { list: &list, workspace, shell: Shell::new()?, commit, builds };
-        let mut spent = Duration::ZERO;
-        while let Some(unit) = queue.pop_front().filter(|_| args.time.is_none_or(|it| spent < it)) {
-            // A new seed would probably pass, and say nothing about the fault that was found.
-            let mut seeds = Vec::from_iter(Ledger::read()?.failed_seed(unit));
-            seeds.push(args.seed.unwrap_or_else(new_seed));
-            seeds.dedup();
-            let has_passed = runner.run(unit, &seeds, &mut spent)?;
+    let mut is_good = ledger.orphaned_failures(&list.units).is_empty();
+    if !queue(&list, &ledger, args)?.is_empty() {
+        let mut runner = Runner::new(&list, commit)?;
+        let (mut queue, mut spent) = (queue(&list, &Ledger::read()?, args)?, Duration::ZERO);
+        while let Some(unit) = queue.pop_front() {
+            let has_passed = runner.run(unit, args.seed.unwrap_or_else(new_seed), &mut spent)?;
             is_good &= has_passed;
-            queue.extend((has_passed && args.time.is_some()).then_some(unit));
+            match args.time {
+                Some(time) if spent >= time => break,
+                Some(_) if has_passed => queue.push_back(unit),
+                _ => {}
+            }
         }
     }
-    println!("{}", summary(&units, &Ledger::read()?));
+    print_status(args, false)?;
     Ok(is_good)
+}
+
+/// Returns the units to run, the most urgent first.
+fn queue<'l>(list: &'l UnitList, ledger: &Ledger, args: &Args) -> Result<VecDeque<&'l Unit>> {
+    let mut units = select(&list.units, args)?;
+    units.sort_by_key(|unit| (ledger.status(unit), ledger.row(unit).map(|row| &row.date)));
+    if args.time.is_none() && args.units.is_empty() {
+        units.retain(|unit| ledger.status(unit) != Status::Passed);
+    }
+    Ok(units.into())
 }
 
 /// Returns the units that `--unit` and `--shard` ask for. A shard depends only on the list, so
@@ -105,27 +113,31 @@ fn select<'u>(all: &'u [Unit], args: &Args) -> Result<Vec<&'u Unit>> {
     Ok(units)
 }
 
-/// Prints the units that have not passed as they are now. Returns true if there is none.
-fn print_status(units: &[&Unit], ledger: &Ledger) -> bool {
-    for unit in units {
+/// Counts the units by their status, and with `lists_units` names those that have not passed as
+/// they are now. Returns true if there is none.
+fn print_status(args: &Args, lists_units: bool) -> Result<bool> {
+    let (list, ledger) = (UnitList::read().context(units::PATH)?, Ledger::read()?);
+    for unit in queue(&list, &ledger, args)?.into_iter().filter(|_| lists_units) {
         let (word, detail) = match (ledger.status(unit), ledger.row(unit)) {
             (Status::Passed, _) => continue,
-            (_, None) => ("stale", "has never run".into()),
+            (_, None) => ("stale", "has never run with its present tests".into()),
             (Status::Failed, Some(row)) => ("failed", repeat_command(unit, row.seed)),
             (Status::Stale, Some(row)) => ("stale", format!("has changed since {}", row.commit)),
             (Status::Skipped, Some(_)) => ("skipped", "a tool was missing".into()),
         };
         println!("{word:8} {:44} {detail}", unit.name);
     }
-    println!("{}", summary(units, ledger));
-    units.iter().all(|unit| ledger.status(unit) == Status::Passed)
-}
-
-fn summary(units: &[&Unit], ledger: &Ledger) -> String {
+    let (units, orphans) = (select(&list.units, args)?, ledger.orphaned_failures(&list.units));
+    for Row { unit, seed, .. } in &orphans {
+        let advice = format!("run its successor with --seed {seed}, and then delete its row");
+        println!("failed   {unit:44} is no longer listed: {advice}");
+    }
     let [passed, failed, stale, skipped] =
         [Status::Passed, Status::Failed, Status::Stale, Status::Skipped]
             .map(|status| units.iter().filter(|unit| ledger.status(unit) == status).count());
-    format!("ledger: {passed} passed, {failed} failed, {stale} stale, {skipped} skipped")
+    let failed = failed + orphans.len();
+    println!("ledger: {passed} passed, {failed} failed, {stale} stale, {skipped} skipped");
+    Ok(failed + stale + skipped == 0)
 }
 
 fn repeat_command(unit: &Unit, seed: u32) -> String {
@@ -147,46 +159,84 @@ struct Runner<'l> {
 }
 
 impl<'l> Runner<'l> {
-    /// Runs a unit with each seed while it passes, and prints and records the results. Adds the
-    /// time of the runs to `spent`. Returns true if all have passed.
-    fn run(&mut self, unit: &'l Unit, seeds: &[u32], spent: &mut Duration) -> Result<bool> {
-        let script = unit.run.clone().map_or_else(|| self.workspace.script(unit), Ok)?;
-        let timeout = Duration::from_secs(self.list.timeout_seconds);
-        for &seed in seeds {
-            let (obstacle, start) = (self.prepare(unit)?, Instant::now());
-            let date = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
-            let run = || self.shell.run(&unit.name, &script, Some(seed), timeout);
-            let Exit { outcome, reason, cpu } = obstacle.map_or_else(run, Ok)?;
-            *spent += start.elapsed();
-            let (seconds, cpu_seconds) = (start.elapsed().as_secs(), cpu.as_secs());
-            let word = match outcome {
-                Outcome::Passed => "passed",
-                Outcome::Failed => "FAILED",
-                Outcome::Skipped => "skipped",
-            };
-            println!("{word:8} {:44} {seconds:3} s, {cpu_seconds:3} s of CPU", unit.name);
-            reason.lines().for_each(|line| println!("    {line}"));
-            if outcome == Outcome::Failed {
-                println!("    repeat: {}", repeat_command(unit, seed));
-            }
-            let (Unit { name: unit, fingerprint, .. }, commit) =
-                (unit.clone(), self.commit.clone());
-            let row = Row { unit, result: outcome, commit, seed, cpu_seconds, date, fingerprint };
-            Ledger::record(row, &self.list.units, &self.shell.bin().join("ledger.lock"))?;
-            if outcome != Outcome::Passed {
-                return Ok(false);
+    /// Builds the workspace, and drops the rows of units that now have other tests.
+    fn new(list: &'l UnitList, commit: String) -> Result<Self> {
+        let workspace = Workspace::build(&list.units)?;
+        let is_current = |row: &Row| {
+            let unit = list.units.iter().find(|unit| unit.name == row.unit);
+            unit.is_some_and(|unit| workspace.hash_of_tests(unit) == row.tests)
+        };
+        Ledger::update(|ledger| ledger.retain(is_current))?;
+        let shell = Shell::new(workspace.bin.clone())?;
+        Ok(Self { list, workspace, shell, commit, builds: BTreeMap::new() })
+    }
+
+    /// Runs a unit with a seed, and adds the time that this takes to `spent`. Returns true if it
+    /// has passed. A unit that has failed first repeats that seed: another would probably pass, and
+    /// say nothing about the fault that was found.
+    fn run(&mut self, unit: &'l Unit, seed: u32, spent: &mut Duration) -> Result<bool> {
+        if let Some(failure) = Ledger::read()?.failure(unit) {
+            let has_passed = self.run_once(unit, failure.seed, Some(failure), spent)?;
+            if !has_passed || seed == failure.seed {
+                return Ok(has_passed);
             }
         }
-        Ok(true)
+        self.run_once(unit, seed, None, spent)
+    }
+
+    /// Runs a unit, and records and prints the result.
+    fn run_once(
+        &mut self,
+        unit: &'l Unit,
+        seed: u32,
+        failure: Option<&Row>,
+        spent: &mut Duration,
+    ) -> Result<bool> {
+        let script = unit.run.clone().map_or_else(|| self.workspace.script(unit), Ok)?;
+        let timeout = Duration::from_secs(self.list.timeout_seconds);
+        let (obstacle, start) = (self.prepare(unit)?, Instant::now());
+        let date = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
+        let run = || self.shell.run(&unit.name, &script, Some(seed), timeout);
+        let Exit { mut outcome, mut reason, cpu } = obstacle.map_or_else(run, Ok)?;
+        let (elapsed, cpu_seconds) = (start.elapsed(), cpu.as_secs());
+        *spent += elapsed;
+        let is_unrepaired = failure.is_some_and(|row| row.fingerprint == unit.fingerprint);
+        if outcome == Outcome::Passed && is_unrepaired {
+            (outcome, reason) = (Outcome::Failed, NOT_REPRODUCED.into());
+        }
+        let row = Row {
+            unit: unit.name.clone(),
+            result: outcome,
+            commit: self.commit.clone(),
+            seed,
+            cpu_seconds,
+            date,
+            // If files were edited meanwhile, it is not known which content was tested.
+            fingerprint: match outcome != Outcome::Passed || self.list.is_unchanged(unit)? {
+                true => unit.fingerprint.clone(),
+                false => "-".into(),
+            },
+            tests: self.workspace.hash_of_tests(unit),
+        };
+        Ledger::update(|ledger| ledger.record(row))?;
+        let word = match outcome {
+            Outcome::Passed => "passed",
+            Outcome::Failed => "FAILED",
+            Outcome::Skipped => "skipped",
+        };
+        println!("{word:8} {:44} {:3} s, {cpu_seconds:3} s of CPU", unit.name, elapsed.as_secs());
+        reason.lines().for_each(|line| println!("    {line}"));
+        if outcome == Outcome::Failed {
+            println!("    repeat: {}", repeat_command(unit, seed));
+        }
+        Ok(outcome == Outcome::Passed)
     }
 
     /// Looks for the tools of a unit, and makes its build. Returns why it cannot run, if so.
     fn prepare(&mut self, unit: &'l Unit) -> Result<Option<Exit>> {
         let obstacle = |outcome, reason| Ok(Some(Exit { outcome, reason, cpu: Duration::ZERO }));
-        let tools = self.shell.command(".ci/has")?.args(&unit.needs).output().context(".ci/has")?;
-        if !tools.status.success() {
-            let lacks = String::from_utf8_lossy(&tools.stdout);
-            return obstacle(Outcome::Skipped, format!("{}: try .ci/install --soak", lacks.trim()));
+        if let Some(reason) = self.shell.missing_tools(&unit.needs)? {
+            return obstacle(Outcome::Skipped, reason);
         }
         let Some(name) = unit.build.as_deref() else { return Ok(None) };
         if !self.builds.contains_key(name) {

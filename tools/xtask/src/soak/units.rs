@@ -68,6 +68,11 @@ impl UnitList {
         Ok(list)
     }
 
+    /// Returns true if the files that a unit guards are still those that were read.
+    pub(super) fn is_unchanged(&self, unit: &Unit) -> Result<bool> {
+        Ok(self.fingerprint(unit, &hash_files()?).is_ok_and(|now| now == unit.fingerprint))
+    }
+
     /// Replaces each `@name` among some items by the items of that list.
     fn resolve<'a>(&'a self, items: &'a [String]) -> Result<Vec<&'a String>> {
         let mut all = Vec::new();
@@ -93,10 +98,11 @@ impl UnitList {
     }
 
     fn validate(&self, unit: &Unit) -> Result<()> {
-        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_/".contains(letter);
-        ensure!(unit.name.chars().all(is_plain), "a name has only letters, digits, -, _ and /");
+        let is_plain = Regex::new(r"^\w[\w-]*(/\w[\w-]*)*$")?.is_match(&unit.name);
+        ensure!(is_plain, "a name has only words of letters, digits, - and _, joined by /");
+        ensure!(unit.run.as_deref() != Some(""), "its command is empty");
         ensure!(unit.run.is_some() != unit.tests.is_some(), "give either `run` or `tests`");
-        ensure!(!unit.guards.is_empty(), "name the folders that it guards");
+        ensure!(!self.resolve(&unit.guards)?.is_empty(), "name the folders that it guards");
         unit.pattern()?;
         match &unit.build {
             Some(build) if !self.builds.contains_key(build) => bail!("[builds] has no {build}"),
@@ -105,7 +111,8 @@ impl UnitList {
     }
 
     fn fingerprint(&self, unit: &Unit, files: &BTreeMap<String, u128>) -> Result<String> {
-        let mut text = [&unit.run, &unit.tests].into_iter().flatten().cloned().collect::<String>();
+        let build = unit.build.as_ref().and_then(|name| self.builds.get(name));
+        let mut text: String = unit.run.iter().chain(&unit.tests).chain(build).cloned().collect();
         for guard in self.resolve(&unit.guards)? {
             let is_inside =
                 |(path, _): &(&String, _)| std::path::Path::new(path).starts_with(guard);
@@ -113,7 +120,7 @@ impl UnitList {
             ensure!(inside.peek().is_some(), "it guards {guard}, and git has no file there");
             text.extend(inside.map(|(path, hash)| format!("\n{path} {hash}")));
         }
-        Ok(format!("{:012x}", XxHash3_128::oneshot(text.as_bytes()) >> 80))
+        Ok(short_hash(&text))
     }
 }
 
@@ -131,8 +138,14 @@ impl Unit {
     pub(super) fn pattern(&self) -> Result<Option<Regex>> {
         let pattern =
             self.tests.as_ref().map(|tests| format!("^(?:{})", tests.replace('-', "[-_]")));
-        Ok(pattern.as_deref().map(Regex::new).transpose()?)
+        let pattern = pattern.as_deref().map(Regex::new).transpose();
+        pattern.context("`tests` is no regular expression, or has a range such as [a-z]")
     }
+}
+
+/// Returns 48 bits of a hash, as hexadecimal digits.
+pub(super) fn short_hash(text: &str) -> String {
+    format!("{:012x}", XxHash3_128::oneshot(text.as_bytes()) >> 80)
 }
 
 /// Returns a hash of the content of each file that git does not ignore, by its path.

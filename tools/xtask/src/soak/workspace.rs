@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use cargo_metadata::{Artifact, Message};
 
 use super::output;
 use super::units::{self, Unit};
 
 /// Cargo's profile, which is optimised and has debug assertions.
-pub(super) const PROFILE: &str = "soak";
+const PROFILE: &str = "soak";
 
 /// An executable with tests.
 struct TestProgram {
@@ -22,8 +22,12 @@ struct TestProgram {
     tests: BTreeMap<String, String>,
 }
 
-/// All tests of the workspace.
-pub(super) struct Workspace(Vec<TestProgram>);
+/// The build of the workspace.
+pub(super) struct Workspace {
+    /// The folder that has the programs.
+    pub(super) bin: PathBuf,
+    programs: Vec<TestProgram>,
+}
 
 impl Workspace {
     /// Builds all programs and tests. Each test belongs to the first unit that selects it.
@@ -44,7 +48,10 @@ impl Workspace {
             let Artifact { executable, profile, manifest_path, target, .. } = artifact;
             let Some(path) = executable.filter(|_| profile.test) else { continue };
             let folder = manifest_path.parent().context("a manifest has no folder")?;
-            let listed = output(Command::new(&path).arg("--list").current_dir(folder))?;
+            // Some tests exist only at full size.
+            let mut list = Command::new(&path);
+            let listed = output(list.arg("--list").env("SOAK_SEED", "0").current_dir(folder))?;
+            ensure!(!listed.is_empty(), "{path} does not answer --list, so no unit can run it");
             let mut tests = BTreeMap::new();
             for test in listed.lines().filter_map(|line| line.strip_suffix(": test")) {
                 let name = format!("{}/{}/{test}", folder.file_name().unwrap_or(""), target.name);
@@ -54,14 +61,25 @@ impl Workspace {
             }
             programs.push(TestProgram { path: path.into(), folder: folder.into(), tests });
         }
-        Ok(Self(programs))
+        // Cargo puts tests into the folders `deps` and `examples`, beside the programs.
+        let bin = programs.iter().find_map(|program| program.path.ancestors().nth(2));
+        Ok(Self { bin: bin.context("the workspace has no tests")?.into(), programs })
+    }
+
+    /// Returns a hash of the names of a unit's tests. They change when another unit gives some up.
+    pub(super) fn hash_of_tests(&self, unit: &Unit) -> String {
+        let all = self.programs.iter().flat_map(|program| &program.tests);
+        let own = all.filter(|(_, owner)| **owner == unit.name).map(|(test, _)| test.as_str());
+        let mut own: Vec<&str> = own.collect();
+        own.sort_unstable();
+        if own.is_empty() { "-".into() } else { units::short_hash(&own.join("\n")) }
     }
 
     /// Returns a script that runs the tests of a unit, the ignored ones too. The script fails if
     /// the unit has no test.
     pub(super) fn script(&self, unit: &Unit) -> Result<String> {
         let mut commands = String::new();
-        for TestProgram { path, folder, tests } in &self.0 {
+        for TestProgram { path, folder, tests } in &self.programs {
             if !tests.values().any(|owner| *owner == unit.name) {
                 continue;
             }

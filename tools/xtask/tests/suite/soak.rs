@@ -119,6 +119,32 @@ fn a_failure_stops_nothing_comes_first_and_stays_until_its_own_seed_passes() {
 }
 
 #[test]
+fn a_failure_does_not_vanish_by_luck_by_a_new_name_or_by_a_merge() {
+    let toy = Repository::new("vanish");
+    toy.write("scripts/a", "[ -e target/once ] || { touch target/once; echo a race; false; }");
+    toy.soak("--unit script/a --seed 7", 1);
+    assert!(toy.soak("", 1).contains("nothing that the unit guards has changed"));
+    let log = fs::read_to_string(toy.0.join("target/soak/logs/script/a.failed-7.log"));
+    assert_eq!(log.expect("it is kept"), "a race\n");
+
+    toy.write(".ci/soak.toml", &UNITS.replace("script/{", "renamed/{")).soak("", 1);
+    assert!(toy.soak("--status", 1).contains("failed script/a is no longer listed"));
+
+    let ledger = fs::read_to_string(toy.0.join(".ci/soak.tsv")).expect("it was written");
+    let failure = ledger.lines().find(|row| row.contains("failed")).expect("it is kept");
+    toy.write(".ci/soak.tsv", &format!("{ledger}{}\n", failure.replace("failed", "passed")));
+    assert!(toy.soak("--status", 2).contains("script/a has two rows"));
+}
+
+#[test]
+fn a_pass_does_not_count_if_files_were_edited_during_the_run() {
+    let toy = Repository::new("edited");
+    toy.write("scripts/a", "touch scripts/edited").soak("--unit script/a", 0);
+    fs::remove_file(toy.0.join("scripts/edited")).expect("it exists");
+    toy.soak("--unit script/a --status", 1);
+}
+
+#[test]
 fn a_skip_is_no_pass_and_hides_no_failure() {
     let toy = Repository::new("skip");
     toy.write("scripts/a", "false").soak("", 1);
@@ -167,12 +193,10 @@ fn shards_divide_the_units() {
 fn a_unit_that_hangs_fails_and_leaves_no_process() {
     let toy = Repository::new("hang");
     toy.write(".ci/soak.toml", &UNITS.replace("= 60", "= 1"));
-    toy.write("scripts/a", "sleep 600 & echo $! >target/pid; wait");
+    toy.write("scripts/a", "setsid sleep 600 & echo $! >target/pid; wait");
     assert!(toy.soak("--unit script/a", 1).contains("did not end within 1 s"));
     let pid = fs::read_to_string(toy.0.join("target/pid")).expect("the script has started");
-    let state = Command::new("ps").args(["-o", "stat=", "-p", pid.trim()]).output();
-    // A container's first process may leave it as a zombie.
-    assert!(matches!(state.expect("there is ps").stdout.first(), None | Some(b'Z')));
+    assert!(!Path::new("/proc").join(pid.trim()).exists());
 }
 
 #[test]
@@ -186,6 +210,12 @@ fn every_test_belongs_to_one_unit_and_each_unit_has_a_test() {
     for expected in ["passed tests", "FAILED rest", "test slow ... FAILED", "no test belongs"] {
         assert!(out.contains(expected), "{expected}: {out}");
     }
+    // The unit that has failed gives its test up to one that has passed without it.
+    let units = UNITS.replace("\"toy/\"", "'toy/toy/slow'") + &more("rest");
+    fs::remove_file(toy.0.join(".ci/soak.tsv")).expect("it exists");
+    assert!(toy.write(".ci/soak.toml", &units).soak("", 1).contains("passed rest"));
+    let out = toy.write(".ci/soak.toml", &units.replace("toy/slow", "toy/quick")).soak("", 1);
+    assert!(out.contains("passed tests") && out.contains("FAILED rest"), "{out}");
 }
 
 #[test]
