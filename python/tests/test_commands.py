@@ -1,6 +1,7 @@
 """The command `quorate`, options, errors and interruption."""
 
 import json
+import os
 import shlex
 import signal
 import subprocess
