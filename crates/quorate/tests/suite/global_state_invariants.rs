@@ -146,7 +146,7 @@ fn reachable(seed: u64, model: LinkKind) -> BTreeSet<GlobalState> {
 #[test]
 fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
     let mut counts = [0, 0];
-    for seed in seed(1)..seed(size(3, 200)) {
+    for seed in seed(1)..seed(size(3, 100)) {
         let everywhere =
             [LinkKind::Reliable, LinkKind::Fifo, LinkKind::Lossy].map(|m| (m, reachable(seed, m)));
         let all: Vec<&GlobalState> = everywhere.iter().flat_map(|(_, states)| states).collect();

@@ -129,10 +129,10 @@ fn mutants_are_judged_as_listed(protocol: &str) {
         for budget in budgets {
             let json = quorate(&format!("check {mutant} --budget {budget} --format json")).json();
             let proved = [judged(&json, "holds"), judged(&json, "proved")].concat();
-            // An error may need a larger group than the smallest, if that one shows another error.
+            // An error may need more processes or faults, if the default shows another error.
             let is_excused = |exhibit: &Json| {
-                exhibit["question"]["n"].as_u64() > json["n"].as_u64()
-                    && !violated(&json).is_empty()
+                let is_larger = |key| exhibit["question"][key].as_u64() > json[key].as_u64();
+                (is_larger("n") || is_larger("f")) && !violated(&json).is_empty()
             };
             for exhibit in breaks.clone().filter(|exhibit| !is_excused(exhibit)) {
                 assert!(!proved.contains(&text(&exhibit["breaks"])), "{mutant}, {budget}: {json}");
