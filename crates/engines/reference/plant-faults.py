@@ -296,6 +296,10 @@ def copy_with_faults():
         if not path.exists() or path.read_bytes() != content:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content)
+    for name in names:
+        link = COPY / "sources" / name
+        if Path(name).is_dir() and not link.is_symlink():
+            link.symlink_to(os.readlink(name))
 
 
 def build():
