@@ -155,7 +155,15 @@ pub trait Recovery<P: Protocol> {
 
     /// Applies what `stable` shows to be committed, and may compact it. It is called after every
     /// few megabytes of records, and after the last.
-    fn replay(&mut self, me: Process, config: &P::Config, stable: &mut P::Stable);
+    ///
+    /// # Errors
+    /// What the records contradict each other in.
+    fn replay(
+        &mut self,
+        me: Process,
+        config: &P::Config,
+        stable: &mut P::Stable,
+    ) -> Result<(), String>;
 }
 
 impl<P: Protocol> Recovery<P> for () {
@@ -163,7 +171,9 @@ impl<P: Protocol> Recovery<P> for () {
         Ok(())
     }
 
-    fn replay(&mut self, _: Process, _: &P::Config, _: &mut P::Stable) {}
+    fn replay(&mut self, _: Process, _: &P::Config, _: &mut P::Stable) -> Result<(), String> {
+        Ok(())
+    }
 }
 
 /// The status of an application's deferred work.

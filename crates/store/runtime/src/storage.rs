@@ -39,8 +39,8 @@ pub enum RecoveryError {
         /// version.
         record: usize,
     },
-    /// The application cannot load its stored snapshot, for this reason.
-    Snapshot(String),
+    /// The application cannot load its stored snapshot or apply the records, for this reason.
+    Application(String),
     /// The log belongs to another process or cluster.
     WrongOwner {
         /// The cluster and process that the log's base record names as its owner.
@@ -54,7 +54,7 @@ impl fmt::Display for RecoveryError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Log(error) => error.fmt(out),
-            Self::Snapshot(why) => write!(
+            Self::Application(why) => write!(
                 out,
                 "{why}; nothing was changed: leave this process out, since an older copy or an \
                  empty folder would forget what it has promised to the others"

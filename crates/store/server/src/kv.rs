@@ -151,7 +151,7 @@ impl<L: LogProtocol> KvStateMachine<L> {
     ) {
         if let Some(committed) = hint.position() {
             L::learn_commit(stable, committed);
-            self.replay(self.member.me, config, stable);
+            self.replay(self.member.me, config, stable).expect("the log has the entry of the hint");
         }
         self.commit_hint = Some(hint);
     }

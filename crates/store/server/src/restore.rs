@@ -127,7 +127,9 @@ impl DataFolder {
         let mut read = Storage::read(disk, None, (&config, n), &mut kv).map_err(failed)?;
         let (process, committed) = (read.owner.process, shared.store().revision());
         L::assume_committed(&mut read.stable);
-        kv.replay(process, &config, &mut read.stable);
+        kv.replay(process, &config, &mut read.stable)
+            .map_err(RecoveryError::Application)
+            .map_err(failed)?;
         if shared.status().commands == 0 {
             let text = format!("{process} has no data: if its group had any, name another folder");
             return Err(ServerError::Settings(text));

@@ -56,7 +56,9 @@ impl<D: Disk> Storage<D> {
         let is_new = records == 0;
         let found = found.or_else(|| owner.filter(|_| is_new).map(|it| with_registry(it, n)));
         let (owner, logs) = found.ok_or(RecoveryError::ForeignRecord { record: 0 })?;
-        application.replay(owner.process, config, &mut stable);
+        application
+            .replay(owner.process, config, &mut stable)
+            .map_err(RecoveryError::Application)?;
         logs.set_own(log.batches());
         Ok(ScannedStorage { log, owner, logs, stable, is_new, snapshot_bytes, log_growth })
     }
@@ -91,7 +93,7 @@ impl<P: Protocol> Replay<'_, P> {
         }
         match (&self.found, record) {
             (None, [SNAPSHOT_CHUNK, chunk @ ..]) => {
-                self.application.restore(chunk, None).map_err(RecoveryError::Snapshot)
+                self.application.restore(chunk, None).map_err(RecoveryError::Application)
             }
             (None, [BASE, base @ ..]) => {
                 let (found, chunk, stable) = split_base(base).ok_or_else(foreign)?;
@@ -103,12 +105,16 @@ impl<P: Protocol> Replay<'_, P> {
                 self.stable =
                     decode_for::<P, _>(self.config, stable, self.n, None).map_err(|_| foreign())?;
                 self.found = Some(with_registry(found, self.n));
-                self.application.restore(chunk, Some(&self.stable)).map_err(RecoveryError::Snapshot)
+                self.application
+                    .restore(chunk, Some(&self.stable))
+                    .map_err(RecoveryError::Application)
             }
             (&Some((owner, _)), [STEPS, steps @ ..]) => {
                 self.apply(steps).ok_or_else(foreign)?;
                 if self.log_growth / REPLAY_BYTES > before / REPLAY_BYTES {
-                    self.application.replay(owner.process, self.config, &mut self.stable);
+                    self.application
+                        .replay(owner.process, self.config, &mut self.stable)
+                        .map_err(RecoveryError::Application)?;
                 }
                 Ok(())
             }

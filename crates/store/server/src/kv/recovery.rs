@@ -8,7 +8,7 @@ use quorate_runtime::{Application, Recovery};
 
 use super::KvStateMachine;
 use super::snapshot::PartialSnapshot;
-use crate::replication::LogProtocol;
+use crate::replication::{LogPositions, LogProtocol};
 
 impl<L: LogProtocol> Recovery<L> for KvStateMachine<L> {
     fn restore(&mut self, chunk: &[u8], stable: Option<&L::Stable>) -> Result<(), String> {
@@ -33,7 +33,12 @@ impl<L: LogProtocol> Recovery<L> for KvStateMachine<L> {
     }
 
     /// The protocol itself says what is committed, and takes its snapshots again.
-    fn replay(&mut self, me: Process, config: &L::Config, stable: &mut L::Stable) {
+    fn replay(
+        &mut self,
+        me: Process,
+        config: &L::Config,
+        stable: &mut L::Stable,
+    ) -> Result<(), String> {
         let (mut effects, annotations) =
             (Effects::default(), Annotations::new(false).unmonitored());
         let (who, before) = ((me, Group { n: self.member.n, f: 0 }, config), L::compacted(stable));
@@ -44,6 +49,12 @@ impl<L: LogProtocol> Recovery<L> for KvStateMachine<L> {
             &mut FirstChoice,
             &annotations,
         ));
+        let LogPositions { stored_commit, commit, .. } = protocol.positions(stable);
+        if commit < stored_commit {
+            return Err(format!(
+                "the log is committed up to {stored_commit}, but its entries end at {commit}"
+            ));
+        }
         if L::compacted(stable) != before {
             L::trim(stable);
             self.await_snapshot(stable);
@@ -54,5 +65,6 @@ impl<L: LogProtocol> Recovery<L> for KvStateMachine<L> {
         self.drain(true);
         while self.member.shared.change(Store::collect_garbage) {}
         self.member.publish_store();
+        Ok(())
     }
 }

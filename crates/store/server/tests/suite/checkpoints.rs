@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_etcd_api::{ProposalOutcome, Unavailable};
+use quorate_kernel::engine::encode;
 use quorate_kernel::{Group, Process, Protocol};
 use quorate_mvcc::{Command, CommandResult, Delete, KeyRange, Put};
-use quorate_protocols::log::raft::Raft;
+use quorate_protocols::log::raft::{Raft, Record};
 use quorate_runtime::{BacklogStatus, LogOwner, Node, ProcessSetup, RuntimeRandomness, Storage};
 use quorate_server::replication::{ElectionTiming, LogCommand, LogProtocol};
 use quorate_server::{KvRequest, KvSetup, KvStateMachine, MemberSharedState};
@@ -267,4 +268,22 @@ fn log_of_another_format_is_refused() {
     log.wal.reset(&[&[&log.records[0]]]).expect("there is room");
     let refused = Storage::read::<StoreRaft>(disk, Some(OWNER), (&config(), 1), &mut ()).map(drop);
     assert!(refused.is_err_and(|why| why.to_string().contains("another format")));
+}
+
+/// Each record has a valid checksum, but together they say that entries are committed which the
+/// log does not have. A member that started from them would have forgotten those entries.
+#[test]
+fn log_that_is_committed_beyond_its_entries_is_refused() {
+    let (disk, config) = (MemoryDisk::new(1), config());
+    drop(SingleNodeCluster::start(&disk, 1));
+    let mut commit = Vec::new();
+    encode(&Record::<LogCommand>::Commit(37), &mut commit, None);
+    // A record of the log has the tag 1, and then each record of the protocol after its length.
+    let record = [&[1][..], &(commit.len() as u32).to_le_bytes(), &commit].concat();
+    let mut wal =
+        quorate_wal::Wal::open(disk.clone(), Default::default()).expect("it is whole").wal;
+    wal.append(&record).and_then(|()| wal.commit()).expect("there is room");
+    let mut kv = KvStateMachine::<StoreRaft>::new(KvSetup::new(ME, 1, 1), Arc::default());
+    let refused = Storage::read(disk, Some(OWNER), (&config, 1), &mut kv).map(drop);
+    assert!(refused.is_err_and(|why| why.to_string().contains("committed up to 37")));
 }

@@ -271,7 +271,7 @@ impl<L: Simulated> SimMember<L> {
                 return Ok(LogOpenOutcome::Refused(error.to_string()));
             }
             // An older log may refer to values that are overwritten.
-            Err(RecoveryError::Snapshot(why)) => return Ok(LogOpenOutcome::Refused(why)),
+            Err(RecoveryError::Application(why)) => return Ok(LogOpenOutcome::Refused(why)),
             Err(other) => return Err(format!("{me} cannot open its log: {other}")),
         };
         oracle.borrow_mut().tally.torn += u64::from(found.torn);
