@@ -219,8 +219,6 @@ impl Evidence {
     /// Returns the evidence of a single run.
     pub(crate) fn of_run(run: Run, source: &Source) -> Self {
         let (mut evidence, run) = (Self::new(&run.experiment), Arc::new(run));
-        // The rest of the run could violate anything, and the rest of its script has not happened.
-        let is_truncated = run.notes.iter().any(|note| matches!(note, Note::Truncated(_)));
         for (required, status) in &run.requirements {
             let finding = match status {
                 Status::Violated(_) => Finding::Violated(Counterexample {
@@ -229,7 +227,7 @@ impl Evidence {
                     source: source.clone(),
                 }),
                 Status::Pending(_) => Finding::Open(Gap::Pending),
-                Status::Holds if is_truncated => Finding::Open(Gap::Truncated),
+                Status::Holds if run.is_truncated() => Finding::Open(Gap::Truncated),
                 Status::Holds => Finding::Sampled,
             };
             evidence.findings.push((*required, finding));

@@ -233,6 +233,7 @@ impl Run {
             .iter()
             .map(|(required, status)| {
                 let outcome = match status {
+                    Status::Holds if self.is_truncated() => Outcome::Inconclusive,
                     Status::Holds => Outcome::Holds,
                     Status::Pending(_) => Outcome::Inconclusive,
                     Status::Violated(_) => Outcome::Violated,
@@ -261,6 +262,12 @@ impl Run {
             done_at,
         };
         Self { trace: Some(Trace { header, events, footer }), ..self }
+    }
+
+    /// Returns true if the run was cut off. Its rest could violate any requirement, and the rest
+    /// of its script has not happened.
+    pub(crate) fn is_truncated(&self) -> bool {
+        self.notes.iter().any(|note| matches!(note, Note::Truncated(_)))
     }
 
     /// Counts the outputs, and finds the last leader and the traitors that are caught.
