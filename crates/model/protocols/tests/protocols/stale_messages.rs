@@ -3,10 +3,10 @@
 use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
     Annotations, Domain, Effects, FirstChoice, Group, InRound, Lockstep, LockstepConfig, Process,
-    Protocol, Rounds, Setup, Value,
+    Protocol, Rounds, Setup, Stable, Value,
 };
 use quorate_protocols::consensus::flood_set::{FloodSet, ValueSetMessage};
-use quorate_protocols::log::{kafka, multi_paxos, raft_core, viewstamped};
+use quorate_protocols::log::{kafka, multi_paxos, raft, raft_core, viewstamped};
 
 const GROUP: Group = Group { n: 3, f: 1 };
 
@@ -79,6 +79,23 @@ fn a_kafka_follower_ignores_a_reply_about_an_entry_that_it_has_replaced() {
     old.step(HandlerEvent::Boot);
     old.receive(2, reply);
     assert_eq!(old.stable.log.len(), 1, "a committed entry was truncated");
+}
+
+/// The leader of term 4 has added this server to the group. A candidate of the same term, whose
+/// request comes late, would count its vote in the new configuration and become a second leader.
+#[test]
+fn a_raft_server_does_not_vote_in_a_term_of_which_it_has_an_entry() {
+    for (term, is_granted) in [(4, false), (5, true)] {
+        let mut voter = Driven::<raft::Raft>::booted(2);
+        let entry = raft::LogEntry { term: 4, batch: None, members: None };
+        voter.stable.apply(&raft::Record::Entries(4, 1, [entry].into()));
+        voter.step(HandlerEvent::Boot);
+        let last = voter.stable.last();
+        let request = raft::VoteRequest { term, pre: false, transfer: false, last, commit: 0 };
+        let sent = voter.receive(0, raft::Message::RequestVote(request));
+        let is_vote = |message: &_| matches!(message, raft::Message::Vote { granted: true, .. });
+        assert_eq!(sent.iter().any(is_vote), is_granted, "term {term}");
+    }
 }
 
 /// If both commands were open at once, the next leader could choose the second and a no-op.
