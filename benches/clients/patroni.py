@@ -10,7 +10,7 @@ there is a primary again within Patroni's own timeouts, that there were never tw
 acknowledged write is lost.
 
 Needs the Debian packages patroni, python3-etcd and postgresql. If one is missing, the script
-reports that and exits with 0.
+says so and fails.
 """
 import argparse
 import contextlib
@@ -190,8 +190,12 @@ class Server:
         """Kills Patroni and all processes of its PostgreSQL server at once."""
         import psutil
         pidfile = pathlib.Path(self.folder, self.name, "postmaster.pid")
-        server = psutil.Process(int(pidfile.read_text().split()[0]))
-        for process in [psutil.Process(self.process.pid), server, *server.children(True)]:
+        processes = [psutil.Process(self.process.pid)]
+        # While Patroni shuts down, the server may be gone already.
+        with contextlib.suppress(FileNotFoundError, psutil.NoSuchProcess):
+            server = psutil.Process(int(pidfile.read_text().split()[0]))
+            processes += [server, *server.children(True)]
+        for process in processes:
             try:
                 process.kill()
             except psutil.NoSuchProcess:

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -91,16 +91,20 @@ impl Shell {
         let (output, cpu_before, mut bash) = (File::create(&log)?, cpu()?, self.command("bash")?);
         bash.args(["-eu", "-o", "pipefail"]).arg(file).process_group(0);
         bash.envs(seed.map(|seed| ("SOAK_SEED", seed.to_string())));
-        let mut child = bash.stdout(output.try_clone()?).stderr(output).spawn()?;
-        let status = wait(&mut child, timeout)?;
+        let child = bash.stdout(output.try_clone()?).stderr(output).spawn()?;
+        let pid = Pid::from_raw(child.id().try_into()?);
+        let status = wait(pid, timeout)?;
         let is_complete = !IS_INTERRUPTED.load(Relaxed);
-        end_all(Pid::from_raw(child.id().try_into()?));
+        end_all(pid);
         ensure!(is_complete, "interrupted during {name}, which is not recorded");
         let (outcome, reason) = match status {
-            Some(status) if status.success() => (Outcome::Passed, String::new()),
+            Some(WaitStatus::Exited(_, 0)) => (Outcome::Passed, String::new()),
             _ => {
-                let late = || format!("it did not end within {} s", timeout.as_secs());
-                let how = status.map_or_else(late, |status| status.to_string());
+                let how = match status {
+                    Some(WaitStatus::Exited(_, code)) => format!("exit status: {code}"),
+                    Some(WaitStatus::Signaled(_, signal, _)) => format!("killed by {signal}"),
+                    _ => format!("it did not end within {} s", timeout.as_secs()),
+                };
                 // The next run of the unit must not overwrite the log.
                 let kept = log.with_extension(format!("failed-{}.log", seed.unwrap_or(0)));
                 let last_lines = fs::rename(&log, &kept).and_then(|()| tail(&kept));
@@ -112,14 +116,20 @@ impl Shell {
     }
 }
 
-/// Waits for a process. Returns `None` after the timeout, and after Ctrl-C.
-fn wait(child: &mut Child, timeout: Duration) -> Result<Option<ExitStatus>> {
+/// Waits for a script. Returns `None` after the timeout, and after Ctrl-C.
+///
+/// The orphans of the script are reaped as soon as they end, as `init` would do. A zombie counts
+/// as a running process, and so PostgreSQL would not start again after it was killed.
+fn wait(script: Pid, timeout: Duration) -> Result<Option<WaitStatus>> {
     let start = Instant::now();
-    while child.try_wait()?.is_none() && start.elapsed() < timeout && !IS_INTERRUPTED.load(Relaxed)
-    {
-        thread::sleep(Duration::from_millis(20));
+    while start.elapsed() < timeout && !IS_INTERRUPTED.load(Relaxed) {
+        match waitpid(None, Some(WaitPidFlag::WNOHANG))? {
+            WaitStatus::StillAlive => thread::sleep(Duration::from_millis(20)),
+            status if status.pid() == Some(script) => return Ok(Some(status)),
+            _ => {}
+        }
     }
-    Ok(child.try_wait()?)
+    Ok(None)
 }
 
 /// Ends the process group of a script, and the processes that have left it.
