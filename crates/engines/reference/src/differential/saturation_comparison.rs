@@ -210,6 +210,15 @@ fn check(
         Expected::Proof => stats.holding == all,
         // With more runs than the reference has, it may run out of work.
         Expected::Alarms => stats.alarms == all || found.stopped.is_some(),
+        // After its first counterexample, a search has little work left for the others. So those
+        // that it has not found by then are asked for again.
+        Expected::Runs if found.stopped.is_some() && !result.plans.is_empty() => {
+            let is_open =
+                |at: &usize| found.counterexamples.iter().all(|one| one.requirement != *at);
+            let open =
+                Vec::from_iter((0..probes.len()).filter(is_open).map(|at| probes[at].clone()));
+            open.is_empty() || check(case, &open, change, expected).map(|()| true)?
+        }
         Expected::Runs => result.plans.len() == probes.len(),
     };
     if !agrees {
