@@ -105,6 +105,11 @@ pub(crate) enum Gap {
     NoGlobalState,
     #[display("a run was found, and could not be repeated with the real durations")]
     Untimely,
+    #[display(
+        "a run was found in which bits flip in one copy of a repeated message, and the simulator \
+            cannot confirm it: try --no-duplicates"
+    )]
+    FlippedCopy,
     #[display("the saturated search has a violation that may need worse links than these")]
     Unconfirmed,
     #[display("beyond this method")]

@@ -397,6 +397,9 @@ impl NetworkRunner<'_> {
         search: &SearchFindings,
     ) -> Finding {
         let (mut run, steps) = (self.record(plan), found.run.steps.len());
+        if flips_one_copy(&found.run) && !run.violates(self.required[found.requirement].name) {
+            return Finding::Open(Gap::FlippedCopy);
+        }
         if !found.run.times.is_empty() {
             if run.is_untimely {
                 return Finding::Open(Gap::Untimely);
@@ -632,6 +635,20 @@ impl NetworkRunner<'_> {
         }
         Ok(Evidence::of_run(run, &Source::Script))
     }
+}
+
+/// Returns true if bits flip in a message that the run delivers more than once. The checker damages
+/// one copy as it arrives, but the simulator damages a message as it is sent, with all its copies.
+fn flips_one_copy(run: &checker::MessagePassingRun) -> bool {
+    let steps = || run.steps.iter().chain(&run.final_deliveries);
+    let is_repeated = |step: &checker::RunStep| {
+        matches!(step.event, checker::RunEvent::Deliver { .. })
+            && steps()
+                .filter(|other| (other.process, &other.event) == (step.process, &step.event))
+                .count()
+                > 1
+    };
+    steps().any(|step| step.bits.is_some() && is_repeated(step))
 }
 
 /// Returns those of the fault kinds `crash`, `restart` and `lie` that the search bounds allow but

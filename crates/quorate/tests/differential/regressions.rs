@@ -18,12 +18,15 @@ enum Behaviour {
     HearsOnce,
     /// At its input p0 decides 0, and sends 0 and then 1 to p1, which decides what it hears first.
     SendsTwo,
+    /// At its input p0 decides 0 and sends 0 to p1, which decides 1 if it hears 0 and then 1.
+    NeedsTwo,
 }
 
 /// A process of a group of two.
 #[derive(Clone, Data)]
 struct Toy {
     is_deaf: bool,
+    has_heard_zero: bool,
 }
 
 impl Protocol for Toy {
@@ -40,7 +43,7 @@ impl Protocol for Toy {
     }
 
     fn start(_: &mut Context<'_, Self>) -> Self {
-        Self { is_deaf: false }
+        Self { is_deaf: false, has_heard_zero: false }
     }
 
     fn on_input(&mut self, value: Value, cx: &mut Context<'_, Self>) {
@@ -52,6 +55,10 @@ impl Protocol for Toy {
                 cx.output(Value(0));
                 cx.send(other, Value(0));
                 cx.send(other, Value(1));
+            }
+            Behaviour::NeedsTwo => {
+                cx.output(Value(0));
+                cx.send(other, Value(0));
             }
         }
     }
@@ -70,6 +77,9 @@ impl Protocol for Toy {
                 self.is_deaf = true;
                 cx.output(value);
             }
+            Behaviour::NeedsTwo if value == Value(0) => self.has_heard_zero = true,
+            Behaviour::NeedsTwo if self.has_heard_zero => cx.output(value),
+            Behaviour::NeedsTwo => {}
         }
     }
 
@@ -91,10 +101,14 @@ fn violation(catalogue: &Catalogue, method: Method, keys: &str) -> Verdict {
     verdict
 }
 
-fn violation_by(behaviour: Behaviour, method: Method, keys: &str) -> Verdict {
+fn catalogue_with(behaviour: Behaviour) -> Catalogue {
     let mut catalogue = Catalogue::known().clone();
     catalogue.add(CatalogueEntry::of::<Toy>(Description::new("toy"), move |_| Ok(behaviour)));
-    violation(&catalogue, method, &format!("protocol = 'toy'; n = 2; {keys}"))
+    catalogue
+}
+
+fn violation_by(behaviour: Behaviour, method: Method, keys: &str) -> Verdict {
+    violation(&catalogue_with(behaviour), method, &format!("protocol = 'toy'; n = 2; {keys}"))
 }
 
 fn trace(verdict: &Verdict) -> &Trace {
@@ -116,6 +130,26 @@ fn a_process_that_stops_at_a_flipped_bit_does_not_count_as_omitting() {
     let mut kinds = Vec::from_iter(trace(&verdict).header.faulty.iter().map(|one| &*one.kind));
     kinds.sort_unstable();
     assert_eq!(kinds, ["crash", "omission"], "{verdict}");
+}
+
+/// With one flip, p1 decides only if the link repeats the message and damages the second copy. The
+/// simulator cannot make that run, and its replay was once reported as a defect of the program.
+#[test]
+fn a_flip_in_one_copy_of_a_message_is_neither_a_proof_nor_a_defect() {
+    let ask = |no_duplicates: bool| {
+        let keys = format!(
+            "protocol = 'toy'; n = 2; f = 0; inputs = '0,-'; require = 'uniform-agreement'; \
+             faults = 'none'; links = 'lossy'; max-flips = 1; max-timeouts = 0; \
+             no-duplicates = {no_duplicates}"
+        );
+        let question = keys.replace("; ", "\n").parse::<Question>().expect(&keys);
+        quorate::ask(&catalogue_with(Behaviour::NeedsTwo), &question.method(Method::Check))
+            .expect(&keys)
+    };
+    let verdict = ask(false);
+    assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
+    assert!(verdict.to_string().contains("one copy of a repeated message"), "{verdict}");
+    assert!(ask(true).violated().is_empty() && !ask(true).to_string().contains("one copy"));
 }
 
 /// Each ball renews its receiver's timer, so a weakly fair cycle needs no timeout. A strongly fair
