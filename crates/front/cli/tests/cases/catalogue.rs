@@ -23,6 +23,10 @@ pub(crate) fn trials() -> Vec<Trial> {
         let name = descriptor.name;
         all.push(trial(format!("protocol::{name}"), || is_explained_and_runs(name)));
         all.push(trial(format!("mutants::{name}"), || mutants_are_judged_as_listed(name)));
+        for entry in mutants(name).filter(|entry| violations(entry).next().is_none()) {
+            let mutant = text(&entry["mutant"]);
+            all.push(trial(format!("harmless::{name}::{mutant}"), || is_harmless(name, mutant)));
+        }
         if descriptor.timing != Timing::Synchronous && soak_seed().is_some() {
             all.push(trial(format!("plain_check::{name}"), || a_plain_check_proves_safety(name)));
         }
@@ -100,8 +104,24 @@ fn mutants(protocol: &str) -> impl Iterator<Item = &'static Json> {
     items(&MUSEUM["pieces"]).iter().filter(move |it| it["protocol"] == protocol)
 }
 
-/// The museum asks narrow questions. Without options too, a harmless mutant violates nothing, and
-/// no other is proved to satisfy what it violates, whatever the budget.
+/// Returns the exhibits in which a mutant violates a requirement.
+fn violations(entry: &Json) -> impl Iterator<Item = &Json> + Clone {
+    items(&entry["exhibits"]).iter().filter(|exhibit| !exhibit["breaks"].is_null())
+}
+
+/// The museum asks narrow questions. A mutant that it calls harmless violates nothing without
+/// options either.
+fn is_harmless(protocol: &str, mutant: &str) {
+    for command in size(&["sweep --runs 5"][..], &["sweep --runs 200", "check"]) {
+        let result = quorate(&format!("{command} {protocol} --mutant {mutant} -q"));
+        // A mutant that sends many more messages can have too many states for a verdict.
+        let is_too_large = *command == "check" && result.out.contains("too many states");
+        let code = if is_too_large && result.out.starts_with("inconclusive") { 20 } else { 0 };
+        assert_eq!(result.code, code, "{command}: {result:#?}");
+    }
+}
+
+/// No mutant is proved to satisfy what it violates in the museum, whatever the budget.
 fn mutants_are_judged_as_listed(protocol: &str) {
     let listed = items(&PROTOCOLS["protocols"]).iter().find(|it| it["name"] == protocol);
     // A bounded default search never gives a proof, so a short budget suffices for it.
@@ -109,23 +129,9 @@ fn mutants_are_judged_as_listed(protocol: &str) {
         true => &[size("10ms", "50ms")],
         false => size(&["600s"][..], &["1s", "3s", "600s"]),
     };
-    let mut harmful = Vec::new();
-    for entry in mutants(protocol) {
+    let harmful = mutants(protocol).filter(|entry| violations(entry).next().is_some());
+    for entry in harmful.step_by(size(40, 1)) {
         let mutant = format!("{protocol} --mutant {}", text(&entry["mutant"]));
-        let breaks = items(&entry["exhibits"]).iter().filter(|it| !it["breaks"].is_null());
-        if breaks.clone().next().is_some() {
-            harmful.push((mutant, breaks));
-            continue;
-        }
-        for command in size(&["sweep --runs 5"][..], &["sweep --runs 200", "check"]) {
-            let result = quorate(&format!("{command} {mutant} -q"));
-            // A mutant that sends many more messages can have too many states for a verdict.
-            let is_too_large = *command == "check" && result.out.contains("too many states");
-            let code = if is_too_large && result.out.starts_with("inconclusive") { 20 } else { 0 };
-            assert_eq!(result.code, code, "{command} {mutant}: {result:#?}");
-        }
-    }
-    for (mutant, breaks) in harmful.into_iter().step_by(size(40, 1)) {
         for budget in budgets {
             let json = quorate(&format!("check {mutant} --budget {budget} --format json")).json();
             let proved = [judged(&json, "holds"), judged(&json, "proved")].concat();
@@ -134,7 +140,7 @@ fn mutants_are_judged_as_listed(protocol: &str) {
                 let is_larger = |key| exhibit["question"][key].as_u64() > json[key].as_u64();
                 (is_larger("n") || is_larger("f")) && !violated(&json).is_empty()
             };
-            for exhibit in breaks.clone().filter(|exhibit| !is_excused(exhibit)) {
+            for exhibit in violations(entry).filter(|exhibit| !is_excused(exhibit)) {
                 assert!(!proved.contains(&text(&exhibit["breaks"])), "{mutant}, {budget}: {json}");
             }
         }
