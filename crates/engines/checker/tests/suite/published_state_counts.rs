@@ -76,14 +76,25 @@ fn nonblocking_commitment_has_its_published_states() {
 
 /// The counts (distinct states, generated states, depth) are from tlaplus/Examples:
 /// see `PUBLISHED`. TLC also counts stuttering steps, and evaluates an action once per witness of
-/// its guards. The largest model has its own tests.
+/// its guards. The two largest models have their own tests.
 #[test]
 fn shared_memory_models_have_their_published_counts() {
-    let quick = |published: &&tla_specs::PublishedCounts| published.2.0 < size(10_000, u64::MAX);
-    let (_, smaller) = tla_specs::PUBLISHED.split_last().expect("there are models");
-    for (name, spec, published, transitions) in smaller.iter().filter(quick) {
+    assert_shared_memory_counts(0..size(10_000, 1_000_000), 1);
+}
+
+#[test]
+#[ignore = "slow: two million states"]
+fn one_step_consensus_has_its_published_counts() {
+    assert_shared_memory_counts(1_000_000..5_000_000, 2);
+}
+
+/// Compares the counts of the models whose number of states is in `sizes`.
+fn assert_shared_memory_counts(sizes: std::ops::Range<u64>, threads: usize) {
+    let is_chosen = |published: &&tla_specs::PublishedCounts| sizes.contains(&published.2.0);
+    assert!(tla_specs::PUBLISHED.iter().any(|published| is_chosen(&published)));
+    for (name, spec, published, transitions) in tla_specs::PUBLISHED.iter().filter(is_chosen) {
         let (states, generated) = tla_specs::count_like_tlc(*spec);
-        let found = counts(&search(&tla_specs::question(spec), 1));
+        let found = counts(&search(&tla_specs::question(spec), threads));
         assert_eq!((states, generated, found.2), *published, "{name}");
         assert_eq!((found.0, found.1), (states, *transitions), "{name}");
     }
