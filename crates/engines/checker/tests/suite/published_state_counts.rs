@@ -76,10 +76,16 @@ fn nonblocking_commitment_has_its_published_states() {
 
 /// The counts (distinct states, generated states, depth) are from tlaplus/Examples:
 /// see `PUBLISHED`. TLC also counts stuttering steps, and evaluates an action once per witness of
-/// its guards. The two largest models have their own tests.
+/// its guards. The three largest models have their own tests.
 #[test]
 fn shared_memory_models_have_their_published_counts() {
-    assert_shared_memory_counts(0..size(10_000, 1_000_000), 1);
+    assert_shared_memory_counts(0..size(10_000, 100_000), 1);
+}
+
+#[test]
+#[ignore = "slow: almost eight million transitions"]
+fn folklore_broadcast_has_its_published_counts() {
+    assert_shared_memory_counts(100_000..1_000_000, 2);
 }
 
 #[test]
