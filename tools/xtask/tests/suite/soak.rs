@@ -199,6 +199,16 @@ fn a_unit_that_hangs_fails_and_leaves_no_process() {
     assert!(!Path::new("/proc").join(pid.trim()).exists());
 }
 
+/// A unit kills a daemon, and waits until its process id is gone before it starts another.
+#[test]
+#[cfg(target_os = "linux")]
+fn a_daemon_that_has_ended_is_no_zombie() {
+    let toy = Repository::new("zombie");
+    let script = "(sleep 600 & echo $! >target/pid); pid=$(cat target/pid); kill $pid\n\
+        while kill -0 $pid; do sleep 0.02; done";
+    toy.write("scripts/a", script).soak("--unit script/a", 0);
+}
+
 #[test]
 fn every_test_belongs_to_one_unit_and_each_unit_has_a_test() {
     let toy = Repository::new("tests");
@@ -243,4 +253,22 @@ fn the_list_and_the_ledger_of_this_project_can_be_read() {
     let mut xtask = Command::new(env!("CARGO_BIN_EXE_quorate-xtask"));
     let output = xtask.args(["soak", "--status"]).output().expect("it starts");
     assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// A test in Rust falls to the unit `others`. Fuzzers and tests of the lab have no such unit.
+#[test]
+fn every_fuzzer_and_every_test_of_the_lab_has_a_unit() {
+    let ledger = fs::read_to_string(root().join(".ci/soak.tsv")).expect("there is a ledger");
+    let units: Vec<&str> = ledger.lines().filter_map(|row| row.split('\t').next()).collect();
+    for (folder, suffix, prefix) in
+        [("fuzz/src/bin", ".rs", "fuzz/"), ("lab/tests", ".test.js", "lab/")]
+    {
+        for file in fs::read_dir(root().join(folder)).expect("the folder exists").flatten() {
+            let file = file.file_name().to_string_lossy().into_owned();
+            let Some(name) = file.strip_suffix(suffix) else { continue };
+            let is_its_unit =
+                |unit: &&str| unit.starts_with(prefix) && unit.rsplit('/').next() == Some(name);
+            assert!(units.iter().any(is_its_unit), "add {folder}/{file} to a unit, and run that");
+        }
+    }
 }
