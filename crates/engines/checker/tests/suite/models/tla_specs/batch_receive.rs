@@ -53,8 +53,8 @@ pub(super) fn folklore_actions(cells: &[u8]) -> EnabledActions {
         let (pc, sent) = (cells[at], cells[SENT]);
         for got in sets_between(cells[RECEIVED + at], sent) {
             let mut may = |kind: u16, witnesses: u32, changes: &[(usize, u8)]| {
-                let all = [changes, &[(RECEIVED + at, got)]].concat();
-                moves.add(action_id(at, kind * 16 + u16::from(got)), witnesses, &all);
+                let action = action_id(at, kind * 16 + u16::from(got));
+                moves.add(action, witnesses, changes.iter().chain(&[(RECEIVED + at, got)]));
             };
             let heard = u32::from(pc < ACCEPTED && got != 0);
             let accepts = u32::from(pc == HAS_MESSAGE) + heard;

@@ -130,7 +130,7 @@ const ECHOED: u8 = 2;
 const READY: u8 = 3;
 const ACCEPTED: u8 = 4;
 
-pub(super) fn aba_actions(cells: &[u8]) -> EnabledActions {
+pub(super) fn aba_actions(cells: &[u8], may_fail: bool) -> EnabledActions {
     let mut moves = EnabledActions::new(cells);
     let faulty = cells[PC..].iter().filter(|pc| **pc == IS_FAULTY).count() as u8;
     for at in 0..N {
@@ -148,7 +148,7 @@ pub(super) fn aba_actions(cells: &[u8]) -> EnabledActions {
                 &[more],
             );
         }
-        may(2, u32::from(faulty < FAULTY && pc < ECHOED), &[(PC + at, IS_FAULTY)]);
+        may(2, u32::from(may_fail && faulty < FAULTY && pc < ECHOED), &[(PC + at, IS_FAULTY)]);
         let sends = |pc: u8, kind: usize| {
             [(PC + at, pc), (SENT_BY_CORRECT + kind, cells[SENT_BY_CORRECT + kind] + 1)]
         };

@@ -21,13 +21,15 @@ pub(crate) enum TlaSpec {
     NbacGuerraoui,
     OneStepConsensus,
     AbaAsynByz,
+    /// The runs of `aba_asyn_byz` in which no process becomes faulty.
+    AbaAsynByzWithoutFaults,
     BcastFolklore,
     BcastByz,
     NbacRaynal,
 }
 
 /// A TLA+ specification's name, the counts published for TLC (distinct states, generated states,
-/// depth), and our count of state-changing transitions, which is 0 if our search ran out of memory.
+/// depth), and our count of state-changing transitions, which is 0 if we have not searched it.
 pub(crate) type PublishedCounts = (&'static str, TlaSpec, (u64, u64, u32), u64);
 
 /// All ported TLA+ specifications with their published state counts. The last three take minutes to
@@ -43,9 +45,19 @@ pub(crate) const PUBLISHED: &[PublishedCounts] = &[
     ("aba_asyn_byz", TlaSpec::AbaAsynByz, (5_843_977, 85_612_896, 45), 0),
 ];
 
+/// The variables of a specification, followed by zeros. A vector would be allocated for each
+/// enabled action of each of millions of states.
+type Cells = [u8; 24];
+
+fn padded(variables: &[u8]) -> Cells {
+    let mut cells = Cells::default();
+    cells[..variables.len()].copy_from_slice(variables);
+    cells
+}
+
 #[derive(Clone, Data)]
 pub(crate) struct TlaSpecInterpreter {
-    cells: Vec<u8>,
+    cells: Cells,
 }
 
 /// The id of an action of a TLA+ specification.
@@ -69,18 +81,23 @@ fn all_vectors(cells: usize, below: u8) -> impl Iterator<Item = Vec<u8>> {
 /// The enabled actions of a state, each with the number of times that TLC evaluates it and its next
 /// state. Stuttering actions are included.
 struct EnabledActions {
-    before: Vec<u8>,
-    all: Vec<(TlaActionId, u32, Vec<u8>)>,
+    before: Cells,
+    all: Vec<(TlaActionId, u32, Cells)>,
 }
 
 impl EnabledActions {
     fn new(before: &[u8]) -> Self {
-        Self { before: before.to_vec(), all: Vec::new() }
+        Self { before: padded(before), all: Vec::with_capacity(64) }
     }
 
-    fn add(&mut self, action: TlaActionId, witnesses: u32, changes: &[(usize, u8)]) {
+    fn add<'c>(
+        &mut self,
+        action: TlaActionId,
+        witnesses: u32,
+        changes: impl IntoIterator<Item = &'c (usize, u8)>,
+    ) {
         if witnesses > 0 {
-            let mut next = self.before.clone();
+            let mut next = self.before;
             for (at, value) in changes {
                 next[*at] = *value;
             }
@@ -89,9 +106,16 @@ impl EnabledActions {
     }
 
     /// Returns the enabled actions that change the state, each with its next state.
-    fn changes(&self) -> impl Iterator<Item = (TlaActionId, &Vec<u8>)> {
+    fn changes(&self) -> impl Iterator<Item = (TlaActionId, &Cells)> {
         let changed = self.all.iter().filter(|(_, _, next)| *next != self.before);
         changed.map(|(action, _, next)| (*action, next))
+    }
+
+    /// Returns the ids of those actions.
+    fn timers(&self) -> Vec<TlaActionId> {
+        let mut timers = Vec::with_capacity(self.all.len());
+        timers.extend(self.changes().map(|(action, _)| action));
+        timers
     }
 }
 
@@ -103,7 +127,9 @@ impl TlaSpec {
             }
             Self::TwoPhaseWithBackup => vec![vec![0; shared_memory_commit::CELLS]],
             Self::NbacGuerraoui => message_counters::nbac_initial_states(),
-            Self::OneStepConsensus | Self::AbaAsynByz => message_counters::proposals(),
+            Self::OneStepConsensus | Self::AbaAsynByz | Self::AbaAsynByzWithoutFaults => {
+                message_counters::proposals()
+            }
             Self::BcastFolklore => batch_receive::broadcast_initial_states(false),
             Self::BcastByz => batch_receive::broadcast_initial_states(true),
             Self::NbacRaynal => batch_receive::nbac_initial_states(),
@@ -116,7 +142,8 @@ impl TlaSpec {
             Self::TwoPhaseWithBackup => shared_memory_commit::backup_tm_actions(cells),
             Self::NbacGuerraoui => message_counters::nbac_actions(cells),
             Self::OneStepConsensus => message_counters::one_step_actions(cells),
-            Self::AbaAsynByz => message_counters::aba_actions(cells),
+            Self::AbaAsynByz => message_counters::aba_actions(cells, true),
+            Self::AbaAsynByzWithoutFaults => message_counters::aba_actions(cells, false),
             Self::BcastFolklore => batch_receive::folklore_actions(cells),
             Self::BcastByz => batch_receive::byzantine_actions(cells),
             Self::NbacRaynal => batch_receive::nbac_actions(cells),
@@ -138,14 +165,13 @@ impl TlaSpec {
 /// Counts distinct and generated states as TLC does, without using the model checker. Generated
 /// states are the initial states plus every evaluation of every action.
 pub(crate) fn count_like_tlc(spec: TlaSpec) -> (u64, u64) {
-    let mut known: HashSet<Vec<u8>> = spec.initial_states().into_iter().collect();
-    let mut worklist: Vec<Vec<u8>> = known.iter().cloned().collect();
+    let mut known: HashSet<Cells> = spec.initial_states().iter().map(|one| padded(one)).collect();
+    let mut worklist: Vec<Cells> = known.iter().copied().collect();
     let mut witnesses = known.len() as u64;
     while let Some(cells) = worklist.pop() {
         for (_, times, next) in spec.enabled_actions(&cells).all {
             witnesses += u64::from(times);
-            if !known.contains(&next) {
-                known.insert(next.clone());
+            if known.insert(next) {
                 worklist.push(next);
             }
         }
@@ -165,10 +191,10 @@ impl Protocol for TlaSpecInterpreter {
     }
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
-        let mut all = cx.config.initial_states();
+        let all = cx.config.initial_states();
         let chosen = cx.choose(all.len() as u32) as usize;
-        let new = Self { cells: all.swap_remove(chosen) };
-        new.update_timers(None, cx);
+        let new = Self { cells: padded(&all[chosen]) };
+        new.update_timers(&[], cx);
         new
     }
 
@@ -186,19 +212,22 @@ impl Protocol for TlaSpecInterpreter {
                 cx.output(Value(value as u16));
             }
         }
-        self.cells.clone_from(next);
-        self.update_timers(Some(&before), cx);
+        self.cells = *next;
+        let mut running = before.timers();
+        running.retain(|timer| *timer != action);
+        self.update_timers(&running, cx);
     }
 }
 
 impl TlaSpecInterpreter {
-    /// Sets a timer for each enabled action, and cancels the timers of disabled ones.
-    fn update_timers(&self, before: Option<&EnabledActions>, cx: &mut Context<'_, Self>) {
-        for (disabled, _) in before.iter().flat_map(|moves| moves.changes()) {
-            cx.cancel_timer(disabled);
+    /// Cancels the `running` timers of disabled actions, and sets one for each newly enabled one.
+    fn update_timers(&self, running: &[TlaActionId], cx: &mut Context<'_, Self>) {
+        let enabled = cx.config.enabled_actions(&self.cells).timers();
+        for timer in running.iter().filter(|timer| !enabled.contains(timer)) {
+            cx.cancel_timer(*timer);
         }
-        for (open, _) in cx.config.enabled_actions(&self.cells).changes() {
-            cx.set_timer(open, 1);
+        for timer in enabled.iter().filter(|timer| !running.contains(timer)) {
+            cx.set_timer(*timer, 1);
         }
     }
 }

@@ -18,10 +18,10 @@ pub(super) const ABORTED: u8 = 3;
 const FAILED: u8 = 4;
 
 pub(super) fn tcommit_actions(cells: &[u8]) -> EnabledActions {
-    let can_commit = cells.iter().all(|one| matches!(*one, PREPARED | COMMITTED));
+    let can_commit = cells[..RM_COUNT].iter().all(|one| matches!(*one, PREPARED | COMMITTED));
     let can_abort = !cells.contains(&COMMITTED);
     let mut moves = EnabledActions::new(cells);
-    for (at, one) in cells.iter().enumerate() {
+    for (at, one) in cells[..RM_COUNT].iter().enumerate() {
         for (kind, may, value) in [
             (0, *one == WORKING, PREPARED),
             (1, *one == PREPARED && can_commit, COMMITTED),
