@@ -245,7 +245,7 @@ export class Algorithm {
     if (!answer) return;
     const { outcome, run } = answer;
     if (run && outcome === "violated") this.player.show(run);
-    const broken = timeline.requirements.find((it) => it.verdict === "violated" && !it.name.startsWith("never "));
+    const broken = timeline.requirements.find((it) => it.verdict === "violated" && !it.asks_if_reachable);
     if (broken && outcome !== "violated" && !asksWhetherItCan(question)) {
       const words = `The run below violates ${broken.name}, which is beyond what this search has covered.`;
       return this.status.verdict(answer, element("strong", {}, words));

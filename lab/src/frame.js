@@ -130,7 +130,7 @@ export class Frame {
     this.requirements = isOver && !isGeneric ? run.requirements : [];
     this.violated = this.requirements.filter((it) => it.verdict === "violated");
     /** Whether what is violated is only the claim that something never happens. */
-    this.isReached = this.violated[0]?.name.startsWith("never ") ?? false;
+    this.isReached = this.violated[0]?.asks_if_reachable ?? false;
     this.witnesses = this.violated[0]?.witnesses ?? [];
   }
 

@@ -8,7 +8,7 @@ import enum
 import functools
 import sys
 import types
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from . import _core, _watched
@@ -17,7 +17,7 @@ from ._values import Process, Value
 
 #: The name of an object's class, its content, and whether the object is mutable. Without a name,
 #: the content stands for the object.
-Reduced = tuple[str | None, Any, bool]
+Reduced = tuple[_core.Frozen | None, Any, bool]
 
 
 _API = f"{__package__}._api"
@@ -61,14 +61,22 @@ class _Registry:
     """The classes that have occurred in one question, each under a name of its own."""
 
     def __init__(self) -> None:
-        self.names: dict[Any, str] = {}
+        self.names: dict[Any, _core.Frozen] = {}
         self.reducers: dict[type, Callable[[Any], Reduced]] = {}
         self.restorers: dict[str, Callable[[Any], Any]] = {}
 
-    def name(self, key: Any, shown: str, restore: Callable[[Any], Any]) -> str:
+    def name(
+        self,
+        key: Any,
+        shown: str,
+        restore: Callable[[Any], Any],
+        fields: Sequence[str] = (),
+        members: Sequence[str] = (),
+    ) -> _core.Frozen:
         if key not in self.names:
             name = f"{shown}#{len(self.names)}" if shown in self.restorers else shown
-            self.names[key], self.restorers[name] = name, restore
+            self.names[key] = _core.Frozen.of_class(name, fields, members)
+            self.restorers[name] = restore
         return self.names[key]
 
     def restore(self, name: str, content: Any) -> Any:
@@ -82,21 +90,24 @@ class _Registry:
             self.reducers[cls] = self.reducer(thing)
         return self.reducers[cls](thing)
 
-    def constant(self, thing: Any, shown: str) -> Reduced:
-        return self.name(("constant", type(thing), thing), shown, lambda _: thing), None, False
+    def constant(self, thing: Any, shown: str, members: Sequence[str] = ()) -> Reduced:
+        key = ("constant", type(thing), thing)
+        return self.name(key, shown, lambda _: thing, members=members), None, False
 
     def reducer(self, example: Any) -> Callable[[Any], Reduced]:
         cls: Any = type(example)
         if isinstance(example, Count | Votes):
             raise Unfreezable(example)
         if isinstance(example, enum.Enum):
-            return lambda member: self.constant(member, member.name or str(member.value))
+            # The members of a Flag can be combined, so no list has them all.
+            members = [] if isinstance(example, enum.Flag) else [member.name for member in cls]
+            return lambda member: self.constant(member, member.name or str(member.value), members)
         if isinstance(example, type):
             return lambda named: self.constant(named, f"{named.__name__}#class")
         if isinstance(example, collections.UserDict) and cls.__module__ == _API:
             return lambda inbox: (None, inbox.data, False)
         if cls is float:
-            return self.reduce_float
+            raise Unfreezable(example)  # The codec itself freezes every float but NaN.
         cls = cls.__base__ if cls in _watched.DICTS.values() else cls
         if cls is dict:
             return lambda watched: (None, _entries(watched), True)
@@ -109,13 +120,9 @@ class _Registry:
             else _standard_form(cls) or _instance_form(example)
         )
         content, restore, is_mutable = form
-        name = self.name(cls, cls.__name__, restore)
+        fields = example._fields if is_record else _dataclass_fields(cls)
+        name = self.name(cls, cls.__name__, restore, fields)
         return lambda thing: (name, content(thing), is_mutable)
-
-    def reduce_float(self, number: float) -> Reduced:
-        if number != number:
-            raise Unfreezable(number)
-        return self.name(number.hex(), f"{number}#float", lambda _: number), None, False
 
     def reduce_defaultdict(self, table: collections.defaultdict[Any, Any]) -> Reduced:
         factory = table.default_factory
@@ -141,6 +148,12 @@ def _fields_of(record: Any) -> tuple[Any, ...]:
     if getattr(record, "__dict__", None):
         raise Unfreezable(record)
     return tuple(record)
+
+
+def _dataclass_fields(cls: Any) -> list[str]:
+    return (
+        [field.name for field in dataclasses.fields(cls)] if dataclasses.is_dataclass(cls) else []
+    )
 
 
 def has_equality(cls: Any) -> bool:
@@ -191,7 +204,7 @@ def _instance_form(example: Any) -> Form:
     if is_standard and not is_dataclass or hasattr(cls, "_quorate") or cls.__module__ == _API:
         raise Unfreezable(example)
     slots = slots_of(cls)
-    fields = [field.name for field in dataclasses.fields(cls)] if is_dataclass else []
+    fields = _dataclass_fields(cls)
     field_set = set(fields)
 
     def content(thing: Any) -> Any:

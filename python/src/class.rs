@@ -16,7 +16,8 @@ use quorate_simulator::watchdog::watch;
 use crate::codec::{MESSAGES, OrderObserved};
 use crate::entry::entry;
 use crate::failure::Failure;
-use crate::session::{Session, lock};
+use crate::session::Session;
+use crate::statics::lock;
 
 /// How long to wait for Python's lock. A handler that is stuck in a built-in function keeps it.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);

@@ -4,12 +4,12 @@
 
 use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
-use pyo3::types::{PyBool, PyDict, PyFrozenSet, PyInt, PyList, PySet, PyString, PyTuple};
+use pyo3::types::{PyBool, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyString, PyTuple};
 use pyo3::{IntoPyObjectExt, create_exception};
 use quorate::kernel::{Process, Value};
 use rustc_hash::FxHashSet;
 
-use crate::tree::{Kind, Tree};
+use crate::tree::{Class, Kind, Tree};
 
 create_exception!(_core, Aliased, PyException, "A mutable object, the argument, occurs twice.");
 create_exception!(_core, TooDeep, PyException, "An object is nested too deeply, or in itself.");
@@ -36,6 +36,13 @@ pub(crate) struct Frozen(pub(crate) Tree);
 
 #[pymethods]
 impl Frozen {
+    /// Returns what stands for a class in its frozen objects. It thaws to `key`.
+    #[staticmethod]
+    #[expect(clippy::needless_pass_by_value, reason = "PyO3 extracts owned lists")]
+    fn of_class(key: &str, fields: Vec<String>, members: Vec<String>) -> Self {
+        Self(Tree::Class(Class::new(key, &fields, &members).into()))
+    }
+
     fn parts(&self) -> Vec<Self> {
         self.0.children().iter().cloned().map(Self).collect()
     }
@@ -167,6 +174,10 @@ impl<'c, 'py> Freezer<'c, 'py> {
             if let Ok(number) = object.extract() {
                 return Ok(Tree::Int(number));
             }
+        } else if let Ok(number) = object.cast_exact::<PyFloat>() {
+            if !number.value().is_nan() {
+                return Ok(Tree::Float(number.value().to_bits()));
+            }
         } else if let Ok(tuple) = object.cast_exact::<PyTuple>() {
             return self.node(Kind::Tuple, tuple.iter(), depth);
         } else if let Ok(dict) = object.cast_exact::<PyDict>() {
@@ -214,7 +225,8 @@ impl<'py> Thawer<'_, 'py> {
             (Tree::Int(number), _) => number.into_bound_py_any(py),
             (Tree::Process(process), _) => codec.process.instance(py, process.0),
             (Tree::Value(value), _) => codec.value.instance(py, value.0),
-            (Tree::Text(text), _) => Ok(PyString::intern(py, text).into_any()),
+            (Tree::Float(bits), _) => f64::from_bits(*bits).into_bound_py_any(py),
+            (Tree::Text(_) | Tree::Class(_), _) => Ok(PyString::intern(py, tree.text()).into_any()),
             (_, None) => Ok(py.None().into_bound(py)),
             (_, Some(kind)) => {
                 let object = self.container(kind, tree, holder)?;

@@ -9,7 +9,7 @@ use quorate::problems::{AtomicCommitment, Generals};
 use quorate::question::Keyword;
 
 use crate::codec::Frozen;
-use crate::state::leak;
+use crate::statics::leak;
 use crate::tree::Tree;
 
 /// What a Python class declares. `_declaration.py` has checked it.

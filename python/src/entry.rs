@@ -18,8 +18,9 @@ use crate::problems::PythonProblem;
 use crate::properties::Property;
 use crate::rounds::RoundsConfig;
 use crate::sequential::Object;
-use crate::session::{Session, lock};
+use crate::session::Session;
 use crate::state::Attributes;
+use crate::statics::lock;
 use crate::steps::{ByAddress, StepTable};
 use crate::tree::Tree;
 

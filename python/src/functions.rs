@@ -15,7 +15,8 @@ use serde_json::{Map, Value as Json, json};
 
 use crate::class::{Class, in_session};
 use crate::failure::{Failure, exception};
-use crate::session::{Session, lock};
+use crate::session::Session;
+use crate::statics::lock;
 
 /// How an answer is shown: `Output` of `_engine.py`.
 #[derive(FromPyObject)]

@@ -19,6 +19,7 @@ mod rounds;
 mod sequential;
 mod session;
 mod state;
+mod statics;
 mod steps;
 mod symmetry;
 mod tree;

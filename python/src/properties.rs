@@ -9,8 +9,9 @@ use rustc_hash::FxHashMap;
 
 use crate::codec::Frozen;
 use crate::problems::{PythonProblem, ToTree};
-use crate::session::{Session, lock};
-use crate::state::{Attributes, leak};
+use crate::session::Session;
+use crate::state::Attributes;
+use crate::statics::{leak, lock};
 use crate::tree::Tree;
 
 /// The number of remembered results of one predicate at which they are forgotten.

@@ -7,8 +7,8 @@ use quorate::kernel::{
 };
 
 use crate::problems::{PythonProblem, process};
-use crate::session::lock;
 use crate::state::Attributes;
+use crate::statics::lock;
 use crate::steps::{ByAddress, Call, Handler, Step, StepTable};
 use crate::symmetry::Symmetry;
 use crate::tree::Tree;

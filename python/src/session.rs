@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use pyo3::prelude::*;
 use quorate::kernel::any::Call;
 use quorate_simulator::watchdog::announce;
 use rustc_hash::FxHashSet;
 
+use crate::statics::lock;
 use crate::tree::Tree;
 
 /// The number of different counts in one attribute at which a search is given up as infinite.
@@ -16,11 +17,6 @@ const COUNTS_MAX: usize = 10_000;
 
 /// The size of one attribute, in nodes, at which a search is given up as infinite.
 const SIZE_MAX: u64 = 5_000;
-
-/// Locks a mutex. A panic under a lock leaves nothing here half changed.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Does work that calls Python outside the steps of an engine, in sight of the watchdog.
 pub(crate) fn announced<T>(what: &'static str, work: impl FnOnce() -> Option<T>) -> Option<T> {

@@ -1,28 +1,16 @@
 //! The attributes of a Python object, as the state and the stable storage of a process.
 
-use std::collections::BTreeSet;
-use std::fmt::{self, Debug};
 use std::marker::PhantomData;
-use std::sync::Mutex;
 
-use quorate::kernel::{Data, Fields, Stable};
+use quorate::kernel::{Data, Field, Fields, Stable};
 
-use crate::session::lock;
+use crate::statics::leak;
 use crate::tree::Tree;
-
-/// Returns a text that lives as long as the process. Each distinct text is leaked once.
-pub(crate) fn leak(text: &str) -> &'static str {
-    static LEAKED: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
-    let mut all = lock(&LEAKED);
-    let leaked = all.get(text).copied().unwrap_or_else(|| String::leak(text.into()));
-    all.insert(leaked);
-    leaked
-}
 
 /// A dictionary of attributes of a process that solves the problem `Q`, and the round that
 /// the process reports to the engines.
 #[derive(Clone, Data)]
-#[data(except(Debug, Fields))]
+#[data(except(Fields))]
 pub(crate) struct Attributes<Q>(pub(crate) Tree, pub(crate) u32, PhantomData<Q>);
 
 impl<Q> Attributes<Q> {
@@ -37,14 +25,8 @@ impl<Q> Default for Attributes<Q> {
     }
 }
 
-impl<Q> Debug for Attributes<Q> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(out)
-    }
-}
-
 impl<Q> Fields for Attributes<Q> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.0.entries().iter().for_each(|[name, value]| each(leak(name.text()), value));
     }
 

@@ -17,7 +17,8 @@ use rustc_hash::FxHashMap;
 
 use crate::codec::Frozen;
 use crate::declaration::Declaration;
-use crate::session::{Session, lock};
+use crate::session::Session;
+use crate::statics::lock;
 use crate::tree::{Kind, Tree};
 
 /// The number of steps of a message-passing protocol at which the table is emptied.

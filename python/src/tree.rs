@@ -6,10 +6,12 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use quorate::kernel::{
-    Bits, Coded, DecodeError, Domain, Message, Process, Reader, Renamed, Renaming, Value, Writer,
-    debug_with_markers, substitute_names,
+    Bits, Coded, DataType, DecodeError, Domain, Form, Message, Process, Reader, Reflect, Renamed,
+    Renaming, Style, Term, Value, Writer,
 };
 use rustc_hash::FxBuildHasher;
+
+use crate::statics::{leak, leak_list};
 
 /// A frozen Python value. Types are kept exactly, so `1`, `True` and `Value(1)` differ.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -22,6 +24,34 @@ pub(crate) enum Tree {
     Value(Value),
     Text(Arc<str>),
     Node(Node),
+    /// The bits of a `float` that is not NaN.
+    Float(u64),
+    /// The first child of an [object](Kind::Object).
+    Class(Arc<Class>),
+}
+
+/// What is known of the class of an object, or of a constant such as a member of an `Enum`.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Class {
+    /// The name under which the codec restores its objects. What follows a `#` only tells apart
+    /// classes of one name.
+    pub(crate) key: &'static str,
+    /// The names of the fields of a dataclass or a named tuple.
+    pub(crate) fields: &'static [&'static str],
+    /// The names of all members of the `Enum`, if this is one of them.
+    pub(crate) members: &'static [&'static str],
+}
+
+impl Class {
+    pub(crate) fn new(key: &str, fields: &[String], members: &[String]) -> Self {
+        Self { key: leak(key), fields: leak_list(fields), members: leak_list(members) }
+    }
+}
+
+impl Hash for Class {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.key.hash(state);
+    }
 }
 
 /// The Python type of a tree with children.
@@ -182,9 +212,13 @@ impl Tree {
         self.entries().iter().find(|[key, _]| key.text() == name).map(|[_, value]| value)
     }
 
-    /// Returns the content of a `str`; for anything else it is empty.
+    /// Returns the content of a `str`, or the key of a class. For anything else it is empty.
     pub(crate) fn text(&self) -> &str {
-        if let Self::Text(text) = self { text } else { "" }
+        match self {
+            Self::Text(text) => text,
+            Self::Class(class) => class.key,
+            _ => "",
+        }
     }
 
     /// Returns the number of an `int` or of one of its subclasses.
@@ -193,7 +227,7 @@ impl Tree {
             Self::Bool(truth) => Some(truth.into()),
             Self::Int(number) => Some(number),
             Self::Process(Process(number)) | Self::Value(Value(number)) => Some(number.into()),
-            Self::None | Self::Text(_) | Self::Node(_) => None,
+            Self::None | Self::Text(_) | Self::Node(_) | Self::Float(_) | Self::Class(_) => None,
         }
     }
 
@@ -205,7 +239,7 @@ impl Tree {
             Self::Value(_) => Summary { has_values: true, ..leaf },
             Self::Int(number) => Summary { magnitude: number.unsigned_abs(), ..leaf },
             Self::Text(text) => Summary { size: 1 + text.len() as u64 / 8, ..leaf },
-            Self::None | Self::Bool(_) => leaf,
+            Self::None | Self::Bool(_) | Self::Float(_) | Self::Class(_) => leaf,
         }
     }
 
@@ -279,68 +313,111 @@ impl Renamed for Tree {
     }
 }
 
-/// Writes `children` between brackets. The formatter is passed on, since it marks values.
-fn write_list(
-    out: &mut fmt::Formatter<'_>,
-    [open, close]: [&str; 2],
-    children: &[Tree],
-) -> fmt::Result {
-    out.write_str(open)?;
-    for (at, child) in children.iter().enumerate() {
-        out.write_str(if at == 0 { "" } else { ", " })?;
-        child.fmt(out)?;
-    }
-    out.write_str(close)
+/// Returns true if a text can be shown without quotes, because it reads as nothing else.
+fn is_plain_word(text: &str) -> bool {
+    let is_process = text.strip_prefix('p').is_some_and(|id| id.parse::<u16>().is_ok());
+    text.starts_with(char::is_alphabetic)
+        && text.chars().all(|letter| letter.is_alphanumeric() || letter == '_' || letter == '-')
+        && !is_process
+        && !["None", "True", "False", "true", "false"].contains(&text)
 }
 
-/// Formats a tree much as `repr` does, but words have no quotes.
+/// The shown form is much like `repr`, but words have no quotes.
+impl Reflect for Tree {
+    fn to_term(&self, form: Form) -> Term {
+        let is_shown = form == Form::Shown;
+        let children = || self.children().iter().map(|child| child.to_term(form)).collect();
+        let kind = match self {
+            Self::None => return Term::None,
+            Self::Bool(truth) if is_shown => {
+                return Term::words(if *truth { "True" } else { "False" });
+            }
+            Self::Bool(truth) => return Term::Bool(*truth),
+            Self::Int(number) => return Term::Int((*number).into()),
+            Self::Float(bits) => return Term::Float(*bits),
+            Self::Process(process) => return Term::Process(*process),
+            Self::Value(value) => return Term::Value(*value),
+            Self::Text(text) if is_shown && is_plain_word(text) => {
+                return Term::words(text.to_string());
+            }
+            Self::Text(_) | Self::Class(_) => return Term::Text(self.text().into()),
+            Self::Node(node) => node.0.kind,
+        };
+        match kind {
+            Kind::UnorderedTuple | Kind::UnorderedList
+                if !is_shown && self.children().len() > 1 =>
+            {
+                Term::node("unordered", vec![("", Term::List(children()))])
+            }
+            Kind::Tuple | Kind::UnorderedTuple => Term::Tuple(children()),
+            Kind::List | Kind::UnorderedList => Term::List(children()),
+            Kind::Set | Kind::FrozenSet => Term::Set(children()),
+            // A trace must not depend on the attributes whose order a question has come to keep.
+            Kind::OrderedDict => Self::node(Kind::Dict, self.children().to_vec()).to_term(form),
+            Kind::Record | Kind::Dict => {
+                let entry = |[key, value]: &[Self; 2]| (key.to_term(form), value.to_term(form));
+                Term::Map(self.entries().iter().map(entry).collect())
+            }
+            Kind::Object => match self.children() {
+                [class, content] => object_term(class, content, form),
+                _ => Term::List(children()),
+            },
+        }
+    }
+
+    fn data_type() -> DataType {
+        DataType::Dynamic
+    }
+}
+
+/// Returns the term of an object. Only the exact form has the names of positional fields.
+fn object_term(class: &Tree, content: &Tree, form: Form) -> Term {
+    let (key, names, members) = match class {
+        Tree::Class(class) => (class.key, class.fields, class.members),
+        other => (leak(other.text()), &[][..], &[][..]),
+    };
+    let name = key.split('#').next().unwrap_or_default();
+    // The codec keeps an `int` of more than 64 bits as its hexadecimal digits.
+    if let ("int", [Tree::Text(digits)]) = (name, content.children())
+        && let Ok(number) = i128::from_str_radix(&digits.replacen("0x", "", 1), 16)
+    {
+        return Term::Int(number);
+    }
+    let fields = match (name, content.kind(), content.children()) {
+        // These are equal to the plain `dict` that they hold.
+        ("defaultdict" | "Counter", Some(Kind::Dict | Kind::OrderedDict), _) => {
+            return content.to_term(form);
+        }
+        (_, None, _) => Vec::new(),
+        (_, Some(Kind::Tuple), all) => {
+            let name = |at| names.get(at).copied().filter(|_| form == Form::Exact).unwrap_or("");
+            all.iter().enumerate().map(|(at, field)| (name(at), field.to_term(form))).collect()
+        }
+        (_, Some(Kind::Record), _) => {
+            let field = |[name, value]: &[Tree; 2]| (leak(name.text()), value.to_term(form));
+            content.entries().iter().map(field).collect()
+        }
+        _ => vec![("", content.to_term(form))],
+    };
+    Term::Node(quorate::kernel::Node { name, fields, members })
+}
+
 impl Debug for Tree {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let is_word = |text: &str| {
-            let is_plain = |c: char| c.is_alphanumeric() || c == '_' || c == '-';
-            text.starts_with(char::is_alphabetic) && text.chars().all(is_plain)
-        };
-        match (self, self.kind(), self.children()) {
-            (Self::Bool(truth), ..) => out.write_str(if *truth { "True" } else { "False" }),
-            (Self::Int(number), ..) => write!(out, "{number}"),
-            (Self::Process(process), ..) => process.fmt(out),
-            (Self::Value(value), ..) => value.fmt(out),
-            (Self::Text(text), ..) if is_word(text) => out.write_str(text),
-            (Self::Text(text), ..) => write!(out, "{text:?}"),
-            (_, None, _) => out.write_str("None"),
-            (_, Some(Kind::Tuple | Kind::UnorderedTuple), all) => write_list(out, ["(", ")"], all),
-            (_, Some(Kind::List | Kind::UnorderedList), all) => write_list(out, ["[", "]"], all),
-            (_, Some(Kind::Set | Kind::FrozenSet), all) => write_list(out, ["{", "}"], all),
-            // A trace must not depend on the attributes whose order a question has come to keep.
-            (_, Some(Kind::OrderedDict), all) => Self::node(Kind::Dict, all.to_vec()).fmt(out),
-            (_, Some(Kind::Record | Kind::Dict), _) => {
-                out.debug_map().entries(self.entries().iter().map(|[k, v]| (k, v))).finish()
-            }
-            (_, Some(Kind::Object), all) => {
-                let [name, content] = all else { return Err(fmt::Error) };
-                // What follows `#` only tells apart classes of one name.
-                out.write_str(name.text().split('#').next().unwrap_or_default())?;
-                match content.kind() {
-                    None | Some(Kind::Tuple) if content.children().is_empty() => Ok(()),
-                    Some(Kind::Tuple) => content.fmt(out),
-                    _ => write_list(out, ["(", ")"], std::slice::from_ref(content)),
-                }
-            }
-        }
+        Term::shown(self).fmt(out)
     }
 }
 
 impl Message for Tree {
-    /// Prints `("vote", 1)` as `vote(1)`, like an instance of a class. A dict shows its order.
+    /// Writes `("vote", 1)` as `vote(1)`, like an instance of a class. A dict shows its order.
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        let shown = self.with_plain_dicts(Self::unsorted);
-        let text = match (shown.kind(), shown.children()) {
-            (Some(Kind::Tuple), [tag @ Self::Text(_), rest @ ..]) if !rest.is_empty() => {
-                format!("{tag:?}{}", debug_with_markers(&Self::tuple(rest.iter().cloned())))
+        let term = match (Term::shown(&self.with_plain_dicts(Self::unsorted)), self.children()) {
+            (Term::Tuple(mut elements), [Self::Text(_), _, ..]) => {
+                Term::Phrase(vec![elements.remove(0), Term::Tuple(elements)])
             }
-            _ => debug_with_markers(&shown),
+            (term, _) => term,
         };
-        substitute_names(&text, name)
+        term.text(Style::Full, name)
     }
 
     /// Counts a value by its domain, a `bool` as one bit, and a number or a process as 16 bits.
@@ -376,6 +453,11 @@ impl Coded for Tree {
                 (6 + node.0.kind as u8).encode(to);
                 to.all(node.0.children.iter());
             }
+            Self::Float(bits) => (16u8, *bits).encode(to),
+            Self::Class(class) => {
+                let owned = |names: &[&str]| Vec::from_iter(names.iter().map(ToString::to_string));
+                (17u8, class.key.to_owned(), owned(class.fields), owned(class.members)).encode(to);
+            }
         }
     }
 
@@ -387,6 +469,11 @@ impl Coded for Tree {
             3 => Self::Process(Process(Coded::decode(from)?)),
             4 => Self::Value(Value(Coded::decode(from)?)),
             5 => Self::Text(String::decode(from)?.into()),
+            16 => Self::Float(Coded::decode(from)?),
+            17 => {
+                let (key, fields, members): (String, Vec<_>, Vec<_>) = Coded::decode(from)?;
+                Self::Class(Class::new(&key, &fields, &members).into())
+            }
             tag => Self::node(*KINDS.get(usize::from(tag) - 6).ok_or(DecodeError)?, from.all()?),
         })
     }

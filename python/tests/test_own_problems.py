@@ -274,7 +274,7 @@ def test_traitors_send_a_role_its_own_type():
         (1.5, "= 1.50", "violated"),
         ("a b", "= a b", "violated"),
         (frozenset({0, 1}), "= {0, 1}", "violated"),
-        (frozenset({0, 1}), "= {1, 0}", "inconclusive"),
+        (frozenset({0, 1}), "= {1, 0}", "violated"),
         (frozenset({0, 1}), "has 1", "inconclusive"),
         ((1, 2), "> 1", "inconclusive"),
         (None, "> 1", "proved"),

@@ -73,10 +73,10 @@ pub mod prelude {
     pub use quorate_kernel::any::{Envelope, State};
     pub use quorate_kernel::{
         Action, Bound, ByzantineContext, ByzantineView, Context, Cost, DefaultSearch, Description,
-        Domain, Faults, Group, Inbox, Inputs, LieSpace, Links, Message, Monitor, Observation,
-        Observations, Outgoing, Parameter, Problem, Process, ProcessSet, ProofBounds, Protocol,
-        Request, Requirement, RequirementClass, Role, Round, Rounds, RunEnd, Setup, Stable, Stored,
-        Timing, Value, View, Violation, mutants, rules,
+        Domain, Faults, Group, Inbox, Inputs, LieSpace, Links, Message, Monitor, Notation,
+        Observation, Observations, Outgoing, Parameter, Problem, Process, ProcessSet, ProofBounds,
+        Protocol, Request, Requirement, RequirementClass, Role, Round, Rounds, RunEnd, Setup,
+        Stable, Stored, Term, Timing, Value, View, Violation, mutants, rules,
     };
     pub use quorate_problems::{
         AtomicCommitment, Consensus, CoordinatedAttack, Generals, InteractiveConsistency,

@@ -1,11 +1,11 @@
 //! The lines of version 1. Answers are read strictly, and an error completes "the adapter ...".
 
-use std::fmt::{self, Debug, Display};
+use std::fmt::{self, Display};
 use std::hash::{Hash, Hasher};
 use std::str::FromStr;
 use std::sync::Arc;
 
-use quorate_kernel::{Data, Links, Message, Process, Value};
+use quorate_kernel::{Data, Links, Notation, Process, Term};
 use rustc_hash::FxHashMap;
 use twox_hash::XxHash3_128;
 
@@ -25,7 +25,7 @@ const EXCERPT_MAX: usize = 200;
 
 /// A text of the adapter, which is hashed by its fingerprint.
 #[derive(Clone, Data)]
-#[data(except(Hash, Debug, Message))]
+#[data(notation, except(Hash))]
 pub struct Text {
     fingerprint: u64,
     pub(crate) text: Arc<String>,
@@ -43,19 +43,18 @@ impl Display for Text {
     }
 }
 
-/// Sets the first word apart, since the fuzzer takes what precedes a list as a message's kind.
-impl Debug for Text {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.text.split_once(' ') {
-            Some((kind, rest)) => write!(out, "{kind}[{rest}]"),
-            None => out.write_str(&self.text),
-        }
-    }
-}
-
-impl Message for Text {
-    fn label(&self, _: &dyn Fn(Value) -> String) -> String {
-        self.to_string()
+/// The first part of the phrase is the [kind](Term::kind) of a message: its first word, without a
+/// number or a list that follows at once.
+impl Notation for Text {
+    fn notation(&self) -> Term {
+        let mut previous = ' ';
+        let ends_kind = |letter: char| {
+            let begins_number = letter.is_ascii_digit() && !previous.is_alphabetic();
+            previous = letter;
+            begins_number || matches!(letter, ' ' | ',' | '[')
+        };
+        let (kind, rest) = self.text.split_at(self.text.find(ends_kind).unwrap_or(self.text.len()));
+        Term::Phrase([kind, rest].map(|part| Term::words(part.to_owned())).into())
     }
 }
 

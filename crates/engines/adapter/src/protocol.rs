@@ -5,8 +5,8 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use quorate_kernel::{
-    Context, Data, DefaultSearch, Description, Domain, Fields, Group, Inputs, Parameter, Process,
-    Protocol, Request, Setup, Stable, Value,
+    Context, Data, DefaultSearch, Description, Domain, Field, Fields, Group, Inputs, Notation,
+    Parameter, Process, Protocol, Request, Setup, Stable, Term, Value,
 };
 
 use crate::facts::{Call, Fact, Facts};
@@ -109,7 +109,7 @@ impl Session {
 
 /// What survives a crash. Each step writes it at once, and before it sends.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug, Fields))]
+#[data(notation, except(Fields))]
 pub struct Disk {
     text: Option<Text>,
     /// The id of the last call. The engines repeat a request that a crash has interrupted, and an
@@ -117,14 +117,14 @@ pub struct Disk {
     last_call: u32,
 }
 
-impl Debug for Disk {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("disk")
+impl Notation for Disk {
+    fn notation(&self) -> Term {
+        Term::words("disk")
     }
 }
 
 impl Fields for Disk {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.text.iter().for_each(|disk| each("disk", &disk.text));
     }
 }
@@ -150,7 +150,7 @@ pub struct Member {
 
 /// A trace has no number of a state, since that depends on the search.
 impl Fields for Member {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         each("round", &self.round);
     }
 }

@@ -3,15 +3,13 @@
 //! A search repeats the same local steps in many global states. So a handler runs once, and a
 //! global state is a few numbers.
 
-use std::fmt::{self, Write};
-
 use std::rc::Rc;
 
 use indexmap::IndexSet;
 use quorate_kernel::any::{AnyConfig, AnyData, AnyMessage, AnyOutput, AnyProtocol, AnyStable};
 use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
-    Annotations, Effects, Fields, Group, OWN_MESSAGES_MAX, Process, Protocol, Randomness,
+    Annotations, Effects, Fields, Group, OWN_MESSAGES_MAX, Process, Protocol, Randomness, Term,
     TimerCommand,
 };
 use rustc_hash::{FxBuildHasher, FxHashMap};
@@ -109,12 +107,12 @@ pub(crate) struct Transitions<'a> {
     pub(crate) data: IndexSet<AnyData, FxBuildHasher>,
     /// For each message, the index of its kind.
     pub(crate) kind_of: Vec<u8>,
-    pub(crate) kinds: IndexSet<String, FxBuildHasher>,
+    pub(crate) kinds: IndexSet<Vec<Term>, FxBuildHasher>,
     /// The steps by (local state, event), and their continuations by (draw, result).
     memo: FxHashMap<(Id, u32), Memo>,
     draws: Vec<Draw>,
     /// The texts of stable storages, and the index of each local state's among them.
-    stables: IndexSet<String, FxBuildHasher>,
+    stables: IndexSet<Vec<Term>, FxBuildHasher>,
     stable_of: FxHashMap<Id, Id>,
     /// The different transitions. They are few, since many steps have the same effects.
     pub(crate) transitions: IndexSet<Rc<Transition>, FxBuildHasher>,
@@ -157,10 +155,10 @@ impl<'a> Transitions<'a> {
     /// Returns a number for the fields that a local state shows of its stable storage.
     pub(crate) fn stored(&mut self, local: Id) -> Id {
         *self.stable_of.entry(local).or_insert_with(|| {
-            let (mut text, stable) = (String::new(), &self.locals[local as usize].stable);
-            stable.fields(&mut |_, field| _ = write!(text, "{field:?},"));
+            let (mut fields, stable) = (Vec::new(), &self.locals[local as usize].stable);
+            stable.fields(&mut |_, field| fields.push(Term::shown(field)));
             self.work += HANDLER_WORK / 2;
-            self.stables.insert_full(text).0 as Id
+            self.stables.insert_full(fields).0 as Id
         })
     }
 
@@ -171,7 +169,7 @@ impl<'a> Transitions<'a> {
     pub(crate) fn intern_message(&mut self, message: AnyMessage) -> Id {
         let (id, is_new) = self.messages.insert_full(message);
         if is_new {
-            let kind = self.kinds.insert_full(kind(&self.messages[id])).0;
+            let kind = self.kinds.insert_full(Term::shown(&self.messages[id]).kind()).0;
             self.kind_of.push(kind.min(u8::MAX.into()) as u8);
         }
         id as Id
@@ -295,40 +293,5 @@ impl Randomness for Recorder<'_> {
 
     fn common_coin(&mut self, toss: u64) -> bool {
         self.draw(Draw::Toss(toss)) == 1
-    }
-}
-
-/// Returns the kind of a message: its `Debug` text up to the first number, list or comma. That is
-/// the name of its variant, with the names of the variants that wrap it.
-fn kind(message: &dyn fmt::Debug) -> String {
-    struct Prefix(String);
-    impl Write for Prefix {
-        fn write_str(&mut self, text: &str) -> fmt::Result {
-            for character in text.chars() {
-                let is_in_name = self.0.ends_with(char::is_alphabetic);
-                if matches!(character, ',' | '[') || character.is_ascii_digit() && !is_in_name {
-                    return Err(fmt::Error);
-                }
-                self.0.push(character);
-            }
-            Ok(())
-        }
-    }
-    let mut prefix = Prefix(String::new());
-    // The error only ends the formatting.
-    let _ = write!(prefix, "{message:?}");
-    prefix.0
-}
-
-#[cfg(test)]
-mod tests {
-    use super::kind;
-
-    #[test]
-    fn messages_of_one_variant_have_one_kind() {
-        assert_eq!(kind(&Some((1, 2))), kind(&Some((3, 4))));
-        assert_eq!(kind(&("phase1a", 7)), kind(&("phase1a", 8)));
-        assert_ne!(kind(&("phase1a", 7)), kind(&("phase2a", 7)));
-        assert_ne!(kind(&Some(Ok::<u8, u8>(1))), kind(&Some(Err::<u8, u8>(1))));
     }
 }

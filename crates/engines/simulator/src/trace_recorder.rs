@@ -1,16 +1,14 @@
 //! Records a message-passing run as trace events.
 
-use std::fmt::Debug;
-
 use crate::semantics::{
     ValueNames, changed_field, drawing, fields_of, flip_events, intermediate_results,
 };
 use quorate_kernel::{
-    Annotations, Fields, InputOf, Message, OutputOf, Problem, Process, ProcessSet, Protocol, Rule,
-    Stable, Value, humanise, substitute_names,
+    Annotations, Fields, InputOf, Message, OutputOf, Problem, Process, ProcessSet, Protocol,
+    Reflect, Rule, Stable, Term, Value, humanise, substitute_names,
 };
 use quorate_trace::drawing::Figure;
-use quorate_trace::{CrashPoint, Event, EventKind, MessageFlip};
+use quorate_trace::{CrashPoint, Event, EventKind, LossCause, MessageFlip, UnsentCause};
 
 use crate::byzantine_messages::LieTraceDetails;
 use crate::plan::ByzantineTwin;
@@ -137,7 +135,7 @@ impl TraceRecorder {
     }
 
     /// Records that a timer is set, with its number and the tick at which it is due, or cancelled.
-    pub(crate) fn draw_timer(&mut self, timer: &dyn Debug, set: Option<(u32, u64)>) {
+    pub(crate) fn draw_timer(&mut self, timer: &dyn Reflect, set: Option<(u32, u64)>) {
         let figure = set.map_or(Figure::None, |(number, due)| Figure::Timer { number, due });
         self.figures.push((format!("timer {}", self.text(timer)), figure));
     }
@@ -161,7 +159,7 @@ impl TraceRecorder {
     }
 
     /// Formats a record, timer or request for display.
-    pub fn text(&self, item: &dyn Debug) -> String {
+    pub fn text(&self, item: &dyn Reflect) -> String {
         humanise(item, &|value| self.names.of(value))
     }
 
@@ -181,9 +179,16 @@ impl TraceRecorder {
         self.note(at, who, kind);
     }
 
-    pub(crate) fn lost(&mut self, at: u64, who: Process, from: Process, sent: u32, cause: &str) {
+    pub(crate) fn lost(
+        &mut self,
+        at: u64,
+        who: Process,
+        from: Process,
+        sent: u32,
+        cause: LossCause,
+    ) {
         let from = self.identity(from).0.0;
-        self.note(at, who, EventKind::Lost { from, sent, cause: cause.into() });
+        self.note(at, who, EventKind::Lost { from, sent, cause });
     }
 
     pub(crate) fn missed(&mut self, at: u64, who: Process, from: Process, sent: u32) {
@@ -192,14 +197,14 @@ impl TraceRecorder {
     }
 
     /// Records that a timer fired.
-    pub fn timer<T: Debug>(&mut self, at: u64, who: Process, timer: &T) {
+    pub fn timer<T: Reflect>(&mut self, at: u64, who: Process, timer: &T) {
         self.draw_timer(timer, None);
         let timer = self.text(timer);
         self.note(at, who, EventKind::Timer { timer, spontaneous: false });
     }
 
     /// Records that `who` took a spontaneous step.
-    pub fn action<T: Debug>(&mut self, at: u64, who: Process, action: &T) {
+    pub fn action<T: Reflect>(&mut self, at: u64, who: Process, action: &T) {
         self.draw_timer(action, None);
         let timer = self.text(action);
         self.note(at, who, EventKind::Timer { timer, spontaneous: true });
@@ -231,7 +236,7 @@ impl TraceRecorder {
     }
 
     /// Records the records that the step wrote to stable storage.
-    pub fn stored<R: Debug>(&mut self, at: u64, who: Process, records: &[R]) {
+    pub fn stored<R: Reflect>(&mut self, at: u64, who: Process, records: &[R]) {
         if !records.is_empty() {
             let records = records.iter().map(|record| self.text(record)).collect();
             self.push(at, who, EventKind::Store { records });
@@ -246,6 +251,9 @@ impl TraceRecorder {
             if is_decision { EventKind::Decide { value } } else { EventKind::Output { value } };
         self.push(at, who, kind);
         self.set_label(&P::Problem::show(output, &Value::marked));
+        if let Some(event) = self.events.last_mut() {
+            event.drawing.output = Some(Term::exact(output));
+        }
     }
 
     /// Records a sent message, which may be a lie or corrupted, and returns the index of the event.
@@ -292,11 +300,11 @@ impl TraceRecorder {
         from: Process,
         to: Process,
         message: &M,
-        cause: &str,
+        cause: UnsentCause,
     ) {
         let marked = message.label(&Value::marked);
         let (message, to) = (self.label(message), self.identity(to).0.0);
-        self.push(at, from, EventKind::Unsent { to, message, cause: cause.into() });
+        self.push(at, from, EventKind::Unsent { to, message, cause });
         self.set_label(&marked);
     }
 
@@ -366,7 +374,7 @@ impl TraceRecorder {
         }
     }
 
-    pub(crate) fn flipped_record<R: Debug>(
+    pub(crate) fn flipped_record<R: Reflect>(
         &mut self,
         at: u64,
         who: Process,

@@ -14,7 +14,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_kernel::any::{AnyData, Call};
-use quorate_kernel::{Message, simplify_debug};
+use quorate_kernel::{Message, Style, Term};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -37,7 +37,8 @@ pub struct Stuck(pub Call);
 
 impl Display for Stuck {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let show = |data: &AnyData| simplify_debug(&format!("{data:?}"));
+        let show =
+            |data: &AnyData| Term::shown(data).text(Style::Short, &|value| value.to_string());
         let (code, event) = match &self.0 {
             Call::Function(name) => ((*name).into(), String::new()),
             Call::Start(who) => (format!("start of {who}"), String::new()),

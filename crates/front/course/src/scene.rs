@@ -3,7 +3,7 @@
 use quorate::verdict::Note;
 use quorate::{Catalogue, Error, Method, Question, Result, Verdict};
 use quorate_trace::text::TICKS_PER_MS;
-use quorate_trace::{Event, EventKind, Trace};
+use quorate_trace::{Event, EventKind, Outcome, Trace, UnsentCause};
 use serde::{Deserialize, Serialize};
 
 use crate::graph::Graph;
@@ -186,8 +186,8 @@ fn is_true(fact: &str, trace: &Trace) -> Option<bool> {
         ("not", _) => return is_true(rest, trace).map(|it| !it),
         ("nobody", "decides") => return Some(!trace.events.iter().any(|it| decides(&it.kind))),
         (_, "messages") => return Some(subject.parse() == Ok(trace.footer.messages)),
-        (_, "holds") => return Some(verdict()?.verdict == "holds"),
-        (_, "is violated") => return Some(verdict()?.verdict == "violated"),
+        (_, "holds") => return Some(verdict()?.verdict == Outcome::Holds),
+        (_, "is violated") => return Some(verdict()?.verdict == Outcome::Violated),
         _ => {}
     }
     let process =
@@ -219,7 +219,7 @@ fn phrases(kind: &EventKind) -> Vec<String> {
         EventKind::Choose { chosen, .. } => vec![format!("draws {chosen}")],
         EventKind::Expose { liar, .. } => vec![format!("exposes p{liar}")],
         EventKind::Crash { .. } => vec!["crashes".into()],
-        EventKind::Unsent { cause, .. } if cause == "silence" => vec!["lies".into()],
+        EventKind::Unsent { cause: UnsentCause::Silence, .. } => vec!["lies".into()],
         EventKind::Send { to, message, honest, .. } => {
             let lie = honest.iter().map(|_| "lies".to_owned());
             lie.chain([format!("sends {message} to p{to}")]).collect()

@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind};
+use quorate_trace::{Event, EventKind, LossCause, Timing};
 
 use crate::canvas::TextStyle;
 use crate::describe;
@@ -96,20 +96,20 @@ impl<'a> AtomicStep<'a> {
 
     /// Describes the messages that are lost at the moment of sending, grouped by content and cause.
     pub(crate) fn describe_losses(&self, scene: &TraceIndex<'a>) -> Vec<(TextStyle, String)> {
-        let mut lost: Vec<(&str, &str, Vec<u16>)> = Vec::new();
-        for (message, trigger) in
+        let mut lost: Vec<(&str, LossCause, Vec<u16>)> = Vec::new();
+        for (message, cause) in
             self.events.iter().skip(1).filter_map(|it| lost_message(scene, it.1))
         {
-            match lost.iter_mut().find(|one| one.0 == message.label && one.1 == trigger) {
+            match lost.iter_mut().find(|one| one.0 == message.label && one.1 == cause) {
                 Some((.., to)) => to.push(message.to),
-                None => lost.push((message.label, trigger, alloc::vec![message.to])),
+                None => lost.push((message.label, cause, alloc::vec![message.to])),
             }
         }
-        let text = lost.into_iter().map(|(label, trigger, to)| {
+        let text = lost.into_iter().map(|(label, cause, to)| {
             let (payload, to) = (describe::payload(label), describe::names(to));
-            match trigger {
-                "link" => format!("✗ {payload} to {to} is lost"),
-                trigger => format!("✗ {payload} to {to}: {}", describe::loss_reason(trigger)),
+            match cause {
+                LossCause::Link => format!("✗ {payload} to {to} is lost"),
+                _ => format!("✗ {payload} to {to}: {}", describe::loss_reason(cause, "it")),
             }
         });
         text.map(|text| (TextStyle::Fault, text)).collect()
@@ -156,9 +156,7 @@ fn describe_send(group: &[TracedMessage<'_>], others: usize) -> (TextStyle, Stri
     match first.cause {
         None if anomaly.is_empty() => (TextStyle::Plain, format!("sends {payload} to {to}")),
         Some(_) if !first.is_lie() => (TextStyle::Fault, format!("{anomaly} to {to}")),
-        _ if first.is_lie() => {
-            (TextStyle::Lie, format!("{} to {to}", anomaly.replacen(" (lie", " (a lie", 1)))
-        }
+        _ if first.is_lie() => (TextStyle::Lie, format!("{anomaly} to {to}")),
         _ => (TextStyle::Fault, format!("sends {payload} to {to} ({anomaly})")),
     }
 }
@@ -204,9 +202,9 @@ fn is_external_fault(what: &EventKind) -> bool {
 fn lost_message<'a>(
     scene: &TraceIndex<'a>,
     event: &'a Event,
-) -> Option<(TracedMessage<'a>, &'a str)> {
-    let EventKind::Lost { cause: trigger, .. } = &event.kind else { return None };
-    Some((scene.arriving(event)?, trigger))
+) -> Option<(TracedMessage<'a>, LossCause)> {
+    let EventKind::Lost { cause, .. } = &event.kind else { return None };
+    Some((scene.arriving(event)?, *cause))
 }
 
 /// Splits a timed run into its steps, in order.
@@ -256,8 +254,8 @@ fn gst_marker(scene: &TraceIndex<'_>) -> Option<(u64, String)> {
     if time.gst == 0 || time.gst > scene.last_event_time() {
         return None;
     }
-    let text = match scene.trace.header.model.timing.as_str() {
-        "partial" => {
+    let text = match scene.trace.header.model.timing {
+        Timing::Partial => {
             let bound = TimeFormat::from_header(&scene.trace.header).duration(time.delay_ticks);
             format!("from here on, messages take at most {bound}")
         }

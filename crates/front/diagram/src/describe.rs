@@ -4,9 +4,9 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind, Header, Trace};
+use quorate_trace::{Event, EventKind, FaultKinds, Header, LossCause, Trace, UnsentCause};
 
-use crate::trace_index::{DeliveryOutcome, LossCause, TraceIndex, TracedMessage};
+use crate::trace_index::{DeliveryOutcome, TraceIndex, TracedMessage};
 
 mod timed;
 
@@ -18,17 +18,15 @@ const UNKNOWN: &str = "a message missing from the trace";
 /// Returns a one-line heading with the protocol, its parameters and the system model.
 pub(crate) fn heading(header: &Header) -> String {
     // Traces of external programs have no fault model.
-    if header.model.faults.is_empty() {
+    let Some(kinds) = header.model.faults else {
         return format!("{}: n = {}", header.protocol, header.n);
-    }
+    };
     let signed = if header.model.signed { ", signed" } else { "" };
-    let faults = match header.model.faults.as_str() {
-        "none" => "no faults".to_string(),
-        "none+loss" => "lossy links".to_string(),
-        kind => match kind.strip_suffix("+loss") {
-            Some(kind) => format!("{kind} faults, lossy links"),
-            None => format!("{kind} faults"),
-        },
+    let faults = match (FaultKinds { losses: false, ..kinds }, kinds.losses) {
+        (FaultKinds::NONE, false) => "no faults".to_string(),
+        (FaultKinds::NONE, true) => "lossy links".to_string(),
+        (others, false) => format!("{others} faults"),
+        (others, true) => format!("{others} faults, lossy links"),
     };
     let Header { n, f, .. } = header;
     let settings: Vec<String> =
@@ -39,7 +37,7 @@ pub(crate) fn heading(header: &Header) -> String {
     };
     let timing = match &header.time {
         Some(time) => timed::model(header, time),
-        None => header.model.timing.clone(),
+        None => header.model.timing.name().into(),
     };
     let mutant = match &header.mutant {
         Some(mutant) => format!(" with mutant {mutant}"),
@@ -102,10 +100,9 @@ pub(crate) fn anomaly(message: &TracedMessage<'_>) -> String {
     let mut remarks = match (message.honest_label, message.cause) {
         (Some(truth), _) => format!("says {label} (lie: should say {})", honest_payload(truth)),
         (None, None) if message.unsolicited => format!("says {label} (lie: unsolicited)"),
-        (None, Some("silence")) => format!("says nothing (lie: should say {label})"),
-        (None, Some("crash")) => format!("crashes before sending {label}"),
-        (None, Some("omission")) => format!("omits to send {label}"),
-        (None, Some(cause)) => format!("does not send {label} ({cause})"),
+        (None, Some(UnsentCause::Silence)) => format!("says nothing (lie: should say {label})"),
+        (None, Some(UnsentCause::Crash)) => format!("crashes before sending {label}"),
+        (None, Some(UnsentCause::Omission)) => format!("omits to send {label}"),
         (None, None) => String::new(),
     };
     append_remark(&mut remarks, &transit_remarks(message));
@@ -158,7 +155,7 @@ pub(crate) fn outcome(message: &TracedMessage<'_>) -> String {
         DeliveryOutcome::Dropped(_, LossCause::Link) => "the link loses it".to_string(),
         DeliveryOutcome::Dropped(_, LossCause::Cut) => "the link is cut".to_string(),
         DeliveryOutcome::Dropped(_, LossCause::Down) => format!("p{to} is down"),
-        DeliveryOutcome::Dropped(_, LossCause::Corruption) => {
+        DeliveryOutcome::Dropped(_, LossCause::Damage) => {
             format!("p{to} detects the error and drops it")
         }
         DeliveryOutcome::InFlight => "it is still on its way at the end".to_string(),

@@ -4,7 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind, RequirementVerdict};
+use quorate_trace::{Event, EventKind, LossCause, RequirementClass, RequirementVerdict};
 
 use crate::atomic_steps::AtomicStep;
 use crate::describe;
@@ -54,7 +54,7 @@ fn step_rank(scene: &TraceIndex<'_>, step: &AtomicStep<'_>) -> Rank {
 
 /// Returns true for a loss that a crash or a partition in the diagram already explains.
 pub(crate) fn is_implied_loss(event: &Event) -> bool {
-    matches!(&event.kind, EventKind::Lost { cause, .. } if cause == "down" || cause == "cut")
+    matches!(&event.kind, EventKind::Lost { cause: LossCause::Down | LossCause::Cut, .. })
 }
 
 pub(crate) fn is_output(event: &Event) -> bool {
@@ -69,9 +69,8 @@ fn kind_of(label: &str) -> String {
 /// A violation, with the events that lead to it.
 pub(crate) struct Violation<'a> {
     pub(crate) verdict: &'a RequirementVerdict,
-    /// Whether it may lie in what never happens. A trace does not say which requirements are of
-    /// liveness, so this holds in every complete run, unless decisions conflict.
-    pub(crate) may_be_liveness: bool,
+    /// Whether the requirement is one of progress, so that the violation lies in what never happens.
+    pub(crate) is_of_progress: bool,
     /// For each event, whether it happened before one that shows the violation (Lamport 1978).
     pub(crate) is_in_past: Vec<bool>,
 }
@@ -83,11 +82,9 @@ impl<'a> Violation<'a> {
         // One process may decide on one request, and wait for ever on the next.
         let is_conflict = scene.witnesses.len() >= verdict.witnesses.len().max(2)
             && scene.witnesses.iter().all(decides);
-        let is_complete =
-            scene.time.is_none_or(|time| time.complete) || scene.cycle_start().is_some();
-        let may_be_liveness = is_complete && !is_conflict;
+        let is_of_progress = verdict.class.is_some_and(RequirementClass::is_progress);
         // A process that does not answer is in nobody's causal past, and may be why another waits.
-        let is_all = verdict.witnesses.is_empty() || may_be_liveness && scene.time.is_some();
+        let is_all = verdict.witnesses.is_empty() || is_of_progress && scene.time.is_some();
         let mut is_in_past = alloc::vec![is_all; events.len()];
         scene.witnesses.iter().for_each(|at| is_in_past[*at] = true);
         if !is_conflict {
@@ -108,7 +105,7 @@ impl<'a> Violation<'a> {
                 }
             }
         }
-        Self { verdict, may_be_liveness, is_in_past }
+        Self { verdict, is_of_progress, is_in_past }
     }
 
     /// Returns the indices of the steps that are worth a row, the most telling first.
@@ -118,7 +115,7 @@ impl<'a> Violation<'a> {
         let is_prefix = scene.time.is_some_and(|time| !time.complete);
         let shown_at = scene.witnesses.iter().rfind(|at| is_output(&scene.trace.events[**at]));
         let last_of = |who: &u16| steps.iter().rposition(|step| step.process == *who);
-        let waiting = self.verdict.witnesses.iter().filter(|_| self.may_be_liveness);
+        let waiting = self.verdict.witnesses.iter().filter(|_| self.is_of_progress);
         let last_steps: Vec<usize> = waiting.filter_map(last_of).collect();
         let (mut repeats, mut ranked) = (BTreeMap::new(), Vec::new());
         for (index, step) in steps.iter().enumerate() {
@@ -132,7 +129,7 @@ impl<'a> Violation<'a> {
                 repeats.clear();
             } else if is_in_cycle {
                 rank = Rank::MessageFault;
-            } else if self.may_be_liveness && shown_at.is_none_or(|shown| at > *shown) {
+            } else if self.is_of_progress && shown_at.is_none_or(|shown| at > *shown) {
                 let count: &mut usize = repeats.entry(step_kind(scene, step)).or_default();
                 *count += 1;
                 if *count > REPEATS_MAX {
@@ -150,7 +147,7 @@ impl<'a> Violation<'a> {
                     && !is_in_cycle
                     && shown_at.is_some_and(|shown| at > *shown);
                 let focus =
-                    shown_at.copied().unwrap_or(if self.may_be_liveness { 0 } else { horizon });
+                    shown_at.copied().unwrap_or(if self.is_of_progress { 0 } else { horizon });
                 ranked.push((is_later, rank, at.abs_diff(focus), index));
             }
         }

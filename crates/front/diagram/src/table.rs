@@ -6,7 +6,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::EventKind;
+use quorate_trace::{EventKind, UnsentCause};
 
 use crate::canvas::{StyledLine, TextStyle, paragraph};
 use crate::describe;
@@ -119,10 +119,11 @@ fn one_process(
     if down && state.is_empty() {
         state.push("has crashed".to_string());
     }
+    let has_lie = received.iter().any(|(_, arrival)| arrival.is_lie);
     let received = if received.is_empty() { "-".to_string() } else { group_by_message(received) };
     let left = cell(&received, columns.state - columns.received - 2);
     let right = cell(&state.join("; "), columns.end - columns.state);
-    let ink = if received.contains("(lie") { TextStyle::Lie } else { TextStyle::Plain };
+    let ink = if has_lie { TextStyle::Lie } else { TextStyle::Plain };
     let mut lines = Vec::new();
     for at in 0..left.len().max(right.len()) {
         let mut line = StyledLine::default();
@@ -152,7 +153,7 @@ fn cell(text: &str, width: usize) -> Vec<String> {
 
 /// The contents of a round's cells: for each process, its received messages and local events.
 struct RoundCells<'a> {
-    received: BTreeMap<u16, Vec<(u16, String)>>,
+    received: BTreeMap<u16, Vec<(u16, Arrival)>>,
     notes: BTreeMap<u16, Vec<String>>,
     scene: &'a TraceIndex<'a>,
 }
@@ -168,7 +169,7 @@ impl<'a> RoundCells<'a> {
                 }
                 EventKind::Unsent { to, .. } => {
                     if let Some(message) = scene.message(at, event) {
-                        let what = unsent(&message);
+                        let what = Arrival::unsent(&message);
                         cells.received.entry(*to).or_default().push((event.process, what));
                     }
                 }
@@ -192,57 +193,59 @@ impl<'a> RoundCells<'a> {
         self.notes.entry(process).or_default().push(what);
     }
 
-    fn receive(&mut self, process: u16, from: u16, sent: u32, remark: &str) {
-        let what = match self.scene.by_index(sent).map(|event| &event.kind) {
-            Some(EventKind::Send { message, honest: should, flipped, .. }) => {
-                let mut what = describe::payload(message).to_string();
-                if let Some(truth) = should {
-                    what.push_str(&format!(
-                        " (lie: should say {})",
-                        describe::honest_payload(truth)
-                    ));
-                }
-                if let Some(flip) = flipped.as_ref().filter(|flip| flip.before != *message) {
-                    what.push_str(&format!(" (flipped, was {})", describe::payload(&flip.before)));
-                }
-                what
+    fn receive(&mut self, process: u16, from: u16, sent: u32, prefix: &str) {
+        let (mut remarks, mut is_lie) = (String::new(), false);
+        if let Some(EventKind::Send { message, honest, flipped, .. }) =
+            self.scene.by_index(sent).map(|event| &event.kind)
+        {
+            if let Some(truth) = honest {
+                remarks += &format!(" (lie: should say {})", describe::honest_payload(truth));
+                is_lie = true;
             }
-            _ => "a message missing from the trace".to_string(),
-        };
-        self.received.entry(process).or_default().push((from, format!("{remark}{what}")));
+            if let Some(flip) = flipped.as_ref().filter(|flip| flip.before != *message) {
+                remarks += &format!(" (flipped, was {})", describe::payload(&flip.before));
+            }
+        }
+        let message = format!("{prefix}{}", describe::content(self.scene, sent));
+        self.received
+            .entry(process)
+            .or_default()
+            .push((from, Arrival { message, remarks, is_lie }));
     }
 }
 
-fn unsent(message: &TracedMessage<'_>) -> String {
-    match message.cause {
-        Some("silence") => {
-            format!("nothing (lie: should say {})", describe::payload(message.label))
-        }
-        Some(cause) => format!("nothing ({cause})"),
-        None => "nothing".to_string(),
+/// What a process gets from one sender in one round.
+#[derive(PartialEq)]
+struct Arrival {
+    message: String,
+    /// What is said after the senders about a lie or a flipped bit.
+    remarks: String,
+    is_lie: bool,
+}
+
+impl Arrival {
+    fn unsent(message: &TracedMessage<'_>) -> Self {
+        let is_lie = message.is_lie();
+        let (text, remarks) = match message.cause {
+            Some(UnsentCause::Crash) => ("nothing (crash)", String::new()),
+            Some(UnsentCause::Omission) => ("nothing (omission)", String::new()),
+            _ => ("nothing", format!(" (lie: should say {})", describe::payload(message.label))),
+        };
+        Self { message: text.into(), remarks, is_lie }
     }
 }
 
 /// Lists received messages, merging the senders of equal ones: `1 from p0, p2; 0 from p3`.
-fn group_by_message(received: &[(u16, String)]) -> String {
-    let mut group_by_message: Vec<(&str, Vec<u16>)> = Vec::new();
-    for (from, what) in received {
-        match group_by_message.iter_mut().find(|(payload, _)| payload == what) {
+fn group_by_message(received: &[(u16, Arrival)]) -> String {
+    let mut groups: Vec<(&Arrival, Vec<u16>)> = Vec::new();
+    for (from, arrival) in received {
+        match groups.iter_mut().find(|(known, _)| *known == arrival) {
             Some((_, senders)) => senders.push(*from),
-            None => group_by_message.push((what, alloc::vec![*from])),
+            None => groups.push((arrival, alloc::vec![*from])),
         }
     }
-    let each: Vec<String> = group_by_message
-        .iter()
-        .map(|(what, from)| with_senders(what, &describe::names(from.iter().copied())))
-        .collect();
-    each.join("; ")
-}
-
-/// Appends the senders to a message, ahead of any remark about a lie.
-fn with_senders(what: &str, senders: &str) -> String {
-    match what.split_once(" (lie") {
-        Some((payload, remark)) => format!("{payload} from {senders} (lie{remark}"),
-        None => format!("{what} from {senders}"),
-    }
+    let each = groups.into_iter().map(|(Arrival { message, remarks, .. }, senders)| {
+        format!("{message} from {}{remarks}", describe::names(senders))
+    });
+    Vec::from_iter(each).join("; ")
 }

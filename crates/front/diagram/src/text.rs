@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind, RequirementVerdict, Trace};
+use quorate_trace::{Event, EventKind, RequirementVerdict, Trace, UnsentCause};
 
 use crate::TextOptions;
 use crate::canvas::{StyledLine, TextStyle, paragraph, render};
@@ -230,7 +230,7 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
         // A crashing process's unsent messages are drawn after those that it did send.
         for at in 1..multicasts.len() {
             let (earlier, later) = (&multicasts[at - 1][0], &multicasts[at][0]);
-            if earlier.cause == Some("crash") && earlier.from == later.from {
+            if earlier.cause == Some(UnsentCause::Crash) && earlier.from == later.from {
                 multicasts.swap(at - 1, at);
             }
         }
@@ -253,7 +253,7 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
             let from = group[0].from;
             let last = !multicasts[at + 1..].iter().any(|later| later[0].from == from);
             let crash = last && crashing.contains(&from);
-            let shown = crash && group[0].cause == Some("crash");
+            let shown = crash && group[0].cause == Some(UnsentCause::Crash);
             self.arrows(group, shown);
             if crash && !shown {
                 self.crash(from);

@@ -4,7 +4,9 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind, MessageFlip, TimingAssumptions, Trace};
+use quorate_trace::{
+    Event, EventKind, LossCause, MessageFlip, Outcome, TimingAssumptions, Trace, UnsentCause,
+};
 
 /// What became of a message in a traced run: delivered, lost, still in transit or never sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,19 +29,6 @@ pub(crate) enum DeliveryOutcome {
     Unsent,
 }
 
-/// The reason why a message was lost on the way.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum LossCause {
-    /// The link dropped the message.
-    Link,
-    /// The message was lost because a partition had cut its link.
-    Cut,
-    /// The message was lost because its receiver was down.
-    Down,
-    /// The receiver detected flipped bits and discarded the message.
-    Corruption,
-}
-
 /// A message of a traced run, prepared for drawing: one that was sent, or that a faulty process
 /// should have sent.
 #[derive(Clone, Debug)]
@@ -54,7 +43,7 @@ pub(crate) struct TracedMessage<'a> {
     pub(crate) honest_label: Option<&'a str>,
     pub(crate) flipped: Option<&'a MessageFlip>,
     /// The reason why the message was not sent, if it was not.
-    pub(crate) cause: Option<&'a str>,
+    pub(crate) cause: Option<UnsentCause>,
     pub(crate) count: u64,
     /// Whether a Byzantine process sent the message where a correct process sends none.
     pub(crate) unsolicited: bool,
@@ -64,7 +53,7 @@ pub(crate) struct TracedMessage<'a> {
 impl TracedMessage<'_> {
     /// Returns whether the message is a Byzantine deviation: altered, unsolicited or withheld.
     pub(crate) fn is_lie(&self) -> bool {
-        self.honest_label.is_some() || self.unsolicited || self.cause == Some("silence")
+        self.honest_label.is_some() || self.unsolicited || self.cause == Some(UnsentCause::Silence)
     }
 
     /// Returns whether the message is a lie, is damaged, or is omitted at either end.
@@ -183,7 +172,7 @@ impl<'a> TraceIndex<'a> {
                     EventKind::Receive { sent, .. } => (*sent, DeliveryOutcome::Received(at)),
                     EventKind::Missed { sent, .. } => (*sent, DeliveryOutcome::Missed(at)),
                     EventKind::Lost { sent, cause, .. } => {
-                        (*sent, DeliveryOutcome::Dropped(at, loss(cause)))
+                        (*sent, DeliveryOutcome::Dropped(at, *cause))
                     }
                     _ => continue,
                 };
@@ -324,7 +313,7 @@ impl<'a> TraceIndex<'a> {
                 ..blank
             }),
             EventKind::Unsent { to, message, cause } => {
-                Some(TracedMessage { to: *to, label: message, cause: Some(cause), ..blank })
+                Some(TracedMessage { to: *to, label: message, cause: Some(*cause), ..blank })
             }
             _ => None,
         }
@@ -349,16 +338,7 @@ impl<'a> TraceIndex<'a> {
     /// Returns the kind of fault of a process, or an empty string if it is correct.
     pub(crate) fn fault(&self, process: u16) -> &'a str {
         let faulty = self.trace.header.faulty.iter().find(|it| it.process == process);
-        faulty.map_or("", |it| it.kind.as_str())
-    }
-}
-
-fn loss(cause: &str) -> LossCause {
-    match cause {
-        "cut" => LossCause::Cut,
-        "down" => LossCause::Down,
-        "damage" => LossCause::Corruption,
-        _ => LossCause::Link,
+        faulty.map_or("", |faulty| faulty.kind.name())
     }
 }
 
@@ -383,5 +363,5 @@ pub(crate) fn multicasts<'a>(messages: Vec<TracedMessage<'a>>) -> Vec<Multicast<
 }
 
 pub(crate) fn is_violated(result: &quorate_trace::RequirementVerdict) -> bool {
-    result.verdict == "violated"
+    result.verdict == Outcome::Violated
 }

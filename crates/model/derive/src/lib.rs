@@ -10,13 +10,22 @@ use syn::{DeriveInput, Error, Fields, Ident, Member, Type, parse_macro_input};
 
 /// The names of the derived traits, any of which `#[data(except(..))]` can exclude from the
 /// derivation.
-const TRAITS: [&str; 9] =
-    ["Eq", "Ord", "Hash", "Debug", "Bits", "Fields", "Renamed", "Coded", "Message"];
+const TRAITS: [&str; 10] =
+    ["Eq", "Ord", "Hash", "Debug", "Bits", "Fields", "Reflect", "Renamed", "Coded", "Message"];
 
 /// Derives equality, order, hash, display, renaming, bits and encoding: see the trait `Data`.
 #[proc_macro_derive(Data, attributes(data))]
 pub fn in_kernel(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
-    let derived = derive(&parse_macro_input!(input), &quote!(::quorate_kernel));
+    let derived = derive(&parse_macro_input!(input), &quote!(::quorate_kernel), &TRAITS);
+    derived.unwrap_or_else(Error::into_compile_error).into()
+}
+
+/// Derives only `Debug` and `Reflect`, for a type that has its other traits from elsewhere. It
+/// takes `#[data(notation)]` as `Data` does.
+#[proc_macro_derive(Reflect, attributes(data))]
+pub fn reflect(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
+    let derived =
+        derive(&parse_macro_input!(input), &quote!(::quorate_kernel), &["Debug", "Reflect"]);
     derived.unwrap_or_else(Error::into_compile_error).into()
 }
 
@@ -25,7 +34,7 @@ pub fn in_kernel(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
 /// This form names the traits through the crate `quorate`, the only one that its users depend on.
 #[proc_macro_derive(DataInQuorate, attributes(data))]
 pub fn in_quorate(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
-    let derived = derive(&parse_macro_input!(input), &quote!(::quorate::kernel));
+    let derived = derive(&parse_macro_input!(input), &quote!(::quorate::kernel), &TRAITS);
     derived.unwrap_or_else(Error::into_compile_error).into()
 }
 
@@ -58,6 +67,19 @@ impl VariantOrStruct<'_> {
         };
         self.fields.members().map(name).collect()
     }
+
+    /// Returns the index, the name and the type of each field that is no `PhantomData`. The name of
+    /// a positional field is empty.
+    fn shown_fields(&self) -> impl Iterator<Item = (usize, String, &Type)> {
+        let is_phantom = |ty: &Type| {
+            matches!(ty, Type::Path(ty)
+                if ty.path.segments.last().is_some_and(|last| last.ident == "PhantomData"))
+        };
+        let all = self.fields.iter().zip(self.field_names()).enumerate();
+        all.filter(move |(_, (field, _))| !is_phantom(&field.ty)).map(|(index, (field, name))| {
+            (index, if field.ident.is_some() { name } else { String::new() }, &field.ty)
+        })
+    }
 }
 
 /// The struct or enum to which `#[derive(Data)]` is applied, with its variants.
@@ -65,9 +87,11 @@ struct DeriveTarget<'a> {
     input: &'a DeriveInput,
     variants: Vec<VariantOrStruct<'a>>,
     kernel: &'a TokenStream,
+    /// Whether the type has `#[data(notation)]`.
+    has_notation: bool,
 }
 
-fn derive(input: &DeriveInput, kernel: &TokenStream) -> syn::Result<TokenStream> {
+fn derive(input: &DeriveInput, kernel: &TokenStream, traits: &[&str]) -> syn::Result<TokenStream> {
     let variants = match &input.data {
         syn::Data::Struct(data) => {
             vec![VariantOrStruct {
@@ -85,29 +109,35 @@ fn derive(input: &DeriveInput, kernel: &TokenStream) -> syn::Result<TokenStream>
             .collect(),
         _ => return Err(Error::new_spanned(&input.ident, "Data needs a struct, or a variant")),
     };
-    let (it, except) = (DeriveTarget { input, variants, kernel }, exceptions(input)?);
+    let (except, has_notation) = read_attributes(input)?;
+    let target = DeriveTarget { input, variants, kernel, has_notation };
     let all = [
-        it.eq(),
-        it.ord(),
-        it.hash(),
-        it.debug(),
-        it.bits(),
-        it.fields(),
-        it.renamed(),
-        it.coded(),
-        it.message(),
+        target.eq(),
+        target.ord(),
+        target.hash(),
+        target.debug(),
+        target.bits(),
+        target.fields(),
+        target.reflect(),
+        target.renamed(),
+        target.coded(),
+        target.message(),
     ];
-    let wanted = TRAITS.iter().zip(all).filter(|(name, _)| !except.contains(name));
-    Ok(wanted.map(|(_, code)| code).collect())
+    let is_wanted = |name| traits.contains(name) && !except.contains(name);
+    Ok(TRAITS.iter().zip(all).filter(|(name, _)| is_wanted(*name)).map(|(_, code)| code).collect())
 }
 
-/// Returns the traits that `#[data(except(..))]` excludes from the derivation.
-fn exceptions(input: &DeriveInput) -> syn::Result<Vec<&'static str>> {
-    let mut all = Vec::new();
+/// Returns the traits that `#[data(except(..))]` excludes from the derivation, and whether the type
+/// has `#[data(notation)]`.
+fn read_attributes(input: &DeriveInput) -> syn::Result<(Vec<&'static str>, bool)> {
+    let (mut all, mut has_notation) = (Vec::new(), false);
     for attribute in input.attrs.iter().filter(|one| one.path().is_ident("data")) {
         attribute.parse_nested_meta(|list| {
-            if !list.path.is_ident("except") {
-                return Err(list.error("write #[data(except(Debug, Message))]"));
+            if list.path.is_ident("notation") {
+                has_notation = true;
+                return Ok(());
+            } else if !list.path.is_ident("except") {
+                return Err(list.error("write #[data(except(Bits, Message))] or #[data(notation)]"));
             }
             list.parse_nested_meta(|one| {
                 let known = TRAITS.iter().find(|name| one.path.is_ident(name));
@@ -116,7 +146,7 @@ fn exceptions(input: &DeriveInput) -> syn::Result<Vec<&'static str>> {
             })
         })?;
     }
-    Ok(all)
+    Ok((all, has_notation))
 }
 
 /// Returns true if any identifier in `tokens`, at any depth, satisfies `is_wanted`.
@@ -133,7 +163,7 @@ impl DeriveTarget<'_> {
     /// parameter.
     ///
     /// A bound on a field that contains the type itself would be cyclic. For such a field, the type
-    /// parameters must instead implement `Data`, `Ord`, `Bits` and `Coded`.
+    /// parameters must instead implement all that a message needs.
     fn bounds(&self, name: &TokenStream) -> TokenStream {
         let parameters = || self.input.generics.type_params();
         let is_parameter = |name: &Ident| parameters().any(|one| one.ident == *name);
@@ -144,9 +174,13 @@ impl DeriveTarget<'_> {
             .partition(|ty| mentions(ty.clone(), &is_own));
         let plain = plain.into_iter().filter(|ty| mentions(ty.clone(), &is_parameter));
         let direct = parameters().filter(|_| !recursive.is_empty()).map(|one| &one.ident);
-        let kernel = self.kernel;
-        let all = quote!(#kernel::Data + ::core::cmp::Ord + #kernel::Bits + #kernel::Coded);
+        let all = self.message_bounds();
         quote!(#(#plain: #name,)* #(#direct: #all,)*)
+    }
+
+    fn message_bounds(&self) -> TokenStream {
+        let kernel = self.kernel;
+        quote!(#kernel::Data + ::core::cmp::Ord + #kernel::Bits + #kernel::Coded + #kernel::Reflect)
     }
 
     /// Generates an impl of trait `name`, bounded on the fields implementing it too.
@@ -247,9 +281,57 @@ impl DeriveTarget<'_> {
                 _ => quote!(out.debug_struct(#name)#(.field(#names, #fields))*.finish()),
             }
         });
-        let fmt = quote!(::core::fmt);
+        let (kernel, fmt) = (self.kernel, quote!(::core::fmt));
+        let (body, bounds) = match self.has_notation {
+            true => (
+                quote!(#fmt::Debug::fmt(&#kernel::Notation::notation(self), out)),
+                quote!(Self: #kernel::Notation),
+            ),
+            false => (body, self.bounds(&quote!(#fmt::Debug))),
+        };
         let body = quote!(fn fmt(&self, out: &mut #fmt::Formatter<'_>) -> #fmt::Result { #body });
-        self.implement(&quote!(#fmt::Debug), &body)
+        self.implement_where(&quote!(#fmt::Debug), &bounds, &body)
+    }
+
+    fn reflect(&self) -> TokenStream {
+        let kernel = self.kernel;
+        let to_term = self.match_self(|variant, _, variables| {
+            let fields = variant.shown_fields().map(|(index, name, _)| {
+                let variable = &variables[index];
+                quote!((#name, #variable))
+            });
+            let name = &variant.name;
+            quote!(#kernel::Term::of_fields(#name, &[#(#fields),*], form))
+        });
+        let variants = self.variants.iter().map(|variant| {
+            let fields = variant
+                .shown_fields()
+                .map(|(_, name, ty)| quote!((#name, <#ty as #kernel::Reflect>::data_type)));
+            let name = &variant.name;
+            quote!(#kernel::Variant { name: #name, fields: &[#(#fields),*] })
+        });
+        let (name, is_enum) = (self.input.ident.to_string(), self.is_enum());
+        let mut bounds = self.bounds(&quote!(#kernel::Reflect));
+        let (mut notation, mut read) = (quote!(), quote!(::core::option::Option::None));
+        if self.has_notation {
+            bounds.extend(quote!(Self: #kernel::Notation));
+            notation = quote! {
+                if form == #kernel::Form::Shown { return #kernel::Notation::notation(self); }
+            };
+            read = quote!(::core::option::Option::Some(|text| {
+                <Self as #kernel::Notation>::read(text).map(|data| #kernel::Term::exact(&data))
+            }));
+        }
+        let body = quote! {
+            fn to_term(&self, form: #kernel::Form) -> #kernel::Term { #notation #to_term }
+            fn data_type() -> #kernel::DataType {
+                let variants: &[#kernel::Variant] = const { &[#(#variants),*] };
+                #kernel::DataType::Named(
+                    #kernel::NamedType { name: #name, is_enum: #is_enum, variants, read: #read }
+                )
+            }
+        };
+        self.implement_where(&quote!(#kernel::Reflect), &bounds, &body)
     }
 
     fn bits(&self) -> TokenStream {
@@ -273,18 +355,18 @@ impl DeriveTarget<'_> {
     }
 
     fn fields(&self) -> TokenStream {
-        let (kernel, debug) = (self.kernel, quote!(::core::fmt::Debug));
-        let is_shown = |ty: &Type| !mentions(ty.to_token_stream(), &|name| name == "PhantomData");
-        let body = self.match_self(|variant, _, fields| {
-            let all = variant.fields.iter().zip(variant.field_names()).zip(fields);
-            let shown = all.filter(|((field, _), _)| is_shown(&field.ty));
-            shown.map(|((_, name), field)| quote!(each(#name, #field);)).collect()
+        let kernel = self.kernel;
+        let body = self.match_self(|variant, _, variables| {
+            let names = variant.field_names();
+            let shown = variant.shown_fields().map(|(at, ..)| (&names[at], &variables[at]));
+            shown.map(|(name, variable)| quote!(each(#name, #variable);)).collect()
         });
         let body = if self.is_enum() { quote!(each("state", self)) } else { body };
         let body = quote! {
-            fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn #debug)) { #body }
+            fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn #kernel::Field)) { #body }
         };
-        self.implement_where(&quote!(#kernel::Fields), &self.bounds(&debug), &body)
+        let bounds = self.bounds(&quote!(#kernel::Reflect));
+        self.implement_where(&quote!(#kernel::Fields), &bounds, &body)
     }
 
     fn renamed(&self) -> TokenStream {
@@ -317,10 +399,9 @@ impl DeriveTarget<'_> {
     }
 
     fn message(&self) -> TokenStream {
-        let kernel = self.kernel;
-        let bounds =
-            quote!(Self: #kernel::Data + ::core::cmp::Ord + #kernel::Bits + #kernel::Coded);
-        let bounds = self.input.generics.params.first().map(|_| bounds).unwrap_or_default();
+        let (kernel, all) = (self.kernel, self.message_bounds());
+        let bounds = self.input.generics.params.first().map(|_| quote!(Self: #all));
+        let bounds = bounds.unwrap_or_default();
         self.implement_where(&quote!(#kernel::Message), &bounds, &quote!())
     }
 }

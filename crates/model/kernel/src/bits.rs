@@ -5,11 +5,10 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt::Debug;
 use core::marker::PhantomData;
 
 use crate::coded::zero;
-use crate::{Coded, Domain, Process, ProcessSet, Renamed, Value};
+use crate::{Coded, Domain, Field, Process, ProcessSet, Renamed, Value};
 
 /// A bit-level view of data in memory or in transit, for injecting single event upsets (bit flips).
 ///
@@ -46,7 +45,7 @@ pub trait Bits: Renamed {
 /// shows them.
 pub trait Fields {
     /// Calls `each` with the name and the content of every field.
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug));
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field));
 
     /// Forgets the fields that no property reads, if the type can do without them.
     #[doc(hidden)]
@@ -56,7 +55,7 @@ pub trait Fields {
 }
 
 impl Fields for () {
-    fn fields(&self, _: &mut dyn FnMut(&'static str, &dyn Debug)) {}
+    fn fields(&self, _: &mut dyn FnMut(&'static str, &dyn Field)) {}
 }
 
 impl Bits for () {

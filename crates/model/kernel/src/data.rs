@@ -13,8 +13,10 @@ pub use quorate_derive::Data;
 ///
 /// `#[derive(Clone, Data)]` gives a struct or an enum all that a state, a message, a timer or a
 /// record needs: `Eq`, `Ord`, `Hash`, `Debug`, [`Bits`](crate::Bits), [`Fields`](crate::Fields),
-/// [`Renamed`](crate::Renamed), [`Coded`](crate::Coded) and [`Message`](crate::Message). To write
-/// some of them by hand, name them: `#[data(except(Debug, Message))]`.
+/// [`Reflect`](trait@crate::Reflect), [`Renamed`](crate::Renamed), [`Coded`](crate::Coded) and
+/// [`Message`](crate::Message). To write some of them by hand, name them:
+/// `#[data(except(Bits, Message))]`. With `#[data(notation)]`, tables and diagrams show the type in
+/// a [`Notation`](crate::Notation) of its own.
 ///
 /// A field can be an integer, `bool`, `char`, `String`, [`Process`], [`ProcessSet`], [`Value`],
 /// [`Round`], another derived type, or a tuple, array, `Option`, `Box`, `Arc`, `Vec`, `VecDeque`,
@@ -181,32 +183,25 @@ impl Value {
         self == Self::BOTTOM
     }
 
-    /// Returns the value between markers, as [`debug_with_markers`] writes it.
+    /// Returns the value between markers, so that [`substitute_names`] can replace it with its name
+    /// and a picture can give it its colour. ⊥ has no name, and gets no markers.
     pub fn marked(self) -> String {
-        debug_with_markers(&self)
+        if self.is_bottom() {
+            "⊥".into()
+        } else {
+            format!("{}{}{}", MARKERS.0, self.0, MARKERS.1)
+        }
     }
 }
 
 impl Debug for Value {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (open, close) =
-            if out.precision() == Some(MARKER_PRECISION) { MARKERS } else { ("", "") };
-        match self.is_bottom() {
-            true => out.write_str("⊥"),
-            false => write!(out, "{open}{}{close}", self.0),
-        }
+        if self.is_bottom() { out.write_str("⊥") } else { write!(out, "{}", self.0) }
     }
 }
 
-/// A sentinel format precision that makes every nested `Value` print itself between markers.
-const MARKER_PRECISION: usize = 9_999;
+/// The control characters that enclose a value or a time in a text that is not finished yet.
 const MARKERS: (&str, &str) = ("\u{2}", "\u{3}");
-
-/// Formats `item` with `Debug`, enclosing each `Value` in markers so that [`substitute_names`] can
-/// replace it with its name.
-pub fn debug_with_markers(item: &dyn Debug) -> String {
-    format!("{item:.MARKER_PRECISION$?}")
-}
 
 /// Formats a time between markers, so that [`substitute_times`] can later render it in a display
 /// unit.
@@ -234,7 +229,7 @@ pub fn substitute_times(text: &str, show: &dyn Fn(u64) -> String) -> String {
     out
 }
 
-/// Replaces every proposal value that `debug_with_markers` marked in `text` with its display name.
+/// Replaces every [marked](Value::marked) value in `text` with its display name.
 /// Marked times become plain tick counts.
 pub fn substitute_names(text: &str, name: &dyn Fn(Value) -> String) -> String {
     let mut out = String::with_capacity(text.len());
@@ -271,7 +266,7 @@ impl Display for Value {
 /// The model checker can shift all rounds in a state by the same amount, to find cycles that recur
 /// with higher round numbers: see [`Protocol::ROUND_INVARIANT`](crate::Protocol::ROUND_INVARIANT).
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Debug, Renamed, Message))]
+#[data(except(Debug, Reflect, Renamed, Message))]
 pub struct Round(pub u32);
 
 impl Round {
@@ -345,23 +340,5 @@ impl Domain {
     #[inline]
     pub fn width(self) -> u32 {
         u16::BITS - (self.size.max(2) - 1).leading_zeros()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use alloc::string::ToString;
-    use alloc::vec;
-
-    #[test]
-    fn names_are_substituted_for_values_only() {
-        let item = (Process(1), 1u16, vec![Some(Value(1)), None], Value::BOTTOM);
-        let name = |value: Value| if value.0 == 1 { "4pm".to_string() } else { "?".to_string() };
-        assert_eq!(
-            substitute_names(&debug_with_markers(&item), &name),
-            "(p1, 1, [Some(4pm), None], ⊥)"
-        );
-        assert_eq!(format!("{item:?}"), "(p1, 1, [Some(1), None], ⊥)");
     }
 }

@@ -9,6 +9,7 @@
 //! - [`Coded`] is the binary encoding for the network and the disk.
 //! - [`Problem`] is a specification: the types of inputs and outputs, and requirements on them.
 //! - [`Description`] is a protocol's metadata: its name, its system model and its claims.
+//! - [`Term`] is the typed form of any state or message, for conditions and for display.
 //! - [`Data`](macro@Data) derives the boilerplate, such as [`Bits`] and [`Renamed`].
 //!
 //! This crate is `no_std`: it has no access to clocks, sockets, threads or files.
@@ -33,7 +34,6 @@ mod data;
 pub mod ecc;
 pub mod engine;
 mod figure;
-mod humanise;
 mod lie_space;
 mod lockstep;
 pub mod monotone;
@@ -49,16 +49,17 @@ mod signed;
 mod sub_protocol;
 mod symmetry_renaming;
 mod system_model;
+mod term;
+mod ticks;
 mod tuple_impls;
 
 pub use bits::{Bits, Fields};
 pub use coded::{Coded, DecodeError, ErasedDataDecoder, Reader, Writer, encoded};
 pub use data::{
-    Data, Domain, Group, Process, ProcessSet, Round, Value, debug_with_markers, split_values,
-    substitute_names, substitute_times, time_marker,
+    Data, Domain, Group, Process, ProcessSet, Round, Value, split_values, substitute_names,
+    substitute_times, time_marker,
 };
 pub use figure::Figure;
-pub use humanise::{humanise, simplify_debug};
 pub use lie_space::LieSpace;
 pub use lockstep::{InRound, Lockstep, LockstepConfig};
 pub use mutation::{Mutant, Mutation};
@@ -84,3 +85,8 @@ pub use signed::{Signed, SigningKey};
 pub use sub_protocol::SubProtocol;
 pub use symmetry_renaming::{Renamed, Renaming};
 pub use system_model::{Faults, Links, Timing};
+pub use term::{
+    DataType, Field, Form, LazyType, NamedType, Node, Notation, Reflect, Style, Term, Variant,
+    humanise, marked_text,
+};
+pub use ticks::read_ticks;

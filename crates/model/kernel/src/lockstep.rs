@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 use core::fmt::Debug;
 
 use crate::{
-    Bits, ByzantineContext, ByzantineView, Context, Data, Domain, ErasedDataDecoder, Fields, Group,
-    Inbox, InputOf, LieSpace, Message, ObservationsOf, Outgoing, Process, Protocol, Renamed,
-    Renaming, Requirement, Rounds, SigningKey, Value, View, engine,
+    Bits, ByzantineContext, ByzantineView, Context, Data, Domain, ErasedDataDecoder, Field, Fields,
+    Group, Inbox, InputOf, LieSpace, Message, ObservationsOf, Outgoing, Process, Protocol, Reflect,
+    Renamed, Renaming, Requirement, Rounds, SigningKey, Value, View, engine,
 };
 
 /// A message of the synchronous protocol, with the round in which it was sent.
@@ -72,7 +72,7 @@ pub struct LockstepConfig<C> {
 /// If every message arrives within `round_ticks` and clocks agree, this is exactly the synchronous
 /// model. A message that arrives after its round is dropped, counted as late and reported as a
 /// violated timing assumption.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Reflect)]
 pub struct Lockstep<R: Rounds> {
     state: Option<R>,
     /// The current round; 0 before the process has started.
@@ -109,7 +109,7 @@ impl<R: Rounds> Renamed for Lockstep<R> {
 }
 
 impl<R: Rounds> Fields for Lockstep<R> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         each("round", &self.round);
         if let Some(state) = &self.state {
             state.fields(each);

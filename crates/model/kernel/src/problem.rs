@@ -9,7 +9,7 @@ use core::any::Any;
 use core::fmt::{self, Debug};
 
 use crate::monotone::{FactsOf, Monotone, Witnesses, each_output};
-use crate::{Data, Group, Process, ProcessSet, Renamed};
+use crate::{Data, Group, Process, ProcessSet, Reflect, Renamed};
 
 /// The specification of a distributed problem, such as consensus: its inputs, outputs and
 /// requirements.
@@ -17,9 +17,9 @@ pub trait Problem: Data + Sized {
     /// The problem's name in the literature.
     const NAME: &'static str;
     /// An input to a process, such as a proposal.
-    type Input: Data + Ord + Renamed;
+    type Input: Data + Ord + Reflect + Renamed;
     /// An output of a process, such as a decision.
-    type Output: Data + Ord + Renamed;
+    type Output: Data + Ord + Reflect + Renamed;
     /// The summary of a run's inputs and outputs on which the requirements are checked.
     type Observations: Observations<Self>;
 
@@ -172,6 +172,28 @@ pub enum RequirementClass {
 }
 
 impl RequirementClass {
+    /// All classes of requirements.
+    pub const ALL: [Self; 6] = [
+        Self::Safety,
+        Self::Validity,
+        Self::Liveness,
+        Self::Response,
+        Self::Deadlock,
+        Self::Persistence,
+    ];
+
+    /// Returns the name of the class in a trace.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Safety => "safety",
+            Self::Validity => "validity",
+            Self::Liveness => "liveness",
+            Self::Response => "response",
+            Self::Deadlock => "deadlock",
+            Self::Persistence => "persistence",
+        }
+    }
+
     /// Returns true for the classes of requirement that only a complete or an infinite run can
     /// violate: liveness and persistence.
     pub fn is_liveness(self) -> bool {
@@ -327,7 +349,7 @@ pub struct Violation {
     /// The processes that exhibit the violation, such as two that disagree.
     pub witnesses: Vec<Process>,
     /// A one-sentence explanation of the violation, with proposal values
-    /// [marked](crate::debug_with_markers) so that their names can be substituted.
+    /// [marked](crate::marked_text) so that their names can be substituted.
     pub text: String,
 }
 

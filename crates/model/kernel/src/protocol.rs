@@ -9,9 +9,9 @@ use core::ops::{Deref, RangeInclusive};
 use crate::any::StateProperty;
 use crate::setup::standard_domain;
 use crate::{
-    Annotations, Bits, Coded, Cost, Data, Description, Domain, ErasedDataDecoder, Fields, Figure,
-    Group, LieSpace, Message, Mutation, Observations, Problem, Process, Renamed, Request,
-    Requirement, RuleId, Setup, Signed, SigningKey, TailProbability, Value,
+    Annotations, Bits, Coded, Cost, Data, Description, Domain, ErasedDataDecoder, Field, Fields,
+    Figure, Group, LieSpace, Message, Mutation, Observations, Problem, Process, Reflect, Renamed,
+    Request, Requirement, RuleId, Setup, Signed, SigningKey, TailProbability, Value,
 };
 
 /// The type of the inputs of protocol `P`.
@@ -38,7 +38,7 @@ pub const OWN_MESSAGES_MAX: usize = 32;
 /// and [`Context::common_coin`]. It must not read a clock or keep data outside the state, because
 /// an engine may memoise it.
 #[allow(unused_variables)]
-pub trait Protocol: Data + Bits + Fields {
+pub trait Protocol: Data + Bits + Fields + Reflect {
     /// The problem that the protocol solves, which defines its inputs, outputs and requirements.
     type Problem: Problem;
     /// The messages that processes exchange.
@@ -47,7 +47,7 @@ pub trait Protocol: Data + Bits + Fields {
     /// [`Protocol::configure`] and [`Protocol::domain`].
     type Config: Data;
     /// The timer identifier; `()` if there is at most one timer.
-    type Timer: Data + Ord + Renamed;
+    type Timer: Data + Ord + Reflect + Renamed;
     /// The stable storage, which survives a crash: `()`, a [`Stored`] value or a custom [`Stable`].
     type Stable: Stable;
 
@@ -286,9 +286,9 @@ pub struct Action<T> {
 ///
 /// The engine owns it. A protocol changes it only through [`Context::persist`], so that replaying
 /// the records reproduces the same state.
-pub trait Stable: Data + Default + Fields + Renamed + Coded {
+pub trait Stable: Data + Default + Fields + Reflect + Renamed + Coded {
     /// One update to stable storage, like an entry of a write-ahead log.
-    type Record: Data + Bits + Coded;
+    type Record: Data + Bits + Coded + Reflect;
 
     /// Applies one record to the stored state.
     fn apply(&mut self, record: &Self::Record);
@@ -314,13 +314,13 @@ impl<T> Deref for Stored<T> {
     }
 }
 
-impl<T: Debug> Fields for Stored<T> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+impl<T: Reflect> Fields for Stored<T> {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         each("stored", &self.0);
     }
 }
 
-impl<T: Data + Default + Bits + Coded> Stable for Stored<T> {
+impl<T: Data + Default + Bits + Coded + Reflect> Stable for Stored<T> {
     type Record = T;
 
     fn apply(&mut self, record: &T) {

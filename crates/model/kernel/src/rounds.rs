@@ -9,8 +9,8 @@ use core::any::Any;
 use crate::setup::standard_domain;
 use crate::{
     Annotations, Bits, Coded, Cost, Data, Description, Domain, ErasedDataDecoder, Figure, Group,
-    LieSpace, Mutation, Observations, Problem, Process, ProcessSet, Requirement, Round, RuleId,
-    Setup, Signed, SigningKey, Value, humanise,
+    LieSpace, Mutation, Observations, Problem, Process, ProcessSet, Reflect, Requirement, Round,
+    RuleId, Setup, Signed, SigningKey, Value, humanise,
 };
 
 /// The input type of the synchronous protocol `R`.
@@ -24,7 +24,7 @@ pub type TypedBroadcasts = Option<alloc::boxed::Box<dyn Any>>;
 
 /// A message of a protocol, with its label in diagrams and its cost. [`Data`](macro@crate::Data)
 /// derives this trait with its defaults.
-pub trait Message: Data + Ord + Bits + Coded {
+pub trait Message: Data + Ord + Bits + Coded + Reflect {
     /// Returns the label of this message's arrow in a diagram, using `name` to print values.
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         humanise(self, name)
@@ -70,7 +70,7 @@ pub trait Message: Data + Ord + Bits + Coded {
 macro_rules! messages {
     ($($plain:ty),*; $(<$($part:ident),*> $whole:ty),*) => {
         $(impl Message for $plain {})*
-        $(impl<$($part: Data + Ord + Bits + Coded),*> Message for $whole {})*
+        $(impl<$($part: Data + Ord + Bits + Coded + Reflect),*> Message for $whole {})*
     };
 }
 
@@ -81,7 +81,7 @@ messages!(
     <A, B, C> (A, B, C), <A, B, C, D> (A, B, C, D)
 );
 
-impl<T: Data + Ord + Bits + Coded, const N: usize> Message for [T; N] {}
+impl<T: Data + Ord + Bits + Coded + Reflect, const N: usize> Message for [T; N] {}
 
 /// A synchronous protocol: one process, as a deterministic function of what it receives.
 ///
@@ -89,7 +89,7 @@ impl<T: Data + Ord + Bits + Coded, const N: usize> Message for [T; N] {}
 /// survivors receive, change their state, and may decide. All randomness and all faults are the
 /// engine's. A state is a value: two processes with equal states behave equally.
 #[allow(unused_variables)]
-pub trait Rounds: Data + Bits + crate::Fields {
+pub trait Rounds: Data + Bits + crate::Fields + Reflect {
     /// The problem that the protocol solves, which defines its inputs, outputs and requirements.
     type Problem: Problem;
     /// The configuration, which is constant during a run. Use [`Setup`]; any other type needs
@@ -412,7 +412,7 @@ impl<'a, C> View<'a, C> {
     }
 
     /// Records an intermediate result of the step, such as a vote count, which traces show next to
-    /// the state. Format values in the text with [`debug_with_markers`](crate::debug_with_markers).
+    /// the state. Format values in the text with [`marked_text`](crate::marked_text).
     pub fn computed(&self, name: &'static str, text: impl FnOnce() -> String) {
         self.annotations.computed(name, text);
     }

@@ -7,7 +7,9 @@
 
 use alloc::vec::Vec;
 
-use crate::{Bits, Coded, Data, DecodeError, Domain, Process, Reader, Renamed, Renaming, Writer};
+use crate::{
+    Bits, Coded, Data, DecodeError, Domain, Process, Reader, Reflect, Renamed, Renaming, Writer,
+};
 
 /// The capability to sign as one process. Only engines can create it.
 #[derive(Debug)]
@@ -39,7 +41,7 @@ impl SigningKey {
 }
 
 /// A body and a chain of signatures, each over the body and all signatures before it.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub struct Signed<T> {
     body: T,
     signers: Vec<Process>,

@@ -1,9 +1,22 @@
-//! Implements `Renamed`, `Bits` and `Coded` for tuples, element by element.
+//! Implements `Reflect`, `Renamed`, `Bits` and `Coded` for tuples, element by element.
 
-use crate::{Bits, Coded, DecodeError, Domain, Reader, Renamed, Renaming, Writer};
+use crate::{
+    Bits, Coded, DataType, DecodeError, Domain, Form, Reader, Reflect, Renamed, Renaming, Term,
+    Writer,
+};
 
 macro_rules! tuple {
     ($($part:ident $at:tt),+) => {
+        impl<$($part: Reflect),+> Reflect for ($($part,)+) {
+            fn to_term(&self, form: Form) -> Term {
+                Term::Tuple([$(self.$at.to_term(form)),+].into())
+            }
+
+            fn data_type() -> DataType {
+                DataType::Tuple(const { &[$($part::data_type as fn() -> DataType),+] })
+            }
+        }
+
         impl<$($part: Renamed),+> Renamed for ($($part,)+) {
             fn rename(&mut self, by: &Renaming) {
                 $(self.$at.rename(by);)+

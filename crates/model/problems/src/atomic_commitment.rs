@@ -6,7 +6,7 @@ use alloc::string::String;
 use quorate_kernel::monotone::{Witnesses, each_output};
 use quorate_kernel::{
     Group, Monitor, Observation, Observations, Problem, Process, Renamed, Renaming, Requirement,
-    RequirementClass, RunEnd, Value, Violation, debug_with_markers,
+    RequirementClass, RunEnd, Value, Violation, marked_text,
 };
 
 use crate::OneShotObservations;
@@ -166,7 +166,7 @@ fn commit_validity(observations: &CommitmentObservations, end: &RunEnd) -> Resul
     match (first_to_decide(observations, end, commit), first_without_yes_vote(observations, end)) {
         (Some(p), Some(q)) => violation(
             &[p, q],
-            format!("{p} decided {}, and {q} did not vote for it", debug_with_markers(&commit)),
+            format!("{p} decided {}, and {q} did not vote for it", marked_text(&commit)),
         ),
         _ => Ok(()),
     }
@@ -179,9 +179,8 @@ fn abort_validity(observations: &CommitmentObservations, end: &RunEnd) -> Result
     let abort = AtomicCommitment::ABORT;
     match first_to_decide(observations, end, abort).filter(|_| !excused) {
         None => Ok(()),
-        Some(p) => violation(
-            &[p],
-            format!("all voted yes, and {p} decided {}", debug_with_markers(&abort)),
-        ),
+        Some(p) => {
+            violation(&[p], format!("all voted yes, and {p} decided {}", marked_text(&abort)))
+        }
     }
 }

@@ -4,8 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use quorate_kernel::{
-    Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation,
-    debug_with_markers,
+    Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation, marked_text,
 };
 
 use crate::OneShotObservations;
@@ -91,7 +90,7 @@ fn ic2(observations: &GeneralsObservations, end: &RunEnd) -> Result<(), Violatio
     match observations.decided(|p| end.correct(p)).find(|(_, obeyed)| **obeyed != order) {
         None => Ok(()),
         Some((p, other)) => {
-            let (order, other) = (debug_with_markers(&order), debug_with_markers(other));
+            let (order, other) = (marked_text(&order), marked_text(other));
             let text = match p == commander_id {
                 true => format!(
                     "{commander_id} is loyal and ordered {order}, but decided {other} itself"

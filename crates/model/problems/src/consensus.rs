@@ -5,8 +5,7 @@ use alloc::string::String;
 
 use quorate_kernel::monotone::{Witnesses, each_output};
 use quorate_kernel::{
-    Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation,
-    debug_with_markers,
+    Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation, marked_text,
 };
 
 use crate::OneShotObservations;
@@ -146,7 +145,7 @@ fn unanimity(
     match observations.decided(|p| end.correct(p)).find(|(_, decision)| **decision != value) {
         None => Ok(()),
         Some((p, decision)) => {
-            let (value, other) = (debug_with_markers(&value), debug_with_markers(decision));
+            let (value, other) = (marked_text(&value), marked_text(decision));
             let who = if end.group.processes().all(&counts) { "all" } else { "all correct" };
             let text = format!("{who} processes proposed {value}, but {p} decided {other}");
             violation(&[first, p], text)
@@ -167,7 +166,7 @@ fn decisions_were_proposed(
             .processes()
             .any(|q| counts(q) && observations.inputs[q.index()] == Some(*decision));
         if !known {
-            let decision = debug_with_markers(decision);
+            let decision = marked_text(decision);
             let text = format!("{p} decided {decision}, which was not proposed by {description}");
             return violation(&[p], text);
         }

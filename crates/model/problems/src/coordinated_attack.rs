@@ -4,8 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use quorate_kernel::{
-    Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation,
-    debug_with_markers,
+    Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation, marked_text,
 };
 
 use crate::OneShotObservations;
@@ -106,7 +105,7 @@ fn decided_only(
     match observations.decided(|p| end.correct(p)).find(|(_, decision)| **decision != value) {
         None => Ok(()),
         Some((p, decision)) => {
-            let (value, other) = (debug_with_markers(&value), debug_with_markers(decision));
+            let (value, other) = (marked_text(&value), marked_text(decision));
             violation(&[p], format!("all were given {value}, and {p} decided {other}"))
         }
     }

@@ -6,8 +6,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Group, Monitor, Observation, Observations, Problem, Process, Renamed, Renaming, Requirement,
-    RequirementClass, RunEnd, Value, Violation, time_marker,
+    Group, Monitor, Observation, Observations, Problem, Process, Reflect, Renamed, Renaming,
+    Requirement, RequirementClass, RunEnd, Value, Violation, time_marker,
 };
 
 use crate::one_shot_problems::violation;
@@ -18,7 +18,7 @@ use crate::one_shot_problems::violation;
 pub struct FailureDetection;
 
 /// A change in a failure detector's opinion of one process. Initially every process is trusted.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum DetectorOutput {
     /// The failure detector now suspects that the given process has crashed.
     Suspect(Process),

@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Monitor, Problem, Requirement, RequirementClass, RunEnd, Value, Violation, debug_with_markers,
+    Monitor, Problem, Requirement, RequirementClass, RunEnd, Value, Violation, marked_text,
 };
 
 use crate::OneShotObservations;
@@ -81,7 +81,7 @@ fn vector_integrity(observations: &VectorObservations, end: &RunEnd) -> Result<(
             let Some(proposed) = observations.inputs[q.index()] else { continue };
             let entry = vector.get(q.index()).copied().unwrap_or(Value::BOTTOM);
             if entry != proposed {
-                let (proposed, entry) = (debug_with_markers(&proposed), debug_with_markers(&entry));
+                let (proposed, entry) = (marked_text(&proposed), marked_text(&entry));
                 let text = format!("{q} proposed {proposed} and {p} has {entry} in its place");
                 return violation(&[q, p], text);
             }

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use quorate_kernel::monotone::{History, LocalEvent, Witnesses, each_output};
 use quorate_kernel::{
     Group, Monitor, Observation, Observations, Problem, Process, Renamed, Renaming, Requirement,
-    RequirementClass, RunEnd, Value, Violation, debug_with_markers,
+    RequirementClass, RunEnd, Value, Violation, marked_text,
 };
 
 use crate::one_shot_problems::violation;
@@ -136,7 +136,7 @@ fn comparability(observations: &LatticeObservations, end: &RunEnd) -> Result<(),
         let incomparable =
             |(_, other): &(_, &BTreeSet<Value>)| !one.is_subset(other) && !one.is_superset(other);
         if let Some((q, other)) = observations.decided_sets(end).find(incomparable) {
-            let (one, other) = (debug_with_markers(one), debug_with_markers(other));
+            let (one, other) = (marked_text(one), marked_text(other));
             return violation(&[p, q], format!("{p} decided {one} and {q} decided {other}"));
         }
     }
@@ -149,7 +149,7 @@ fn stability(observations: &LatticeObservations, end: &RunEnd) -> Result<(), Vio
             if let [(before, _), (after, _)] = pair
                 && !before.is_subset(after)
             {
-                let (before, after) = (debug_with_markers(before), debug_with_markers(after));
+                let (before, after) = (marked_text(before), marked_text(after));
                 return violation(&[p], format!("{p} decided {before}, and then {after}"));
             }
         }
@@ -165,7 +165,7 @@ fn proposed(observations: &LatticeObservations, end: &RunEnd) -> Result<(), Viol
         |value: &Value| observations.proposed.iter().any(|proposals| proposals.contains(value));
     for (p, set) in observations.decided_sets(end) {
         if let Some(value) = set.iter().find(|value| !is_known(value)) {
-            let value = debug_with_markers(value);
+            let value = marked_text(value);
             return violation(
                 &[p],
                 format!("{p} decided a set with {value}, which nobody proposed"),
@@ -183,7 +183,7 @@ fn inclusivity(observations: &LatticeObservations, end: &RunEnd) -> Result<(), V
         let last = observations.decided[p.index()].last();
         let lacks = |value: &&Value| !last.is_some_and(|(set, _)| set.contains(value));
         if let Some(value) = observations.proposed[p.index()].iter().find(lacks) {
-            let value = debug_with_markers(value);
+            let value = marked_text(value);
             return violation(
                 &[p],
                 format!("{p} proposed {value}, and has decided no set with it"),

@@ -10,16 +10,16 @@ use alloc::{format, vec};
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Data, Group, Observation, Observations, Problem, Process, Renamed, Requirement,
-    RequirementClass, RunEnd, Value, Violation, debug_with_markers, substitute_names,
+    Data, Group, Observation, Observations, Problem, Process, Reflect, Renamed, Requirement,
+    RequirementClass, RunEnd, Value, Violation, marked_text, substitute_names,
 };
 
 /// The deterministic specification of an object. Its default is its first state.
 pub trait Sequential: Data + Default + Ord + Renamed {
     /// An operation with its arguments.
-    type Operation: Data + Ord + Renamed;
+    type Operation: Data + Ord + Reflect + Renamed;
     /// The result of an operation.
-    type Response: Data + Ord + Renamed;
+    type Response: Data + Ord + Reflect + Renamed;
 
     /// Performs one operation at once.
     fn apply(&mut self, operation: &Self::Operation) -> Self::Response;
@@ -109,12 +109,12 @@ impl<S: Sequential> Linearizations<S> {
         let Some((who, result)) = &self.misfit else { return Ok(()) };
         let allowed =
             BTreeSet::from_iter(self.possible.iter().filter_map(|it| it.results.get(who)));
-        let allowed = Vec::from_iter(allowed.iter().map(|it| debug_with_markers(it))).join(" or ");
-        let text = match (self.pending.get(who).map(|it| debug_with_markers(it)), result) {
+        let allowed = Vec::from_iter(allowed.iter().map(|it| marked_text(it))).join(" or ");
+        let text = match (self.pending.get(who).map(|it| marked_text(it)), result) {
             (None, _) => format!("{who} ends an operation, and has none pending"),
             (Some(operation), None) => format!("{operation} of {who} fails, but has taken effect"),
             (Some(operation), Some(result)) => {
-                let result = debug_with_markers(result);
+                let result = marked_text(result);
                 format!("{operation} of {who} returns {result}, and can only return {allowed}")
             }
         };
@@ -158,8 +158,8 @@ impl<S: Sequential> Problem for Linearizable<S> {
 
     fn show(event: &Self::Output, name: &dyn Fn(Value) -> String) -> String {
         let text = match event {
-            OperationEvent::Invoke(it) => format!("invokes {}", debug_with_markers(it)),
-            OperationEvent::Respond(it) => format!("returns {}", debug_with_markers(it)),
+            OperationEvent::Invoke(it) => format!("invokes {}", marked_text(it)),
+            OperationEvent::Respond(it) => format!("returns {}", marked_text(it)),
             OperationEvent::Fail => "fails".into(),
         };
         substitute_names(&text, name)

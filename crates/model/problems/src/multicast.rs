@@ -9,8 +9,8 @@ use alloc::vec::Vec;
 
 use quorate_kernel::monotone::{History, LocalEvent, Witnesses, each_output};
 use quorate_kernel::{
-    Group, Monitor, Observation, Observations, Problem, Process, Renamed, Renaming, Requirement,
-    RequirementClass, RunEnd, Value, Violation, debug_with_markers,
+    Group, Monitor, Observation, Observations, Problem, Process, Reflect, Renamed, Renaming,
+    Requirement, RequirementClass, RunEnd, Value, Violation, marked_text,
 };
 
 use crate::one_shot_problems::violation;
@@ -35,7 +35,7 @@ impl Multicast {
 }
 
 /// A delivered message: its sender, sequence number and payload.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub struct Delivery {
     /// The process that multicast the delivered message.
     pub sender: Process,
@@ -62,7 +62,7 @@ impl Delivery {
     }
 
     fn text(&self) -> String {
-        self.show(&debug_with_markers(&self.payload))
+        self.show(&marked_text(&self.payload))
     }
 }
 

@@ -7,8 +7,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Group, Observation, Observations, Problem, Process, ProcessSet, Renamed, Renaming, RunEnd,
-    Violation, debug_with_markers,
+    Group, Observation, Observations, Problem, Process, ProcessSet, Reflect, Renamed, Renaming,
+    RunEnd, Violation, marked_text,
 };
 
 /// The observations of a problem in which a process proposes at most once and decides at most once.
@@ -113,7 +113,7 @@ pub(crate) fn check_deadline<I, O: Ord>(
 
 /// Checks that no two processes selected by `counts` decide different values. Only the first
 /// decision of each counts.
-pub(crate) fn check_agreement<I, O: Ord + core::fmt::Debug>(
+pub(crate) fn check_agreement<I, O: Ord + Reflect>(
     observations: &OneShotObservations<I, O>,
     counts: impl Fn(Process) -> bool,
 ) -> Result<(), Violation> {
@@ -122,7 +122,7 @@ pub(crate) fn check_agreement<I, O: Ord + core::fmt::Debug>(
     match decided.find(|(_, other)| *other != value) {
         None => Ok(()),
         Some((p, other)) => {
-            let (value, other) = (debug_with_markers(value), debug_with_markers(other));
+            let (value, other) = (marked_text(value), marked_text(other));
             violation(&[first, p], format!("{first} decided {value} and {p} decided {other}"))
         }
     }

@@ -8,8 +8,8 @@ use core::marker::PhantomData;
 
 use quorate_kernel::monotone::Witnesses;
 use quorate_kernel::{
-    Bits, Coded, Data, Domain, Monitor, Problem, Process, Renamed, Renaming, Requirement,
-    RequirementClass, Value, debug_with_markers, substitute_names,
+    Bits, Coded, Data, Domain, Monitor, Problem, Process, Reflect, Renamed, Renaming, Requirement,
+    RequirementClass, Value, marked_text, substitute_names,
 };
 
 mod abandoned;
@@ -34,7 +34,7 @@ pub use observations::LogObservations;
 pub struct ReplicatedLog<C: Payload = Value>(PhantomData<C>);
 
 /// The content of a command in a replicated log.
-pub trait Payload: Data + Ord + Default + Bits + Coded {
+pub trait Payload: Data + Ord + Default + Bits + Coded + Reflect {
     /// Returns true if this command is valid for the given domain of values, so that it may be
     /// proposed. Any other payload in a message is invalid.
     fn is_in(&self, domain: Domain) -> bool;
@@ -47,7 +47,7 @@ pub trait Payload: Data + Ord + Default + Bits + Coded {
 
     /// Formats the payload for display, using `name` to print values.
     fn show(&self, name: &dyn Fn(Value) -> String) -> String {
-        substitute_names(&debug_with_markers(self), name)
+        substitute_names(&marked_text(self), name)
     }
 }
 
@@ -68,7 +68,7 @@ impl Payload for Value {
 /// with the write's sequence number (from 1). A read responds with
 /// [`LogOutput::Answer`], with the read's sequence number in this incarnation. Every response names
 /// the slot in which the operation takes effect.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum LogRequest<C: Payload = Value> {
     /// Appends a command, to be applied by all processes.
     Write(C),
@@ -112,7 +112,7 @@ impl<C: Payload> Renamed for LogRequest<C> {
 
 /// An output of a process of a replicated log: a state machine update, a client response or a
 /// protocol event for monitors.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum LogOutput<C: Payload = Value> {
     /// The process applied a command.
     Command {
@@ -223,7 +223,7 @@ impl<C: Payload> LogOutput<C> {
 }
 
 /// A position in a log: the index of an entry, from 1, and its term.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Reflect)]
 pub struct LogPosition {
     /// The index of the log entry; 0 before the first entry.
     pub index: u64,

@@ -4,7 +4,7 @@
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Data, Group, Observation, Observations, Problem, Process, Renamed, Requirement, Value,
+    Data, Group, Observation, Observations, Problem, Process, Reflect, Renamed, Requirement, Value,
 };
 
 /// A problem with inputs `I` and outputs `O` and no requirements. It observes nothing, so it does
@@ -12,7 +12,9 @@ use quorate_kernel::{
 #[derive(Clone, Data)]
 pub struct Unspecified<I = Value, O = Value>(PhantomData<fn(I, O)>);
 
-impl<I: Data + Ord + Renamed, O: Data + Ord + Renamed> Problem for Unspecified<I, O> {
+impl<I: Data + Ord + Reflect + Renamed, O: Data + Ord + Reflect + Renamed> Problem
+    for Unspecified<I, O>
+{
     const NAME: &'static str = "unspecified";
     type Input = I;
     type Output = O;
@@ -25,7 +27,9 @@ impl<I: Data + Ord + Renamed, O: Data + Ord + Renamed> Problem for Unspecified<I
     }
 }
 
-impl<I: Data + Ord + Renamed, O: Data + Ord + Renamed> Observations<Self> for Unspecified<I, O> {
+impl<I: Data + Ord + Reflect + Renamed, O: Data + Ord + Reflect + Renamed> Observations<Self>
+    for Unspecified<I, O>
+{
     fn open(_: Group) -> Self {
         Self(PhantomData)
     }

@@ -2,13 +2,13 @@
 
 use core::fmt;
 
-use quorate_kernel::{Data, Group, Process, Round};
+use quorate_kernel::{Data, Group, Notation, Process, Round, Term};
 use quorate_threshold::{QuorumSize, quorum_size};
 
 /// A Paxos ballot number: a round paired with its proposer, so that no two proposers use the same
 /// ballot. The default is smaller than every ballot in use.
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct Ballot {
     /// The ballot's round number, from 1, which is compared before the proposer's id.
     pub round: Round,
@@ -16,12 +16,20 @@ pub struct Ballot {
     pub proposer: Process,
 }
 
-impl fmt::Debug for Ballot {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Notation for Ballot {
+    fn notation(&self) -> Term {
         match self.round.0 {
-            0 => out.write_str("none"),
-            round => write!(out, "{round}.{}", self.proposer.0),
+            0 => Term::words("none"),
+            round => Term::phrase("{}.{}", &[&round, &self.proposer.0]),
         }
+    }
+
+    fn read(text: &str) -> Option<Self> {
+        if text == "none" {
+            return Some(Self::default());
+        }
+        let (round, proposer) = text.split_once('.')?;
+        Some(Self { round: Round(round.parse().ok()?), proposer: Process(proposer.parse().ok()?) })
     }
 }
 

@@ -10,8 +10,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Coded, Data, DecodeError, Domain, Group, LieSpace, Process, Reader, Renamed, Renaming,
-    Value, Writer, debug_with_markers,
+    Bits, Coded, Data, DecodeError, Domain, Group, LieSpace, Process, Reader, Reflect, Renamed,
+    Renaming, Value, Writer, marked_text,
 };
 
 /// The maximum number of values that all processes together may hold for one level of their
@@ -20,7 +20,7 @@ const VALUES_MAX: u64 = 1 << 27;
 
 /// The paths that label one level of an EIG tree: all sequences of distinct processes of one
 /// length, in lexicographic order.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub(crate) struct EigPaths {
     n: u16,
     /// The process (the commander) at which every relay path begins, if there is one.
@@ -116,7 +116,7 @@ impl EigPaths {
         let mut all: Vec<String> = Vec::new();
         self.for_each(&mut |path| {
             let path: Vec<String> = path.iter().map(Process::to_string).collect();
-            let value = values.next().map(|value| debug_with_markers(value)).unwrap_or_default();
+            let value = values.next().map(|value| marked_text(value)).unwrap_or_default();
             all.push(format!("{} {value}", path.join("·")));
         });
         all.join(", ")

@@ -9,11 +9,11 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::RefCell;
-use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    ByzantineContext, Context, Cost, Data, Description, Domain, Fields, Group, LieSpace, Message,
-    Process, Protocol, Round, Setup, TailProbability, Value,
+    ByzantineContext, Context, Cost, Data, Description, Domain, Field, Fields, Form, Group,
+    LieSpace, Message, Notation, Process, Protocol, Reflect, Round, Setup, TailProbability, Term,
+    Value,
 };
 use quorate_problems::Consensus;
 
@@ -25,7 +25,7 @@ use crate::tally::Tally;
 
 /// A message of a protocol in asynchronous rounds.
 #[derive(Clone, Data)]
-#[data(except(Debug, Message))]
+#[data(notation, except(Message))]
 pub enum RoundMessage<M> {
     /// The sender's message in one step of a round.
     Vote(Round, M),
@@ -33,11 +33,11 @@ pub enum RoundMessage<M> {
     Decided(Value),
 }
 
-impl<M: Debug> Debug for RoundMessage<M> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl<M: Reflect> Notation for RoundMessage<M> {
+    fn notation(&self) -> Term {
         match self {
-            Self::Vote(round, vote) => vote.fmt(out).and_then(|()| write!(out, " in {round}")),
-            Self::Decided(value) => out.debug_tuple("Decided").field(value).finish(),
+            Self::Vote(round, vote) => Term::phrase("{} in {}", &[vote, round]),
+            Self::Decided(value) => Term::of_fields("Decided", &[("", value)], Form::Shown),
         }
     }
 }
@@ -89,7 +89,7 @@ pub struct Asynchronous<T: AsynchronousRounds> {
 }
 
 impl<T: AsynchronousRounds> Fields for Asynchronous<T> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         each("round", &self.round);
         each("stage", &self.stage);
         self.handlers.fields(each);

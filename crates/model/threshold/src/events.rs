@@ -4,12 +4,12 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::RefCell;
-use core::fmt::Debug;
 use core::mem::discriminant;
 use core::ops::Deref;
 
 use quorate_kernel::{
-    Bits, Context, Data, Description, Domain, Fields, Message, Process, Protocol, Stable, Value,
+    Bits, Context, Data, Description, Domain, Field, Fields, Message, Process, Protocol, Reflect,
+    Stable, Value,
 };
 
 use crate::automaton::Recipients;
@@ -22,7 +22,7 @@ use crate::scope::Scope;
 ///
 /// A handler does not learn who sent a message, only how many processes have sent it.
 #[allow(unused_variables)]
-pub trait ThresholdHandlers: Data + Ord + Default + Bits + Fields {
+pub trait ThresholdHandlers: Data + Ord + Default + Bits + Fields + Reflect {
     /// The messages that processes exchange.
     type Message: Message;
 
@@ -172,7 +172,7 @@ impl<T: ThresholdHandlers> Default for Instance<T> {
 }
 
 impl<T: ThresholdHandlers> Fields for Instance<T> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.state.fields(each);
         each("received", &self.received);
     }

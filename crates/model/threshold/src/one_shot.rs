@@ -1,11 +1,10 @@
 //! Runs one instance of [`ThresholdHandlers`], for a problem in which each process decides once.
 
 use alloc::string::String;
-use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    ByzantineContext, Context, Cost, Data, Description, Domain, Fields, Group, LieSpace, Problem,
-    Process, Protocol, Setup, Value,
+    ByzantineContext, Context, Cost, Data, Description, Domain, Field, Fields, Group, LieSpace,
+    Problem, Process, Protocol, Setup, Value,
 };
 
 use crate::config::Config;
@@ -37,17 +36,11 @@ pub struct Timeout;
 
 /// One process of the protocol with the handlers `T`. The distinguished process is the leader.
 #[derive(Clone, Data)]
-#[data(except(Debug, Fields, Message))]
+#[data(except(Fields, Message))]
 pub struct OneShot<T: OneShotHandlers>(Instance<T>);
 
-impl<T: OneShotHandlers> Debug for OneShot<T> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(out)
-    }
-}
-
 impl<T: OneShotHandlers> Fields for OneShot<T> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.0.fields(each);
     }
 }

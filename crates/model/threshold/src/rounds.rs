@@ -4,7 +4,7 @@ use alloc::string::String;
 use core::ops::Deref;
 
 use quorate_kernel::{
-    Bits, Cost, Data, Description, Domain, Fields, Group, LieSpace, Message, Setup,
+    Bits, Cost, Data, Description, Domain, Fields, Group, LieSpace, Message, Reflect, Setup,
     TailProbability, Value,
 };
 
@@ -49,7 +49,7 @@ use crate::tally::Tally;
 /// }
 /// ```
 #[allow(unused_variables)]
-pub trait ThresholdRounds: Data + Ord + Bits + Fields {
+pub trait ThresholdRounds: Data + Ord + Bits + Fields + Reflect {
     /// The messages that processes exchange.
     type Message: Message;
 

@@ -2,10 +2,9 @@
 
 use alloc::format;
 use alloc::string::String;
-use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    ByzantineView, Cost, Data, Description, Domain, Fields, Figure, Group, Inbox, LieSpace,
+    ByzantineView, Cost, Data, Description, Domain, Field, Fields, Figure, Group, Inbox, LieSpace,
     Outgoing, Process, Rounds, Setup, Value, View,
 };
 use quorate_problems::Consensus;
@@ -18,17 +17,11 @@ use crate::tally::Tally;
 
 /// The synchronous protocol with the handlers `T`. It counts the inbox, and names the kings.
 #[derive(Clone, Data)]
-#[data(except(Debug, Fields, Message))]
+#[data(except(Fields, Message))]
 pub struct Synchronous<T>(pub T);
 
-impl<T: Debug> Debug for Synchronous<T> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(out)
-    }
-}
-
 impl<T: Fields> Fields for Synchronous<T> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.0.fields(each);
     }
 }

@@ -5,6 +5,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use quorate_kernel::Term;
 use serde::Serialize;
 
 /// How an event is drawn. It is no part of a file, and never makes two events differ.
@@ -12,6 +13,8 @@ use serde::Serialize;
 pub struct Drawing {
     /// The message, input or output.
     pub label: Label,
+    /// The exact term of an output.
+    pub output: Option<Term>,
     /// The figures of the process that have changed, by name.
     pub figures: Vec<(String, Figure)>,
 }

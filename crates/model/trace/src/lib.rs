@@ -8,6 +8,7 @@
 extern crate alloc;
 
 pub mod drawing;
+mod keywords;
 mod outcome;
 pub mod text;
 pub mod validator;
@@ -16,7 +17,9 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+pub use keywords::{Fault, FaultKinds, LossCause, UnsentCause};
 pub use outcome::Outcome;
+pub use quorate_kernel::{Faults, Links, RequirementClass, Timing};
 use serde::{Deserialize, Serialize};
 
 mod plan;
@@ -104,8 +107,9 @@ pub struct TimingAssumptions {
     /// The length of a round in ticks, if a synchronous protocol was run in timed rounds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round_ticks: Option<u64>,
-    /// The link model: `strong` (delivers even if the sender crashes), `reliable` or `lossy`.
-    pub links: String,
+    /// The delivery guarantee of the links.
+    #[serde(with = "keywords")]
+    pub links: Links,
     /// True if a link delivers in the order of sending.
     pub fifo: bool,
     /// Whether lossy links never duplicate messages.
@@ -127,12 +131,12 @@ pub struct TimingAssumptions {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TraceModel {
-    /// The timing model: `synchronous`, `partial` or `asynchronous`.
-    pub timing: String,
-    /// The fault model: `none`, `crash`, `crash-recovery`, `omission`, `general-omission`,
-    /// `byzantine` or `flip`. It may be followed by `+flip` (bit flips), `+loss` (lossy links in
-    /// rounds) or `+forgetful` (lossy disks).
-    pub faults: String,
+    /// What is assumed about delays.
+    #[serde(with = "keywords")]
+    pub timing: Timing,
+    /// What may fail. It is `None` in the trace of an external program, which has no fault model.
+    #[serde(with = "keywords")]
+    pub faults: Option<FaultKinds>,
     /// True if messages carry signatures that cannot be forged.
     pub signed: bool,
     /// The error-detecting or error-correcting code, in the syntax of `--protect`; empty for none.
@@ -166,9 +170,8 @@ pub struct RuleText {
 pub struct FaultyProcess {
     /// The id of the faulty process.
     pub process: u16,
-    /// The way in which the process is faulty: `crash`, `omission`, `traitor` (Byzantine) or `flip`
-    /// (hit by a bit flip).
-    pub kind: String,
+    /// The way in which the process is faulty.
+    pub kind: Fault,
 }
 
 /// One event of a run, at one process.
@@ -238,9 +241,8 @@ pub enum EventKind {
         to: u16,
         /// The message that was not sent, as display text.
         message: String,
-        /// The reason why the message was not sent: `crash`, `omission` or `silence` (of a
-        /// Byzantine process).
-        cause: String,
+        /// The reason why the message was not sent.
+        cause: UnsentCause,
     },
     /// The process received a message.
     Receive {
@@ -302,9 +304,8 @@ pub enum EventKind {
         from: u16,
         /// The index of the trace event in which the lost message was sent.
         sent: u32,
-        /// The reason why the message was lost: `link`, `cut` (a partition) or `down` (its
-        /// receiver); or `damage`, if the receiver detected flipped bits.
-        cause: String,
+        /// The reason why the message was lost.
+        cause: LossCause,
     },
     /// The process received a duplicate of a message.
     Duplicate {
@@ -459,9 +460,9 @@ pub struct MessageFlip {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Footer {
-    /// The verdict on the run over all checked requirements, such as `holds`, `violated` or
-    /// `inconclusive`.
-    pub verdict: String,
+    /// The verdict on the run over all checked requirements.
+    #[serde(with = "keywords")]
+    pub verdict: Outcome,
     /// The verdict on each requirement that was checked.
     pub requirements: Vec<RequirementVerdict>,
     /// The round in which the last correct process decided. If one never did, it is the number of
@@ -485,8 +486,9 @@ pub struct RequirementVerdict {
     pub name: String,
     /// The statement of the checked requirement, in prose.
     pub text: String,
-    /// The verdict on this requirement in this run, such as `holds`, `violated` or `inconclusive`.
-    pub verdict: String,
+    /// The verdict on this requirement in this run.
+    #[serde(with = "keywords")]
+    pub verdict: Outcome,
     /// The processes that show the violation; two where two disagree.
     pub witnesses: Vec<u16>,
     /// The explanation of the violation; empty if the requirement holds.
@@ -494,4 +496,10 @@ pub struct RequirementVerdict {
     /// The indices of the events that exhibit the violation: decisions, other outputs, inputs or
     /// requests.
     pub events: Vec<u32>,
+    /// Whether the requirement is one of safety or of liveness, if that is known.
+    #[serde(default, with = "keywords", skip_serializing_if = "Option::is_none")]
+    pub class: Option<RequirementClass>,
+    /// Whether the requirement asks if something can happen, so that a violation is no error.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub asks_if_reachable: bool,
 }

@@ -17,7 +17,23 @@ pub enum Outcome {
     NotTested,
 }
 
+impl core::fmt::Display for Outcome {
+    fn fmt(&self, out: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        out.write_str(self.word())
+    }
+}
+
 impl Outcome {
+    /// All outcomes.
+    pub const ALL: [Self; 6] = [
+        Self::Holds,
+        Self::Proved,
+        Self::NoViolation,
+        Self::Violated,
+        Self::Inconclusive,
+        Self::NotTested,
+    ];
+
     /// Returns the verdict's name in reports and in JSON.
     pub fn word(self) -> &'static str {
         match self {

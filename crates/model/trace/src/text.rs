@@ -74,6 +74,30 @@ pub fn hint<'w>(input: &str, known: impl IntoIterator<Item = &'w str>) -> String
     closest_match(input, known).map(|near| format!("; did you mean {near}?")).unwrap_or_default()
 }
 
+/// Splits a text at each `separator` that is outside of quotes and brackets.
+pub fn split_outside<'t>(text: &'t str, separator: &str) -> Vec<&'t str> {
+    let (mut parts, mut start, mut depth) = (Vec::new(), 0, 0);
+    let (mut quote, mut previous, mut is_escaped) = (None, ' ', false);
+    for (at, letter) in text.char_indices() {
+        match (quote, letter) {
+            (Some(open), _) if letter == open && !is_escaped => quote = None,
+            (Some(_), _) => is_escaped = letter == '\\' && !is_escaped,
+            // An apostrophe within a word, as in the rule 2', opens nothing.
+            (None, '"' | '\'') if !previous.is_alphanumeric() => quote = Some(letter),
+            (None, '(' | '[' | '{') => depth += 1,
+            (None, ')' | ']' | '}') => depth -= 1,
+            _ if depth <= 0 && at >= start && text[at..].starts_with(separator) => {
+                parts.push(&text[start..at]);
+                start = at + separator.len();
+            }
+            _ => {}
+        }
+        previous = letter;
+    }
+    parts.push(&text[start..]);
+    parts
+}
+
 /// The longest duration accepted. Adding an arbitrary duration to an `Instant` could overflow.
 const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 

@@ -129,6 +129,7 @@ impl AllSizesQuestion {
             class,
             promised: true,
             is_claimed: true,
+            asks_if_reachable: false,
         });
         let required: Vec<Required> = quorums.chain(own).collect();
         let mut theorem = Theorem {

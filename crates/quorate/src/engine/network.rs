@@ -19,7 +19,7 @@ use crate::Method;
 use crate::error::{Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Source};
 use crate::experiment::{Experiment, Network, Required, Selection};
-use crate::run::{Fault, ProcessSummary, Run, Status, Witness};
+use crate::run::{ProcessSummary, Run, Status, Witness, fault_of};
 use crate::script::{Event, Moment, Strategy};
 use crate::verdict::Note;
 
@@ -225,7 +225,7 @@ impl<'e> NetworkRunner<'e> {
                 experiment,
                 input,
                 output,
-                Fault::of(who, omits, &outcome.end, &outcome.hit),
+                fault_of(who, omits, &outcome.end, &outcome.hit),
             )
         };
         let is_usual = plan.faults() == 0
@@ -274,7 +274,7 @@ impl<'e> NetworkRunner<'e> {
             gst: plan.gst,
             end_time: outcome.end.end_time,
             round_ticks: self.protocol.round_ticks(),
-            links: model.links.name().into(),
+            links: model.links,
             fifo: model.fifo,
             no_duplicates: !model.duplicates,
             restarts: model.restarts,

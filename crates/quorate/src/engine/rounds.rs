@@ -18,7 +18,7 @@ use crate::engine::scripted_adversary::ScriptedAdversary;
 use crate::error::{Error, Result, refuse};
 use crate::experiment::{Experiment, Required, Selection};
 use crate::question::Question;
-use crate::run::{Fault, ProcessSummary, Run, Status, Witness};
+use crate::run::{ProcessSummary, Run, Status, Witness, fault_of};
 use crate::script::Moment;
 use crate::verdict::{Note, Survival};
 
@@ -234,7 +234,7 @@ impl<'e> RoundsRunner<'e> {
                 experiment,
                 inputs[who.index()],
                 output,
-                Fault::of(
+                fault_of(
                     who,
                     experiment.has_omissions() && faulty.contains(who),
                     &done.end,

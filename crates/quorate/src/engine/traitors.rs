@@ -8,7 +8,7 @@ use quorate_checker::{RoundsSearchResult, SearchBudget};
 use quorate_kernel::Process;
 use quorate_kernel::any::AnyRounds;
 use quorate_simulator::RunPlan;
-use quorate_trace::{EventKind, Trace};
+use quorate_trace::{EventKind, Trace, UnsentCause};
 
 use crate::engine::{NetworkRunner, RoundsRunner, SEARCHED_MAX, erase_inputs};
 use crate::error::Result;
@@ -46,7 +46,7 @@ fn clearest_lie(events: &[quorate_trace::Event], traitors: &[Process]) -> Decept
     let mut sent: BTreeMap<(u16, u16, Option<u64>, &str), &str> = BTreeMap::new();
     for event in events.iter().filter(|event| traitors.contains(&Process(event.process))) {
         let (honest, message) = match &event.kind {
-            EventKind::Unsent { cause, .. } if cause == "silence" => {
+            EventKind::Unsent { cause: UnsentCause::Silence, .. } => {
                 found = found.max(Deception::Silence);
                 continue;
             }

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use quorate_kernel::any::{AnyData, AnyRounds, Modality, NO_DEADLOCK, StateProperty};
-use quorate_kernel::{Annotations, Fields, Value, engine};
+use quorate_kernel::{Annotations, DataType, Field, Fields, Term, Value, engine};
 
-use super::condition::{Condition, NEVER};
+use super::condition::{Condition, InitialFields, NEVER};
 use super::waiting::{ALL_SERVED, QuietRun, Waiting};
 use crate::error::{Result, refuse};
 use crate::experiment::Experiment;
@@ -35,13 +35,13 @@ impl Experiment {
         Arc::make_mut(&mut new.declared)
             .properties
             .iter_mut()
-            .for_each(|it| it.needs_all_up = true);
+            .for_each(|property| property.needs_all_up = true);
         new.with(self.question.clone())
     }
 
     pub(crate) fn has_requirement(&self, name: &str) -> bool {
-        self.invariants.iter().any(|it| it.name == name)
-            || self.descriptor.requirements.iter().any(|it| it.name == name)
+        self.invariants.iter().any(|own| own.name == name)
+            || self.descriptor.requirements.iter().any(|standard| standard.name == name)
     }
 
     /// Returns the names of the requirements that negate what the protocol says can happen.
@@ -49,35 +49,39 @@ impl Experiment {
         self.declared
             .properties
             .iter()
-            .filter(|it| it.modality == Modality::Never)
-            .map(|it| it.name)
+            .filter(|property| property.modality == Modality::Never)
+            .map(|property| property.name)
     }
 
     fn condition(&mut self, name: &str) -> Result<Arc<Condition>> {
-        if let Some(known) = self.conditions.iter().find(|it| it.name == name) {
+        if let Some(known) = self.conditions.iter().find(|known| known.name == name) {
             return Ok(Arc::clone(known));
         }
-        let new = Arc::new(Condition::read(name, self, &self.field_names()?)?);
+        let names = (self.everyone().n, &self.names.0[..]);
+        let new = Arc::new(Condition::read(name, self, names, &self.initial_fields()?)?);
         self.conditions.push(Arc::clone(&new));
         Ok(new)
     }
 
     /// Returns the fields that the processes have at their start.
-    fn field_names(&self) -> Result<Vec<&'static str>> {
-        let (setup, mut names) = (self.setup(), Vec::new());
+    fn initial_fields(&self) -> Result<InitialFields> {
+        let (setup, mut fields) = (self.setup(), InitialFields::new());
+        let mut add = |name, content: &dyn Field| {
+            let (ty, contents) = fields.entry(name).or_insert((DataType::Dynamic, Vec::new()));
+            // A volatile field comes last, and hides a stored one of the same name.
+            *ty = content.field_type();
+            contents.push(Term::exact(content));
+        };
         if let Some(configure) = &self.code.in_rounds {
             let config = self.set_up(|| configure(&setup))?.config().with(self.instrumentation());
             let (key, notes) = (engine::signing_key(self.distinguished), Annotations::new(false));
             let view = engine::view(&key, self.group, &config, 1, &notes);
-            engine::start::<AnyRounds>(Some(AnyData::new(Value(0))), &view)
-                .fields(&mut |name, _| names.push(name));
+            engine::start::<AnyRounds>(Some(AnyData::new(Value(0))), &view).fields(&mut add);
         } else {
             let run = QuietRun::new(self, &*self.set_up(|| (self.code.configure)(&setup))?);
-            names.extend(self.everyone().processes().flat_map(|who| run.fields(who).into_keys()));
+            self.everyone().processes().for_each(|who| run.each_field(who, &mut add));
         }
-        names.sort_unstable();
-        names.dedup();
-        Ok(names)
+        Ok(fields)
     }
 
     fn waiting(&self, name: &'static str) -> Result<StateProperty> {

@@ -1,6 +1,6 @@
 //! Selects the requirements that are judged.
 
-use quorate_kernel::any::{AnyProblem, is_no_panic};
+use quorate_kernel::any::{AnyProblem, Modality, is_no_panic};
 use quorate_kernel::{Claim, Links, Requirement, RequirementClass, Timing};
 use quorate_protocols::{SystemAssumptions, is_promised, promised};
 use quorate_simulator::semantics::SystemModel;
@@ -39,6 +39,8 @@ pub struct Required {
     pub promised: bool,
     /// Whether the protocol claims it in any model.
     pub(crate) is_claimed: bool,
+    /// Whether it asks if something can happen, so that a run that violates it is no error.
+    pub asks_if_reachable: bool,
 }
 
 impl Required {
@@ -96,8 +98,7 @@ impl Experiment {
     }
 
     /// Selects the requirements that are named, or else those that are claimed. `known` are
-    /// those of
-    /// the problem.
+    /// those of the problem.
     pub(crate) fn select(
         &self,
         known: Vec<Requirement<AnyProblem>>,
@@ -171,9 +172,14 @@ impl Experiment {
             let timing = if is_finite { terms.timing.min(Timing::Partial) } else { terms.timing };
             let terms = SystemAssumptions { timing, ..terms };
             let promised = is_no_panic(name) || is_promised(name, claims, terms, &settings);
-            Required { name, text, class, promised, is_claimed: is_claimed(name) }
+            let (is_claimed, asks_if_reachable) = (is_claimed(name), self.asks_if_reachable(name));
+            Required { name, text, class, promised, is_claimed, asks_if_reachable }
         });
         Ok(Selection { required: required.collect(), monitors, left_out })
+    }
+
+    fn asks_if_reachable(&self, name: &str) -> bool {
+        self.properties.iter().any(|own| own.name == name && own.modality == Modality::Never)
     }
 
     /// Adds the protocol's own requirements, and checks that it claims none that does not exist.
@@ -183,7 +189,7 @@ impl Experiment {
     ) -> Result<Vec<Requirement<AnyProblem>>> {
         for own @ &Requirement { name, .. } in &self.invariants {
             if name.is_empty()
-                || name.contains(',') && !name.starts_with(super::NEVER)
+                || name.contains(',') && !self.conditions.iter().any(|known| known.name == name)
                 || name.trim() != name
             {
                 refuse!("--require could not name {name:?}: take a name like one-leader");

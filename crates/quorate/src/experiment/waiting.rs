@@ -1,16 +1,18 @@
 //! Finds out how a process shows that it waits, if its protocol declares no final states.
 //!
 //! Each process makes a request in a run in which no other does. The fields that the request sets,
-//! and that are empty again when that run is over, mark a request that is not served.
+//! and that have their initial content again when that run is over, mark a request that is not served.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
 
 use quorate_catalogue::ConfiguredProtocol;
-use quorate_kernel::any::{AnyConfig, AnyData, AnyMessage, AnyProtocol, AnyStable, Facts, Truth};
+use quorate_kernel::any::{
+    AnyConfig, AnyData, AnyMessage, AnyProtocol, AnyStable, Facts, FieldLookup, Truth,
+};
 use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
-    Annotations, Effects, Fields, FirstChoice, Process, Protocol, TimerCommand, debug_with_markers,
+    Annotations, Effects, Field, Fields, FirstChoice, Form, Process, Protocol, Term, TimerCommand,
 };
 
 use crate::experiment::Experiment;
@@ -44,12 +46,16 @@ impl<'e> QuietRun<'e> {
         run
     }
 
-    pub(super) fn fields(&self, who: Process) -> BTreeMap<&'static str, String> {
-        let ((state, stable), mut all) = (&self.processes[who.index()], BTreeMap::new());
-        stable.fields(&mut |name, it| _ = all.insert(name, debug_with_markers(it)));
-        if let Some(state) = state {
-            state.fields(&mut |name, it| _ = all.insert(name, debug_with_markers(it)));
-        }
+    /// Calls `each` with the fields of a process: first the stored ones, and then the volatile.
+    pub(super) fn each_field(&self, who: Process, each: &mut dyn FnMut(&'static str, &dyn Field)) {
+        let (state, stable) = &self.processes[who.index()];
+        stable.fields(each);
+        state.iter().for_each(|state| state.fields(each));
+    }
+
+    fn fields(&self, who: Process) -> BTreeMap<&'static str, Term> {
+        let mut all = BTreeMap::new();
+        self.each_field(who, &mut |name, content| _ = all.insert(name, Term::exact(content)));
         all
     }
 
@@ -74,8 +80,9 @@ impl<'e> QuietRun<'e> {
 
     /// Takes the next step that is none of the `requests`. Returns false if there is none.
     fn advance(&mut self, requests: &[(Process, AnyData)]) -> bool {
-        let timer = self.timers.iter().filter(|it| !requests.contains(it.0)).min_by_key(|it| it.1);
-        match (self.messages.pop_front(), timer.map(|it| it.0.clone())) {
+        let timer = self.timers.iter().filter(|(timer, _)| !requests.contains(timer));
+        let timer = timer.min_by_key(|(_, ticks)| **ticks).map(|(timer, _)| timer.clone());
+        match (self.messages.pop_front(), timer) {
             (Some((from, to, message)), _) => self.step(to, HandlerEvent::Message(from, message)),
             (None, Some((who, timer))) => self.step(who, HandlerEvent::Timer(timer)),
             (None, None) => return false,
@@ -99,11 +106,9 @@ impl<'e> QuietRun<'e> {
                 return Vec::new();
             }
         }
-        let mark = |(field, idle): (&'static str, String)| {
-            let held: Vec<&String> = states.iter().filter_map(|it| it.get(field)).collect();
-            let is_empty = ["0", "{}", "[]", "()"].contains(&&*idle)
-                || is_word(&idle) && !idle.eq_ignore_ascii_case("true");
-            (is_empty && **held.first()? != idle && **held.last()? == idle).then(|| Mark {
+        let mark = |(field, idle): (&'static str, Term)| {
+            let held: Vec<&Term> = states.iter().filter_map(|state| state.get(field)).collect();
+            (**held.first()? != idle && **held.last()? == idle).then(|| Mark {
                 field,
                 idle,
                 held: held.into_iter().cloned().collect(),
@@ -113,16 +118,23 @@ impl<'e> QuietRun<'e> {
     }
 }
 
-fn is_word(text: &str) -> bool {
-    text.chars().all(|it| it.is_alphabetic() || it == '_' || it == '-')
+/// Returns true if a content names a phase, as a text or a variant without fields does.
+fn is_word(content: &Term) -> bool {
+    match content {
+        Term::None | Term::Bool(_) | Term::Text(_) => true,
+        Term::Node(node) => node.fields.is_empty(),
+        _ => false,
+    }
 }
 
 /// A field that shows a request until it is served.
 struct Mark {
     field: &'static str,
-    idle: String,
-    /// What it held meanwhile. Another word, such as "refused", may be an end too.
-    held: BTreeSet<String>,
+    /// The content of the field at boot.
+    idle: Term,
+    /// The contents of the field while the request waited. Any other word, such as "refused", may
+    /// end a request too.
+    held: BTreeSet<Term>,
 }
 
 /// The predicate that not all processes wait, or that none does.
@@ -140,13 +152,14 @@ impl Waiting {
     ) -> Option<Self> {
         let run = QuietRun::new(experiment, protocol);
         let actions = Vec::from_iter(
-            run.timers.keys().filter(|it| AnyProtocol::as_action(&it.1).is_some()).cloned(),
+            run.timers.keys().filter(|(_, timer)| AnyProtocol::as_action(timer).is_some()).cloned(),
         );
         let inputs = protocol.requests(&experiment.setup(), &experiment.run_inputs());
-        let inputs = inputs.into_iter().map(|it| (it.process, HandlerEvent::Input(it.input)));
+        let inputs =
+            inputs.into_iter().map(|request| (request.process, HandlerEvent::Input(request.input)));
         let mut marks = BTreeMap::new();
-        for (who, request) in
-            inputs.chain(actions.iter().map(|it| (it.0, HandlerEvent::Timer(it.1.clone()))))
+        for (who, request) in inputs
+            .chain(actions.iter().map(|(who, timer)| (*who, HandlerEvent::Timer(timer.clone()))))
         {
             marks.entry(who).or_insert_with(|| run.clone().marks(who, request, &actions));
         }
@@ -156,10 +169,11 @@ impl Waiting {
 }
 
 impl Facts for Waiting {
-    fn of(&self, who: Process, _: u64, field: &dyn Fn(&str) -> Option<String>) -> u64 {
+    fn of(&self, who: Process, _: u64, field: FieldLookup<'_>) -> u64 {
         let is_set = |mark: &Mark| {
-            field(mark.field)
-                .is_some_and(|it| it != mark.idle && (!is_word(&it) || mark.held.contains(&it)))
+            field(mark.field, Form::Exact).is_some_and(|content| {
+                content != mark.idle && (!is_word(&content) || mark.held.contains(&content))
+            })
         };
         self.marks.get(&who).is_some_and(|marks| marks.iter().all(is_set)).into()
     }
@@ -167,7 +181,8 @@ impl Facts for Waiting {
     fn truth(&self, memories: &[u64]) -> Truth {
         let waiting = || self.marks.iter().filter(|(who, _)| memories[who.index()] == 1);
         let names = Vec::from_iter(waiting().map(|(who, _)| who.to_string()));
-        let fields = BTreeSet::from_iter(waiting().flat_map(|it| it.1).map(|mark| mark.field));
+        let fields =
+            BTreeSet::from_iter(waiting().flat_map(|(_, marks)| marks).map(|mark| mark.field));
         // A process that is the only one to make requests waits for no other request.
         let holds = names.len() < if self.allows_some { self.marks.len().max(2) } else { 1 };
         let (fields, names) = (Vec::from_iter(fields).join(" and "), names.join(" and "));

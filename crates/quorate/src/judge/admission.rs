@@ -2,14 +2,14 @@
 
 use quorate_kernel::Timing;
 use quorate_simulator::semantics::{FaultModel, SystemModel};
-use quorate_trace::EventKind;
 use quorate_trace::validator::{CounterexampleKind, validate};
+use quorate_trace::{EventKind, Fault};
 
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Source};
 use crate::experiment::{Experiment, Required};
 use crate::question::{Bounds, Max, Method, Size};
-use crate::run::{Fault, Run};
+use crate::run::Run;
 
 /// Returns true for a whole asynchronous run, if the network was asked to settle. A finite prefix
 /// needs no asynchrony: GST may come after it.
@@ -155,7 +155,7 @@ fn exceeded_bound(asked: &Experiment, found: &Counterexample) -> Option<&'static
         asked.question.bounds;
     let trace = found.run.trace.as_ref().filter(|_| asked.network.is_some())?;
     let is_traitor =
-        |id| trace.header.faulty.iter().any(|it| it.process == id && it.kind == "traitor");
+        |id| trace.header.faulty.iter().any(|it| it.process == id && it.kind == Fault::Traitor);
     let keeps = |max: Option<u16>, is_one: &dyn Fn(&EventKind) -> bool| {
         let honest = trace.events.iter().filter(|event| !is_traitor(event.process));
         max.is_none_or(|max| honest.filter(|event| is_one(&event.kind)).count() <= max.into())

@@ -136,8 +136,8 @@ sections! {
         /// Requirements to check [default: all claimed ones]
         ///
         /// To ask whether something can happen, require that it never does: 'never rule 3', or
-        /// 'never accepted has 0 then accepted has 1'. A part is `rule ID`, `FIELD = TEXT`,
-        /// `FIELD != TEXT`, `FIELD > NUMBER` (also <, <=, >=) or `FIELD has VALUE`. Parts joined by
+        /// 'never accepted has 0 then accepted has 1'. A part is `rule ID`, `FIELD = DATA`,
+        /// `FIELD != DATA`, `FIELD > NUMBER` (also <, <=, >=) or `FIELD has VALUE`. Parts joined by
         /// `then` follow each other at one process. Before them, `p1:` names that process, and `2:`
         /// asks for at least two. `and` joins such clauses.
         require: Vec<String> = "NAME,...",

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use quorate_kernel::{Faults, Links, Process, Timing};
 use quorate_simulator::semantics::BitFlipProtection;
-use quorate_trace::text::{hint, read_bytes, read_time};
+use quorate_trace::text::{hint, read_bytes, read_time, split_outside};
 use serde_json::Value as Json;
 
 use crate::question::Arity;
@@ -72,12 +72,7 @@ pub(crate) fn read_number<T: FromStr + Display>(text: &str, max: T) -> Result<T,
 
 /// Splits at the commas that are outside brackets.
 fn read_list(text: &str) -> Vec<String> {
-    let mut depth = 0;
-    let is_separator = |it: char| {
-        depth += i32::from("([{".contains(it)) - i32::from(")]}".contains(it));
-        it == ',' && depth <= 0
-    };
-    text.split(is_separator).map(|item| item.trim().into()).collect()
+    split_outside(text, ",").into_iter().map(|item| item.trim().into()).collect()
 }
 
 impl Field for bool {

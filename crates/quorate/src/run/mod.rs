@@ -6,11 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_kernel::any::AnyProblem;
 use quorate_kernel::{
-    Cost, Problem as _, Process, ProcessSet, RunEnd, Value, Violation, substitute_names,
-    substitute_times,
+    Cost, Node, Problem as _, Process, ProcessSet, RunEnd, Term, Value, Violation,
+    substitute_names, substitute_times,
 };
+use quorate_problems::ReplicatedLog;
 use quorate_simulator::semantics::{FaultEvent, SynchronousRunCost, header_rules};
 use quorate_simulator::{MessageOutcome, Probability, RunPlan};
+pub use quorate_trace::Fault;
 use quorate_trace::text::ms_text;
 use quorate_trace::{
     DistinguishedProcess, EventKind, FaultyProcess, Footer, Header, Outcome, RequirementVerdict,
@@ -83,30 +85,20 @@ pub struct ProcessSummary {
     pub leads: Option<String>,
 }
 
-/// How a process fails.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, derive_more::Display)]
-#[display(rename_all = "lowercase")]
-pub enum Fault {
-    /// It is down at the end.
-    Crash,
-    /// It omits messages.
-    Omission,
-    /// It is Byzantine.
-    Traitor,
-    /// One of its bits has flipped. It does not count as faulty.
-    Flip,
-}
-
-impl Fault {
-    /// A process that is not allowed to omit may still have stopped at a flipped bit.
-    pub(crate) fn of(who: Process, may_omit: bool, end: &RunEnd, hit: &ProcessSet) -> Option<Self> {
-        if end.correct(who) {
-            hit.contains(who).then_some(Self::Flip)
-        } else if end.byzantine.contains(who) {
-            Some(Self::Traitor)
-        } else {
-            Some(if may_omit { Self::Omission } else { Self::Crash })
-        }
+/// Returns how a process has failed by the end of a run, in which the processes in `hit` had bits
+/// flipped. A process that is not allowed to omit may still have stopped at a flipped bit.
+pub(crate) fn fault_of(
+    who: Process,
+    may_omit: bool,
+    end: &RunEnd,
+    hit: &ProcessSet,
+) -> Option<Fault> {
+    if end.correct(who) {
+        hit.contains(who).then_some(Fault::Flip)
+    } else if end.byzantine.contains(who) {
+        Some(Fault::Traitor)
+    } else {
+        Some(if may_omit { Fault::Omission } else { Fault::Crash })
     }
 }
 
@@ -179,9 +171,9 @@ impl Run {
     pub(crate) fn header(&self, rounds: u16) -> Header {
         let (experiment, descriptor) = (&self.experiment, &self.experiment.descriptor);
         let protection = experiment.question.model.protect.filter(|it| !it.is_none());
-        let faulty = (0..).zip(&self.processes).filter_map(|(process, it)| {
-            Some(FaultyProcess { process, kind: it.fault?.to_string() })
-        });
+        let faulty = (0..)
+            .zip(&self.processes)
+            .filter_map(|(process, it)| Some(FaultyProcess { process, kind: it.fault? }));
         Header {
             schema: quorate_trace::SCHEMA.into(),
             version: quorate_trace::VERSION,
@@ -190,11 +182,11 @@ impl Run {
             n: experiment.everyone().n,
             f: experiment.group.f,
             model: quorate_trace::TraceModel {
-                timing: experiment.timing().name().into(),
-                faults: self
-                    .plan
-                    .as_ref()
-                    .map_or_else(|| experiment.fault_model().name(), |it| it.model.name()),
+                timing: experiment.timing(),
+                faults: Some(match &self.plan {
+                    Some(plan) => plan.model.fault_kinds(),
+                    None => experiment.fault_model().fault_kinds(),
+                }),
                 signed: descriptor.signed,
                 protection: protection.map(|it| it.name()).unwrap_or_default(),
             },
@@ -245,22 +237,17 @@ impl Run {
                 RequirementVerdict {
                     name: required.name.into(),
                     text: required.text.into(),
-                    verdict: outcome.word().into(),
+                    verdict: outcome,
                     events: witness.events(&events, self.experiment.is_library()),
                     witnesses: witness.processes,
                     because: witness.because,
+                    class: Some(required.class),
+                    asks_if_reachable: required.asks_if_reachable,
                 }
             })
             .collect();
         let SynchronousRunCost { rounds, messages, bits, .. } = self.cost;
-        let footer = Footer {
-            verdict: overall.word().into(),
-            requirements,
-            rounds,
-            messages,
-            bits,
-            done_at,
-        };
+        let footer = Footer { verdict: overall, requirements, rounds, messages, bits, done_at };
         Self { trace: Some(Trace { header, events, footer }), ..self }
     }
 
@@ -270,6 +257,18 @@ impl Run {
         self.notes.iter().any(|note| matches!(note, Note::Truncated(_)))
     }
 
+    /// Returns the term of which an event's process becomes the leader, in a replicated log.
+    fn announced_term(&self, event: &quorate_trace::Event) -> Option<i128> {
+        let is_log = self.experiment.descriptor.problem == <ReplicatedLog>::NAME;
+        match event.drawing.output.as_ref().filter(|_| is_log)? {
+            Term::Node(Node { name: "Leads", fields, .. }) => match fields[..] {
+                [(_, Term::Int(term))] => Some(term),
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+
     /// Counts the outputs, and finds the last leader and the traitors that are caught.
     fn summarise(&mut self, events: &[quorate_trace::Event]) {
         let (mut leader, mut crashed, mut has_output) = (None, None, ProcessSet::new());
@@ -277,10 +276,10 @@ impl Run {
         for event in events {
             let (who, at) = (Process(event.process), event.at.unwrap_or(0));
             match &event.kind {
-                EventKind::Decide { value } | EventKind::Output { value } => {
+                EventKind::Decide { .. } | EventKind::Output { .. } => {
                     self.processes[who.index()].further_outputs +=
                         usize::from(!has_output.insert(who));
-                    if let Some(term) = value.strip_prefix("leads term ") {
+                    if let Some(term) = self.announced_term(event) {
                         (leader, crashed) = (Some((who, term, at)), None);
                     }
                 }
@@ -295,7 +294,7 @@ impl Run {
         }
         match (leader, crashed) {
             (Some((who, term, _)), Some(at)) => {
-                self.notes.push(Note::Leaderless { who, term: term.into(), at })
+                self.notes.push(Note::Leaderless { who, term: term.to_string(), at })
             }
             (Some((who, term, at)), None) => {
                 self.processes[who.index()].leads =

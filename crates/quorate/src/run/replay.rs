@@ -2,7 +2,7 @@
 
 use quorate_catalogue::Catalogue;
 use quorate_fuzzer::Followed;
-use quorate_kernel::{Faults, Links, Process, Timing};
+use quorate_kernel::{Links, Process};
 use quorate_simulator::{RunPlan, ScheduledRequest};
 use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{EventKind, Header, TimingAssumptions, Trace};
@@ -10,7 +10,7 @@ use quorate_trace::{EventKind, Header, TimingAssumptions, Trace};
 use crate::engine::{NetworkRunner, run_once};
 use crate::error::{Error, Result, refuse};
 use crate::experiment::{Experiment, find_protocol};
-use crate::question::{Keyword, Method, Model, Question, Values};
+use crate::question::{Method, Model, Question, Values};
 use crate::run::Run;
 use crate::script::{Event, Script, read_event, read_id};
 use crate::verdict::Note;
@@ -32,13 +32,23 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
                 _ => None,
             });
             let mut question = question.inputs(inputs).script(Script::of_rounds(trace, true));
-            question.model.links =
-                trace.header.model.faults.ends_with("+loss").then_some(Links::Lossy);
+            question.model.links = trace
+                .header
+                .model
+                .faults
+                .is_some_and(|faults| faults.losses)
+                .then_some(Links::Lossy);
             run_once(&Experiment::new(catalogue, &question)?)?
         }
     };
     let Some(again) = &run.trace else { refuse!("the run is too long to be replayed") };
     let mut footer = again.footer.clone();
+    // A trace need not say of which class its requirements are.
+    for (now, saved) in footer.requirements.iter_mut().zip(&trace.footer.requirements) {
+        if saved.class.is_none() {
+            (now.class, now.asks_if_reachable) = (None, false);
+        }
+    }
     if run.experiment.is_user_defined && trace.header.time.is_some() {
         // In a search, such a protocol may report the bound in place of a later round.
         footer.rounds = trace.footer.rounds;
@@ -70,15 +80,11 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
 
 /// Returns what the header and the footer of any trace say of its question.
 fn question_of(Trace { header, footer, .. }: &Trace) -> Result<Question, String> {
-    let faults = match header.model.faults.split('+').next().unwrap_or_default() {
-        "crash-recovery" => Faults::Crash,
-        "flip" => Faults::None,
-        kind => Faults::from_word(kind)?,
-    };
+    let faults = header.model.faults.ok_or("it is the trace of an external program")?;
     let mut question = Question::new(header.n, header.f)
         .method(Method::Run)
-        .faults(faults)
-        .timing(Timing::from_word(&header.model.timing)?);
+        .faults(faults.process)
+        .timing(header.model.timing);
     question.subject = crate::question::Subject {
         protocol: Some(header.protocol.clone()),
         values: Some(Values::Names(header.values.clone())),
@@ -92,8 +98,7 @@ fn question_of(Trace { header, footer, .. }: &Trace) -> Result<Question, String>
     };
     let protection = Some(&header.model.protection).filter(|name| !name.is_empty());
     question.model.protect = protection.map(|name| name.parse()).transpose()?;
-    question.model.max_flips =
-        (header.time.is_some() && header.model.faults.contains("flip")).then_some(1.into());
+    question.model.max_flips = (header.time.is_some() && faults.flips).then_some(1.into());
     Ok(question)
 }
 
@@ -106,9 +111,8 @@ fn on_network(
     question.group.n = question.group.n.map(|n| n.saturating_sub(descriptor.nonmembers()));
     let has_one = descriptor.one_input && time.plan.inputs.iter().any(Option::is_some);
     let inputs = time.plan.inputs.iter().filter(|input| input.is_some() || !has_one);
-    let links = Links::from_word(&time.links).map_err(Error::question)?;
     let mut question =
-        question.inputs(inputs.map(|input| input.as_deref().unwrap_or("-"))).links(links);
+        question.inputs(inputs.map(|input| input.as_deref().unwrap_or("-"))).links(time.links);
     let TimingAssumptions { fifo, no_duplicates, lossy_disks, restarts, delay_ticks, gst, .. } =
         *time;
     question.model = Model { fifo, no_duplicates, lossy_disks, ..question.model };

@@ -12,9 +12,9 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 pub(crate) use self::plan::{after_any_end, set_of};
-pub use self::read::read_ticks;
 pub(crate) use self::read::{KINDS, read_event, read_id};
 pub use self::write::ticks_text;
+pub use quorate_kernel::read_ticks;
 use quorate_simulator::MessageId;
 pub use quorate_simulator::NEVER;
 use quorate_simulator::semantics::ByzantineStrategy;

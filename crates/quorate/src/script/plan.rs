@@ -6,7 +6,7 @@ use quorate_kernel::{Links, Process, ProcessSet, Timing};
 use quorate_simulator::semantics::SystemModel;
 use quorate_simulator::semantics::{FaultEvent, LieChoice, MidStepCrash, ValueNames};
 use quorate_simulator::{MessageId, MessageOutcome, Probability, RandomLinkModel, RunPlan};
-use quorate_trace::{EventKind, Trace};
+use quorate_trace::{EventKind, Fault, Faults, Trace, UnsentCause};
 
 use crate::script::{Event, Lie, Message, Moment, NEVER, Script, Step, Target, Which};
 
@@ -237,7 +237,11 @@ impl Script {
             };
             match &event.kind {
                 EventKind::Crash { reached, .. }
-                    if trace.header.model.faults.starts_with("crash") =>
+                    if trace
+                        .header
+                        .model
+                        .faults
+                        .is_some_and(|faults| faults.process == Faults::Crash) =>
                 {
                     let reached = reached.iter().copied().filter(|it| *it != process);
                     all.push(Event::crash_in_round(process, round, reached.collect()));
@@ -253,10 +257,10 @@ impl Script {
                     let bits = flipped.iter().flat_map(|it| it.also.iter().chain([&it.bit]));
                     all.extend(bits.map(|bit| flip(Target::Message { to: *to, skip: 0 }, *bit)));
                 }
-                EventKind::Unsent { to, cause, .. } if cause == "silence" => {
+                EventKind::Unsent { to, cause: UnsentCause::Silence, .. } => {
                     all.push(Event::Lie { message: link(process, *to), content: Lie::Silence })
                 }
-                EventKind::Unsent { to, cause, .. } if cause == "omission" => {
+                EventKind::Unsent { to, cause: UnsentCause::Omission, .. } => {
                     all.push(Event::Omit { message: link(process, *to) })
                 }
                 EventKind::Missed { from, .. } => {
@@ -267,9 +271,12 @@ impl Script {
             }
         }
         // A faulty process may follow the protocol in this run.
-        let blamed = all.faulty(trace.header.model.faults.ends_with("+loss"));
-        let faulty =
-            trace.header.faulty.iter().filter(|it| matches!(&*it.kind, "traitor" | "omission"));
+        let blamed = all.faulty(trace.header.model.faults.is_some_and(|faults| faults.losses));
+        let faulty = trace
+            .header
+            .faulty
+            .iter()
+            .filter(|it| matches!(it.kind, Fault::Traitor | Fault::Omission));
         let others = faulty.map(|it| it.process).filter(|it| !blamed.contains(Process(*it)));
         all.extend(others.map(|process| Event::Faulty { process }));
         all

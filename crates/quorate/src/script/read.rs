@@ -3,8 +3,8 @@
 use std::num::NonZeroU8;
 use std::str::FromStr;
 
-use quorate_kernel::Setup;
-use quorate_trace::text::{duration, hint};
+use quorate_kernel::{Setup, read_ticks};
+use quorate_trace::text::hint;
 
 use crate::error::{Error, Result};
 use crate::question::{Keyword, read_number};
@@ -119,9 +119,6 @@ pub(crate) const KINDS: &[(&str, &str, &str)] = &[
     ("until", "TIME", "Latest time at which the run ends"),
 ];
 
-/// The largest time, in ticks: one day.
-const TICKS_MAX: u64 = 24 * 60 * 60 * 1_000_000;
-
 /// Reads the name of a process.
 type Names<'a> = &'a mut dyn FnMut(&str) -> Result<u16, String>;
 
@@ -129,18 +126,6 @@ type Names<'a> = &'a mut dyn FnMut(&str) -> Result<u16, String>;
 pub(crate) fn read_id(text: &str) -> Result<u16, String> {
     let number = text.trim().strip_prefix('p').and_then(|digits| digits.parse().ok());
     number.ok_or_else(|| format!("{text:?} is not a process; processes are p0, p1, ..."))
-}
-
-/// Reads a time such as `150ms`, `1.5s` or `200us` into ticks.
-///
-/// # Errors
-/// If it is no time, or more than a day.
-pub fn read_ticks(text: &str) -> Result<u64, String> {
-    let ticks =
-        duration(text.trim()).and_then(|time| u64::try_from((time.as_nanos() + 500) / 1000).ok());
-    ticks.filter(|ticks| *ticks <= TICKS_MAX).ok_or_else(|| {
-        format!("{text:?} is not a valid time; write it as 200us, 150ms or 1.5s, at most a day")
-    })
 }
 
 fn ticks_or_never(text: &str) -> Result<u64, String> {

@@ -179,7 +179,12 @@ impl Report {
             self.notes.extend((!others.is_empty()).then_some(Note::AlsoSearched(others)));
             self.notes.extend((!left_out.is_empty()).then_some(Note::LeftOut(left_out)));
         }
-        self.notes.extend(self.asked.conditions.iter().flat_map(|it| it.notes()));
+        for condition in &self.asked.conditions {
+            let unmatched = condition.unmatched();
+            self.notes.extend(unmatched.map(|(field, others)| Note::NeverMatched(field, others)));
+            let ambiguous = condition.ambiguous.get().cloned();
+            self.notes.extend(ambiguous.map(|(field, content)| Note::Ambiguous(field, content)));
+        }
         let reproduce = self.reproduce();
         if let Some(trace) = self.run.as_mut().and_then(|run| Arc::make_mut(run).trace.as_mut()) {
             trace.header.reproduce = reproduce;

@@ -6,10 +6,10 @@ use std::fmt::{Debug, Display};
 
 use quorate_kernel::{Faults, Inputs, Links, Timing};
 use quorate_simulator::semantics::FaultModel;
-use quorate_trace::{EventKind, Outcome, Trace};
+use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 
 use crate::all_sizes::AllSizes;
-use crate::experiment::{Experiment, NEVER};
+use crate::experiment::Experiment;
 use crate::judge::Verdict;
 use crate::question::{Fairness, Max, Method, Question};
 use crate::verdict::note::{count, each, except_for};
@@ -104,7 +104,9 @@ impl Report {
     /// Returns the name of the faults of its first line. It has none that the bounds leave out.
     pub(super) fn faults(&self) -> String {
         let Some(mut model) = self.subject().model().cloned() else {
-            return FaultModel { losses_max: 0, ..self.subject().fault_model() }.name();
+            return FaultModel { losses_max: 0, ..self.subject().fault_model() }
+                .fault_kinds()
+                .to_string();
         };
         let proof = self.stated_search().and(self.proof.as_ref());
         model.restarts &= proof.map_or(&self.bounds, |it| &it.question.bounds).max_restarts
@@ -116,11 +118,8 @@ impl Report {
         }
         let is_silent =
             model.faults == Faults::Byzantine && self.bounds.max_lies == Some(Max::Count(0));
-        if is_silent {
-            model.name().replace(model.faults.name(), "fail-silent")
-        } else {
-            model.name()
-        }
+        let kinds = model.fault_kinds();
+        if is_silent { format!("fail-silent{}", kinds.suffixes()) } else { kinds.to_string() }
     }
 
     /// Returns the timing of its first line. A finite asynchronous run is also one before GST.
@@ -144,8 +143,7 @@ impl Report {
         let Statistics { search, all_sizes, runs, scenes, .. } = &self.statistics;
         let claim = match (self.violation(), all_sizes, self.leading_outcome()) {
             (Some(it), ..)
-                if it.required.promised && !self.is_untimely()
-                    || it.required.name.starts_with(NEVER) =>
+                if it.required.promised && !self.is_untimely() || it.required.asks_if_reachable =>
             {
                 format!(": {}", it.required.name)
             }
@@ -264,7 +262,7 @@ impl Report {
             .filter(|it| !it.because.is_empty())
             .map(|it| format!("shown:  {}", it.because));
         let faults = self.trace().filter(|_| self.asked.question.method != Method::Run).map(faults);
-        let broken = match required.name.starts_with(NEVER) {
+        let broken = match required.asks_if_reachable {
             true => "This can happen.".into(),
             false => format!("broken: {}", required.text),
         };
@@ -353,10 +351,10 @@ fn faults(trace: &Trace) -> String {
             EventKind::Send { honest: Some(_), .. } | EventKind::Send { spontaneous: true, .. } => {
                 "lie"
             }
-            EventKind::Unsent { cause, .. } if cause == "silence" => "silence",
-            EventKind::Unsent { cause, .. } if cause == "omission" => "lost message",
+            EventKind::Unsent { cause: UnsentCause::Silence, .. } => "silence",
+            EventKind::Unsent { cause: UnsentCause::Omission, .. } => "lost message",
             // A message to a process that is down is no fault of its own.
-            EventKind::Lost { cause, .. } if cause == "down" => continue,
+            EventKind::Lost { cause: LossCause::Down, .. } => continue,
             EventKind::Lost { .. } | EventKind::Missed { .. } => "lost message",
             EventKind::Duplicate { .. } => "duplicate",
             EventKind::Flip { .. }

@@ -7,6 +7,7 @@ use quorate::prelude::*;
 use quorate::question::{Adversary, Bounds, Model};
 use quorate::script;
 use quorate::trace::{Event, EventKind as Kind, Trace};
+use quorate_trace::{Fault, UnsentCause};
 
 pub(crate) fn assert_kept(question: &Question, trace: &Trace) {
     let all = [subject(question, trace), model(question, trace), bounds(question, trace)].concat();
@@ -29,7 +30,7 @@ macro_rules! count {
 }
 
 fn is_traitor(trace: &Trace, id: u16) -> bool {
-    trace.header.faulty.iter().any(|it| it.process == id && it.kind == "traitor")
+    trace.header.faulty.iter().any(|it| it.process == id && it.kind == Fault::Traitor)
 }
 
 /// Counts the messages that are lost although neither end ever fails.
@@ -55,7 +56,8 @@ fn subject(Question { subject, group, script, .. }: &Question, trace: &Trace) ->
         });
     let named = script.iter().filter(|it| matches!(it, script::Event::Traitor { .. }));
     let named: Vec<u16> = named.flat_map(|it| it.processes()).collect();
-    let lasting = header.faulty.iter().filter(|it| matches!(&*it.kind, "traitor" | "omission"));
+    let lasting =
+        header.faulty.iter().filter(|it| matches!(it.kind, Fault::Traitor | Fault::Omission));
     vec![
         ("n", group.n == Some(header.n) && count(trace, |it| it.process >= header.n) == 0),
         ("f", group.f == Some(header.f) && lasting.clone().count() <= header.f.into()),
@@ -95,7 +97,7 @@ fn model(question: &Question, trace: &Trace) -> Kept {
         (links.is_none_or(|it| it == Links::Lossy), count!(trace, Kind::Restart { .. }));
     let lies =
         count!(trace, Kind::Send { honest: Some(_), .. } | Kind::Send { spontaneous: true, .. });
-    let omissions = count!(trace, Kind::Unsent { cause, .. } if cause == "omission");
+    let omissions = count!(trace, Kind::Unsent { cause: UnsentCause::Omission, .. });
     let flips = count!(
         trace,
         Kind::Flip { .. } | Kind::FlipRecord { .. } | Kind::Send { flipped: Some(_), .. }
@@ -112,7 +114,7 @@ fn model(question: &Question, trace: &Trace) -> Kept {
         ),
         (
             "timing",
-            timing.is_none_or(|it| it.name() == shown.timing || it == Timing::Partial && is_prefix),
+            timing.is_none_or(|it| it == shown.timing || it == Timing::Partial && is_prefix),
         ),
         ("links", may_lose || losses(trace) <= flips && !repeats),
         ("fifo", !(fifo && reorders)),
@@ -139,8 +141,8 @@ fn bounds(question: &Question, trace: &Trace) -> Kept {
     // A process that detects a flipped bit stops and restarts by itself.
     let flips = count!(trace, Kind::Flip { .. } | Kind::FlipRecord { .. });
     // Timeouts count before GST. Without one, a fair run may have any number.
-    let counted_until = trace.header.time.as_ref().map(|time| match &*trace.header.model.timing {
-        "partial" => time.gst,
+    let counted_until = trace.header.time.as_ref().map(|time| match trace.header.model.timing {
+        Timing::Partial => time.gst,
         _ if time.complete || time.plan.cycle_start.is_some() => 0,
         _ => u64::MAX,
     });

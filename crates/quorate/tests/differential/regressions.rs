@@ -127,7 +127,7 @@ fn a_process_that_stops_at_a_flipped_bit_does_not_count_as_omitting() {
     let keys = "protocol = 'min-flood'; n = 3; f = 1; inputs = '0,0,1'; require = 'integrity'; \
         faults = 'omission'; max-flips = 1; protect = 'parity'";
     let verdict = violation(Catalogue::known(), Method::Check, keys);
-    let mut kinds = Vec::from_iter(trace(&verdict).header.faulty.iter().map(|one| &*one.kind));
+    let mut kinds = Vec::from_iter(trace(&verdict).header.faulty.iter().map(|one| one.kind.name()));
     kinds.sort_unstable();
     assert_eq!(kinds, ["crash", "omission"], "{verdict}");
 }

@@ -4,6 +4,7 @@ mod adapter;
 mod all_sizes;
 mod all_sizes_beside_search;
 mod common_coin_liveness_attack;
+mod conditions;
 mod global_state_invariants;
 mod library_api;
 mod own_problems;

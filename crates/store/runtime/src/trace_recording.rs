@@ -3,9 +3,9 @@
 use std::fmt;
 use std::io::{self, Write};
 
-use quorate_kernel::{InputOf, Message, OutputOf, Process, Protocol, RecordOf};
+use quorate_kernel::{InputOf, Message, OutputOf, Process, Protocol, RecordOf, Reflect};
 use quorate_simulator::{LieTraceDetails, TraceRecorder};
-use quorate_trace::Event;
+use quorate_trace::{Event, UnsentCause};
 
 /// The trace writer of one node. Node k of `n` numbers its events k, k + n, k + 2n and so on, so
 /// that the traces can be merged. A receive event refers to the sender's send event.
@@ -47,7 +47,7 @@ impl TraceRecording {
         self.buffered += 1;
     }
 
-    pub(crate) fn timer<T: fmt::Debug>(&mut self, at: u64, timer: &T) {
+    pub(crate) fn timer<T: Reflect>(&mut self, at: u64, timer: &T) {
         self.recorder.timer(at, self.me, timer);
         self.buffered += 1;
     }
@@ -95,7 +95,7 @@ impl TraceRecording {
     }
 
     pub(crate) fn unsent<M: Message>(&mut self, at: u64, to: Process, message: &M) {
-        self.recorder.unsent(at, self.me, to, message, "silence");
+        self.recorder.unsent(at, self.me, to, message, UnsentCause::Silence);
         self.write_events();
     }
 

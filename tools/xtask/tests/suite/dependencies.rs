@@ -9,7 +9,7 @@ const LAYERS: [&str; 6] = ["model", "engines", "quorate", "front", "judge", "sto
 const RESTRICTED: &[(&str, &[&str])] = &[
     ("kernel", &["derive"]),
     ("protocols", &["kernel", "problems", "threshold"]),
-    ("trace", &[]),
+    ("trace", &["kernel"]),
     ("simulator", &["kernel", "problems", "trace"]),
     ("checker", &["kernel", "problems", "simulator"]),
     ("fuzzer", &["checker", "kernel", "simulator"]),

@@ -6,7 +6,9 @@ use quorate_kernel::any::AnyProblem;
 use quorate_simulator::semantics::ValueNames;
 use quorate_simulator::{ProtocolInstance, RunOutcome, RunPlan, SimulationRunner, TraceRecorder};
 use quorate_trace::validator::{CounterexampleKind, validate};
-use quorate_trace::{Event, FaultyProcess, Footer, Header, TimingAssumptions, Trace, TraceModel};
+use quorate_trace::{
+    Event, Fault, FaultyProcess, Footer, Header, Outcome, TimingAssumptions, Trace, TraceModel,
+};
 
 use super::engines_under_test::GeneratedInstance;
 
@@ -50,14 +52,14 @@ pub(super) fn validate_run(
 /// Builds a trace that has only the fields which the validator reads.
 fn trace(plan: &RunPlan, outcome: &RunOutcome, events: Vec<Event>) -> Trace {
     let (model, end) = (&plan.model, &outcome.end);
-    let kind = |p| if end.byzantine.contains(p) { "traitor" } else { "crash" }.into();
+    let kind = |p| if end.byzantine.contains(p) { Fault::Traitor } else { Fault::Crash };
     let time = TimingAssumptions {
         ticks_per_ms: 1_000,
         delay_ticks: model.delay_ticks,
         gst: plan.gst,
         end_time: end.end_time,
         round_ticks: None,
-        links: model.links.name().into(),
+        links: model.links,
         fifo: model.fifo,
         no_duplicates: !model.duplicates,
         restarts: model.restarts,
@@ -65,7 +67,7 @@ fn trace(plan: &RunPlan, outcome: &RunOutcome, events: Vec<Event>) -> Trace {
         complete: end.complete,
         plan: plan.to_record(Vec::new(), Vec::new()),
     };
-    let (timing, faults) = (model.timing.name().into(), model.name());
+    let (timing, faults) = (model.timing, Some(model.fault_kinds()));
     let header = Header {
         schema: String::new(),
         version: 0,
@@ -86,7 +88,7 @@ fn trace(plan: &RunPlan, outcome: &RunOutcome, events: Vec<Event>) -> Trace {
         reproduce: String::new(),
         time: Some(time),
     };
-    let (verdict, requirements) = Default::default();
+    let (verdict, requirements) = (Outcome::Violated, Vec::new());
     let footer = Footer { verdict, requirements, rounds: 0, messages: 0, bits: 0, done_at: None };
     Trace { header, events, footer }
 }

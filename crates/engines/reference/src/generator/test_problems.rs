@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use quorate_kernel::{
-    Group, Monitor, Observation, Observations, Problem, Process, ProcessSet, Renamed, Renaming,
-    Requirement, RequirementClass, RunEnd, Value, Violation,
+    Group, Monitor, Observation, Observations, Problem, Process, ProcessSet, Reflect, Renamed,
+    Renaming, Requirement, RequirementClass, RunEnd, Value, Violation,
 };
 use quorate_problems::Consensus;
 
@@ -81,7 +81,7 @@ pub struct LockServiceProblem<const OBSERVES_CRASHES: bool>;
 
 /// An output of a process in the test problem [`LockServiceProblem`]: an announced value or a lock
 /// operation.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum LockServiceOutput {
     /// The process outputs a value, which counts as its decision.
     Announce(Value),

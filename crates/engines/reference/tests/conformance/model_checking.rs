@@ -163,7 +163,7 @@ fn claimed_instances(descriptor: &ProtocolDescriptor, group: Group) -> Vec<(Fixt
     let made = claims_by_model(descriptor, group).into_iter().filter_map(|(conditions, names)| {
         let (timing, links) = (conditions.timing.name(), conditions.links.name());
         let context =
-            format!("{} {group:?} {timing} {links} {}", descriptor.name, conditions.name());
+            format!("{} {group:?} {timing} {links} {}", descriptor.name, conditions.fault_kinds());
         Some((instance(descriptor, group, conditions, &[], &names).ok()?, context))
     });
     made.collect()

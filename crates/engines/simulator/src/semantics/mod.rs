@@ -47,7 +47,7 @@ pub use random_adversary::RandomAdversary;
 pub use round_engine::{RoundEngine, RoundSetup, SynchronousRunCost};
 pub use round_faults::{FaultModel, RoundFault, UNBOUNDED};
 pub use round_recorder::{
-    DAMAGE, RoundTraceRecorder, ValueNames, changed_field, fields_of, flip_events, header_rules,
+    RoundTraceRecorder, ValueNames, changed_field, fields_of, flip_events, header_rules,
     intermediate_results,
 };
 pub use run::{

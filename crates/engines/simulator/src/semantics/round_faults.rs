@@ -1,6 +1,7 @@
 //! Faults in synchronous rounds, the only source of nondeterminism in such a run.
 
 use quorate_kernel::{Faults, Group, Process, ProcessSet};
+use quorate_trace::FaultKinds;
 
 use crate::semantics::BitFlipProtection;
 
@@ -49,15 +50,10 @@ impl FaultModel {
         if self.is_lossy() { self.losses_max } else { self.flips_max }
     }
 
-    /// Returns the name of the fault model in trace files: the kind of process fault, or `flip` if
-    /// only bits flip. Lossy links append `+loss`, and bit flips beside process faults `+flip`.
-    pub fn name(&self) -> String {
-        match (self.faults, self.flips_max) {
-            (faults, _) if self.is_lossy() => std::format!("{}+loss", faults.name()),
-            (Faults::None, 1..) => "flip".into(),
-            (faults, 1..) => std::format!("{}+flip", faults.name()),
-            (faults, 0) => faults.name().into(),
-        }
+    /// Returns what may fail, as the header of a trace says it.
+    pub fn fault_kinds(&self) -> FaultKinds {
+        let (flips, losses) = (self.flips_max > 0, self.is_lossy());
+        FaultKinds { process: self.faults, flips, losses, ..FaultKinds::NONE }
     }
 }
 

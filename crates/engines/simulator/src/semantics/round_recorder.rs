@@ -1,12 +1,10 @@
 //! Records a run in synchronous rounds as trace events.
 
-use std::fmt::Debug;
-
 use quorate_kernel::{
-    Accusation, Annotations, Fields, Message, Process, ProcessSet, Rule, Value, debug_with_markers,
-    simplify_debug, substitute_names,
+    Accusation, Annotations, Fields, Message, Process, ProcessSet, Reflect, Rule, Style, Term,
+    Value, marked_text, substitute_names,
 };
-use quorate_trace::{Event, EventKind, MessageFlip, RuleText};
+use quorate_trace::{Event, EventKind, LossCause, MessageFlip, RuleText, UnsentCause};
 
 use crate::semantics::drawing;
 use crate::semantics::message_faults::{MessageFault, MessageInTransit};
@@ -52,10 +50,6 @@ enum MessageArrival {
     /// The receiver detects flipped bits in the message and drops it.
     Damaged,
 }
-
-/// The `cause` that a trace gives for a message that its receiver dropped because it detected
-/// flipped bits.
-pub const DAMAGE: &str = "damage";
 
 impl RoundTraceRecorder {
     /// Creates a trace recorder for a synchronous run of `n` processes.
@@ -108,8 +102,8 @@ impl RoundTraceRecorder {
         }
     }
 
-    pub(crate) fn input(&mut self, who: Process, value: &dyn Debug) {
-        let marked = debug_with_markers(value);
+    pub(crate) fn input(&mut self, who: Process, value: &dyn Reflect) {
+        let marked = marked_text(value);
         let value = substitute_names(&marked, &|value| self.names.of(value));
         self.push(0, who, 0, EventKind::Input { value });
         self.set_label(&marked);
@@ -158,16 +152,12 @@ impl RoundTraceRecorder {
         let cited = self.send_rules.get(from.index()).copied().unwrap_or(0);
         let Some(message) = sent else {
             let cause = match transit.edit {
-                _ if transit.sender_crashed => "crash",
-                Some(MessageFault::Lie(..)) => "silence",
-                _ => "omission",
+                _ if transit.sender_crashed => UnsentCause::Crash,
+                Some(MessageFault::Lie(..)) => UnsentCause::Silence,
+                _ => UnsentCause::Omission,
             };
             if let Some(honest) = transit.honest.filter(|honest| honest.messages(to) > 0) {
-                let kind = EventKind::Unsent {
-                    to: to.0,
-                    message: label(transit.honest),
-                    cause: cause.to_string(),
-                };
+                let kind = EventKind::Unsent { to: to.0, message: label(transit.honest), cause };
                 self.push(round, from, 0, kind);
                 self.set_label(&honest.label(&Value::marked));
             }
@@ -222,7 +212,7 @@ impl RoundTraceRecorder {
             let kind = match arrival {
                 MessageArrival::Received => EventKind::Receive { from, sent },
                 MessageArrival::Missed => EventKind::Missed { from, sent },
-                MessageArrival::Damaged => EventKind::Lost { from, sent, cause: DAMAGE.into() },
+                MessageArrival::Damaged => EventKind::Lost { from, sent, cause: LossCause::Damage },
             };
             self.push(round, who, 0, kind);
         }
@@ -281,11 +271,8 @@ pub fn intermediate_results(
 /// table shows them.
 pub fn fields_of<S: Fields>(state: &S, name: &dyn Fn(Value) -> String) -> Vec<(String, String)> {
     let mut fields = Vec::new();
-    state.fields(&mut |field: &'static str, content: &dyn Debug| {
-        fields.push((
-            field.to_string(),
-            substitute_names(&simplify_debug(&debug_with_markers(content)), name),
-        ));
+    state.fields(&mut |field, content| {
+        fields.push((field.to_string(), Term::shown(content).text(Style::Short, name)));
     });
     fields
 }

@@ -1,6 +1,7 @@
 //! The system model of a message-passing run, and the fault events that can occur in it.
 
 use quorate_kernel::{Faults, Group, Links, Process, ProcessSet, Timing};
+use quorate_trace::FaultKinds;
 
 use crate::semantics::{BitFlipProtection, MidStepCrash};
 
@@ -56,20 +57,15 @@ impl SystemModel {
         }
     }
 
-    /// Returns the name of the fault model as in a trace header, such as `crash-recovery`.
-    pub fn name(&self) -> String {
-        let mut name = String::from(match (self.faults, self.restarts) {
-            (Faults::Crash, true) => "crash-recovery",
-            (Faults::None, _) if self.flips_max > 0 => "flip",
-            (faults, _) => faults.name(),
-        });
-        if self.flips_max > 0 && self.faults != Faults::None {
-            name.push_str("+flip");
+    /// Returns what may fail, as the header of a trace says it.
+    pub fn fault_kinds(&self) -> FaultKinds {
+        FaultKinds {
+            process: self.faults,
+            recovery: self.restarts && self.faults == Faults::Crash,
+            flips: self.flips_max > 0,
+            losses: false,
+            lossy_disks: self.lossy_disks,
         }
-        if self.lossy_disks {
-            name.push_str("+forgetful");
-        }
-        name
     }
 }
 

@@ -2,6 +2,7 @@
 
 use crate::semantics::HandlerEvent;
 use quorate_kernel::{Effects, Links, Observation, Observations, Process, Protocol};
+use quorate_trace::LossCause;
 
 use crate::plan::MessageId;
 use crate::plan::link_model::{MessageOutcome, RandomPurpose, draw};
@@ -81,10 +82,12 @@ impl<P: Protocol> Simulation<'_, P> {
     ) {
         let (from, to) = (id.from, id.to);
         if let Some(cause) = self.loss_cause(id, sent_at, incarnation) {
-            if let Some(outcomes) = self.message_outcomes.as_mut().filter(|_| cause == "link") {
+            if let Some(outcomes) =
+                self.message_outcomes.as_mut().filter(|_| cause == LossCause::Link)
+            {
                 outcomes.insert(id, MessageOutcome::Lost);
             }
-            if cause == "link" {
+            if cause == LossCause::Link {
                 self.network.truncate_link(from, to);
             }
             return self.lose(id, event, cause);
@@ -105,14 +108,14 @@ impl<P: Protocol> Simulation<'_, P> {
     }
 
     #[inline]
-    fn loss_cause(&self, id: MessageId, sent_at: u64, incarnation: u32) -> Option<&'static str> {
+    fn loss_cause(&self, id: MessageId, sent_at: u64, incarnation: u32) -> Option<LossCause> {
         let plan = self.plan;
         if !self.nodes[id.to.index()].host.is_up() {
-            return Some("down");
+            return Some(LossCause::Down);
         }
         let cut = self.network.any_cut() && !self.cuts_delay_messages();
         if cut && self.network.cut_since(id.from, id.to, sent_at) {
-            return Some("cut");
+            return Some(LossCause::Cut);
         }
         let sender_crashed = self.nodes[id.from.index()].incarnation != incarnation;
         if sender_crashed
@@ -122,7 +125,7 @@ impl<P: Protocol> Simulation<'_, P> {
             let drawn = draw(plan.seed, RandomPurpose::Orphan, id.random_key());
             // A FIFO link loses a suffix. With restarts a crash can lose any of its messages.
             let follows = !plan.model.restarts && self.network.is_truncated(id);
-            return (follows || plan.link_model.orphaned(drawn)).then_some("link");
+            return (follows || plan.link_model.orphaned(drawn)).then_some(LossCause::Link);
         }
         None
     }

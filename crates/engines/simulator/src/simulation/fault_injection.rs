@@ -3,10 +3,9 @@
 
 mod pending_bit_flips;
 
-use crate::semantics::{
-    CorruptionOutcome, DAMAGE, FaultEvent, HandlerEvent, LieChoice, read_flipped,
-};
+use crate::semantics::{CorruptionOutcome, FaultEvent, HandlerEvent, LieChoice, read_flipped};
 use quorate_kernel::{Bits, Effects, Links, Message, Observations, Process, ProcessSet, Protocol};
+use quorate_trace::{LossCause, UnsentCause};
 
 pub(super) use self::pending_bit_flips::PendingMessageBitFlip;
 use crate::byzantine_messages::{
@@ -61,7 +60,7 @@ impl<P: Protocol> Simulation<'_, P> {
         }
         if outcome == MessageOutcome::Omitted {
             if let Some(recorder) = &mut self.recorder {
-                recorder.unsent(self.now, from, to, &message, "omission");
+                recorder.unsent(self.now, from, to, &message, UnsentCause::Omission);
             }
             return;
         }
@@ -72,12 +71,12 @@ impl<P: Protocol> Simulation<'_, P> {
             (event, damaged) = self.record_and_corrupt(from, to, &mut message, lie);
         }
         match damaged {
-            true => self.lose(id, event, DAMAGE),
+            true => self.lose(id, event, LossCause::Damage),
             false => self.schedule_delivery(id, outcome, event, message),
         }
     }
 
-    pub(super) fn lose(&mut self, id: MessageId, event: u32, cause: &str) {
+    pub(super) fn lose(&mut self, id: MessageId, event: u32, cause: LossCause) {
         self.nodes[id.from.index()].lost_to.insert(id.to);
         self.outcome.lost += 1;
         if let Some(recorder) = &mut self.recorder {
@@ -154,7 +153,7 @@ impl<P: Protocol> Simulation<'_, P> {
                 }
                 return;
             }
-            MessageOutcome::Lost => return self.lose(id, event, "link"),
+            MessageOutcome::Lost => return self.lose(id, event, LossCause::Link),
             MessageOutcome::Missed(_) => {
                 if let Some(recorder) = &mut self.recorder {
                     recorder.missed(now, id.to, id.from, event);
@@ -226,7 +225,7 @@ impl<P: Protocol> Simulation<'_, P> {
             (None, Some(honest)) => {
                 self.outcome.lies += 1;
                 if let Some(recorder) = &mut self.recorder {
-                    recorder.unsent(self.now, id.from, id.to, &honest, "silence");
+                    recorder.unsent(self.now, id.from, id.to, &honest, UnsentCause::Silence);
                 }
             }
             (None, None) => {}

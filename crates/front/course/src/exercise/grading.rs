@@ -3,7 +3,7 @@
 use quorate::question::Values;
 use quorate::{Catalogue, Error, Experiment, Question, Result};
 use quorate_trace::text::plural;
-use quorate_trace::{Event, EventKind, Trace};
+use quorate_trace::{Event, EventKind, Outcome, Trace};
 use serde::Serialize;
 
 use super::{Goal, IMPOSSIBLE, Task};
@@ -140,7 +140,7 @@ impl Goal<'_> {
         match *self {
             Self::Violate(name) => {
                 let requirement = trace.footer.requirements.iter().find(|one| one.name == name);
-                match requirement.filter(|one| one.verdict == "violated") {
+                match requirement.filter(|one| one.verdict == Outcome::Violated) {
                     Some(requirement) => {
                         Grade::new(true, format!("{name} is violated: {}", requirement.because))
                     }

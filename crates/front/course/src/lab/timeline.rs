@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use quorate::script::{Message, Which};
 use quorate_trace::drawing::{Figure, Label};
-use quorate_trace::{Event, EventKind, Trace};
+use quorate_trace::{Event, EventKind, Fault, Trace};
 use serde::Serialize;
 
 /// The most events that are drawn.
@@ -122,6 +122,8 @@ pub(super) enum What {
 pub(super) struct Requirement {
     name: String,
     verdict: String,
+    /// Whether the requirement asks if something can happen, so that a violation is no error.
+    asks_if_reachable: bool,
     because: String,
     witnesses: Vec<u16>,
 }
@@ -131,17 +133,18 @@ impl Timeline {
     pub(crate) fn new(Trace { header, events, footer }: &Trace) -> Self {
         let (truncated, events) =
             (events.len() > EVENTS_MAX, &events[..events.len().min(EVENTS_MAX)]);
-        let faulty = |kinds: &[&str]| {
+        let faulty = |kinds: &[Fault]| {
             header
                 .faulty
                 .iter()
-                .filter(|it| kinds.contains(&&*it.kind))
+                .filter(|it| kinds.contains(&it.kind))
                 .map(|it| it.process)
                 .collect()
         };
         let requirements = footer.requirements.iter().cloned().map(|it| Requirement {
             name: it.name,
-            verdict: it.verdict,
+            verdict: it.verdict.word().into(),
+            asks_if_reachable: it.asks_if_reachable,
             because: it.because,
             witnesses: it.witnesses,
         });
@@ -150,8 +153,8 @@ impl Timeline {
             values: header.values.clone(),
             timed: header.time.is_some(),
             truncated,
-            traitors: faulty(&["traitor"]),
-            faulty: faulty(&["crash", "omission"]),
+            traitors: faulty(&[Fault::Traitor]),
+            faulty: faulty(&[Fault::Crash, Fault::Omission]),
             protection: header.model.protection.clone(),
             transfers: transfers(events),
             changes: events.iter().filter(|it| it.copy == 0).flat_map(changes).collect(),

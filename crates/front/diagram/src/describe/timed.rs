@@ -6,7 +6,9 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{CrashPoint, Event, EventKind, Header, TimingAssumptions, Trace};
+use quorate_trace::{
+    CrashPoint, Event, EventKind, Header, Links, LossCause, Timing, TimingAssumptions, Trace,
+};
 
 use super::{UNKNOWN, content, counted, name, names, payload, send_sentence, state};
 use crate::time_format::TimeFormat;
@@ -18,17 +20,14 @@ const PAIRS_MAX: usize = 4096;
 /// Describes the synchrony assumption and the kind of links of a run, for the heading of its
 /// diagram.
 pub(super) fn model(header: &Header, time: &TimingAssumptions) -> String {
-    let timing = match header.model.timing.as_str() {
-        "partial" => "partially synchronous",
-        timing => timing,
+    let timing = match header.model.timing {
+        Timing::Partial => "partially synchronous",
+        timing => timing.name(),
     };
     let order = if time.fifo { " in order" } else { "" };
-    let once = if time.no_duplicates && time.links == "lossy" { " without duplicates" } else { "" };
-    let links = match time.links.as_str() {
-        "" => String::new(),
-        links => format!(", {links} links{order}{once}"),
-    };
-    format!("{timing}{links}")
+    let once =
+        if time.no_duplicates && time.links == Links::Lossy { " without duplicates" } else { "" };
+    format!("{timing}, {} links{order}{once}", time.links.name())
 }
 
 /// Describes the cost of a timed run and its completion time.
@@ -79,7 +78,7 @@ pub(crate) fn predicate(scene: &TraceIndex<'_>, event: &Event) -> String {
             format!(
                 "does not get {} from p{from}: {}",
                 received_payload(scene, event),
-                loss_reason(cause)
+                loss_reason(*cause, "it")
             )
         }
         EventKind::Request { request, .. } => format!("receives the request: {request}"),
@@ -168,15 +167,13 @@ fn received_payload(scene: &TraceIndex<'_>, event: &Event) -> String {
     sent.map_or_else(|| UNKNOWN.to_string(), |sent| content(scene, sent))
 }
 
-/// Turns the trace's keyword for the cause of a message loss (`link`, `cut`, `down`, `damage`) into
-/// an English phrase.
-pub(crate) fn loss_reason(cause: &str) -> String {
+/// Says why a message is lost, calling its receiver by the words `receiver`.
+pub(crate) fn loss_reason(cause: LossCause, receiver: &str) -> String {
     match cause {
-        "link" => "the link loses it".to_string(),
-        "cut" => "the link is cut".to_string(),
-        "down" => "it is down".to_string(),
-        "damage" => "it detects flipped bits".to_string(),
-        cause => format!("lost ({cause})"),
+        LossCause::Link => "the link loses it".to_string(),
+        LossCause::Cut => "the link is cut".to_string(),
+        LossCause::Down => format!("{receiver} is down"),
+        LossCause::Damage => format!("{receiver} detects flipped bits"),
     }
 }
 

@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind, Trace};
+use quorate_trace::{Event, EventKind, Outcome, Trace};
 
 use crate::describe;
 use crate::trace_index::TraceIndex;
@@ -26,7 +26,8 @@ const FORMAT_URL: &str = "https://apalache-mc.org/docs/adr/015adr-trace.html";
 /// Events that name a process outside the group are omitted, which the description notes.
 pub fn itf(trace: &Trace) -> String {
     let scene = TraceIndex::new(trace);
-    let faulty = trace.header.faulty.iter().map(|one| (one.process, string(&one.kind))).collect();
+    let faulty =
+        trace.header.faulty.iter().map(|one| (one.process, string(one.kind.name()))).collect();
     let faulty = by_process(&faulty);
     let mut state: BTreeMap<u16, String> = BTreeMap::new();
     let mut decided: BTreeMap<u16, String> = BTreeMap::new();
@@ -92,17 +93,17 @@ fn meta(scene: &TraceIndex<'_>) -> String {
         ("format", "ITF"),
         ("format-description", FORMAT_URL),
         ("source", &trace.header.reproduce),
-        ("status", status(&trace.footer.verdict)),
+        ("status", status(trace.footer.verdict)),
         ("description", &description),
     ];
     object(entries.map(|(key, is)| (key, string(is))))
 }
 
 /// Maps a verdict to the status value that Quint's tools expect.
-fn status(verdict: &str) -> &str {
+fn status(verdict: Outcome) -> &'static str {
     match verdict {
-        "violated" => "violation",
-        "inconclusive" => "unknown",
+        Outcome::Violated => "violation",
+        Outcome::Inconclusive => "unknown",
         _ => "ok",
     }
 }

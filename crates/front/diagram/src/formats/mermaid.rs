@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind, Trace};
+use quorate_trace::{Event, EventKind, Trace, UnsentCause};
 
 use crate::describe;
 use crate::text_fit;
@@ -145,7 +145,7 @@ impl<'a> MermaidWriter<'a, '_> {
             (Some(truth), _) => {
                 format!("says {payload}, should say {}", describe::honest_payload(truth))
             }
-            (None, Some("silence")) => format!("says nothing, should say {payload}"),
+            (None, Some(UnsentCause::Silence)) => format!("says nothing, should say {payload}"),
             (None, Some(_)) => describe::anomaly(message),
             (None, None) if message.unsolicited => format!("says {payload}, unsolicited"),
             (None, None) => payload.to_string(),

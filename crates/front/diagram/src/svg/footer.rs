@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind, RequirementVerdict};
+use quorate_trace::{Event, EventKind, Outcome, RequirementVerdict, UnsentCause};
 
 use super::shapes;
 use crate::describe;
@@ -31,7 +31,11 @@ pub(super) fn legend(
     });
     let entries = [
         ("lie", "a lie", some(|one| one.is_lie() && one.cause.is_none())),
-        ("silence", "a lie by silence", rounds && some(|one| one.cause == Some("silence"))),
+        (
+            "silence",
+            "a lie by silence",
+            rounds && some(|one| one.cause == Some(UnsentCause::Silence)),
+        ),
         ("unsent", "not sent", rounds && some(|one| one.cause.is_some() && !one.is_lie())),
         ("flip", "a bit flips on the way", some(|one| one.flipped.is_some())),
         ("again", "duplicate", has(|what| matches!(what, EventKind::Duplicate { .. }))),
@@ -122,8 +126,8 @@ fn requirement(
     let height = 38 + 20 * i32::try_from(body.len()).unwrap_or(0);
     let area = Rect { x: 24, y: top, width: width - 48, height };
     pen.rect(if bad { "box-violated" } else { "box" }, area, 8);
-    let (name, verdict_text) = (text_fit::truncate(&result.name, 40), &result.verdict);
-    let open = verdict_text == "inconclusive";
+    let (name, verdict_text) = (text_fit::truncate(&result.name, 40), result.verdict);
+    let open = verdict_text == Outcome::Inconclusive;
     let (mark, class) = match (bad, open) {
         (true, _) => ("✗", "verdict violated"),
         (false, true) => ("?", "verdict"),

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind};
+use quorate_trace::{Event, EventKind, UnsentCause};
 
 use super::footer;
 use super::round_layout::{RoundColumn, RoundLayout, TOP};
@@ -97,7 +97,7 @@ impl<'p, 'a> RoundPainter<'p, 'a> {
                 self.multicast_label(group);
             } else {
                 // Label only the first of the messages that a crash prevented.
-                let once = first.cause == Some("crash");
+                let once = first.cause == Some(UnsentCause::Crash);
                 for message in group.iter().take(if once { 1 } else { group.len() }) {
                     self.label(message);
                 }

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use crate::svg_writer::SvgWriter;
 use crate::trace_index::{DeliveryOutcome, TraceIndex, TracedMessage};
 use crate::{describe, text_fit};
+use quorate_trace::UnsentCause;
 
 /// The maximum number of characters in a label. The tooltip has the full text.
 pub(super) const LABEL_MAX: usize = 24;
@@ -119,7 +120,9 @@ pub(super) fn lines(message: &TracedMessage<'_>) -> Vec<String> {
     }
     match message.cause {
         _ if message.unsolicited => alloc::vec![format!("says {label}"), "unsolicited".into()],
-        Some("silence") => alloc::vec![String::from("silent"), format!("should say {label}")],
+        Some(UnsentCause::Silence) => {
+            alloc::vec![String::from("silent"), format!("should say {label}")]
+        }
         Some(_) => alloc::vec![format!("not sent: {label}")],
         None => alloc::vec![label],
     }
@@ -133,7 +136,7 @@ pub(super) fn short_label(text: &str) -> String {
 /// Returns the CSS class of a message's arrow, the id of its arrowhead and the class of its cross.
 fn style(message: &TracedMessage<'_>) -> (&'static str, &'static str, &'static str) {
     match message.cause {
-        Some("silence") => ("silence", "tip-lie", "cross-lie"),
+        Some(UnsentCause::Silence) => ("silence", "tip-lie", "cross-lie"),
         Some(_) => ("unsent", "tip", "cross"),
         None if message.is_lie() => ("lie", "tip-lie", "cross-lie"),
         None if message.flipped.is_some() => ("flip", "tip-flip", "cross"),

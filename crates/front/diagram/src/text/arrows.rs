@@ -9,6 +9,7 @@ use super::{TextDiagram, symbols};
 use crate::canvas::{StyledLine, TextStyle};
 use crate::describe;
 use crate::trace_index::{DeliveryOutcome, TracedMessage};
+use quorate_trace::UnsentCause;
 
 impl<'a> TextDiagram<'a, '_> {
     /// Appends a diagram row with the arrows of one message or multicast. If `crashes` is set, the
@@ -23,7 +24,7 @@ impl<'a> TextDiagram<'a, '_> {
         }
         let targets = group.iter().map(|one| (one.to, self.is_lost(one))).collect();
         // A withheld message has no label.
-        let room = if first.cause == Some("silence") { 0 } else { self.lanes.gap - 1 };
+        let room = if first.cause == Some(UnsentCause::Silence) { 0 } else { self.lanes.gap - 1 };
         let fits = self.draw_arrows(&mut line, first, &targets, &style, |_| room);
         let ink = if crashes { TextStyle::Fault } else { style.ink };
         line.mark(self.lanes.column(first.from), origin, ink);
@@ -45,7 +46,7 @@ impl<'a> TextDiagram<'a, '_> {
     pub(super) fn style(&mut self, message: &TracedMessage<'_>) -> symbols::ArrowStyle {
         let cross = |mark: char| [mark, mark, symbols::LOST].iter().collect::<String>();
         let arrow = |mark: char| [mark, mark, symbols::RIGHT].iter().collect::<String>();
-        let (order, entry, shaft) = if message.cause == Some("silence") {
+        let (order, entry, shaft) = if message.cause == Some(UnsentCause::Silence) {
             (1, (cross(symbols::UNSENT.line), "a lie by silence"), symbols::SILENT)
         } else if message.cause.is_some() {
             (2, (cross(symbols::UNSENT.line), "is not sent"), symbols::UNSENT)

@@ -85,14 +85,14 @@ impl<'a, 'b> Excerpt<'a, 'b> {
     fn lines_max(&self) -> usize {
         let (scene, Some(violation)) = (self.scene, self.violation) else { return SCREEN_LINES };
         let outputs = scene.witnesses.iter().filter(|at| is_output(&scene.trace.events[**at]));
-        let only_waits = violation.may_be_liveness && outputs.count() == 0;
+        let only_waits = violation.is_of_progress && outputs.count() == 0;
         if only_waits { SCREEN_LINES } else { CAUSAL_PAST_LINES }
     }
 
     /// Draws the `count` most telling groups of steps.
     fn draw(&self, mut diagram: TextDiagram<'a, 'b>, count: usize) -> Vec<StyledLine> {
         let chosen = BTreeSet::from_iter(self.ranked[..count].concat());
-        let is_open = self.violation.is_some_and(|it| it.may_be_liveness);
+        let is_open = self.violation.is_some_and(|it| it.is_of_progress);
         // Steps outside the causal past leave no gap in it.
         let dropped = BTreeSet::from_iter(self.ranked[count..].concat());
         let is_gap = |index: &usize| is_open || self.violation.is_some() && dropped.contains(index);
@@ -149,7 +149,7 @@ impl<'a, 'b> Excerpt<'a, 'b> {
         let mut steps: Vec<_> = chosen.iter().map(|index| self.steps[*index].clone()).collect();
         let events = steps.iter().flat_map(|step| &step.events);
         let drawn: BTreeSet<usize> = events.filter_map(|(_, it)| scene.send_position(it)).collect();
-        let is_open = self.violation.is_some_and(|it| it.may_be_liveness);
+        let is_open = self.violation.is_some_and(|it| it.is_of_progress);
         let is_told = |one: &TracedMessage<'_>| {
             drawn.contains(&one.at) || matches!(one.delivery, DeliveryOutcome::Received(_))
         };
@@ -205,7 +205,7 @@ impl<'a, 'b> Excerpt<'a, 'b> {
         let Some(violation) = self.violation else { return };
         if self.scene.cycle_start().is_some() {
             diagram.violation_row(violation, "and so on for ever: ");
-        } else if violation.may_be_liveness {
+        } else if violation.is_of_progress {
             diagram.violation_row(violation, "at the end: ");
         } else if !diagram.has_witnessing_output() {
             diagram.violation_row(violation, "");

@@ -313,11 +313,7 @@ impl<'a> TextDiagram<'a, '_> {
         match &event.kind {
             EventKind::Lost { cause, .. } => {
                 self.legend_entries.insert(3, (lost.to_string(), "is lost"));
-                let why = describe::loss_reason(cause).replacen(
-                    "it is",
-                    &format!("p{} is", message.to),
-                    1,
-                );
+                let why = describe::loss_reason(*cause, &format!("p{}", message.to));
                 (style, true, Some((TextStyle::Fault, format!("lost: {why}"))))
             }
             EventKind::Missed { .. } => {

@@ -18,10 +18,11 @@ pub(crate) fn verdict(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
     let room = room.min(24);
     for result in &closing.requirements {
         let bad = is_violated(result);
-        let (verdict_text, ink) =
-            if bad { ("VIOLATED", TextStyle::Bad) } else { ("holds", TextStyle::Good) };
-        let verdict_text =
-            if bad || result.verdict == "holds" { verdict_text } else { &result.verdict };
+        let (verdict_text, ink) = if bad {
+            ("VIOLATED", TextStyle::Bad)
+        } else {
+            (result.verdict.word(), TextStyle::Good)
+        };
         let column = room + 2 + 10;
         for (at, part) in text_fit::wrap(&result.text, width - column).iter().enumerate() {
             let mut line = StyledLine::default();

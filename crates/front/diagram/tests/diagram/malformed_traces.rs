@@ -2,7 +2,9 @@
 
 use quorate_diagram::{TextOptions, counterexample, html, itf, mermaid, shiviz, svg, table, text};
 use quorate_seeds::size;
-use quorate_trace::{DistinguishedProcess, EventKind, FaultyProcess, MessageFlip, Trace};
+use quorate_trace::{
+    DistinguishedProcess, EventKind, Fault, FaultyProcess, MessageFlip, Outcome, Trace,
+};
 
 use crate::samples::{self, flooding, saved};
 
@@ -67,7 +69,7 @@ fn damaged_traces_are_drawn_without_panic() {
 
 pub(crate) fn draw_quickly(trace: &Trace) {
     let options = TextOptions::default();
-    let violated = trace.footer.requirements.iter().find(|one| one.verdict == "violated");
+    let violated = trace.footer.requirements.iter().find(|one| one.verdict == Outcome::Violated);
     let abridged = counterexample(trace, violated.map_or("", |one| &one.name), &options);
     let all = text(trace, &options)
         + &abridged
@@ -84,7 +86,7 @@ fn out_of_range_numbers_are_tolerated() {
         trace.header.n = n;
         trace.header.special =
             Some(DistinguishedProcess { process: u16::MAX, part: "king".into() });
-        trace.header.faulty.push(FaultyProcess { process: u16::MAX, kind: String::new() });
+        trace.header.faulty.push(FaultyProcess { process: u16::MAX, kind: Fault::Traitor });
         for event in &mut trace.events {
             match &mut event.kind {
                 EventKind::Receive { sent, .. } | EventKind::Missed { sent, .. } => {
@@ -102,7 +104,7 @@ fn out_of_range_numbers_are_tolerated() {
                 _ => {}
             }
         }
-        trace.footer.requirements[0].verdict = "violated".into();
+        trace.footer.requirements[0].verdict = Outcome::Violated;
         trace.footer.requirements[0].events = vec![0, u32::MAX];
         trace.footer.requirements[0].witnesses = vec![u16::MAX];
         let drawn = draw(&trace);
@@ -136,7 +138,6 @@ fn hostile_text_is_escaped() {
     let mut trace = saved("bit-flip");
     trace.header.protocol = EVIL.into();
     trace.header.reproduce = EVIL.into();
-    trace.header.faulty[0].kind = EVIL.into();
     trace.footer.requirements[0].name = EVIL.into();
     trace.footer.requirements[1].because = EVIL.into();
     for event in &mut trace.events {

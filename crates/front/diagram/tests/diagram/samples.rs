@@ -1,6 +1,6 @@
 //! The runs that are drawn: hand-written ones in `tests/traces`, and generated ones of any size.
 
-use quorate_trace::{Event, EventKind, Trace};
+use quorate_trace::{Event, EventKind, LossCause, Trace};
 
 /// The saved runs in synchronous rounds.
 const IN_ROUNDS: [&str; 8] = [
@@ -121,7 +121,7 @@ pub(crate) fn heartbeats(n: u16, beats: u64) -> Trace {
         advance(&mut trace, beat * 20_000 + 4_000);
         for (from, to, sent) in in_flight {
             let kind = match sent % 5 {
-                0 => EventKind::Lost { from, sent, cause: "link".into() },
+                0 => EventKind::Lost { from, sent, cause: LossCause::Link },
                 _ => EventKind::Receive { from, sent },
             };
             push(&mut trace, to, kind);

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_maelstrom::{NodeTraceEventKind, RunOutcome};
 use quorate_trace::{
-    Event, EventKind, Footer, Header, RequirementVerdict, RunPlanRecord, SCHEMA, TimingAssumptions,
-    Trace, TraceModel, VERSION,
+    Event, EventKind, Footer, Header, Links, LossCause, RequirementVerdict, RunPlanRecord, SCHEMA,
+    Timing, TimingAssumptions, Trace, TraceModel, VERSION,
 };
 
 use super::report::{MaelstromRunReport, workload_name};
@@ -21,7 +21,7 @@ pub(super) fn trace(report: &MaelstromRunReport<'_>) -> Trace {
         gst: over_at,
         end_time: over_at,
         round_ticks: None,
-        links: "lossy".into(),
+        links: Links::Lossy,
         fifo: false,
         no_duplicates: false,
         restarts: true,
@@ -37,8 +37,8 @@ pub(super) fn trace(report: &MaelstromRunReport<'_>) -> Trace {
         n: outcome.plan.nodes as u16,
         f: 0,
         model: TraceModel {
-            timing: "asynchronous".into(),
-            faults: String::new(),
+            timing: Timing::Asynchronous,
+            faults: None,
             signed: false,
             protection: String::new(),
         },
@@ -84,7 +84,7 @@ fn events(outcome: &RunOutcome) -> Vec<Event> {
                 EventKind::Duplicate { from: from(*sent), sent: *sent as u32 }
             }
             NodeTraceEventKind::Lost(sent) => {
-                EventKind::Lost { from: from(*sent), sent: *sent as u32, cause: "link".into() }
+                EventKind::Lost { from: from(*sent), sent: *sent as u32, cause: LossCause::Link }
             }
             NodeTraceEventKind::Crashed => {
                 EventKind::Crash { reached: Vec::new(), within: None, forgotten: 0 }
@@ -117,16 +117,18 @@ fn footer(report: &MaelstromRunReport<'_>, name: &str) -> Footer {
     let requirement = RequirementVerdict {
         name: name.into(),
         text: "the responses to clients satisfy the workload's guarantees".into(),
-        verdict: verdict.word().into(),
+        verdict,
         witnesses: Vec::new(),
         because: renamed,
         events: Vec::new(),
+        class: None,
+        asks_if_reachable: false,
     };
     let is_sent = |entry: &&quorate_maelstrom::NodeTraceEvent| {
         matches!(entry.kind, NodeTraceEventKind::Sent(..))
     };
     Footer {
-        verdict: verdict.word().into(),
+        verdict,
         requirements: vec![requirement],
         rounds: 0,
         messages: outcome.events.iter().filter(is_sent).count() as u64,

@@ -1,16 +1,15 @@
 //! Lets a property in synchronous rounds read the rules that a process has just fired.
 
 use alloc::sync::Arc;
-use core::fmt::{self, Debug};
 
 use super::data::Erased;
 use super::messages_and_storage::AnyMessage;
 use super::problem::AnyOutput;
 use super::rounds::{AnyRounds, AnyView, DynRounds};
-use crate::{Bits, Domain, Fields, Inbox, Outgoing, Renamed, Renaming};
+use crate::{Bits, Domain, Field, Fields, Inbox, Outgoing, Reflect, Renamed, Renaming};
 
 /// The state of a process, with those rules of its last round that a property reads.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash, Reflect)]
 pub(super) struct Citing {
     state: AnyRounds,
     rules: u64,
@@ -61,12 +60,6 @@ impl DynRounds for Citing {
     }
 }
 
-impl Debug for Citing {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.state.fmt(out)
-    }
-}
-
 impl Renamed for Citing {
     fn rename(&mut self, by: &Renaming) {
         self.state.rename(by);
@@ -74,7 +67,7 @@ impl Renamed for Citing {
 }
 
 impl Fields for Citing {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.state.fields(each);
     }
 }

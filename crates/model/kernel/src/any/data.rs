@@ -6,7 +6,7 @@ use core::cmp::Ordering;
 use core::fmt::{self, Debug};
 use core::hash::{Hash, Hasher};
 
-use crate::{Data, Renamed};
+use crate::{Data, DataType, Form, Reflect, Renamed, Term};
 
 /// A shared, copy-on-write, type-erased value. `T` is the trait object type that gives its
 /// operations.
@@ -87,6 +87,16 @@ impl<T: ?Sized + DynData> Debug for Erased<T> {
     }
 }
 
+impl<T: ?Sized + Reflect> Reflect for Erased<T> {
+    fn to_term(&self, form: Form) -> Term {
+        self.0.to_term(form)
+    }
+
+    fn data_type() -> DataType {
+        DataType::Dynamic
+    }
+}
+
 /// Implements copy-on-write access, `Renamed` and optionally `Ord` for `Erased<dyn Trait>`.
 macro_rules! impl_erased {
     ($dyn_trait:ident, ordered) => {
@@ -144,14 +154,14 @@ pub(super) use {impl_erased, impl_erased_bits};
 pub type AnyData = Erased<dyn DynOrdered>;
 
 /// Object-safe cloning and ordering for the type-erased inputs and timer ids held by [`AnyData`].
-pub trait DynOrdered: DynData + Renamed {
+pub trait DynOrdered: DynData + Reflect + Renamed {
     /// Clones the value into a new `Arc`.
     fn copy(&self) -> Arc<dyn DynOrdered>;
     /// Compares the value with `other`; values of different types are ordered by `TypeId`.
     fn order(&self, other: &dyn Any) -> Ordering;
 }
 
-impl<T: Data + Ord + Renamed> DynOrdered for T {
+impl<T: Data + Ord + Reflect + Renamed> DynOrdered for T {
     fn copy(&self) -> Arc<dyn DynOrdered> {
         Arc::new(self.clone())
     }
@@ -165,7 +175,7 @@ impl_erased!(DynOrdered, ordered);
 
 impl AnyData {
     /// Erases the type of `value`.
-    pub fn new<T: Data + Ord + Renamed>(value: T) -> Self {
+    pub fn new<T: Data + Ord + Reflect + Renamed>(value: T) -> Self {
         Self(Arc::new(value))
     }
 }

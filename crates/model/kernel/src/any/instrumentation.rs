@@ -15,8 +15,8 @@ use super::call::Call;
 use super::messages_and_storage::AnyMessage;
 use super::state_properties::StateProperty;
 use crate::{
-    Bits, Coded, DecodeError, Domain, Fields, Group, LieSpace, Message, Process, Reader, Renamed,
-    Renaming, Writer,
+    Bits, Coded, DecodeError, Domain, Field, Fields, Group, LieSpace, Message, Process, Reader,
+    Reflect, Renamed, Renaming, Writer,
 };
 
 /// The name of the requirement that no code of a protocol panics.
@@ -134,7 +134,7 @@ pub(super) fn run_unwinding<T>(
 /// It serves as the output that reports the panic and as the state of the halted process. In
 /// synchronous rounds it is also the message by which `send`, which cannot change the state, passes
 /// the panic to `receive`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub(super) struct Panic(pub(super) String);
 
 impl Panic {
@@ -155,7 +155,7 @@ impl Bits for Panic {
 }
 
 impl Fields for Panic {
-    fn fields(&self, _: &mut dyn FnMut(&'static str, &dyn Debug)) {}
+    fn fields(&self, _: &mut dyn FnMut(&'static str, &dyn Field)) {}
 }
 
 /// A stub encoding: a `Panic` is never sent to another process.

@@ -4,12 +4,11 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use core::any::Any;
 use core::cmp::Ordering;
-use core::fmt::Debug;
 
 use super::data::{DynData, Erased, impl_erased, impl_erased_bits, order};
 use crate::{
-    Bits, Coded, Data, DecodeError, Domain, Fields, Message, Process, Reader, Renamed, Stable,
-    Value, Writer,
+    Bits, Coded, Data, DecodeError, Domain, Field, Fields, Message, Process, Reader, Reflect,
+    Renamed, Stable, Value, Writer,
 };
 
 /// A type-erased protocol message.
@@ -22,7 +21,7 @@ pub type AnyRecord = Erased<dyn DynRecord>;
 /// Object-safe form of [`Message`], which labels, encodes and counts the cost of a protocol
 /// message; backs [`AnyMessage`].
 #[allow(missing_docs)]
-pub trait DynMessage: DynData + Bits {
+pub trait DynMessage: DynData + Bits + Reflect {
     fn copy(&self) -> Arc<dyn DynMessage>;
     fn order(&self, other: &dyn Any) -> Ordering;
     fn write(&self, to: &mut Writer<'_>);
@@ -113,12 +112,12 @@ impl Message for AnyMessage {
 /// Object-safe cloning and encoding of a [`Stable::Record`], one update to stable storage; backs
 /// [`AnyRecord`].
 #[allow(missing_docs)]
-pub trait DynRecord: DynData + Bits {
+pub trait DynRecord: DynData + Bits + Reflect {
     fn copy(&self) -> Arc<dyn DynRecord>;
     fn write(&self, to: &mut Writer<'_>);
 }
 
-impl<R: Data + Bits + Coded> DynRecord for R {
+impl<R: Data + Bits + Coded + Reflect> DynRecord for R {
     fn copy(&self) -> Arc<dyn DynRecord> {
         Arc::new(self.clone())
     }
@@ -132,7 +131,7 @@ impl_erased!(DynRecord);
 
 impl AnyRecord {
     /// Erases the type of a stable-storage record.
-    pub fn new<R: Data + Bits + Coded>(record: R) -> Self {
+    pub fn new<R: Data + Bits + Coded + Reflect>(record: R) -> Self {
         Self(Arc::new(record))
     }
 }
@@ -152,7 +151,7 @@ impl Coded for AnyRecord {
 /// Object-safe form of [`Stable`], the storage of a process that survives a crash; backs
 /// [`AnyStable`].
 #[allow(missing_docs)]
-pub trait DynStable: DynData + Renamed + Fields {
+pub trait DynStable: DynData + Renamed + Fields + Reflect {
     fn copy(&self) -> Arc<dyn DynStable>;
     fn write(&self, to: &mut Writer<'_>);
     fn dyn_apply(&mut self, record: &AnyRecord);
@@ -190,7 +189,7 @@ impl Default for AnyStable {
 }
 
 impl Fields for AnyStable {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.0.fields(each);
     }
 

@@ -33,4 +33,6 @@ pub use process_state::{AnyProtocol, DynProtocol};
 pub use rounds::{AnyRounds, AnyRoundsConfig, DynRounds, DynRoundsConfig};
 pub use state_observations::{Envelope, State};
 pub(crate) use state_properties::project;
-pub use state_properties::{Facts, Modality, NO_DEADLOCK, Reads, StateProperty, Truth};
+pub use state_properties::{
+    Facts, FieldLookup, Modality, NO_DEADLOCK, Reads, StateProperty, Truth,
+};

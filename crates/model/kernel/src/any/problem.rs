@@ -14,8 +14,8 @@ use super::data::{AnyData, DynData, Erased, impl_erased, order};
 use super::instrumentation::{Panic, PanicCatcher, PanickedObservations, run_guarded};
 use crate::monotone::{History, LocalEvent, Monotone};
 use crate::{
-    Group, Monitor, Observation, Observations, Problem, Process, Renamed, Renaming, Requirement,
-    RunEnd, Value, Violation,
+    DataType, Form, Group, Monitor, Observation, Observations, Problem, Process, Reflect, Renamed,
+    Renaming, Requirement, RunEnd, Term, Value, Violation,
 };
 
 /// The type-erased problem specification (inputs, outputs and requirements) that an
@@ -54,7 +54,7 @@ pub type AnyOutput = Erased<dyn DynOutput>;
 pub type AnyObservations = Erased<dyn DynObservations>;
 
 /// Object-safe cloning, ordering and display of a process's output; backs [`AnyOutput`].
-pub trait DynOutput: DynData + Renamed {
+pub trait DynOutput: DynData + Reflect + Renamed {
     /// Clones the output into a new `Arc`.
     fn copy(&self) -> Arc<dyn DynOutput>;
     /// Compares the output with `other`; values of different types are ordered by `TypeId`.
@@ -91,6 +91,16 @@ impl<P: Problem> DynData for TypedOutput<P> {
 
     fn dyn_hash(&self, hasher: &mut dyn Hasher) {
         self.0.dyn_hash(hasher);
+    }
+}
+
+impl<P: Problem> Reflect for TypedOutput<P> {
+    fn to_term(&self, form: Form) -> Term {
+        self.0.to_term(form)
+    }
+
+    fn data_type() -> DataType {
+        P::Output::data_type()
     }
 }
 

@@ -2,15 +2,14 @@
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt::Debug;
 
 use super::data::{AnyData, DynData, Erased, impl_erased, impl_erased_bits};
 use super::instrumentation::Panic;
 use super::messages_and_storage::{AnyMessage, AnyRecord};
 use super::problem::AnyOutput;
 use crate::{
-    Action, Bits, ByzantineContext, Context, Data, Effects, Fields, InputOf, LieSpace, Process,
-    Protocol, RecordOf, Renamed, Setup, TimerCommand,
+    Action, Bits, ByzantineContext, Context, Data, Effects, Field, Fields, InputOf, LieSpace,
+    Process, Protocol, RecordOf, Reflect, Renamed, Setup, TimerCommand,
 };
 
 /// The type-erased state of one process of a message-passing protocol.
@@ -18,7 +17,7 @@ pub type AnyProtocol = Erased<dyn DynProtocol>;
 
 /// Object-safe form of the methods of [`Protocol`]; backs [`AnyProtocol`].
 #[allow(missing_docs)]
-pub trait DynProtocol: DynData + Bits + Fields {
+pub trait DynProtocol: DynData + Bits + Fields + Reflect {
     fn copy(&self) -> Arc<dyn DynProtocol>;
     fn dyn_round(&self) -> u32;
     fn input(&mut self, input: &AnyData, cx: &mut Context<'_, AnyProtocol>);
@@ -165,7 +164,7 @@ fn handle<P: Protocol>(
 }
 
 /// Keeps one timer running for each enabled action. Only real processes use its duration.
-pub(super) fn update_actions<T: Data + Ord + Renamed>(
+pub(super) fn update_actions<T: Data + Ord + Reflect + Renamed>(
     cx: &mut Context<'_, AnyProtocol>,
     before: &[Action<T>],
     after: &[Action<T>],
@@ -213,7 +212,7 @@ pub(super) fn typed<P: Protocol, T>(
 impl_erased_bits!(AnyProtocol);
 
 impl Fields for AnyProtocol {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.0.fields(each);
     }
 

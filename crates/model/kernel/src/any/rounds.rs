@@ -13,8 +13,9 @@ use super::instrumentation::{Instrumentation, Panic};
 use super::messages_and_storage::AnyMessage;
 use super::problem::{AnyObservations, AnyOutput, AnyProblem};
 use crate::{
-    Bits, ByzantineView, DecodeError, Domain, ErasedDataDecoder, Fields, Group, Inbox, LieSpace,
-    Outgoing, Process, Reader, Requirement, RoundInput, Rounds, TypedBroadcasts, View,
+    Bits, ByzantineView, DecodeError, Domain, ErasedDataDecoder, Field, Fields, Group, Inbox,
+    LieSpace, Outgoing, Process, Reader, Reflect, Requirement, RoundInput, Rounds, TypedBroadcasts,
+    View,
 };
 
 /// The type-erased state of one process of a protocol in synchronous rounds.
@@ -30,7 +31,7 @@ pub(super) type AnyView<'a> = View<'a, AnyRoundsConfig>;
 /// Object-safe form of the send and receive methods of [`Rounds`], the trait of synchronous
 /// protocols; backs [`AnyRounds`].
 #[allow(missing_docs)]
-pub trait DynRounds: DynData + Bits + Fields {
+pub trait DynRounds: DynData + Bits + Fields + Reflect {
     fn copy(&self) -> Arc<dyn DynRounds>;
     fn dyn_send(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage>;
     fn dyn_receive(
@@ -136,7 +137,7 @@ impl AnyRounds {
 impl_erased_bits!(AnyRounds);
 
 impl Fields for AnyRounds {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.0.fields(each);
     }
 

@@ -25,7 +25,7 @@ use super::state_properties::{Modality, StateProperty, Truth, project};
 use crate::engine::Step;
 use crate::{
     Fields, Group, Observation, Observations, ObservationsOf, Problem, Process, Protocol, Renamed,
-    Renaming, RunEnd, Violation, debug_with_markers, simplify_debug,
+    Renaming, RunEnd, Style, Term, Value, Violation, marked_text,
 };
 
 /// The maximum length in characters of one local state, and of the list of messages in flight, in a
@@ -341,7 +341,10 @@ impl StateObservations {
         let mut all: Vec<String> = self.group.processes().zip(&self.locals).map(one).collect();
         all.retain(|it| !it.ends_with(": "));
         let sent = |(from, to, message): &(Process, Process, AnyMessage)| {
-            format!("{} from {from} to {to}", simplify_debug(&debug_with_markers(message)))
+            format!(
+                "{} from {from} to {to}",
+                Term::shown(message).text(Style::Short, &Value::marked)
+            )
         };
         let in_flight = self.in_flight.iter().map(sent).collect::<Vec<_>>().join(", ");
         if (1..=STATE_CHARS_MAX).contains(&in_flight.chars().count()) {
@@ -355,7 +358,7 @@ impl StateObservations {
 fn describe(parts: &[&dyn Fields]) -> String {
     let mut all = Vec::new();
     for part in parts {
-        part.fields(&mut |name, it| all.push(format!("{name} = {}", debug_with_markers(it))));
+        part.fields(&mut |name, it| all.push(format!("{name} = {}", marked_text(it))));
     }
     all.join(", ")
 }

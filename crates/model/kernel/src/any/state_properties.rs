@@ -8,7 +8,7 @@ use core::fmt::{self, Debug};
 
 use super::problem::{AnyObservations, AnyProblem};
 use super::state_observations::{State, StateObservations};
-use crate::{Fields, Monitor, Process, Requirement, RequirementClass, RunEnd, debug_with_markers};
+use crate::{Field, Fields, Form, Monitor, Process, Requirement, RequirementClass, RunEnd, Term};
 
 /// The name of the requirement that no run ends in a state that is not final.
 pub const NO_DEADLOCK: &str = "no-deadlock";
@@ -63,6 +63,9 @@ pub struct Reads {
     pub outputs: bool,
 }
 
+/// Returns the term of the field with a given name, or `None` if the process has no such field now.
+pub type FieldLookup<'f> = &'f dyn Fn(&str, Form) -> Option<Term>;
+
 /// A predicate on up to 64 facts about each process, for a protocol whose types are not known.
 pub trait Facts: Send + Sync {
     /// Returns the rules on which the facts depend: bit k stands for rule k.
@@ -70,9 +73,8 @@ pub trait Facts: Send + Sync {
         0
     }
 
-    /// Returns the facts after a step in which `rules` fired. `field` gives the text of a field,
-    /// with [marked](debug_with_markers) values.
-    fn of(&self, who: Process, rules: u64, field: &dyn Fn(&str) -> Option<String>) -> u64;
+    /// Returns the facts after a step in which `rules` fired.
+    fn of(&self, who: Process, rules: u64, field: FieldLookup<'_>) -> u64;
 
     /// Returns what is kept of a process's facts. A step that fires no rule and changes no fact
     /// must not change it.
@@ -197,16 +199,16 @@ pub(crate) fn project(
     state: &mut Option<impl Fields>,
     stable: &mut Option<impl Fields>,
 ) -> Vec<u64> {
-    let field = |wanted: &str| {
-        let mut text = None;
-        let mut find = |name: &str, it: &dyn Debug| {
+    let field = |wanted: &str, form| {
+        let mut term = None;
+        let mut find = |name: &str, content: &dyn Field| {
             if name == wanted {
-                text = Some(debug_with_markers(it));
+                term = Some(content.to_term(form));
             }
         };
         stable.iter().for_each(|stable| stable.fields(&mut find));
         state.iter().for_each(|state| state.fields(&mut find));
-        text
+        term
     };
     // A step that a crash has cut short has fired no rule.
     let rules = if state.is_some() { rules } else { 0 };

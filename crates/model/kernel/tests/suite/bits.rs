@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use quorate_kernel::{Bits, Data, Domain, Fields, Value};
+use quorate_kernel::{Bits, Data, Domain, Fields, Term, Value};
 
 const DOMAIN: Domain = Domain { size: 5 };
 
@@ -64,7 +64,7 @@ fn every_flip_changes_one_field_and_its_repetition_restores_it() {
 
 fn fields(state: &FlippableState) -> Vec<(&'static str, String)> {
     let mut fields = Vec::new();
-    state.fields(&mut |name, content| fields.push((name, format!("{content:?}"))));
+    state.fields(&mut |name, content| fields.push((name, format!("{:?}", Term::shown(content)))));
     fields
 }
 

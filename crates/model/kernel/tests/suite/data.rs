@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 use quorate_kernel::{
-    Domain, Group, Process, ProcessSet, Value, debug_with_markers, substitute_names,
-    substitute_times, time_marker,
+    Domain, Group, Process, ProcessSet, Value, marked_text, substitute_names, substitute_times,
+    time_marker,
 };
 
 #[derive(Clone, Debug)]
@@ -87,7 +87,7 @@ fn a_group_lists_its_processes() {
 
 #[test]
 fn marked_times_and_values_are_substituted_separately() {
-    let text = format!("{} at {}", debug_with_markers(&Value(1)), time_marker(2_500));
+    let text = format!("{} at {}", marked_text(&Value(1)), time_marker(2_500));
     let name = |value: Value| format!("<{}>", value.0);
     assert_eq!(substitute_names(&text, &name), "<1> at 2500");
     let in_ms = substitute_times(&text, &|ticks| format!("{} ms", ticks as f64 / 1e3));

@@ -8,4 +8,5 @@ mod lie_space_indices;
 mod mutation;
 mod renamed;
 mod signed;
+mod terms;
 mod write_ahead_ordering;

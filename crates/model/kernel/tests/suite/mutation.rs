@@ -2,7 +2,7 @@
 
 use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
-    Annotations, ByzantineView, Context, Data, Domain, Effects, FirstChoice, Group, Inbox,
+    Annotations, ByzantineView, Context, Data, Domain, Effects, Field, FirstChoice, Group, Inbox,
     LieSpace, Mutation, Outgoing, Process, Protocol, Renamed, Rounds, Stable, Value, View, mutants,
     rules,
 };
@@ -24,7 +24,7 @@ mutants! {
 struct StoredSum(u16);
 
 impl quorate_kernel::Fields for StoredSum {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn std::fmt::Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         each("sum", &self.0);
     }
 }

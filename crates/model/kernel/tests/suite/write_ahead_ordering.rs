@@ -1,7 +1,7 @@
 //! Tests of write-ahead ordering: no effect of a step is released before its records are stored.
 
 use quorate_kernel::{
-    Annotations, Bits, Context, Data, Domain, Effects, Fields, FirstChoice, Group, Process,
+    Annotations, Bits, Context, Data, Domain, Effects, Field, Fields, FirstChoice, Group, Process,
     Protocol, Renamed, Stable, SubProtocol, TimerCommand, Value, engine, rules,
 };
 use quorate_problems::Consensus;
@@ -16,7 +16,7 @@ rules! {
 struct StoredCount(u16);
 
 impl Fields for StoredCount {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn std::fmt::Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         each("count", &self.0);
     }
 }

@@ -4,10 +4,10 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::ops::Deref;
 
-use quorate_kernel::{Process, Renamed, Renaming};
+use quorate_kernel::{DataType, Form, Process, Reflect, Renamed, Renaming, Term};
 
 /// The fields that identify a log entry, without its payloads.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Reflect)]
 pub struct EntrySummary {
     /// The term of the leader that created the entry.
     pub term: u32,
@@ -66,6 +66,16 @@ impl Deref for EntrySummaries {
 impl Debug for EntrySummaries {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         (**self).fmt(out)
+    }
+}
+
+impl Reflect for EntrySummaries {
+    fn to_term(&self, form: Form) -> Term {
+        self.to_vec().to_term(form)
+    }
+
+    fn data_type() -> DataType {
+        DataType::List(EntrySummary::data_type)
     }
 }
 

@@ -4,10 +4,11 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
+use core::fmt::Debug;
 
 use quorate_kernel::{
-    Bits, Coded, Data, DecodeError, Domain, Process, Reader, Renamed, Renaming, Writer,
+    Bits, Coded, Data, DecodeError, Domain, Notation, Process, Reader, Reflect, Renamed, Renaming,
+    Term, Writer,
 };
 
 /// The role that a membership change gives a process.
@@ -22,7 +23,8 @@ pub enum TargetRole {
 }
 
 /// An atomic membership change: a new role for each of some processes.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Reflect)]
+#[data(notation)]
 pub struct MembershipChange(Vec<(Process, TargetRole)>);
 
 impl MembershipChange {
@@ -60,9 +62,9 @@ impl Coded for MembershipChange {
     }
 }
 
-impl Debug for MembershipChange {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.show())
+impl Notation for MembershipChange {
+    fn notation(&self) -> Term {
+        Term::words(self.show())
     }
 }
 
@@ -120,7 +122,7 @@ impl ChangeRefusal {
 pub type ChangeId = (Process, u64, u64);
 
 /// A cluster configuration: the voters and learners of a replicated log.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Reflect)]
 pub struct Membership {
     /// The voting members of the cluster; during joint consensus, those of the new configuration.
     pub voters: Vec<Process>,

@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Process, ProcessSet, RunEnd, Violation, debug_with_markers};
+use quorate_kernel::{Process, ProcessSet, RunEnd, Violation, marked_text};
 
 use super::abandoned::LateWrite;
 use super::log_tracker::CommitViolation;
@@ -58,11 +58,11 @@ pub(super) fn log_agreement<C: Payload>(
 fn describe<C: Payload>(output: &LogOutput<C>) -> String {
     match output {
         LogOutput::Command { client, number, payload, .. } => {
-            format!("{} (command {number} of {client})", debug_with_markers(payload))
+            format!("{} (command {number} of {client})", marked_text(payload))
         }
         LogOutput::Noop { .. } => "a no-op".into(),
         LogOutput::Members { members, .. } => format!("members {}", members.show()),
-        _ => debug_with_markers(output),
+        _ => marked_text(output),
     }
 }
 
@@ -105,7 +105,7 @@ pub(super) fn integrity<C: Payload>(
             let Some(p) = set.iter().find(|p| !end.byzantine.contains(*p)) else { continue };
             let proposed = given.get(client.index()).is_some_and(|given| given.contains(payload));
             if !proposed && !end.byzantine.contains(*client) {
-                let payload = debug_with_markers(payload);
+                let payload = marked_text(payload);
                 let text = format!(
                     "{p} applied {payload} in slot {slot}, which {client} had not proposed"
                 );
@@ -286,7 +286,7 @@ pub(super) fn linearizability<C: Payload>(
         let Some(last) = last_write(observations, *slot) else { continue };
         for (value, set) in readers.iter().filter(|(value, _)| value.as_ref() != last) {
             let Some(p) = set.iter().find(|p| !end.byzantine.contains(*p)) else { continue };
-            let (value, last) = (debug_with_markers(value), debug_with_markers(&last));
+            let (value, last) = (marked_text(value), marked_text(&last));
             let text = format!("in slot {slot} {p} read {value}, and what was written is {last}");
             return violation(&[p], text);
         }

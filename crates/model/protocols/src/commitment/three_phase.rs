@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{
     Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Process, ProcessSet,
-    Protocol, Renamed, Setup, Timing, Value, WeakerAssumption, mutants, rules,
+    Protocol, Reflect, Renamed, Setup, Timing, Value, WeakerAssumption, mutants, rules,
 };
 use quorate_problems::AtomicCommitment;
 
@@ -110,7 +110,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// A timer of three-phase commit.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum Timer {
     /// Fires when this process is to take over as coordinator.
     Turn,

@@ -17,9 +17,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox,
-    LieSpace, Message, Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View, mutants,
-    rules,
+    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Field, Group,
+    Inbox, LieSpace, Message, Outgoing, Process, Reflect, Renamed, Renaming, Rounds, Setup, Value,
+    View, mutants, rules,
 };
 use quorate_problems::Consensus;
 
@@ -50,7 +50,7 @@ pub struct Config {
 }
 
 /// The status of a process's estimate: open, final, or final and announced.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Reflect)]
 pub(crate) enum DecisionStage {
     /// The process's estimate of the decision may still change.
     #[default]
@@ -76,7 +76,7 @@ impl Bits for DecisionStage {
 
 /// The state of one process of early-stopping consensus. If `UNIFORM`, it announces its final
 /// estimate before deciding; otherwise afterwards.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Reflect)]
 pub struct EarlyConsensus<const UNIFORM: bool> {
     /// The smallest value known, or ⊥ (larger than every value) if none is known.
     estimate: Value,
@@ -114,7 +114,7 @@ impl<const UNIFORM: bool> Bits for EarlyConsensus<UNIFORM> {
 }
 
 impl<const UNIFORM: bool> quorate_kernel::Fields for EarlyConsensus<UNIFORM> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn core::fmt::Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         each("estimate", &self.estimate);
         each("heard", &self.heard);
         each("stage", &self.stage);

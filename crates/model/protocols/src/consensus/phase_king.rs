@@ -15,8 +15,8 @@
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, LieSpace, Value,
-    debug_with_markers, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, LieSpace, Value, marked_text,
+    mutants, rules,
 };
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, ThresholdRounds};
@@ -98,7 +98,7 @@ impl ThresholdRounds for PhaseKingProcess {
         if step == 0 {
             view.cite(COUNT);
             let (maj, mult) = votes.most_frequent().unwrap_or((Value::DEFAULT, 0.into()));
-            view.computed("maj", || debug_with_markers(&maj));
+            view.computed("maj", || marked_text(&maj));
             view.counted("mult", &[mult]);
             view.draw_tally("mult", Some((maj, mult)), || enough_to_keep(view));
             *self = Self { x: maj, sure: mult >= enough_to_keep(view) };

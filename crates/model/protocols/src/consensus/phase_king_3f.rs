@@ -16,11 +16,10 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt;
 
 use quorate_kernel::{
     Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, LieSpace, Message,
-    Mutation, Renamed, Renaming, Value, mutants, rules,
+    Mutation, Notation, Renamed, Renaming, Term, Value, mutants, rules,
 };
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, Tally, ThresholdRounds};
@@ -53,12 +52,12 @@ mutants! {
 
 /// A process's preference V in three-round Phase King: 0, 1, or 2 for undecided.
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Bits, Debug, Renamed))]
+#[data(notation, except(Bits, Renamed))]
 pub struct TernaryValue(u8);
 
-impl fmt::Debug for TernaryValue {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}", self.0)
+impl Notation for TernaryValue {
+    fn notation(&self) -> Term {
+        Term::shown(&self.0)
     }
 }
 

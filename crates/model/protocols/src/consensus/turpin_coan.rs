@@ -12,11 +12,10 @@
 //! round 2, a process without a value sends ⊥, which is not counted.
 
 use alloc::vec::Vec;
-use core::fmt::Debug;
 
 use quorate_kernel::{
-    Bound, Claim, Cost, Data, Description, Domain, Faults, Fields, Group, LieSpace, Value, mutants,
-    rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Field, Fields, Group, LieSpace, Value,
+    mutants, rules,
 };
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, ThresholdRounds};
@@ -56,7 +55,7 @@ pub struct MultivaluedConsensus<C: ThresholdRounds> {
 const PRELIMINARY_ROUNDS: u16 = 2;
 
 impl<C: ThresholdRounds> Fields for MultivaluedConsensus<C> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         each("value", &self.value);
         self.inner.fields(each);
     }

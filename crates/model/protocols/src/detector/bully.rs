@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{
     Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Process,
-    Protocol, Renamed, Request, Setup, Timing, Value, mutants, rules,
+    Protocol, Reflect, Renamed, Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::LeaderElection;
 
@@ -74,7 +74,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// A timer of the bully algorithm.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum Timer {
     /// Timer that fires when a follower is due to check that the leader is alive.
     Check,

@@ -16,8 +16,8 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{
     Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Process,
-    ProcessSet, Protocol, Renamed, Renaming, Request, Setup, Timing, Value, WeakerAssumption,
-    mutants, rules,
+    ProcessSet, Protocol, Reflect, Renamed, Renaming, Request, Setup, Timing, Value,
+    WeakerAssumption, mutants, rules,
 };
 use quorate_problems::{DetectorOutput, FailureDetection};
 
@@ -67,7 +67,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// A timer of the heartbeat failure detector.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum Timer {
     /// Fires when the next heartbeat is due.
     Heartbeat,

@@ -20,9 +20,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Fields, Group,
-    Inbox, LieSpace, Message, Outgoing, Process, Renamed, Renaming, Rounds, Setup, Signed, Value,
-    View, debug_with_markers, mutants, rules,
+    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Field, Fields,
+    Group, Inbox, LieSpace, Message, Outgoing, Process, Reflect, Renamed, Renaming, Rounds, Setup,
+    Signed, Value, View, marked_text, mutants, rules,
 };
 use quorate_problems::Generals;
 
@@ -148,7 +148,7 @@ impl Config {
 
 /// The state of one general in the signed messages algorithm. If `TWO` is true, it keeps at most
 /// two orders, which already prove that the commander is a traitor.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Reflect)]
 pub struct SignedGenerals<const TWO: bool> {
     /// The order that this general gives if it is the commander; `None` at a lieutenant.
     order: Option<Value>,
@@ -188,7 +188,7 @@ impl<const TWO: bool> Bits for SignedGenerals<TWO> {
 }
 
 impl<const TWO: bool> Fields for SignedGenerals<TWO> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn core::fmt::Debug)) {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         each("order", &self.order);
         each("accepted", &self.accepted);
         each("news", &self.news);
@@ -219,8 +219,7 @@ impl<const TWO: bool> SignedGenerals<TWO> {
         }
         if before < 2 && self.accepted.len() >= 2 {
             view.expose(view.config.commander, || {
-                let values: Vec<String> =
-                    self.accepted.iter().map(|v| debug_with_markers(v)).collect();
+                let values: Vec<String> = self.accepted.iter().map(|v| marked_text(v)).collect();
                 format!("signed both {}", values.join(" and "))
             });
         }

@@ -3,9 +3,8 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::{Drain, Vec};
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Process, Value};
+use quorate_kernel::{Data, Notation, Process, Term, Value};
 use quorate_problems::{LogOutput, Payload};
 
 /// The limit on the total weight (a measure of size) of the commands in one message. A small
@@ -17,7 +16,7 @@ pub(crate) const LOG_WEIGHT_MAX: usize = 128 * MAX_BATCH_WEIGHT;
 
 /// Consecutive commands of one client, which occupy one log entry.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct CommandBatch<C: Payload = Value> {
     /// The process that submitted the commands of this batch.
     pub client: Process,
@@ -28,11 +27,11 @@ pub struct CommandBatch<C: Payload = Value> {
 }
 
 /// Prints only the batch's commands.
-impl<C: Payload> Debug for CommandBatch<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl<C: Payload> Notation for CommandBatch<C> {
+    fn notation(&self) -> Term {
         match &self.payloads[..] {
-            [payload] => payload.fmt(out),
-            payloads => payloads.fmt(out),
+            [payload] => Term::shown(payload),
+            _ => Term::shown(&self.payloads),
         }
     }
 }
@@ -75,14 +74,14 @@ pub(crate) fn show<C: Payload>(payloads: &[C], name: &dyn Fn(Value) -> String) -
 /// The deduplication table: for each client, the sequence number up to which its commands are
 /// applied.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct AppliedCommands {
     pub(super) through: Vec<u64>,
 }
 
-impl Debug for AppliedCommands {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.through.fmt(out)
+impl Notation for AppliedCommands {
+    fn notation(&self) -> Term {
+        Term::shown(&self.through)
     }
 }
 

@@ -2,14 +2,13 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Process, Value};
+use quorate_kernel::{Data, Notation, Process, Term, Value};
 use quorate_problems::{EntrySummary, LogOutput, LogPosition};
 
 /// A log entry that holds one client command.
 #[derive(Clone, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct CommandEntry {
     /// The term, view or epoch of the leader that created the entry.
     pub term: u32,
@@ -22,9 +21,9 @@ pub struct CommandEntry {
 }
 
 /// Prints a log entry as its term and its value, as in `1:7`.
-impl Debug for CommandEntry {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}:{:?}", self.term, self.value)
+impl Notation for CommandEntry {
+    fn notation(&self) -> Term {
+        Term::phrase("{}:{}", &[&self.term, &self.value])
     }
 }
 

@@ -7,7 +7,8 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use quorate_kernel::{
-    Bound, Context, Data, Domain, Group, Message, Process, Protocol, Request, RuleId, Setup, Value,
+    Bound, Context, Data, Domain, Group, Message, Notation, Process, Protocol, Request, RuleId,
+    Setup, Term, Value,
 };
 use quorate_problems::Delivery;
 
@@ -17,7 +18,7 @@ pub(crate) const NEVER: Bound = Bound { text: "never", admits: &|_| false };
 
 /// The id of a multicast: its sender and the sender's sequence number.
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct MulticastId {
     /// The process that originally multicast the message.
     pub sender: Process,
@@ -25,9 +26,9 @@ pub struct MulticastId {
     pub number: u16,
 }
 
-impl fmt::Debug for MulticastId {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}#{}", self.sender, self.number)
+impl Notation for MulticastId {
+    fn notation(&self) -> Term {
+        Term::phrase("{}#{}", &[&self.sender, &self.number])
     }
 }
 

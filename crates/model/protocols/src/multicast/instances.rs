@@ -5,11 +5,11 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::convert::Infallible;
-use core::fmt::{self, Debug};
+use core::fmt::Debug;
 
 use quorate_kernel::{
-    ByzantineContext, Context, Cost, Data, Description, Domain, Group, LieSpace, Message, Problem,
-    Process, Protocol, Request, Setup, Value,
+    ByzantineContext, Context, Cost, Data, Description, Domain, Group, LieSpace, Message, Notation,
+    Problem, Process, Protocol, Reflect, Request, Setup, Term, Value,
 };
 use quorate_problems::Multicast;
 use quorate_threshold::automaton::Automaton;
@@ -46,7 +46,7 @@ pub struct InstancesConfig {
 
 /// A message that belongs to the instance of one multicast.
 #[derive(Clone, Data)]
-#[data(except(Debug, Message))]
+#[data(notation, except(Message))]
 pub struct InstanceMessage<M> {
     /// The sender and sequence number of the multicast.
     pub id: MulticastId,
@@ -54,9 +54,9 @@ pub struct InstanceMessage<M> {
     pub body: M,
 }
 
-impl<M: Debug> Debug for InstanceMessage<M> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.body.fmt(out).and_then(|()| write!(out, " of {}", self.id))
+impl<M: Reflect> Notation for InstanceMessage<M> {
+    fn notation(&self) -> Term {
+        Term::phrase("{} of {}", &[&self.body, &self.id])
     }
 }
 

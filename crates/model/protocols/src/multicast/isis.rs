@@ -16,11 +16,10 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::convert::Infallible;
-use core::fmt;
 
 use quorate_kernel::{
-    Bound, Context, Cost, Data, Description, Domain, Faults, Group, Process, ProcessSet, Protocol,
-    Request, Setup, Timing, Value, mutants, rules,
+    Bound, Context, Cost, Data, Description, Domain, Faults, Group, Notation, Process, ProcessSet,
+    Protocol, Request, Setup, Term, Timing, Value, mutants, rules,
 };
 use quorate_problems::Multicast;
 
@@ -50,7 +49,7 @@ mutants! {
 
 /// A message's position in the total order: a number, with its proposer as tie-breaker.
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct DeliveryPriority {
     /// The sequence number that a receiver proposed for a message's place in the total order.
     pub number: u32,
@@ -58,9 +57,9 @@ pub struct DeliveryPriority {
     pub proposer: Process,
 }
 
-impl fmt::Debug for DeliveryPriority {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}.{}", self.number, self.proposer.0)
+impl Notation for DeliveryPriority {
+    fn notation(&self) -> Term {
+        Term::phrase("{}.{}", &[&self.number, &self.proposer.0])
     }
 }
 

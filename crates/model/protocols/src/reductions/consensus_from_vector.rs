@@ -16,7 +16,7 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{
     Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Figure, Group, Inbox,
-    LieSpace, Outgoing, Process, Rounds, Setup, Value, View, debug_with_markers, mutants, rules,
+    LieSpace, Outgoing, Process, Rounds, Setup, Value, View, marked_text, mutants, rules,
 };
 use quorate_problems::{Consensus, InteractiveConsistency as Problem};
 
@@ -75,7 +75,7 @@ impl<V: Rounds<Problem = Problem>> Rounds for ConsensusViaInteractiveConsistency
         let inner = view.part(view.config, RULES.len(), view.last);
         let vector = self.inner.receive(round, inbox, &inner)?;
         view.cite(COUNT);
-        view.draw("vector", || Figure::Text(format!("vector {}", debug_with_markers(&vector))));
+        view.draw("vector", || Figure::Text(format!("vector {}", marked_text(&vector))));
         if view.has_mutation(OWN_ENTRY) {
             return vector.get(view.me.index()).copied();
         }

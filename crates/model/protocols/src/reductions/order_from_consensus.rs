@@ -20,10 +20,10 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
+use core::fmt::Debug;
 
 use quorate_kernel::{
-    Context, Data, Description, Domain, Fields, Group, Process, Protocol, Renamed, Renaming,
+    Context, Data, Description, Domain, Group, Process, Protocol, Reflect, Renamed, Renaming,
     Request, Rule, Setup, Stable, SubProtocol, Value, mutants, rules,
 };
 use quorate_problems::{Delivery, Multicast};
@@ -104,7 +104,7 @@ impl<M: quorate_kernel::Message> quorate_kernel::Message for Message<M> {
 }
 
 /// A timer of the inner consensus, tagged with its instance number.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub struct Timer<T> {
     instance: u32,
     timer: T,
@@ -151,7 +151,6 @@ type BufferedMessages<C> = Vec<(Process, <C as Protocol>::Message)>;
 
 /// The state of one process of total order multicast built on the consensus `C`.
 #[derive(Clone, Data)]
-#[data(except(Debug))]
 pub struct TotalOrderFromConsensus<C: Protocol> {
     multicast: UniformReliableMulticast,
     /// The messages that uniform multicast has delivered and that are not yet ordered.
@@ -168,16 +167,6 @@ pub struct TotalOrderFromConsensus<C: Protocol> {
     /// The known decisions (deliver or skip) of consensus instances that are not yet carried out,
     /// by instance.
     decided: BTreeMap<u32, bool>,
-}
-
-impl<C: Protocol> Debug for TotalOrderFromConsensus<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut builder = out.debug_struct("ConsensusOrder");
-        self.fields(&mut |name, field| {
-            builder.field(name, field);
-        });
-        builder.finish()
-    }
 }
 
 type Cx<'a, C> = Context<'a, TotalOrderFromConsensus<C>>;

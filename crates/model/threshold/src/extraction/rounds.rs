@@ -5,9 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{
-    Fields, Message, Problem, Protocol, debug_with_markers, simplify_debug, substitute_names,
-};
+use quorate_kernel::{Fields, Message, Problem, Protocol, Style, Term};
 use quorate_problems::Consensus;
 
 use super::{Extract, Extraction, Extractor, Interner, distinct, number_of};
@@ -145,15 +143,16 @@ impl<'e, T: ThresholdRounds> Reader<'e, T> {
     /// Formats a state as in `x = 0, not sure`.
     fn describe(&self, state: &dyn Fields) -> String {
         let mut fields = Vec::new();
-        state.fields(&mut |field, value| {
-            let value = simplify_debug(&debug_with_markers(value));
-            let field = field.replace('_', " ");
-            fields.push(match &*substitute_names(&value, &|it| self.extraction.name(it)) {
-                "true" => field,
-                "false" => format!("not {field}"),
-                "-" => format!("no {field}"),
-                value if field == "0" => format!("state = {value}"),
-                value => format!("{field} = {value}"),
+        state.fields(&mut |field, content| {
+            let field = if field == "0" { "state".into() } else { field.replace('_', " ") };
+            fields.push(match Term::shown(content) {
+                Term::Bool(true) => field,
+                Term::Bool(false) => format!("not {field}"),
+                Term::None => format!("no {field}"),
+                term => {
+                    let text = term.text(Style::Short, &|value| self.extraction.name(value));
+                    format!("{field} = {text}")
+                }
             });
         });
         fields.join(", ")

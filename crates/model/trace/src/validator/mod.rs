@@ -10,7 +10,10 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::{Event, EventKind, TimingAssumptions, Trace};
+use crate::{
+    Event, EventKind, Fault, FaultKinds, Faults, Links, LossCause, TimingAssumptions, Trace,
+    UnsentCause,
+};
 
 /// Whether a counterexample is a finite prefix (for safety) or must be a fair run (for liveness).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,9 +68,8 @@ type DirectedLink = ((u16, u16), (u16, u16));
 /// The crashes and deliveries seen so far while validating a trace.
 struct TraceModelValidator<'t> {
     trace: &'t Trace,
-    faults: &'t str,
-    /// The run's link model: `strong` (delivers even if the sender crashes), `reliable` or `lossy`.
-    links: &'t str,
+    faults: FaultKinds,
+    links: Links,
     is_fifo: bool,
     has_duplicates: bool,
     has_restarts: bool,
@@ -86,8 +88,8 @@ impl<'t> TraceModelValidator<'t> {
     fn new(trace: &'t Trace) -> Self {
         let in_rounds = Self {
             trace,
-            faults: &trace.header.model.faults,
-            links: "strong",
+            faults: trace.header.model.faults.unwrap_or(FaultKinds::NONE),
+            links: Links::Strong,
             is_fifo: false,
             has_duplicates: false,
             has_restarts: false,
@@ -115,16 +117,16 @@ impl<'t> TraceModelValidator<'t> {
             plan: _,
         } = time;
         Self {
-            links,
+            links: *links,
             is_fifo: *fifo,
-            has_duplicates: links == "lossy" && !no_duplicates,
+            has_duplicates: *links == Links::Lossy && !no_duplicates,
             has_restarts: *restarts,
             has_lossy_disks: *lossy_disks,
             ..in_rounds
         }
     }
 
-    fn is_faulty_as(&self, process: u16, kind: &str) -> bool {
+    fn is_faulty_as(&self, process: u16, kind: Fault) -> bool {
         self.trace.header.faulty.iter().any(|one| one.process == process && one.kind == kind)
     }
 
@@ -135,9 +137,10 @@ impl<'t> TraceModelValidator<'t> {
 
     fn event(&mut self, event: &Event) -> Result<(), String> {
         let me = event.process;
-        let lies = self.faults.starts_with("byzantine") && self.is_faulty_as(me, "traitor");
-        let omits = self.faults.contains("omission") && self.is_faulty_as(me, "omission");
-        let flips = self.faults.contains("flip");
+        let FaultKinds { process: faults, flips, losses, .. } = self.faults;
+        let lies = faults == Faults::Byzantine && self.is_faulty_as(me, Fault::Traitor);
+        let omits = matches!(faults, Faults::Omission | Faults::GeneralOmission)
+            && self.is_faulty_as(me, Fault::Omission);
         let down = self.outage(me).map(|outage| outage.round);
         // In rounds a process still sends in the round of its crash.
         let is_crashing = event.round > 0 && down == Some(event.round);
@@ -151,7 +154,7 @@ impl<'t> TraceModelValidator<'t> {
                 require(flipped.is_none() || flips, "a bit flips, and none may")
             }
             EventKind::Unsent { cause, .. } => {
-                let may = if cause == "crash" { is_crashing } else { lies || omits };
+                let may = if *cause == UnsentCause::Crash { is_crashing } else { lies || omits };
                 require(may, "it leaves out a message without being faulty in that way")
             }
             EventKind::Receive { from, sent } | EventKind::Duplicate { from, sent } => {
@@ -160,12 +163,11 @@ impl<'t> TraceModelValidator<'t> {
             }
             EventKind::Missed { sent, .. } => {
                 self.arrived.insert(*sent);
-                let may =
-                    omits && self.faults.starts_with("general") || self.faults.ends_with("+loss");
+                let may = omits && faults == Faults::GeneralOmission || losses;
                 require(may, "it may not omit to receive")
             }
             EventKind::Lost { sent, cause, .. } => {
-                let is_damaged = cause == "damage";
+                let is_damaged = *cause == LossCause::Damage;
                 if is_damaged { &mut self.arrived } else { &mut self.lost }.insert(*sent);
                 require(!is_damaged || flips, "a message is damaged, and no bit may flip")
             }
@@ -174,10 +176,7 @@ impl<'t> TraceModelValidator<'t> {
                 require(down.is_none(), "it crashes while it is down")?;
                 let (crash, round) = (event.i, event.round);
                 self.outages.push(ProcessOutage { process: me, crash, restart: u32::MAX, round });
-                require(
-                    self.faults.starts_with("crash") || self.has_restarts || flips,
-                    "it crashes",
-                )
+                require(faults == Faults::Crash || self.has_restarts || flips, "it crashes")
             }
             EventKind::Restart { .. } => {
                 self.outage(me).ok_or("it restarts while it is up")?.restart = event.i;
@@ -212,15 +211,17 @@ impl<'t> TraceModelValidator<'t> {
 
     /// Checks that at most f processes are faulty, and in a way that the model has.
     fn faulty(&self, kind: CounterexampleKind) -> Result<(), String> {
-        let has_traitor = self.trace.header.faulty.iter().any(|one| one.kind == "traitor");
-        require(!has_traitor || self.faults.starts_with("byzantine"), "the model has no traitors")?;
+        let has_traitor = self.trace.header.faulty.iter().any(|one| one.kind == Fault::Traitor);
+        require(
+            !has_traitor || self.faults.process == Faults::Byzantine,
+            "the model has no traitors",
+        )?;
         // A process that is down may not be faulty: it can still restart, or it stopped on a
         // detected bit flip.
-        let is_open =
-            self.has_restarts && kind == CounterexampleKind::Prefix || self.faults.contains("flip");
+        let is_open = self.has_restarts && kind == CounterexampleKind::Prefix || self.faults.flips;
         let down = self.outages.iter().filter(|one| one.restart == u32::MAX).map(|one| one.process);
-        let named = self.trace.header.faulty.iter().filter(|one| one.kind != "flip");
-        let named = named.filter(|one| one.kind != "crash" || !is_open).map(|one| one.process);
+        let named = self.trace.header.faulty.iter().filter(|one| one.kind != Fault::Flip);
+        let named = named.filter(|one| one.kind != Fault::Crash || !is_open).map(|one| one.process);
         let faulty: BTreeSet<u16> = named.chain(down.filter(|_| !is_open)).collect();
         require(faulty.len() <= self.trace.header.f.into(), "more than f processes are faulty")
     }
@@ -230,8 +231,9 @@ impl<'t> TraceModelValidator<'t> {
     fn check_delivery(&self, send: &Event, kind: CounterexampleKind) -> Result<(), String> {
         let EventKind::Send { to, .. } = send.kind else { return Ok(()) };
         let from = send.process;
-        let has_traitor = self.is_faulty_as(from, "traitor") || self.is_faulty_as(to, "traitor");
-        if self.arrived.contains(&send.i) || self.links == "lossy" || has_traitor {
+        let has_traitor =
+            self.is_faulty_as(from, Fault::Traitor) || self.is_faulty_as(to, Fault::Traitor);
+        if self.arrived.contains(&send.i) || self.links == Links::Lossy || has_traitor {
             return Ok(());
         }
         let latest = self.latest.get(&((from, 0), (to, 0)));
@@ -241,9 +243,9 @@ impl<'t> TraceModelValidator<'t> {
         // the cycle.
         let crashes = |who: u16, since: fn(&ProcessOutage) -> u32| {
             let hits = |one: &ProcessOutage| one.process == who && since(one) > send.i;
-            self.is_faulty_as(who, "crash") || self.outages.iter().any(hits)
+            self.is_faulty_as(who, Fault::Crash) || self.outages.iter().any(hits)
         };
-        let sender_crashes = self.links != "strong" && crashes(from, |one| one.crash);
+        let sender_crashes = self.links != Links::Strong && crashes(from, |one| one.crash);
         if sender_crashes || crashes(to, |one| one.restart) {
             return Ok(());
         }

@@ -52,7 +52,8 @@ fn validated(model: &str, run: &str, ending: CounterexampleKind) -> Result<(), S
         "rounds": 0, "values": [], "settings": {}, "special": null, "rules": [], "reproduce": "",
         "faulty": Vec::from_iter(traitors), "time": time,
     });
-    let closing = json!({"verdict": "", "requirements": [], "rounds": 0, "messages": 0, "bits": 0});
+    let closing =
+        json!({"verdict": "holds", "requirements": [], "rounds": 0, "messages": 0, "bits": 0});
     let trace = Trace {
         header: serde_json::from_value(header).expect("it is a header"),
         events: serde_json::from_value(events.into()).expect("they are events"),

@@ -135,7 +135,7 @@ fn recording(
         header.time.map(|time| TimingAssumptions { gst, end_time, complete: true, ..time });
     header.build += OBSERVED;
     // One node alone can judge nothing.
-    footer.verdict = Outcome::Inconclusive.word().into();
+    footer.verdict = Outcome::Inconclusive;
     footer.requirements.clear();
     let failed = |error| Failure::file(format!("{} cannot be written: {error}", path.display()));
     let mut to = BufWriter::new(File::create(path).map_err(failed)?);

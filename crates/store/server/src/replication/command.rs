@@ -1,9 +1,10 @@
 //! The payload of the store's log entries: opaque bytes.
 
-use std::fmt;
 use std::sync::Arc;
 
-use quorate_kernel::{Bits, Coded, DecodeError, Domain, Process, Reader, Renamed, Writer};
+use quorate_kernel::{
+    Bits, Coded, DecodeError, Domain, Notation, Process, Reader, Reflect, Renamed, Term, Writer,
+};
 use quorate_problems::Payload;
 
 /// Size of a command's header: the originating process and the request token.
@@ -16,13 +17,14 @@ const HAS_DEADLINE: u16 = 1 << 15;
 const WEIGHT_BYTES: usize = 4 << 10;
 
 /// An encoded command of the store; empty for a no-op that only marks a log position.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Reflect)]
+#[data(notation)]
 pub struct LogCommand(pub Arc<[u8]>);
 
-impl fmt::Debug for LogCommand {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("0x")?;
-        self.0.iter().try_for_each(|byte| write!(out, "{byte:02x}"))
+impl Notation for LogCommand {
+    fn notation(&self) -> Term {
+        let digits: String = self.0.iter().map(|byte| format!("{byte:02x}")).collect();
+        Term::words(format!("0x{digits}"))
     }
 }
 

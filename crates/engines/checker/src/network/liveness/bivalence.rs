@@ -9,7 +9,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use quorate_kernel::{Links, Protocol, debug_with_markers};
+use quorate_kernel::{Links, Protocol, marked_text};
 
 use super::state_graph::SuccessorList;
 use crate::network::global_state_encoding::EncodedGlobalState;
@@ -115,7 +115,7 @@ pub(crate) fn find_bivalent_run<P: Protocol>(
 /// `entry`.
 fn format_outputs<P: Protocol>(interner: &ProtocolInterner<'_, P>, entry: u32) -> String {
     let outputs = interner.entries_of(entry).iter().filter_map(|entry| match entry {
-        ObservableEvent::Output(output) => Some(debug_with_markers(output)),
+        ObservableEvent::Output(output) => Some(marked_text(output)),
         _ => None,
     });
     outputs.collect::<Vec<_>>().join(", ")

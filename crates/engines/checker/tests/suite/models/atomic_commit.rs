@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 
 use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
-    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Renaming, Value,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Reflect, Renamed, Renaming,
+    Value,
 };
 use quorate_problems::Consensus;
 
@@ -22,7 +23,7 @@ pub(crate) enum CommitMessage {
     Dead,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub(crate) enum Timer {
     RequestVote(Process),
     Decide,

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
-    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Renaming, Value,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Reflect, Renamed, Renaming,
+    Value,
 };
 use quorate_problems::Consensus;
 
@@ -31,7 +32,7 @@ pub(crate) enum CentralisedPaxosMessage {
     Accepted(AcceptorId, Ballot),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub(crate) enum Timer {
     Begin(Ballot),
     /// A phase 2a step: the ballot, its value, the quorum, and the acceptor whose promise shows

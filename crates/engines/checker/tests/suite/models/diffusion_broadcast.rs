@@ -5,7 +5,7 @@
 use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
     ByzantineContext, Context, Data, Domain, Group, LieSpace, Links, Process, ProcessSet, Protocol,
-    Renamed, Value,
+    Reflect, Renamed, Value,
 };
 use quorate_problems::Consensus;
 
@@ -15,7 +15,7 @@ pub(crate) enum DiffusionMessage {
     Crash,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub(crate) enum Timer {
     Accept,
     /// The timer whose firing delivers the process's own echo to itself.

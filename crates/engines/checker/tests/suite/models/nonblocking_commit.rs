@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
-    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Value,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Reflect, Renamed, Value,
 };
 use quorate_problems::Consensus;
 
@@ -15,7 +15,7 @@ pub(crate) struct CommitVote {
     yes: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub(crate) enum Timer {
     /// The timer whose firing toggles the output of the process's failure detector.
     Suspect,

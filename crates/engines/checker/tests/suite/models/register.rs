@@ -4,7 +4,7 @@
 use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
     Bits, Coded, Context, Data, Domain, Fields, Group, Links, Message, Monitor, Observation,
-    Observations, Problem, Process, ProcessSet, Protocol, Renamed, Renaming, Requirement,
+    Observations, Problem, Process, ProcessSet, Protocol, Reflect, Renamed, Renaming, Requirement,
     RequirementClass, Value, Violation,
 };
 
@@ -12,7 +12,7 @@ use quorate_kernel::{
 pub(crate) type RegisterValue = Option<Process>;
 
 /// The response to a client's operation.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub(crate) enum ClientResponse {
     Wrote,
     Read(RegisterValue),
@@ -144,7 +144,7 @@ pub(crate) enum RegisterMessage<M> {
     Internal(M),
 }
 
-impl<M: Data + Ord + Bits + Coded> Message for RegisterMessage<M> {
+impl<M: Data + Ord + Bits + Coded + Reflect> Message for RegisterMessage<M> {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
         format!("{self:?}")
     }
@@ -154,9 +154,11 @@ impl<M: Data + Ord + Bits + Coded> Message for RegisterMessage<M> {
 pub(crate) type ServerContext<'a, S> = Context<'a, RegisterNode<S>>;
 
 /// The server side of a register implementation.
-pub(crate) trait RegisterServer: Data + Ord + Bits + Coded + Fields + Default {
+pub(crate) trait RegisterServer:
+    Data + Ord + Bits + Coded + Reflect + Fields + Default
+{
     /// The type of messages between servers.
-    type PeerMessage: Data + Ord + Bits + Coded;
+    type PeerMessage: Data + Ord + Bits + Coded + Reflect;
 
     /// Returns the initial state of a server.
     fn start(me: Process) -> Self;

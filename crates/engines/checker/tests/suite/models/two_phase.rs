@@ -3,8 +3,8 @@
 
 use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
-    Context, Data, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Renamed, Value,
-    rules,
+    Context, Data, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Reflect, Renamed,
+    Value, rules,
 };
 use quorate_problems::Consensus;
 
@@ -31,7 +31,7 @@ impl Message for TwoPhaseMessage {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub(crate) enum Timer {
     Prepare,
     Commit,

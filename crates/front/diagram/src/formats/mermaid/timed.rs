@@ -79,7 +79,7 @@ impl<'a> MermaidWriter<'a, '_> {
             return;
         }
         let (arrow, remark) = match &event.kind {
-            EventKind::Lost { cause, .. } => ("--x", describe::loss_reason(cause)),
+            EventKind::Lost { cause, .. } => ("--x", describe::loss_reason(*cause, "it")),
             EventKind::Missed { .. } => ("--x", String::from("a receive omission")),
             EventKind::Duplicate { .. } => ("--)", String::from("duplicate")),
             _ => ("-)", String::new()),

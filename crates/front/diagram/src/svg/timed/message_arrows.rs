@@ -4,13 +4,13 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_trace::EventKind;
+use quorate_trace::{EventKind, LossCause};
 
 use super::super::shapes::{self, MessageArrow, label_class, lines, point, tooltip};
 use super::layout::{PlacedStep, TimedLayout, is_labelled_on_arrow};
 use crate::svg_writer::{Rect, SvgWriter};
 use crate::time_format::TimeFormat;
-use crate::trace_index::{DeliveryOutcome, LossCause, TraceIndex, TracedMessage};
+use crate::trace_index::{DeliveryOutcome, TraceIndex, TracedMessage};
 
 /// Candidate positions of a label along its arrow, in per cent, in order of preference.
 const LABEL_POSITIONS: [i32; 9] = [50, 42, 58, 34, 66, 26, 74, 18, 82];

@@ -3,9 +3,11 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
+use core::fmt::Debug;
 
-use quorate_kernel::{Data, Domain, Process, ProcessSet, Renamed, Stable, Value};
+use quorate_kernel::{
+    Data, Domain, Notation, Process, ProcessSet, Reflect, Renamed, Stable, Term, Value,
+};
 
 use crate::log::entry::{CommandEntry, format_values};
 
@@ -20,7 +22,7 @@ pub struct Config {
 
 /// A leader epoch, as the controller announces it: its number, its leader and the in-sync replicas.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct LeaderEpoch {
     /// The number of this leader epoch, from 1.
     pub number: u32,
@@ -30,9 +32,9 @@ pub struct LeaderEpoch {
     pub in_sync: ProcessSet,
 }
 
-impl Debug for LeaderEpoch {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{} under {:?} with {:?}", self.number, self.leader, self.in_sync)
+impl Notation for LeaderEpoch {
+    fn notation(&self) -> Term {
+        Term::phrase("{} under {} with {}", &[&self.number, &self.leader, &self.in_sync])
     }
 }
 
@@ -129,7 +131,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// A timer of Kafka's replication protocol.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum Timer {
     /// Fires at the controller when the leader's heartbeats have stopped.
     LeaderTimeout,

@@ -4,9 +4,9 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
+use core::fmt::Debug;
 
-use quorate_kernel::{Data, Domain, Process, Renamed, Stable, Value};
+use quorate_kernel::{Data, Domain, Notation, Process, Reflect, Renamed, Stable, Term, Value};
 
 use crate::ballot::Ballot;
 
@@ -27,7 +27,7 @@ pub struct Config {
 
 /// A client command, identified by its client and sequence number.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct Command {
     /// The process that submitted the command.
     pub client: Process,
@@ -37,9 +37,9 @@ pub struct Command {
     pub value: Value,
 }
 
-impl Debug for Command {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.value.fmt(out)
+impl Notation for Command {
+    fn notation(&self) -> Term {
+        Term::shown(&self.value)
     }
 }
 
@@ -163,7 +163,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// A timer of Multi-Paxos.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum Timer {
     /// Fires when no leader has been heard for the election timeout.
     Election,

@@ -1,9 +1,8 @@
 //! Raft leader election: PreVote, RequestVote, and the adoption of the voters' most up-to-date log.
 
 use alloc::sync::Arc;
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Process, ProcessSet, Value};
+use quorate_kernel::{Data, Notation, Process, ProcessSet, Term, Value};
 use quorate_problems::{LogOutput, Payload};
 
 use super::data::members::ClusterConfig;
@@ -20,7 +19,7 @@ const TIMEOUT_TICKS_MAX: u64 = 1 << 60;
 
 /// The state of a candidate that is collecting votes or pre-votes.
 #[derive(Clone, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct CandidateState<C: Payload = Value> {
     /// True while the candidate collects pre-votes (PreVote) instead of real votes.
     pre: bool,
@@ -34,10 +33,9 @@ pub struct CandidateState<C: Payload = Value> {
     best: Option<Arc<VoterLogSuffix<C>>>,
 }
 
-impl<C: Payload> Debug for CandidateState<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let what = if self.pre { "would vote" } else { "votes" };
-        write!(out, "{what} {:?}", self.votes)
+impl<C: Payload> Notation for CandidateState<C> {
+    fn notation(&self) -> Term {
+        Term::phrase(if self.pre { "would vote {}" } else { "votes {}" }, &[&self.votes])
     }
 }
 

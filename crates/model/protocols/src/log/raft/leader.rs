@@ -3,9 +3,8 @@
 
 use alloc::sync::Arc;
 use alloc::vec::{Drain, Vec};
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Process, ProcessSet, Value};
+use quorate_kernel::{Data, Notation, Process, ProcessSet, Term, Value};
 use quorate_problems::Payload;
 
 use super::data::members::ClusterConfig;
@@ -58,7 +57,7 @@ impl FollowerProgress {
 
 /// The volatile state of a Raft leader.
 #[derive(Clone, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct LeaderState<C: Payload = Value> {
     /// The index of the first entry of the leader's term.
     pub(super) first_index: u64,
@@ -100,11 +99,11 @@ pub struct LeaderState<C: Payload = Value> {
 }
 
 /// Prints the leader state that the paper defines: nextIndex and matchIndex.
-impl<C: Payload> Debug for LeaderState<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl<C: Payload> Notation for LeaderState<C> {
+    fn notation(&self) -> Term {
         let next: Vec<u64> = self.progress.iter().map(|one| one.next_index).collect();
         let matched: Vec<u64> = self.progress.iter().map(|one| one.match_index).collect();
-        write!(out, "nextIndex {next:?}, matchIndex {matched:?}")
+        Term::phrase("nextIndex {}, matchIndex {}", &[&next, &matched])
     }
 }
 

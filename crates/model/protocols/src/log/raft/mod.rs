@@ -35,8 +35,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Cost, Data, Description, Domain, Group, Process, Protocol, Renamed, Request, Setup,
-    Value, mutants, rules,
+    Context, Cost, Data, Description, Domain, Group, Process, Protocol, Reflect, Renamed, Request,
+    Setup, Value, mutants, rules,
 };
 use quorate_problems::{LogRequest, Payload, ReplicatedLog};
 
@@ -231,7 +231,7 @@ mutants! {
 }
 
 /// A timer of Raft.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum Timer {
     /// Fires when no leader has been heard for the election timeout.
     Election,

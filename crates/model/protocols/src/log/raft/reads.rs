@@ -1,9 +1,8 @@
 //! Linearizable reads without log entries: ReadIndex and leader leases (thesis, 6.4).
 
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Process};
+use quorate_kernel::{Data, Notation, Process, Term};
 use quorate_problems::{LogOutput, Payload};
 
 use super::{
@@ -14,7 +13,7 @@ use super::{
 /// The state of this process's own reads. One ReadIndex request covers all reads outstanding when
 /// it is sent, and replies to earlier requests are ignored.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct ClientReadState {
     /// The number of reads requested since the last restart.
     requested: u64,
@@ -30,16 +29,13 @@ pub struct ClientReadState {
     read_index: Option<u64>,
 }
 
-impl Debug for ClientReadState {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.requested {
-            0 => out.write_str("-"),
-            requested => write!(
-                out,
-                "{} of {requested} answered",
-                self.waiting.first().map_or(requested, |it| it.saturating_sub(1))
-            ),
+impl Notation for ClientReadState {
+    fn notation(&self) -> Term {
+        if self.requested == 0 {
+            return Term::None;
         }
+        let answered = self.waiting.first().map_or(self.requested, |read| read.saturating_sub(1));
+        Term::phrase("{} of {} answered", &[&answered, &self.requested])
     }
 }
 

@@ -7,9 +7,8 @@
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Process, Value};
+use quorate_kernel::{Data, Notation, Process, Term, Value};
 use quorate_problems::{LogOutput, Payload};
 
 use super::{CommandBatch, Cx, FORWARD, KEEPS_ABANDONED, Message, Raft, Record, Role};
@@ -20,7 +19,7 @@ const RESERVED_NUMBERS: u64 = 1 << 16;
 
 /// The commands of this incarnation that are neither applied nor given up.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub(super) struct VolatileCommands<C: Payload = Value> {
     /// The last sequence number that any incarnation may have used.
     last_number: u64,
@@ -28,9 +27,9 @@ pub(super) struct VolatileCommands<C: Payload = Value> {
     pending: VecDeque<(u64, C)>,
 }
 
-impl<C: Payload> Debug for VolatileCommands<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_list().entries(self.pending.iter().map(|(_, payload)| payload)).finish()
+impl<C: Payload> Notation for VolatileCommands<C> {
+    fn notation(&self) -> Term {
+        Term::List(self.pending.iter().map(|(_, payload)| Term::shown(payload)).collect())
     }
 }
 

@@ -4,9 +4,11 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
+use core::fmt::Debug;
 
-use quorate_kernel::{Data, Domain, Process, ProcessSet, Renamed, Stable, Value};
+use quorate_kernel::{
+    Data, Domain, Notation, Process, ProcessSet, Reflect, Renamed, Stable, Term, Value,
+};
 use quorate_problems::{EntrySummary, LogOutput, LogPosition, Membership};
 
 use crate::log::raft::ScriptedMembershipChange;
@@ -49,7 +51,7 @@ pub enum EntryPayload {
 
 /// An entry of the log, with the term of the leader that made it.
 #[derive(Clone, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct LogEntry {
     /// The term of the leader that created the entry.
     pub term: u32,
@@ -57,13 +59,14 @@ pub struct LogEntry {
     pub item: EntryPayload,
 }
 
-impl Debug for LogEntry {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}", self.term)?;
+impl Notation for LogEntry {
+    fn notation(&self) -> Term {
         match &self.item {
-            EntryPayload::Noop => Ok(()),
-            EntryPayload::Command(_, _, value) => write!(out, ":{value:?}"),
-            EntryPayload::Members(members) => write!(out, ":members {}", format_members(members)),
+            EntryPayload::Noop => Term::shown(&self.term),
+            EntryPayload::Command(_, _, value) => Term::phrase("{}:{}", &[&self.term, value]),
+            EntryPayload::Members(members) => {
+                Term::phrase("{}:members {}", &[&self.term, &Term::words(format_members(members))])
+            }
         }
     }
 }
@@ -283,7 +286,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// A timer of minimal Raft.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum Timer {
     /// Fires when no leader has been heard for the election timeout.
     Election,

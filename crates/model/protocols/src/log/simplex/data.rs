@@ -5,10 +5,11 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
 use core::ops::Deref;
 
-use quorate_kernel::{Bits, Coded, Data, DecodeError, Domain, Process, Reader, Value, Writer};
+use quorate_kernel::{
+    Bits, Coded, Data, DecodeError, Domain, Notation, Process, Reader, Reflect, Term, Value, Writer,
+};
 use quorate_problems::Payload;
 
 /// A view number, from 1. View 0 has the genesis block.
@@ -26,7 +27,7 @@ pub const SIGNERS_MAX: usize = 64;
 /// A list that does not decode with more than `MAX` items, so that a short message cannot take
 /// much memory.
 #[derive(Clone, Data)]
-#[data(except(Debug, Coded, Message))]
+#[data(notation, except(Coded, Message))]
 pub struct BoundedList<T, const MAX: usize>(Arc<[T]>);
 
 impl<T, const MAX: usize> Deref for BoundedList<T, MAX> {
@@ -43,9 +44,9 @@ impl<T, const MAX: usize> FromIterator<T> for BoundedList<T, MAX> {
     }
 }
 
-impl<T: Debug, const MAX: usize> Debug for BoundedList<T, MAX> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(out)
+impl<T: Reflect, const MAX: usize> Notation for BoundedList<T, MAX> {
+    fn notation(&self) -> Term {
+        Term::shown(&self.0)
     }
 }
 
@@ -62,12 +63,12 @@ impl<T: Coded, const MAX: usize> Coded for BoundedList<T, MAX> {
 
 /// A hash of 256 bits. It prints its first 16.
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct Hash(pub [u64; 4]);
 
-impl Debug for Hash {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{:04x}", self.0[0] >> 48)
+impl Notation for Hash {
+    fn notation(&self) -> Term {
+        Term::words(format!("{:04x}", self.0[0] >> 48))
     }
 }
 
@@ -77,7 +78,7 @@ pub struct Signature(pub [u64; 8]);
 
 /// The name of a block. The default is the genesis block.
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct BlockId {
     /// The view in which the block was proposed.
     pub view: View,
@@ -92,18 +93,18 @@ impl BlockId {
     }
 }
 
-impl Debug for BlockId {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Notation for BlockId {
+    fn notation(&self) -> Term {
         match self.view {
-            0 => out.write_str("genesis"),
-            view => write!(out, "{view}#{:?}", self.hash),
+            0 => Term::words("genesis"),
+            view => Term::phrase("{}#{}", &[&view, &self.hash]),
         }
     }
 }
 
 /// Consecutive commands of one origin, under its signature.
 #[derive(Clone, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct Batch<C: Payload = Value> {
     /// The process that submitted the commands.
     pub origin: Process,
@@ -131,9 +132,9 @@ impl<C: Payload> Batch<C> {
     }
 }
 
-impl<C: Payload> Debug for Batch<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}.{}:{:?}", self.origin, self.first, self.commands)
+impl<C: Payload> Notation for Batch<C> {
+    fn notation(&self) -> Term {
+        Term::phrase("{}.{}:{}", &[&self.origin, &self.first, &self.commands])
     }
 }
 
@@ -183,7 +184,7 @@ impl VoteKind {
 
 /// A vote, without its voter.
 #[derive(Clone, Copy, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct Vote {
     /// The view that it is about.
     pub view: View,
@@ -222,18 +223,18 @@ impl Vote {
     }
 }
 
-impl Debug for Vote {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Notation for Vote {
+    fn notation(&self) -> Term {
         match self.kind {
-            VoteKind::Skip => write!(out, "skip {}", self.view),
-            kind => write!(out, "{} {:?}", kind.name(), self.block()),
+            VoteKind::Skip => Term::phrase("skip {}", &[&self.view]),
+            kind => Term::phrase("{} {}", &[&Term::words(kind.name()), &self.block()]),
         }
     }
 }
 
 /// The proof that a quorum has cast one vote.
 #[derive(Clone, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct Certificate {
     /// The vote that the quorum has cast.
     pub vote: Vote,
@@ -242,9 +243,9 @@ pub struct Certificate {
     pub signatures: BoundedList<(Process, Signature), SIGNERS_MAX>,
 }
 
-impl Debug for Certificate {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.vote.fmt(out)
+impl Notation for Certificate {
+    fn notation(&self) -> Term {
+        Term::shown(&self.vote)
     }
 }
 

@@ -2,9 +2,8 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Stable, Value};
+use quorate_kernel::{Data, Notation, Stable, Term, Value};
 use quorate_problems::Payload;
 
 use super::data::{Batch, Block, BlockId, Certificate, Checkpoint, View, Vote, VoteKind};
@@ -31,7 +30,7 @@ pub struct Durable<C: Payload = Value> {
 
 /// An update of the stable storage.
 #[derive(Clone, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub enum Record<C: Payload = Value> {
     /// This process has signed a batch.
     Batch(Batch<C>),
@@ -50,16 +49,16 @@ pub enum Record<C: Payload = Value> {
     Installed(Checkpoint),
 }
 
-impl<C: Payload> Debug for Record<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl<C: Payload> Notation for Record<C> {
+    fn notation(&self) -> Term {
         match self {
-            Self::Batch(batch) => write!(out, "batch {batch:?}"),
-            Self::Block(id, _) => write!(out, "block {id:?}"),
-            Self::Vote(vote) => write!(out, "my vote to {vote:?}"),
-            Self::Certificate(certificate) => write!(out, "certificate: {certificate:?}"),
-            Self::Applied(block, _) => write!(out, "applied through {block:?}"),
-            Self::Snapshot(checkpoint) => write!(out, "snapshot at {:?}", checkpoint.block),
-            Self::Installed(checkpoint) => write!(out, "installed {:?}", checkpoint.block),
+            Self::Batch(batch) => Term::phrase("batch {}", &[batch]),
+            Self::Block(id, _) => Term::phrase("block {}", &[id]),
+            Self::Vote(vote) => Term::phrase("my vote to {}", &[vote]),
+            Self::Certificate(certificate) => Term::phrase("certificate: {}", &[certificate]),
+            Self::Applied(block, _) => Term::phrase("applied through {}", &[block]),
+            Self::Snapshot(checkpoint) => Term::phrase("snapshot at {}", &[&checkpoint.block]),
+            Self::Installed(checkpoint) => Term::phrase("installed {}", &[&checkpoint.block]),
         }
     }
 }

@@ -3,9 +3,8 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::Debug;
 
-use quorate_kernel::{Data, Renamed, Stable, Value};
+use quorate_kernel::{Data, Reflect, Renamed, Stable, Value};
 
 use crate::log::entry::{CommandEntry, format_values};
 
@@ -116,7 +115,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// A timer of Viewstamped Replication.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum Timer {
     /// Fires when the primary has been silent, or a view change or recovery has not completed in
     /// time.

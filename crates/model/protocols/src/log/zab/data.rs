@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Data, Renamed, Stable, Value};
+use quorate_kernel::{Data, Reflect, Renamed, Stable, Value};
 
 use crate::log::entry::{CommandEntry, format_values};
 
@@ -94,7 +94,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// A timer of Zab.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub enum Timer {
     /// Fires when no leader has been heard for the election timeout.
     Election,

@@ -10,7 +10,7 @@ use std::collections::HashSet;
 
 use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
-    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Value,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Reflect, Renamed, Value,
 };
 use quorate_problems::Consensus;
 
@@ -61,7 +61,7 @@ pub(crate) struct TlaSpecInterpreter {
 }
 
 /// The id of an action of a TLA+ specification.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
 pub(crate) struct TlaActionId(u16);
 
 impl Renamed for TlaActionId {}

@@ -3,10 +3,10 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
-use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    Bits, Coded, Data, DecodeError, Domain, Process, Reader, Renamed, Renaming, Writer,
+    Bits, Coded, Data, DecodeError, Domain, Notation, Process, Reader, Reflect, Renamed, Renaming,
+    Term, Writer,
 };
 use quorate_problems::{Membership, MembershipChange, TargetRole};
 
@@ -76,7 +76,8 @@ impl MemberRole {
 }
 
 /// A Raft cluster configuration: the members and their roles. It may be joint.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Reflect)]
+#[data(notation)]
 pub struct ClusterConfig {
     /// Each member with its role, sorted by process.
     roles: Vec<(Process, MemberRole)>,
@@ -88,9 +89,9 @@ pub struct ClusterConfig {
     last_changes: Vec<(Process, RequestId)>,
 }
 
-impl Debug for ClusterConfig {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.to_membership().show())
+impl Notation for ClusterConfig {
+    fn notation(&self) -> Term {
+        Term::words(self.to_membership().show())
     }
 }
 
@@ -312,7 +313,7 @@ impl ClusterConfig {
 
 /// The cluster configuration in effect, with the index of the log entry that introduced it.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct ActiveClusterConfig {
     /// The index of the configuration entry, or 0 for the initial configuration.
     pub index: u64,
@@ -320,9 +321,9 @@ pub struct ActiveClusterConfig {
     pub members: Arc<ClusterConfig>,
 }
 
-impl Debug for ActiveClusterConfig {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.members.fmt(out)
+impl Notation for ActiveClusterConfig {
+    fn notation(&self) -> Term {
+        Term::shown(&self.members)
     }
 }
 

@@ -1,9 +1,8 @@
 //! The state of Raft membership changes that are in progress, at the client and at the leader.
 
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Process};
+use quorate_kernel::{Data, Notation, Process, Term};
 use quorate_problems::{ChangeRefusal, MembershipChange};
 
 use super::ids::RequestId;
@@ -11,7 +10,7 @@ use super::ids::RequestId;
 /// The membership changes that this process has requested since its last restart and that have no
 /// result yet. They are sent one at a time.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct OutstandingMembershipChanges {
     pub(in crate::log::raft) open: Vec<MembershipChange>,
     /// The number of this process's membership change requests that have been carried out or
@@ -19,9 +18,9 @@ pub struct OutstandingMembershipChanges {
     pub(in crate::log::raft) completed: u64,
 }
 
-impl Debug for OutstandingMembershipChanges {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.open.fmt(out)
+impl Notation for OutstandingMembershipChanges {
+    fn notation(&self) -> Term {
+        Term::shown(&self.open)
     }
 }
 

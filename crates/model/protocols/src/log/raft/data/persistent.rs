@@ -2,9 +2,8 @@
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Process, Stable, Value};
+use quorate_kernel::{Data, Notation, Process, Stable, Term, Value};
 use quorate_problems::Payload;
 
 use super::members::{ActiveClusterConfig, ClusterConfig};
@@ -13,7 +12,7 @@ use crate::log::batch::{AppliedCommands, CommandBatch, own_commands_from};
 /// The term and index of a log entry. Comparing the last ids of two logs tells which log is more up
 /// to date (5.4.1).
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct LogId {
     /// The term of the log entry; 0 for the position before the first entry.
     pub term: u32,
@@ -21,15 +20,15 @@ pub struct LogId {
     pub index: u64,
 }
 
-impl Debug for LogId {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{} of term {}", self.index, self.term)
+impl Notation for LogId {
+    fn notation(&self) -> Term {
+        Term::phrase("{} of term {}", &[&self.index, &self.term])
     }
 }
 
 /// A Raft log entry: a batch of commands, a configuration, or a no-op.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct LogEntry<C: Payload = Value> {
     /// The term of the leader that created the entry.
     pub term: u32,
@@ -41,17 +40,11 @@ pub struct LogEntry<C: Payload = Value> {
 
 /// Prints a log entry as its term and, after a colon, its content: `2` is an empty entry of term 2,
 /// and `2:x` has the command x.
-impl<C: Payload> Debug for LogEntry<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}", self.term)?;
-        if let Some(members) = &self.members {
-            out.write_str(":members ")?;
-            members.fmt(out)?;
-        }
-        self.batch.iter().try_for_each(|batch| {
-            out.write_str(":")?;
-            batch.fmt(out)
-        })
+impl<C: Payload> Notation for LogEntry<C> {
+    fn notation(&self) -> Term {
+        let members = self.members.iter().map(|members| Term::phrase(":members {}", &[members]));
+        let batch = self.batch.iter().map(|batch| Term::phrase(":{}", &[batch]));
+        Term::Phrase([Term::shown(&self.term)].into_iter().chain(members).chain(batch).collect())
     }
 }
 
@@ -69,7 +62,7 @@ impl<C: Payload> LogEntry<C> {
 
 /// A snapshot of the replicated state machine, which replaces a prefix of the log.
 #[derive(Clone, Default, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub struct Snapshot<C: Payload = Value> {
     /// The last entry that the snapshot covers: lastIncludedTerm and lastIncludedIndex.
     pub last: LogId,
@@ -86,11 +79,11 @@ pub struct Snapshot<C: Payload = Value> {
     pub active_config: Option<ActiveClusterConfig>,
 }
 
-impl<C: Payload> Debug for Snapshot<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl<C: Payload> Notation for Snapshot<C> {
+    fn notation(&self) -> Term {
         match self.last.index {
-            0 => out.write_str("-"),
-            index => write!(out, "to {index}"),
+            0 => Term::None,
+            index => Term::phrase("to {}", &[&index]),
         }
     }
 }
@@ -128,7 +121,7 @@ pub struct PersistentState<C: Payload = Value> {
 
 /// An update to Raft's persistent state. Each record is atomic with respect to crashes.
 #[derive(Clone, Data)]
-#[data(except(Debug))]
+#[data(notation)]
 pub enum Record<C: Payload = Value> {
     /// Disk record that stores the current term and the candidate voted for in it.
     Term(u32, Option<Process>),
@@ -156,30 +149,23 @@ pub enum Record<C: Payload = Value> {
     Reserve(u64),
 }
 
-impl<C: Payload> Debug for Record<C> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl<C: Payload> Notation for Record<C> {
+    fn notation(&self) -> Term {
         match self {
-            Self::Term(term, None) => write!(out, "term {term}"),
-            Self::Term(term, Some(candidate)) => write!(out, "term {term}, vote {candidate}"),
-            Self::Entries(_, first, entries) => {
-                write!(out, "log from {first}: ")?;
-                entries.fmt(out)
+            Self::Term(term, None) => Term::phrase("term {}", &[term]),
+            Self::Term(term, Some(candidate)) => {
+                Term::phrase("term {}, vote {}", &[term, candidate])
             }
-            Self::OwnCommand(payload) => {
-                out.write_str("own command ")?;
-                payload.fmt(out)
-            }
-            Self::Snapshot(_, snapshot, _) => {
-                out.write_str("snapshot ")?;
-                snapshot.fmt(out)
-            }
-            Self::Reserve(last) => write!(out, "command numbers up to {last}"),
-            Self::Commit(index) => write!(out, "commit index {index}"),
+            Self::Entries(_, first, entries) => Term::phrase("log from {}: {}", &[first, entries]),
+            Self::OwnCommand(payload) => Term::phrase("own command {}", &[payload]),
+            Self::Snapshot(_, snapshot, _) => Term::phrase("snapshot {}", &[snapshot]),
+            Self::Reserve(last) => Term::phrase("command numbers up to {}", &[last]),
+            Self::Commit(index) => Term::phrase("commit index {}", &[index]),
             Self::EntriesByReference(_, first, _) => {
-                write!(out, "log from {first}, with own commands")
+                Term::phrase("log from {}, with own commands", &[first])
             }
-            Self::NewIncarnation => out.write_str("new incarnation number"),
-            Self::Join(term, ..) => write!(out, "term {term}, member with an empty log"),
+            Self::NewIncarnation => Term::words("new incarnation number"),
+            Self::Join(term, ..) => Term::phrase("term {}, member with an empty log", &[term]),
         }
     }
 }

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Process, Request, Setup};
+use quorate_kernel::{Process, Request, Setup, read_ticks};
 use quorate_problems::{LogRequest, MembershipChange, Payload, TargetRole};
 
 /// A membership change that is requested at a given time in a run.
@@ -96,7 +96,11 @@ impl ParsedMembershipChange {
             None => (None, text),
         };
         let (targets, time) = match rest.split_once('@') {
-            Some((targets, time)) => (targets, Some(parse_ticks(time).ok_or_else(syntax_error)?)),
+            Some((targets, time)) => {
+                let ticks =
+                    read_ticks(time).map_err(|why| format!("change has {text:?}: {why}"))?;
+                (targets, Some(ticks))
+            }
             None => (rest, None),
         };
         let process = |digits: &str| -> Result<Process, String> {
@@ -127,18 +131,6 @@ impl ParsedMembershipChange {
         let requester = requester.map(process).transpose()?;
         Ok(Self { process: requester, change: MembershipChange::of(all), at_ticks: time })
     }
-}
-
-/// Parses a duration such as `150ms` into ticks (microseconds).
-fn parse_ticks(text: &str) -> Option<u64> {
-    let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let unit = match &text[end..] {
-        "us" => 1,
-        "ms" => 1_000,
-        "s" => 1_000_000,
-        _ => return None,
-    };
-    text[..end].parse::<u64>().ok()?.checked_mul(unit).filter(|ticks| *ticks <= 1 << 40)
 }
 
 #[cfg(test)]

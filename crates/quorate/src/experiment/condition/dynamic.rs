@@ -1,0 +1,186 @@
+//! Compares an operand with an attribute of a Python protocol, which has no declared type.
+//!
+//! The operand has one meaning, whatever the attribute holds, and equality is Python's `==`: a
+//! process, a value and a truth value are equal to their number.
+
+use std::cmp::Ordering;
+
+use quorate_kernel::{Node, Term};
+
+use super::literal::{Literal, Syntax, find_variant, in_field_order};
+use super::typed::{Vocabulary, read_bool};
+use crate::script::read_id;
+
+/// The result of a test. In this order, `min` is "and" and `max` is "or" (Kleene's logic).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Match {
+    No,
+    /// The test may or may not mean what the field holds.
+    Unclear,
+    Yes,
+}
+
+impl From<bool> for Match {
+    fn from(is_true: bool) -> Self {
+        if is_true { Self::Yes } else { Self::No }
+    }
+}
+
+fn all(results: impl Iterator<Item = Match>) -> Match {
+    results.min().unwrap_or(Match::Yes)
+}
+
+/// Returns whether each of `left` equals one of `right`, and each of `right` one of `left`.
+fn same_members<L, R>(left: &[L], right: &[R], equal: impl Fn(&L, &R) -> Match) -> Match {
+    let in_right = left.iter().map(|l| right.iter().map(|r| equal(l, r)).max());
+    let in_left = right.iter().map(|r| left.iter().map(|l| equal(l, r)).max());
+    all(in_right.chain(in_left).map(|best| best.unwrap_or(Match::No)))
+}
+
+/// Refuses an operand that is an expression and no literal, since it would silently never match.
+pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String> {
+    const CONVERSIONS: [&str; 9] =
+        ["Some", "Process", "Value", "bool", "int", "float", "str", "list", "tuple"];
+    let (source, all) = (literal.source, |items: Vec<&Literal>| {
+        items.into_iter().try_for_each(|item| check(item, words))
+    });
+    let is_words = source.starts_with(char::is_alphabetic)
+        && source.chars().all(|letter| letter.is_alphanumeric() || " _-.".contains(letter));
+    match &literal.syntax {
+        Syntax::Quoted(_) => Ok(()),
+        Syntax::Bare if is_words || source == "-" => Ok(()),
+        Syntax::Bare if number(source).is_some() || words.named_value(source).is_some() => Ok(()),
+        Syntax::Tuple(items) | Syntax::List(items) | Syntax::Set(items) => {
+            all(items.iter().collect())
+        }
+        Syntax::Map(entries) => all(entries.iter().flat_map(|(key, value)| [key, value]).collect()),
+        Syntax::Call(name, fields) if !CONVERSIONS.contains(name) && !name.contains('.') => {
+            all(fields.iter().map(|(_, field)| field).collect())
+        }
+        Syntax::Bare | Syntax::Call(..) => Err(format!(
+            "{source} is no plain number, word or class. Write the data itself, and a text in quotes"
+        )),
+    }
+}
+
+/// Returns whether `content` is what `literal` stands for.
+pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
+    let equal = |literal: &Literal, content: &Term| equals(literal, content, words);
+    match (&literal.syntax, content) {
+        (Syntax::Bare, _) => word_equals(literal.source, content, words),
+        (Syntax::Quoted(text), Term::Text(content)) => (**text == **content).into(),
+        // A member of a `StrEnum` is equal to a text.
+        (Syntax::Quoted(_), Term::Node(node)) if !node.members.is_empty() => Match::Unclear,
+        (Syntax::Quoted(name), Term::Value(value)) => {
+            (words.named_value(name) == Some(*value)).into()
+        }
+        (Syntax::Quoted(_), _) => Match::No,
+        (Syntax::Tuple(items), Term::Tuple(terms)) | (Syntax::List(items), Term::List(terms)) => {
+            let pairs = items.iter().zip(terms).map(|(item, term)| equal(item, term));
+            all(pairs).min((items.len() == terms.len()).into())
+        }
+        (Syntax::Set(items), Term::Set(members)) => same_members(items, members, equal),
+        (Syntax::Set(items), Term::Map(entries)) => (items.is_empty() && entries.is_empty()).into(),
+        (Syntax::Map(items), Term::Map(entries)) => same_members(items, entries, |item, entry| {
+            equal(&item.0, &entry.0).min(equal(&item.1, &entry.1))
+        }),
+        (Syntax::Call("set" | "frozenset", given), _) => match (&given[..], content) {
+            ([], Term::Set(members)) => members.is_empty().into(),
+            ([(_, inner)], Term::Set(members)) => match &inner.syntax {
+                Syntax::Set(items) | Syntax::List(items) => same_members(items, members, equal),
+                _ => Match::Unclear,
+            },
+            _ => Match::No,
+        },
+        (Syntax::Call(name, given), Term::Node(node)) if *name == node.name => {
+            let (names, terms): (Vec<_>, Vec<_>) = node.fields.iter().map(|(n, t)| (*n, t)).unzip();
+            let Some(given) = in_field_order(given, &names) else { return Match::Unclear };
+            let result = all(given.into_iter().zip(terms).map(|(field, term)| equal(field, term)));
+            // Two fractions or two deques can be equal although their parts differ.
+            if names.contains(&"") { result.max(Match::Unclear) } else { result }
+        }
+        // `Role(2)` is a member of an `Enum`, and a named tuple equals the tuple of its fields.
+        (Syntax::Call(..), Term::Node(node)) if !node.members.is_empty() => Match::Unclear,
+        (Syntax::Call(_, given), Term::Tuple(terms)) if given.len() == terms.len() => {
+            let pairs = given.iter().zip(terms).map(|((_, field), term)| equal(field, term));
+            all(pairs).min(Match::Unclear)
+        }
+        // Tables write a tuple of one element as `(1)`, which in Python is the element itself.
+        (Syntax::Tuple(items), _) if items.len() == 1 && !literal.source.ends_with(",)") => {
+            equal(&items[0], content).min(Match::Unclear)
+        }
+        (Syntax::Call(..), Term::Node(_)) => Match::No,
+        (Syntax::Call("dict" | "defaultdict" | "Counter", _), Term::Map(_)) => Match::Unclear,
+        // An object without named fields may be a container, such as a deque, or a list whose order
+        // is not known because it was made of a set.
+        (_, Term::Node(node)) if node.fields.iter().any(|(name, _)| name.is_empty()) => {
+            Match::Unclear
+        }
+        // A named tuple is equal to the tuple of its fields, and a dataclass is not.
+        (Syntax::Tuple(items), Term::Node(Node { fields, .. })) if !items.is_empty() => {
+            let pairs = items.iter().zip(fields).map(|(item, (_, term))| equal(item, term));
+            all(pairs).min((items.len() == fields.len()).into()).min(Match::Unclear)
+        }
+        _ => Match::No,
+    }
+}
+
+fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
+    let value = words.named_value(word);
+    match content {
+        Term::Value(content) if value.is_some() => (value == Some(*content)).into(),
+        _ if matches!(word, "None" | "-") => (*content == Term::None).into(),
+        Term::None if word == "none" => Match::Unclear,
+        // Where values are called by other numbers than their own, a number may mean either.
+        Term::Value(content) if words.has_misleading_numbers() => {
+            Match::from(word == content.to_string()).min(Match::Unclear)
+        }
+        // `Role.LEADER` may be a member of an `IntEnum`, which is equal to its number.
+        Term::Int(_) if word.contains('.') && number(word).is_none() => Match::Unclear,
+        Term::Node(Node { name, members: members @ [_, ..], .. }) => {
+            let member = find_variant(word.rsplit('.').next().unwrap_or(word), members);
+            member.map_or(Match::Unclear, |index| (members[index] == *name).into())
+        }
+        Term::Node(Node { name: "Fraction" | "int", .. }) if number(word).is_some() => {
+            Match::Unclear
+        }
+        Term::Node(node) => (node.name == word).into(),
+        // Python has no literal p1 or true, so their author may have meant the text.
+        Term::Text(text) if **text == *word => match number(word) {
+            _ if read_id(word).is_ok() || matches!(word, "true" | "false") => Match::Unclear,
+            Some(_) if word != "inf" => Match::No,
+            _ => Match::Yes,
+        },
+        _ => {
+            let operand = number(word).or(value.map(Term::Value));
+            (operand.and_then(|operand| compare(content, &operand)) == Some(Ordering::Equal)).into()
+        }
+    }
+}
+
+/// Reads an integer, a float, a truth value or a process.
+pub(super) fn number(word: &str) -> Option<Term> {
+    let has_digit = word.contains(|letter: char| letter.is_ascii_digit());
+    let float = word.parse::<f64>().ok().filter(|_| has_digit || matches!(word, "inf" | "-inf"));
+    let integer = (word.parse().ok())
+        .or_else(|| read_bool(word).map(i128::from))
+        .or_else(|| read_id(word).ok().map(i128::from));
+    integer.map(Term::Int).or(float.map(|float| Term::Float(float.to_bits())))
+}
+
+/// Compares two numbers without rounding. Returns `None` if either term is no number.
+pub(super) fn compare(left: &Term, right: &Term) -> Option<Ordering> {
+    // The nearest float decides unless both have the same, and then the exact integers do.
+    let key = |term: &Term| {
+        let integer: i128 = match *term {
+            Term::Float(bits) => return Some((f64::from_bits(bits), f64::from_bits(bits) as i128)),
+            Term::Int(number) => number,
+            Term::Bool(truth) => truth.into(),
+            Term::Process(process) => process.0.into(),
+            Term::Value(value) => value.0.into(),
+            _ => return None,
+        };
+        Some((integer as f64, integer))
+    };
+    key(left)?.partial_cmp(&key(right)?)
+}

@@ -1,0 +1,146 @@
+"""Conditions compare the attributes of a class as Python's `==` does, or refuse the operand."""
+
+import collections
+import copy
+import dataclasses
+import enum
+import functools
+import random
+import shlex
+from typing import NamedTuple
+
+import pytest
+from conftest import ROOT, quorate, seeds
+
+import quorate as q
+
+UPGRADE = "check never_reads_text.py -n 2 --require"
+CASES = [
+    (f"{UPGRADE} 'never mode != s'", 10, "violated"),
+    (f"{UPGRADE} 'never owner != p1'", 2, 'at the start it is "p1"'),
+    (f"{UPGRADE} 'never owner != \"p1\"'", 10, "violated"),
+    (f"{UPGRADE} 'never stamp > 9007199254740992'", 10, "violated"),
+    (f"{UPGRADE} 'never stamp > 9007199254740993'", 0, "proved"),
+    (f"{UPGRADE} 'never reply != None'", 10, "violated"),
+    ("check idle_is_minus_one.py:IdleIsNone -n 2", 12, "violated: no-deadlock"),
+    ("check idle_is_minus_one.py:IdleIsMinusOne -n 2", 12, "violated: no-deadlock"),
+    ("check timed_ping.py -n 2 --max-crashes 0", 0, "proved: accuracy"),
+]
+
+
+@pytest.mark.parametrize(("command", "code", "text"), CASES, ids=[case[0] for case in CASES])
+def test_a_case_gets_its_answer(command, code, text):
+    done = quorate(*shlex.split(command), cwd=ROOT / "python" / "tests" / "cases")
+    assert text in " ".join((done.stdout + done.stderr).split())
+    assert done.returncode == code
+
+
+class Role(enum.Enum):
+    FOLLOWER = enum.auto()
+    LEADER = enum.auto()
+
+
+@dataclasses.dataclass(frozen=True)
+class Vote:
+    term: object
+    voter: object
+
+
+class Ballot(NamedTuple):
+    number: int
+    owner: int
+
+
+def ask(content, condition):
+    """Returns the outcome of `never CONDITION` for a process whose attribute x is `content`."""
+
+    class Holder(q.Protocol):
+        problem, faults = None, "none"
+
+        def start(self):
+            self.x = content()
+
+        def on_message(self, sender, message):
+            pass
+
+    return q.check(Holder, n=2, f=0, max_timeouts=0, require=f"never {condition}").outcome
+
+
+#: Data that differs only in case, blanks, quotes or rounding, or that looks like other data.
+LEAVES = [
+    *(None, True, False, 0, 1, -1, 1.0, 1.5, 2**53, 2**53 + 1, float(2**53), 2**70, 2**70 + 1),
+    *("s", "S", "a b", "ab", "'s'", "None", "True", "p1", "1", "", "a and b", "x, (y then"),
+]
+
+
+def draw(rng, depth, is_key=False):
+    kind = rng.randrange(1 if depth == 0 else 4 if is_key else 6)
+    if kind == 0:
+        return rng.choice(LEAVES)
+    keys = [draw(rng, depth - 1, True) for _ in range(2)]
+    some = keys[: rng.randrange(3)]
+    return [Vote(*keys), tuple(some), frozenset(some), some, {keys[0]: keys[1]}][kind - 1]
+
+
+def test_equality_in_a_condition_is_that_of_python():
+    pairs = [(a, b) for a in LEAVES for b in LEAVES if a == b or str(a).lower() == str(b).lower()]
+    for seed in seeds(short=60, full=1500):
+        rng = random.Random(seed)
+        held = draw(rng, seed % 3)
+        others = (draw(rng, seed % 3) for _ in range(1000))
+        pairs += [(held, held), (held, next(it for it in others if type(it) is type(held)))]
+    for held, other in pairs:
+        try:
+            outcome = ask(functools.partial(copy.deepcopy, held), f"x = {other!r}")
+        except q.QuestionError:
+            # An object is not told from the tuple of its fields, which a named tuple equals.
+            assert "Vote" in repr(held) + repr(other) and held != other
+            continue
+        assert outcome == ("violated" if held == other else "proved"), (held, other)
+
+
+@pytest.mark.parametrize(
+    ("content", "condition", "outcome"),
+    [
+        (lambda: Role.LEADER, "x = LEADER", "violated"),
+        (lambda: Role.LEADER, "x = Role.LEADER", "violated"),
+        (lambda: Role.LEADER, "x = follower", "proved"),
+        (lambda: Vote(3, q.Process(1)), "x = Vote", "violated"),
+        (lambda: Vote(3, q.Process(1)), "x.term > 2 and x.voter = p1", "violated"),
+        (lambda: Ballot(1, 0), "x = Ballot(owner=0, number=1)", "violated"),
+        (lambda: collections.defaultdict(int, a=1), "x = {a: 1}", "violated"),
+        (lambda: q.Process(1), "x = 1", "violated"),
+        (lambda: 1, "x = p1", "violated"),
+        (lambda: {q.Process(1)}, "x has p1", "violated"),
+        (lambda: {q.Process(1)}, "x has p0", "proved"),
+        (lambda: {q.Process(1)}, "x has 1", "inconclusive"),
+    ],
+)
+def test_an_object_is_tested_by_its_class_and_its_fields(content, condition, outcome):
+    assert ask(content, condition) == outcome
+
+
+@pytest.mark.parametrize(
+    ("content", "condition", "reason"),
+    [
+        (lambda: Role.FOLLOWER, "x = LEADR", "did you mean LEADER?"),
+        (lambda: Role.FOLLOWER, "x = 1", "its Enum has no member"),
+        (lambda: Vote(3, 1), "x.trem > 2", "did you mean term?"),
+        (lambda: Vote(3, 1), "x = Vote(3)", "Vote { term: 3, voter: 1 }"),
+        (lambda: Ballot(1, 0), "x = (1, 0)", "may or may not mean"),
+        *[
+            (lambda: 1000, f"x = {operand}", "is no plain number")
+            for operand in ["1_000", "0x3e8", "999+1", "Some(1000)", "q.Value(1)", "(1, _)"]
+        ],
+        *[(lambda: 5, f"x = {operand}", "may or may not") for operand in ["(5)", "Level.HIGH"]],
+        (lambda: None, "x = none", "may or may not mean"),
+        (lambda: Role.LEADER, "x = Role(2)", "its Enum has no member"),
+        (lambda: (1, 0), "x = Ballot(1, 0)", "may or may not mean"),
+        (lambda: collections.deque([7]), "x.0 = 7", "it has no part"),
+        (lambda: 1, "x > many", "many is no number"),
+    ],
+)
+def test_an_operand_that_does_not_fit_is_refused(content, condition, reason):
+    with pytest.raises(q.QuestionError) as refusal:
+        ask(content, condition)
+    assert reason in str(refusal.value)
