@@ -5,9 +5,9 @@
 //! the result depends neither on the load nor on the number of threads.
 
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use quorate_fuzzer::{FoundBy, JobResult, Method, Random};
@@ -112,6 +112,9 @@ struct Worker<'w> {
     /// The runner of the question itself.
     own: Option<&'w NetworkRunner<'w>>,
     is_stopped: &'w dyn Fn() -> bool,
+    /// The requirements that no run so far could have violated. All threads share the set, since
+    /// testing a run for vacuity takes longer than most jobs.
+    vacuous: &'w Mutex<BTreeSet<&'static str>>,
 }
 
 /// A job that has ended.
@@ -135,6 +138,7 @@ impl Portfolio<'_> {
         let jobs = walks.len() as u64 + drawn + scenes;
         let (next, first_violated, stopped) =
             (AtomicU64::new(0), AtomicU64::new(jobs), OnceLock::new());
+        let vacuous = Mutex::new(self.vacuous());
         let work = |progress: &SweepProgress| {
             let stop = || {
                 progress
@@ -152,7 +156,8 @@ impl Portfolio<'_> {
                     return finished;
                 }
                 let is_stopped = || is_needless() || stop().is_some();
-                let worker = Worker { index, own: own.as_ref(), is_stopped: &is_stopped };
+                let worker =
+                    Worker { index, own: own.as_ref(), is_stopped: &is_stopped, vacuous: &vacuous };
                 let job = match walks.get(index as usize) {
                     Some((experiment, batch)) => {
                         self.search(&worker, experiment, *batch, &mut self.random(!index))
@@ -189,6 +194,15 @@ impl Portfolio<'_> {
             stopped: stopped.into_inner().or(is_short.then_some(Stop::TIME)),
             ..self.coverage(&finished)
         })
+    }
+
+    /// Returns the requirements that the last search or sample to judge them could not violate.
+    fn vacuous(&self) -> BTreeSet<&'static str> {
+        let searches = self.earlier.iter().filter(|evidence| !evidence.is_saturated());
+        let last = |name| searches.clone().rev().find_map(|evidence| evidence.finding(name));
+        let judged = searches.clone().flat_map(|evidence| &evidence.findings);
+        let names = judged.map(|(required, _)| required.name);
+        names.filter(|name| matches!(last(name), Some(Finding::Vacuous))).collect()
     }
 
     /// Returns the jobs that come before the drawn ones: each tight group is split in two, and the
@@ -297,20 +311,14 @@ impl Portfolio<'_> {
             external_work: &|| 0,
             is_stopped: worker.is_stopped,
         };
-        let last = |name| {
-            self.earlier
-                .iter()
-                .rev()
-                .filter(|it| !it.is_saturated())
-                .find_map(|it| it.finding(name))
+        let vacuous = || worker.vacuous.lock().unwrap_or_else(PoisonError::into_inner);
+        let tested = match job.judged & mask(runner, |required| vacuous().contains(required.name)) {
+            wanted if wanted == 0 || batch.method != Method::RandomRuns || self.is_proved => 0,
+            wanted => job.runner.tested(&job.runner.plan(job.seed), wanted),
         };
-        let tested =
-            match job.judged & mask(runner, |it| matches!(last(it.name), Some(Finding::Vacuous))) {
-                wanted if wanted == 0 || batch.method != Method::RandomRuns || self.is_proved => 0,
-                wanted => job.runner.tested(&job.runner.plan(job.seed), wanted),
-            };
-        let tested =
-            (0..).zip(&runner.required).filter(|(at, _)| tested >> at & 1 == 1).map(|(_, it)| *it);
+        let tested = (0..).zip(&runner.required).filter(|(at, _)| tested >> at & 1 == 1);
+        let tested = Vec::from_iter(tested.map(|(_, required)| *required));
+        vacuous().retain(|name| tested.iter().all(|required| required.name != *name));
         let mut result = job.run(batch.method);
         // The guided searches know no durations.
         result.finding.take_if(|found| {
@@ -318,12 +326,7 @@ impl Portfolio<'_> {
             let run = (experiment.is_timed() && found.found_by != FoundBy::RandomRun).then(run);
             run.is_some_and(|run| run.misorders_timers || run.is_untimely)
         });
-        Some(Finished {
-            index: worker.index,
-            experiment: experiment.clone(),
-            result,
-            tested: tested.collect(),
-        })
+        Some(Finished { index: worker.index, experiment: experiment.clone(), result, tested })
     }
 
     fn violation(
