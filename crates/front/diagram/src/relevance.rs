@@ -69,7 +69,7 @@ fn kind_of(label: &str) -> String {
 /// A violation, with the events that lead to it.
 pub(crate) struct Violation<'a> {
     pub(crate) verdict: &'a RequirementVerdict,
-    /// Whether the requirement is one of progress, so that the violation lies in what never happens.
+    /// Whether the requirement is one of progress, whose violation lies in what never happens.
     pub(crate) is_of_progress: bool,
     /// For each event, whether it happened before one that shows the violation (Lamport 1978).
     pub(crate) is_in_past: Vec<bool>,

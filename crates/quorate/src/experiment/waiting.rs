@@ -1,7 +1,7 @@
 //! Finds out how a process shows that it waits, if its protocol declares no final states.
 //!
 //! Each process makes a request in a run in which no other does. The fields that the request sets,
-//! and that have their initial content again when that run is over, mark a request that is not served.
+//! and that have their initial content again when that run is over, mark an unserved request.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
