@@ -5,7 +5,7 @@
 
 use alloc::vec::Vec;
 
-use crate::any::{StateProperty, project};
+use crate::state_properties::{StateProperty, project};
 use crate::{
     Annotations, Coded, Context, DecodeError, Effects, Group, Inbox, InputOf, Outgoing, Process,
     Protocol, Randomness, Reader, Renamed, Renaming, RoundInput, RoundOutput, Rounds,

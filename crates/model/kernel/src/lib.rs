@@ -36,7 +36,6 @@ pub mod engine;
 mod figure;
 mod lie_space;
 mod lockstep;
-pub mod monotone;
 mod mutation;
 mod problem;
 mod protocol;
@@ -46,6 +45,7 @@ mod rules;
 mod setup;
 mod signature_scheme;
 mod signed;
+mod state_properties;
 mod sub_protocol;
 mod symmetry_renaming;
 mod system_model;
@@ -65,6 +65,7 @@ pub use lockstep::{InRound, Lockstep, LockstepConfig};
 pub use mutation::{Mutant, Mutation};
 pub use problem::{
     Monitor, Observation, Observations, Problem, Requirement, RequirementClass, RunEnd, Violation,
+    monotone,
 };
 pub use protocol::{
     Action, ByzantineContext, Context, Effects, FirstChoice, InputOf, OWN_MESSAGES_MAX,

@@ -1,6 +1,8 @@
 //! Problem specifications: the types of inputs and outputs, and the requirements that a solution
 //! must satisfy.
 
+pub mod monotone;
+
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -8,7 +10,7 @@ use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt::{self, Debug};
 
-use crate::monotone::{FactsOf, Monotone, Witnesses, each_output};
+use self::monotone::{FactsOf, Monotone, Witnesses, each_output};
 use crate::{Data, Group, Process, ProcessSet, Reflect, Renamed};
 
 /// The specification of a distributed problem, such as consensus: its inputs, outputs and

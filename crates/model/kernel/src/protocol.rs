@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::ops::{Deref, RangeInclusive};
 
-use crate::any::StateProperty;
 use crate::setup::standard_domain;
+use crate::state_properties::StateProperty;
 use crate::{
     Annotations, Bits, Coded, Cost, Data, Description, Domain, ErasedDataDecoder, Field, Fields,
     Figure, Group, LieSpace, Message, Mutation, Observations, Problem, Process, Reflect, Renamed,

@@ -13,7 +13,7 @@ use core::fmt::Debug;
 
 use super::call::Call;
 use super::messages_and_storage::AnyMessage;
-use super::state_properties::StateProperty;
+use crate::state_properties::StateProperty;
 use crate::{
     Bits, Coded, DecodeError, Domain, Field, Fields, Group, LieSpace, Message, Process, Reader,
     Reflect, Renamed, Renaming, Writer,

@@ -16,7 +16,6 @@ mod process_state;
 mod protocol;
 mod rounds;
 mod state_observations;
-mod state_properties;
 mod synchronous;
 
 pub use call::Call;
@@ -32,7 +31,7 @@ pub use problem::{AnyObservations, AnyOutput, AnyProblem, DynObservations, DynOu
 pub use process_state::{AnyProtocol, DynProtocol};
 pub use rounds::{AnyRounds, AnyRoundsConfig, DynRounds, DynRoundsConfig};
 pub use state_observations::{Envelope, State};
-pub(crate) use state_properties::project;
-pub use state_properties::{
+
+pub use crate::state_properties::{
     Facts, FieldLookup, Modality, NO_DEADLOCK, Reads, StateProperty, Truth,
 };

@@ -11,7 +11,7 @@ use super::messages_and_storage::{AnyMessage, AnyStable};
 use super::problem::{AnyObservations, AnyProblem};
 use super::process_state::AnyProtocol;
 use super::state_observations::StateObservations;
-use super::state_properties::StateProperty;
+use crate::state_properties::StateProperty;
 use crate::{
     Action, ByzantineContext, Context, Domain, ErasedDataDecoder, Group, LieSpace, Process,
     Protocol, Requirement,

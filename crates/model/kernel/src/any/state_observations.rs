@@ -21,11 +21,12 @@ use super::messages_and_storage::{AnyMessage, AnyStable};
 use super::problem::{AnyObservations, AnyOutput, AnyProblem, DynObservations};
 use super::process_state::AnyProtocol;
 use super::rounds::AnyRounds;
-use super::state_properties::{Modality, StateProperty, Truth, project};
 use crate::engine::Step;
+use crate::state_properties::{Modality, Predicate, Reads, StateProperty, Truth, project};
 use crate::{
-    Fields, Group, Observation, Observations, ObservationsOf, Problem, Process, Protocol, Renamed,
-    Renaming, RunEnd, Style, Term, Value, Violation, marked_text,
+    Fields, Group, Monitor, Observation, Observations, ObservationsOf, Problem, Process, Protocol,
+    Renamed, Renaming, Requirement, RequirementClass, RunEnd, Style, Term, Value, Violation,
+    marked_text,
 };
 
 /// The maximum length in characters of one local state, and of the list of messages in flight, in a
@@ -51,7 +52,7 @@ pub struct Envelope<'a, M> {
 }
 
 impl<'a, P: 'static> State<'a, P> {
-    pub(super) fn of(observed: &'a dyn Any) -> Self {
+    fn of(observed: &'a dyn Any) -> Self {
         let observed = observed.downcast_ref().expect("the observations have the global state");
         Self { observed, protocol: PhantomData }
     }
@@ -113,6 +114,37 @@ impl<'a, P: Protocol> State<'a, P> {
     /// Returns the problem's observations of the inputs and outputs so far.
     pub fn observations(&self) -> &'a ObservationsOf<P> {
         self.observed.observations.get()
+    }
+}
+
+impl StateProperty {
+    /// Creates a property of the states of protocol `P`.
+    pub fn new<P: 'static>(
+        name: &'static str,
+        modality: Modality,
+        reads: Reads,
+        truth: impl Fn(&State<'_, P>, Option<Process>) -> Truth + Send + Sync + 'static,
+    ) -> Self {
+        let truth = move |observed: &dyn Any, who| truth(&State::of(observed), who);
+        Self::of(name, modality, Predicate::OfState(reads, Arc::new(truth)))
+    }
+
+    /// Returns the requirement that checks this property. The configuration must list the property
+    /// in [`Instrumentation::properties`](super::Instrumentation::properties).
+    pub fn requirement(&self) -> Requirement<AnyProblem> {
+        let Self { name, text, .. } = *self;
+        let monitor = Monitor::shared(move |observations: &AnyObservations, end: &RunEnd| {
+            // After a panic there is no state to check, and `no-panic` reports the violation.
+            let observed = observations.0.as_any().downcast_ref::<StateObservations>();
+            observed.and_then(|it| it.violation(name, end)).map_or(Ok(()), Err)
+        });
+        let class = match self.modality {
+            Modality::Always | Modality::Never => RequirementClass::Safety,
+            Modality::LeadsTo => RequirementClass::Response,
+            Modality::EventuallyAlways => RequirementClass::Persistence,
+            Modality::Final => RequirementClass::Deadlock,
+        };
+        Requirement { name, aliases: &[], text, source: "", class, monitor }
     }
 }
 
@@ -258,7 +290,7 @@ impl StateObservations {
     }
 
     /// Returns how the run so far violates the property with this name, if it does.
-    pub(super) fn violation(&self, name: &'static str, end: &RunEnd) -> Option<Violation> {
+    fn violation(&self, name: &'static str, end: &RunEnd) -> Option<Violation> {
         let (index, property) =
             self.shared.properties.iter().enumerate().find(|(_, it)| it.name == name)?;
         let is_due = match property.modality {

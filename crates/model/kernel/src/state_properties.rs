@@ -6,9 +6,7 @@ use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt::{self, Debug};
 
-use super::problem::{AnyObservations, AnyProblem};
-use super::state_observations::{State, StateObservations};
-use crate::{Field, Fields, Form, Monitor, Process, Requirement, RequirementClass, RunEnd, Term};
+use crate::{Field, Fields, Form, Process, Term};
 
 /// The name of the requirement that no run ends in a state that is not final.
 pub const NO_DEADLOCK: &str = "no-deadlock";
@@ -89,7 +87,7 @@ pub trait Facts: Send + Sync {
 type StateFn = dyn Fn(&dyn Any, Option<Process>) -> Truth + Send + Sync;
 
 #[derive(Clone)]
-enum Predicate {
+pub(crate) enum Predicate {
     OfState(Reads, Arc<StateFn>),
     OfFacts(Arc<dyn Facts>),
 }
@@ -117,23 +115,12 @@ impl Debug for StateProperty {
 }
 
 impl StateProperty {
-    /// Creates a property of the states of protocol `P`.
-    pub fn new<P: 'static>(
-        name: &'static str,
-        modality: Modality,
-        reads: Reads,
-        truth: impl Fn(&State<'_, P>, Option<Process>) -> Truth + Send + Sync + 'static,
-    ) -> Self {
-        let truth = move |observed: &dyn Any, who| truth(&State::of(observed), who);
-        Self::of(name, modality, Predicate::OfState(reads, Arc::new(truth)))
-    }
-
     /// Creates a property of facts.
     pub fn of_facts(name: &'static str, modality: Modality, facts: Arc<dyn Facts>) -> Self {
         Self::of(name, modality, Predicate::OfFacts(facts))
     }
 
-    fn of(name: &'static str, modality: Modality, predicate: Predicate) -> Self {
+    pub(crate) fn of(name: &'static str, modality: Modality, predicate: Predicate) -> Self {
         let text = match modality {
             Modality::Always => "this invariant holds in every state",
             Modality::Never => "this happens in no run",
@@ -144,30 +131,12 @@ impl StateProperty {
         Self { name, text, modality, is_of_each: false, needs_all_up: false, predicate }
     }
 
-    /// Returns the requirement that checks this property. The configuration must list the property
-    /// in [`Instrumentation::properties`](super::Instrumentation::properties).
-    pub fn requirement(&self) -> Requirement<AnyProblem> {
-        let Self { name, text, .. } = *self;
-        let monitor = Monitor::shared(move |observations: &AnyObservations, end: &RunEnd| {
-            // After a panic there is no state to check, and `no-panic` reports the violation.
-            let observed = observations.0.as_any().downcast_ref::<StateObservations>();
-            observed.and_then(|it| it.violation(name, end)).map_or(Ok(()), Err)
-        });
-        let class = match self.modality {
-            Modality::Always | Modality::Never => RequirementClass::Safety,
-            Modality::LeadsTo => RequirementClass::Response,
-            Modality::EventuallyAlways => RequirementClass::Persistence,
-            Modality::Final => RequirementClass::Deadlock,
-        };
-        Requirement { name, aliases: &[], text, source: "", class, monitor }
-    }
-
     /// Returns true if it reads the messages in flight.
     pub fn reads_messages(&self) -> bool {
         self.reads().is_some_and(|reads| reads.messages)
     }
 
-    pub(super) fn reads_outputs(&self) -> bool {
+    pub(crate) fn reads_outputs(&self) -> bool {
         self.reads().is_some_and(|reads| reads.outputs)
     }
 
@@ -175,13 +144,13 @@ impl StateProperty {
         if let Predicate::OfState(reads, _) = &self.predicate { Some(reads) } else { None }
     }
 
-    pub(super) fn facts(&self) -> Option<&dyn Facts> {
+    pub(crate) fn facts(&self) -> Option<&dyn Facts> {
         if let Predicate::OfFacts(facts) = &self.predicate { Some(&**facts) } else { None }
     }
 
-    pub(super) fn truth(
+    pub(crate) fn truth(
         &self,
-        observed: &StateObservations,
+        observed: &dyn Any,
         who: Option<Process>,
         memories: impl Iterator<Item = u64>,
     ) -> Truth {

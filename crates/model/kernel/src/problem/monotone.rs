@@ -9,7 +9,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use crate::{Observation, Observations, Problem, Process};
+use super::{Observation, Observations, Problem};
+use crate::Process;
 
 /// What a monitor sees of one process.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
