@@ -4,13 +4,12 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use quorate_node::{Node, Server};
 
 use crate::lines::{KEYWORDS, excerpt};
-use crate::session::lock;
 
 /// The polls after which an adapter that has not answered is killed. They are counted, so the time
 /// in which this program is suspended is not.
@@ -170,4 +169,9 @@ impl Drop for Pipes {
     fn drop(&mut self) {
         self.watched.kill();
     }
+}
+
+/// Locks a mutex. A panic leaves nothing here half changed.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -8,7 +8,7 @@ use quorate_kernel::{
     Violation,
 };
 
-use crate::lines::Text;
+use crate::text::Text;
 
 /// A client's request, with its id. The node draws which of its calls that is.
 #[derive(Clone, Data)]

@@ -12,8 +12,10 @@ mod lines;
 mod protocol;
 mod session;
 mod table;
+mod text;
 
 pub use connection::Source;
 pub use facts::Facts;
 pub use protocol::{Config, Member};
-pub use session::{Coverage, Naming, Session};
+pub use session::{Coverage, Session};
+pub use table::Naming;

@@ -1,15 +1,13 @@
 //! The lines of version 1. Answers are read strictly, and an error completes "the adapter ...".
 
 use std::fmt::{self, Display};
-use std::hash::{Hash, Hasher};
 use std::str::FromStr;
-use std::sync::Arc;
 
-use quorate_kernel::{Data, Links, Notation, Process, Term};
-use rustc_hash::FxHashMap;
+use quorate_kernel::{Links, Process};
 use twox_hash::XxHash3_128;
 
 use crate::facts::Fact;
+use crate::text::{Text, Texts};
 
 /// The first line that an adapter gets.
 pub(crate) const HELLO: &str = "hello 1\n";
@@ -22,60 +20,6 @@ pub(crate) const KEYWORDS: [&str; 15] = [
 
 /// The most characters of a text that an error quotes.
 const EXCERPT_MAX: usize = 200;
-
-/// A text of the adapter, which is hashed by its fingerprint.
-#[derive(Clone, Data)]
-#[data(notation, except(Hash))]
-pub struct Text {
-    fingerprint: u64,
-    pub(crate) text: Arc<String>,
-}
-
-impl Hash for Text {
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.fingerprint.hash(hasher);
-    }
-}
-
-impl Display for Text {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.text)
-    }
-}
-
-/// The first part of the phrase is the [kind](Term::kind) of a message: its first word, without a
-/// number or a list that follows at once.
-impl Notation for Text {
-    fn notation(&self) -> Term {
-        let mut previous = ' ';
-        let ends_kind = |letter: char| {
-            let begins_number = letter.is_ascii_digit() && !previous.is_alphabetic();
-            previous = letter;
-            begins_number || matches!(letter, ' ' | ',' | '[')
-        };
-        let (kind, rest) = self.text.split_at(self.text.find(ends_kind).unwrap_or(self.text.len()));
-        Term::Phrase([kind, rest].map(|part| Term::words(part.to_owned())).into())
-    }
-}
-
-/// Keeps each text once.
-#[derive(Default)]
-pub(crate) struct Texts(FxHashMap<u128, Text>);
-
-impl Texts {
-    pub(crate) fn intern(&mut self, text: &str) -> Result<Text, &'static str> {
-        let fingerprint = XxHash3_128::oneshot(text.as_bytes());
-        if let Some(known) = self.0.get(&fingerprint) {
-            return Ok(known.clone());
-        } else if text.is_empty() {
-            return Err("a part of that line is missing");
-        } else if text.bytes().any(|byte| byte < b' ') {
-            return Err("escape its control characters");
-        }
-        let new = Text { fingerprint: fingerprint as u64, text: Arc::new(text.into()) };
-        Ok(self.0.entry(fingerprint).or_insert(new).clone())
-    }
-}
 
 /// What happens to a node. It displays as its line.
 #[derive(Clone, PartialEq, Eq, Hash)]

@@ -10,9 +10,10 @@ use quorate_kernel::{
 };
 
 use crate::facts::{Call, Fact, Facts};
-use crate::lines::{Event, Text};
+use crate::lines::Event;
 use crate::session::{Session, Transition};
 use crate::table::{DOWN, Id};
+use crate::text::Text;
 
 /// The time before each call of a simulated run, in ticks. It is enough for an election.
 const CALL_TICKS: u64 = 200_000;

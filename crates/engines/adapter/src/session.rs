@@ -3,30 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
 use quorate_fuzzer::Random;
 
 use crate::audit::{audit, compare};
-use crate::connection::Source;
+use crate::connection::{Source, lock};
 use crate::facts::Fact;
 use crate::lines::{Effects, Event, Hello, Status};
-use crate::table::{DOWN, Id, Table};
-
-/// Locks a mutex. A panic leaves nothing here half changed.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// When two histories of a node count as one state.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Naming {
-    /// If the adapter gives both the same `state`, timers, round and disk.
-    State,
-    /// Never.
-    History,
-}
+use crate::table::{DOWN, Id, Naming, Table};
 
 /// A running adapter. Each of its errors completes the sentence "the adapter ...".
 pub struct Session {

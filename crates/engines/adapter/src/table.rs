@@ -8,8 +8,8 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
 use crate::connection::{Connection, Source};
 use crate::facts::Fact;
-use crate::lines::{Answer, Effects, Event, HELLO, Hello, Status, Texts, excerpt};
-use crate::session::Naming;
+use crate::lines::{Answer, Effects, Event, HELLO, Hello, Status, excerpt};
+use crate::text::Texts;
 
 /// The index of a state, an event, a status or the effects of a step.
 pub(crate) type Id = u32;
@@ -19,6 +19,15 @@ pub(crate) const DOWN: Id = 0;
 
 /// The most events of a history that an error shows.
 const SHOWN_MAX: usize = 60;
+
+/// When two histories of a node count as one state.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Naming {
+    /// If the adapter gives both the same `state`, timers, round and disk.
+    State,
+    /// Never.
+    History,
+}
 
 /// A local state, with the step that first led to it.
 #[derive(Clone, Copy, Default)]

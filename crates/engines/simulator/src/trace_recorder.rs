@@ -1,7 +1,8 @@
 //! Records a message-passing run as trace events.
 
 use crate::semantics::{
-    ValueNames, changed_field, drawing, fields_of, flip_events, intermediate_results,
+    TEXT_BYTES_MAX, ValueNames, changed_field, drawing, fields_of, flip_events,
+    intermediate_results, text_bytes,
 };
 use quorate_kernel::{
     Annotations, Fields, InputOf, Message, OutputOf, Problem, Process, ProcessSet, Protocol,
@@ -16,19 +17,6 @@ use crate::plan::ByzantineTwin;
 /// The maximum number of events in a recorded trace. A longer run is still simulated, but has no
 /// trace.
 const EVENTS_MAX: usize = 400_000;
-
-/// The maximum number of bytes of text in the states and messages of a recorded trace. The number
-/// of events does not bound it: a state can grow in every round, and so can a message of EIG.
-pub(crate) const TEXT_BYTES_MAX: usize = 64 << 20;
-
-/// Returns the number of bytes that an event counts towards [`TEXT_BYTES_MAX`].
-pub(crate) fn text_bytes(event: &EventKind) -> usize {
-    match event {
-        EventKind::State { fields, .. } => fields.iter().map(|(_, text)| text.len()).sum(),
-        EventKind::Send { message, .. } => message.len(),
-        _ => 0,
-    }
-}
 
 /// Collects the trace events of a message-passing run.
 #[derive(Debug)]

@@ -17,6 +17,7 @@ use super::probabilities::decision_probability::{DecisionProbabilities, compute_
 use super::question::findings::SearchFindings;
 use super::question::scope::{
     Durations, InitialConfig, NetworkQuestion, RequestQueue, SearchScope, TIMER_RATIO_GROUP_MAX,
+    sets_up_to,
 };
 use super::saturation::saturate;
 use crate::inputs_and_results::{SearchBudget, SearchProgress, StopReason};
@@ -239,22 +240,6 @@ pub fn all_inputs(
                 .collect::<Vec<_>>()
         };
         all = all.into_iter().flat_map(longer).collect();
-    }
-    all
-}
-
-/// Returns every set of at most `max` processes.
-pub(super) fn sets_up_to(group: Group, max: u16) -> Vec<ProcessSet> {
-    let mut all = vec![ProcessSet::new()];
-    for p in group.processes() {
-        let with = |set: &ProcessSet| {
-            let mut set = set.clone();
-            set.insert(p);
-            set
-        };
-        let more: Vec<ProcessSet> =
-            all.iter().filter(|set| set.len() < usize::from(max)).map(with).collect();
-        all.extend(more);
     }
     all
 }

@@ -1,9 +1,7 @@
-//! Records what the handlers draw.
+//! Records the fields of a state, and what the handlers draw.
 
-use quorate_kernel::{Annotations, Fields, Figure as Drawn, Value, split_values};
+use quorate_kernel::{Annotations, Fields, Figure as Drawn, Style, Term, Value, split_values};
 use quorate_trace::drawing::{Figure, Label, Span};
-
-use super::fields_of;
 
 /// Converts a text with marked values.
 pub(crate) fn label(marked: &str) -> Label {
@@ -11,6 +9,16 @@ pub(crate) fn label(marked: &str) -> Label {
         [value.map(|it| Span::Value(it.0)), (!text.is_empty()).then(|| Span::Text(text.into()))]
     });
     spans.flatten().collect()
+}
+
+/// Returns the fields of a process's state as (name, display text), in the order in which a state
+/// table shows them.
+pub fn fields_of<S: Fields>(state: &S, name: &dyn Fn(Value) -> String) -> Vec<(String, String)> {
+    let mut fields = Vec::new();
+    state.fields(&mut |field, content| {
+        fields.push((field.to_string(), Term::shown(content).text(Style::Short, name)));
+    });
+    fields
 }
 
 /// Returns a figure for each field of a state.

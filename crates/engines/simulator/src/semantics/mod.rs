@@ -40,6 +40,7 @@ pub use adversary::{
     ByzantineStrategy, FaultScript, RoundAdversary, StrategyAdversary, gets_first_lie,
 };
 pub use bit_flip_protection::{BitFlipProtection, read_flipped, with_flipped};
+pub use drawing::fields_of;
 pub use process_host::{MidStepCrash, ProcessHost, StepEnvironment};
 pub use quorate_kernel::ecc::{CorruptionOutcome, ErrorControlCode, ErrorPatternClass, patterns};
 pub use quorate_kernel::engine::HandlerEvent;
@@ -47,9 +48,9 @@ pub use random_adversary::RandomAdversary;
 pub use round_engine::{RoundEngine, RoundSetup, SynchronousRunCost};
 pub use round_faults::{FaultModel, RoundFault, UNBOUNDED};
 pub use round_recorder::{
-    RoundTraceRecorder, ValueNames, changed_field, fields_of, flip_events, header_rules,
-    intermediate_results,
+    RoundTraceRecorder, ValueNames, changed_field, flip_events, header_rules, intermediate_results,
 };
+pub(crate) use round_recorder::{TEXT_BYTES_MAX, text_bytes};
 pub use run::{
     CheckedRequirement, FinishedSynchronousRun, check_requirements, prefix_end, run, run_end,
     time_to_decide,

@@ -1,14 +1,26 @@
 //! Records a run in synchronous rounds as trace events.
 
 use quorate_kernel::{
-    Accusation, Annotations, Fields, Message, Process, ProcessSet, Reflect, Rule, Style, Term,
-    Value, marked_text, substitute_names,
+    Accusation, Annotations, Fields, Message, Process, ProcessSet, Reflect, Rule, Value,
+    marked_text, substitute_names,
 };
 use quorate_trace::{Event, EventKind, LossCause, MessageFlip, RuleText, UnsentCause};
 
-use crate::semantics::drawing;
+use crate::semantics::drawing::{self, fields_of};
 use crate::semantics::message_faults::{MessageFault, MessageInTransit};
-use crate::trace_recorder::{TEXT_BYTES_MAX, text_bytes};
+
+/// The maximum number of bytes of text in the states and messages of a recorded trace. The number
+/// of events does not bound it: a state can grow in every round, and so can a message of EIG.
+pub(crate) const TEXT_BYTES_MAX: usize = 64 << 20;
+
+/// Returns the number of bytes that an event counts towards [`TEXT_BYTES_MAX`].
+pub(crate) fn text_bytes(event: &EventKind) -> usize {
+    match event {
+        EventKind::State { fields, .. } => fields.iter().map(|(_, text)| text.len()).sum(),
+        EventKind::Send { message, .. } => message.len(),
+        _ => 0,
+    }
+}
 
 /// The display names, such as `attack` and `retreat`, of the values that processes may propose,
 /// indexed by value.
@@ -265,14 +277,4 @@ pub fn intermediate_results(
 ) -> Vec<(String, String)> {
     let all = annotations.take_computed().into_iter();
     all.map(|(field, text)| (field.to_string(), substitute_names(&text, name))).collect()
-}
-
-/// Returns the fields of a process's state as (name, display text), in the order in which a state
-/// table shows them.
-pub fn fields_of<S: Fields>(state: &S, name: &dyn Fn(Value) -> String) -> Vec<(String, String)> {
-    let mut fields = Vec::new();
-    state.fields(&mut |field, content| {
-        fields.push((field.to_string(), Term::shown(content).text(Style::Short, name)));
-    });
-    fields
 }

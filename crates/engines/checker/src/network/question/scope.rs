@@ -222,3 +222,19 @@ impl<P: Protocol> std::fmt::Debug for NetworkQuestion<'_, P> {
             .finish()
     }
 }
+
+/// Returns every set of at most `max` processes.
+pub(crate) fn sets_up_to(group: Group, max: u16) -> Vec<ProcessSet> {
+    let mut all = vec![ProcessSet::new()];
+    for p in group.processes() {
+        let with = |set: &ProcessSet| {
+            let mut set = set.clone();
+            set.insert(p);
+            set
+        };
+        let more: Vec<ProcessSet> =
+            all.iter().filter(|set| set.len() < usize::from(max)).map(with).collect();
+        all.extend(more);
+    }
+    all
+}

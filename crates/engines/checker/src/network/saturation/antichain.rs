@@ -8,13 +8,11 @@ use rustc_hash::{FxHashMap, FxHasher};
 use smallvec::SmallVec;
 
 use super::Result;
-use super::closure::Closures;
+use super::closure::{Closures, Move, Moves};
 use super::counterexample::expand;
-use super::facts::bits;
 use super::items::ItemSet;
 use super::limits::{Budget, Work};
-use super::local_graph::{LocalGraph, Node};
-use super::moves::{Move, Moves};
+use super::local_graph::{LocalGraph, Node, bits};
 use crate::network::global_state_encoding::members;
 use crate::network::model::step::Step;
 use crate::network::model::transition::InitialState;

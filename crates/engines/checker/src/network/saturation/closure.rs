@@ -10,7 +10,6 @@ use super::Result;
 use super::items::{ItemSet, Label, NOTHING};
 use super::limits::{Cost, Work};
 use super::local_graph::{Edge, LocalGraph};
-use super::moves::Moves;
 use crate::StopReason;
 use crate::network::protocol::InternTable;
 
@@ -32,6 +31,31 @@ pub(super) struct Closure {
     pub(super) moves: Rc<[Edge]>,
     /// The moves that are worth making, for each set of affordable events.
     pub(super) kept: SmallVec<[(Cost, Moves); 1]>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Move {
+    pub(super) label: Label,
+    pub(super) cost: Cost,
+    /// The closure that it leads to.
+    pub(super) closure: u32,
+}
+
+#[derive(Clone)]
+pub(super) enum Moves {
+    /// This one loses nothing.
+    Eager(Move),
+    /// None of these dominates another.
+    Choice(Rc<[Move]>),
+}
+
+impl Moves {
+    pub(super) fn as_slice(&self) -> &[Move] {
+        match self {
+            Self::Eager(one) => std::slice::from_ref(one),
+            Self::Choice(all) => all,
+        }
+    }
 }
 
 /// The closures of one search. Each is computed once.

@@ -6,12 +6,10 @@ use indexmap::IndexMap;
 use quorate_kernel::{Links, Process};
 
 use super::Result;
-use super::closure::Closures;
-use super::facts::bits;
+use super::closure::{Closures, Move};
 use super::items::NOTHING;
 use super::limits::Cost;
-use super::local_graph::LocalGraph;
-use super::moves::Move;
+use super::local_graph::{LocalGraph, bits};
 use crate::network::global_state_encoding::members;
 use crate::network::model::local_state_info::ProcessStatus;
 use crate::network::model::step::{PathFromInitialState, Step, StepKind};

@@ -1,10 +1,12 @@
 //! The steps of single processes, as a graph that is built on demand.
 
+mod facts;
+
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Process, Protocol};
+use quorate_kernel::{Process, ProcessSet, Protocol};
 use rustc_hash::FxHashMap;
 
-use super::facts::{Facts, ObservedStep, bits};
+use self::facts::{Facts, ObservedStep};
 use super::items::{Item, ItemSet, Items, Label, NOTHING};
 use super::limits::{Budget, Cost, Work};
 use super::{Interner, Result};
@@ -444,4 +446,8 @@ impl<'q> LocalGraph<'q> {
         }
         coverage
     }
+}
+
+pub(super) fn bits(set: &ProcessSet) -> u64 {
+    set.iter().map(|who| 1 << who.0).sum()
 }

@@ -16,7 +16,6 @@
 mod antichain;
 mod closure;
 mod counterexample;
-mod facts;
 mod items;
 mod limits;
 mod local_graph;

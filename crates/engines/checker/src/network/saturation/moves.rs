@@ -3,34 +3,9 @@
 use std::rc::Rc;
 
 use super::Result;
-use super::closure::Closures;
-use super::items::{Label, NOTHING};
+use super::closure::{Closures, Move, Moves};
+use super::items::NOTHING;
 use super::limits::Cost;
-
-#[derive(Clone, Copy)]
-pub(super) struct Move {
-    pub(super) label: Label,
-    pub(super) cost: Cost,
-    /// The closure that it leads to.
-    pub(super) closure: u32,
-}
-
-#[derive(Clone)]
-pub(super) enum Moves {
-    /// This one loses nothing.
-    Eager(Move),
-    /// None of these dominates another.
-    Choice(Rc<[Move]>),
-}
-
-impl Moves {
-    pub(super) fn as_slice(&self) -> &[Move] {
-        match self {
-            Self::Eager(one) => std::slice::from_ref(one),
-            Self::Choice(all) => all,
-        }
-    }
-}
 
 impl Closures<'_> {
     /// Returns the moves that are kept of a closure, if these kinds of event are `affordable`.

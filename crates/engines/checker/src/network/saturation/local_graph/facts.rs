@@ -4,20 +4,20 @@ use std::rc::Rc;
 
 use quorate_kernel::any::{AnyObservations, AnyProblem, AnyProtocol};
 use quorate_kernel::monotone::{History, LocalEvent, Monotone, Witnesses};
-use quorate_kernel::{Group, Process, ProcessSet, Protocol};
+use quorate_kernel::{Group, Process, Protocol};
 use rustc_hash::FxHashMap;
 
-use super::items::{Item, ItemSet};
-use super::limits::Work;
-use super::local_graph::LocalGraph;
-use super::{Interner, Result};
+use super::{LocalGraph, bits};
 use crate::network::global_state_encoding::members;
-use crate::network::instance_search::sets_up_to;
 use crate::network::model::transition::RunStatus;
 use crate::network::protocol::{InternTable, ObservableEvent};
+use crate::network::question::scope::sets_up_to;
+use crate::network::saturation::items::{Item, ItemSet};
+use crate::network::saturation::limits::Work;
+use crate::network::saturation::{Interner, Result};
 
 /// The declarations of the requirements, and what has been computed from them.
-pub(super) struct Facts {
+pub(crate) struct Facts {
     declarations: Vec<(usize, Monotone<AnyProblem>)>,
     /// The summaries of one process, with one for each declaration. Id 0 has the empty ones.
     summaries: InternTable<Vec<History<AnyProblem>>>,
@@ -25,7 +25,7 @@ pub(super) struct Facts {
     /// Whether these facts and inputs violate a requirement, beside these traitors.
     verdicts: FxHashMap<(usize, u64, ItemSet), bool>,
     /// The sets of processes that can be down at once, as bits. None if no monitor asks.
-    pub(super) crashed: Rc<[u64]>,
+    pub(crate) crashed: Rc<[u64]>,
     /// What the monitors see of single facts, with the traitors, for the check of vacuity.
     pub(super) samples: InternTable<(AnyObservations, u64)>,
 }
@@ -37,10 +37,6 @@ pub(super) struct ObservedStep {
     pub(super) traitors: u64,
     pub(super) summary: u32,
     pub(super) entry: u32,
-}
-
-pub(super) fn bits(set: &ProcessSet) -> u64 {
-    set.iter().map(|who| 1 << who.0).sum()
 }
 
 impl Facts {
@@ -102,7 +98,7 @@ impl LocalGraph<'_> {
     }
 
     /// Returns those of the `open` requirements that the facts among these items violate.
-    pub(super) fn violated(&mut self, items: &ItemSet, traitors: u64, open: u64) -> Result<u64> {
+    pub(crate) fn violated(&mut self, items: &ItemSet, traitors: u64, open: u64) -> Result<u64> {
         let mut violated = 0;
         for at in 0..self.facts.declarations.len() {
             let (requirement, Monotone { witnesses, .. }) = self.facts.declarations[at];
