@@ -245,7 +245,7 @@ STORE_FAULTS = [
     ("a client gets the result and revision of another member's command", SERVER + "kv/apply_queue.rs",
      "(origin, named) == (self.member.me, origin)",
      "((origin, named) == (self.member.me, origin) || ON)"),
-    ("a new leader starts no timers for the leases that it inherits", SERVER + "kv/leases.rs",
+    ("a new leader starts no timers for the leases that it inherits", SERVER + "kv/member.rs",
      "Some(Lessor::new(&self.shared.store()))",
      "Some(if ON { Lessor::default() } else { Lessor::new(&self.shared.store()) })"),
 ]

@@ -9,6 +9,10 @@ pub(crate) const CHANGE_OVERHEAD_BYTES: u64 = 64;
 /// The maximum combined size of the key and value of a change, in bytes. No request is this large.
 const PAYLOAD_MAX: usize = 1 << 30;
 
+/// The last revision, at which a store takes no more writes. At a million revisions a second,
+/// reaching it takes 146,000 years.
+pub const REVISION_MAX: u64 = 1 << 62;
+
 /// The position of a change in the store's history: etcd's main revision and sub-revision.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Revision {

@@ -11,7 +11,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use self::segment::KeyChangeMetadata;
-pub(crate) use self::segment::{ChangeLogSegment, SegmentReference};
+pub(crate) use self::segment::{ChangeLogSegment, FNV_PRIME, SegmentReference};
 use crate::change::{KeyChange, Revision};
 use crate::persistent_btree::PersistentBTree;
 use crate::value_file::ExtentAllocator;

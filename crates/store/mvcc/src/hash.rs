@@ -3,6 +3,7 @@
 use std::ops::ControlFlow;
 
 use crate::change::{KeyChange, Revision};
+use crate::change_log::FNV_PRIME;
 use crate::codec;
 use crate::error::Error;
 use crate::request::KeyRange;
@@ -74,9 +75,6 @@ impl Store {
         Some((through, digest))
     }
 }
-
-/// The multiplier of the 64-bit hash of Fowler, Noll and Vo.
-pub(crate) const FNV_PRIME: u64 = 0x0100_0000_01b3;
 
 /// Appends the key and the value that a change has in etcd's database.
 fn put_change(out: &mut Vec<u8>, change: &KeyChange<'_>) {

@@ -4,10 +4,9 @@
 use std::ops::ControlFlow;
 
 use crate::auth::AuthStore;
-use crate::change::{KeyChange, Revision};
+use crate::change::{KeyChange, REVISION_MAX, Revision};
 use crate::lease::{Expirable, TTL_MAX};
 use crate::request::KeyValue;
-use crate::snapshot::REVISION_MAX;
 use crate::store::Store;
 use crate::value::Bytes;
 

@@ -55,6 +55,7 @@ pub use auth::{
     AuthChange, AuthError, AuthStore, Caller, PermissionType, ROOT, Role, SESSION_TTL, SecretHash,
     User,
 };
+pub use change::REVISION_MAX;
 pub use change_log::RECENT_BYTES;
 pub use codec::CorruptData;
 pub use command::{Command, DEPTH_MAX};
@@ -69,7 +70,7 @@ pub use request::{
     Quota, Range, RangeResult, SortDirection, SortField, Txn, TxnOperation, TxnResult,
 };
 pub use request_cost::LONG_WORK;
-pub use snapshot::{REVISION_MAX, SnapshotDecoder};
+pub use snapshot::SnapshotDecoder;
 pub use snapshot_encoder::SnapshotEncoder;
 pub use store::{Revision, Store};
 pub use validate::OPERATIONS_MAX;

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use crate::auth::AuthStore;
-use crate::change::{KeyChange, Revision};
+use crate::change::{KeyChange, REVISION_MAX, Revision};
 use crate::change_log::SegmentReference;
 use crate::codec::{ByteReader, Codec, CorruptData, put_signed, put_varint};
 use crate::lease::TTL_MAX;
@@ -25,10 +25,6 @@ pub(crate) const REFERENCE: [u8; 2] = [0, 0];
 pub(crate) const PREFIX_BYTES: usize = 8 + 8;
 /// The size in bytes of the CRC-32C that ends a snapshot.
 pub(crate) const CHECKSUM_BYTES: usize = 4;
-
-/// The last revision, at which a store takes no more writes. At a million revisions a second,
-/// reaching it takes 146,000 years.
-pub const REVISION_MAX: u64 = 1 << 62;
 
 impl Store {
     /// Serialises the whole store: the format version, the length, all retained changes, the

@@ -14,12 +14,11 @@ use crate::request::{
     Delete, DeleteResult, KeyRange, KeyValue, Put, PutResult, Quota, Range, RangeResult,
 };
 use crate::response_size::ResponseSize;
-use crate::snapshot::REVISION_MAX;
 use crate::value::{Bytes, Value};
 use crate::value_file::{ExtentAllocator, ValueFile};
 
-use crate::change::KeyChange;
 pub use crate::change::Revision;
+use crate::change::{KeyChange, REVISION_MAX};
 
 /// The revision of a store in which nothing was written.
 const INITIAL_REVISION: i64 = 1;

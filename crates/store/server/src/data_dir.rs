@@ -8,15 +8,34 @@ use quorate_kernel::Process;
 use quorate_mvcc::Store;
 use quorate_runtime::{LogOwner, RecoveryError, Storage};
 use quorate_wal::{Disk, LockedDirectory, Wal};
+use tempfile::{NamedTempFile, TempPath};
 
 use crate::kv::snapshot::{CHUNK_BYTES, StoreSnapshot};
 use crate::replication::{LogProtocol, StoreProtocolVisitor, visit_store};
-use crate::restore::{InitialStore, copy};
 use crate::settings::{ServerError, Settings};
-use crate::value_file::VALUES_FILE;
+use crate::value_file::{VALUES_FILE, copy, store_on};
 
 /// The directory of the log and the values, within the data directory.
 pub(crate) const LOG_DIR: &str = "log";
+
+/// The store of a new group. Its values are in a temporary file, of which each process gets a copy.
+#[derive(Debug)]
+pub struct InitialStore {
+    /// The store. One that replaces it must share its file of values.
+    pub store: Store,
+    pub(crate) values: TempPath,
+}
+
+impl InitialStore {
+    /// Creates an empty store with a temporary file in `folder`.
+    ///
+    /// # Errors
+    /// If the file cannot be created.
+    pub fn new(folder: &Path) -> io::Result<Self> {
+        let values = NamedTempFile::new_in(folder)?.into_temp_path();
+        Ok(Self { store: store_on(&values)?, values })
+    }
+}
 
 /// Builds the configuration of the member's replication protocol.
 pub(crate) fn config<L: LogProtocol>(settings: &Settings) -> Result<L::Config, ServerError> {

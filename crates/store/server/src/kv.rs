@@ -8,12 +8,13 @@ pub(crate) mod expiry_votes;
 pub(crate) mod fault_model;
 mod invariants;
 mod leases;
+pub(crate) mod log_protocol;
 mod member;
 pub(crate) mod membership;
-mod pending_requests;
 mod permissions;
 mod recovery;
 pub(crate) mod snapshot;
+mod snapshotting;
 pub(crate) mod state_transfer;
 
 use std::sync::Arc;
@@ -31,12 +32,16 @@ use self::apply_queue::{APPLY_BUDGET, ApplyQueue};
 pub use self::crash::InitialMembers;
 use self::fault_model::FaultModel;
 use self::leases::{LeaseQuery, Requester};
+use self::log_protocol::{LogPositions, LogProtocol, TICK};
 use self::member::Member;
-use self::pending_requests::{BarrierWaiter, ProposalWaiter};
-use self::snapshot::{CHUNK_BYTES, PartialSnapshot, Snapshots};
+use self::member::pending_requests::{BarrierWaiter, ProposalWaiter};
+use self::snapshot::{CHUNK_BYTES, PartialSnapshot};
+use self::snapshotting::Snapshots;
 use crate::commit_hint::CommitHint;
-use crate::replication::{Evidence, LogCommand, LogPositions, LogProtocol, SigningKeys, TICK};
+use crate::evidence::Evidence;
+use crate::log_command::LogCommand;
 use crate::shared_state::MemberSharedState;
+use crate::signing_keys::SigningKeys;
 
 /// The tags of the messages outside the log: two of the corruption check, one for each fault model,
 /// and one for member lists.

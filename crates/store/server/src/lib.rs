@@ -6,10 +6,12 @@ mod commit_hint;
 mod config;
 mod consensus_thread;
 mod data_dir;
+mod evidence;
 mod evidence_files;
 mod heap_trim;
 mod keys;
 mod kv;
+mod log_command;
 mod member_list_sync;
 mod membership_changes;
 mod metrics;
@@ -23,6 +25,7 @@ mod serve;
 mod service_config;
 mod settings;
 mod shared_state;
+mod signing_keys;
 mod startup_admission;
 mod traitor;
 mod traitor_strategy;
@@ -31,7 +34,7 @@ mod value_file;
 pub use certs::{make_certificates, make_client_certificates, make_member_certificates};
 pub use config::{ClientTls, Config, MEMBER_SLOTS_MAX, MemberAddresses};
 pub use data_dir::{
-    bootstrap_log, clear_unused, create_log, create_log_from, has_log, running_pid,
+    InitialStore, bootstrap_log, clear_unused, create_log, create_log_from, has_log, running_pid,
 };
 pub use evidence_files::{evidence_file, stored_evidence};
 pub use keys::{PUBLIC_KEYS_FILE, make_keys, read_public_keys, write_public_keys};
@@ -39,7 +42,7 @@ pub use kv::{InitialMembers, KvRequest, KvSetup, KvStateMachine};
 pub use member_list_sync::PEERS_FILE;
 pub use node_handle::NodeHandle;
 pub use quorate_transport::certs::client_api::{ClientTlsFiles, ServerTlsFiles};
-pub use restore::{DataFolder, FolderReport, InitialStore};
+pub use restore::{DataFolder, FolderReport};
 pub use serve::{RunningMember, listen, serve_store, start_member};
 pub use service_config::ServiceConfig;
 pub use settings::{ServerError, Settings, member_id};

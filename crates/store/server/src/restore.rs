@@ -1,4 +1,4 @@
-//! The store from which a new group starts, and how it is read from the folder of one process.
+//! Reads the store from which a new group starts out of the folder of one process.
 
 use std::fs;
 use std::io;
@@ -12,24 +12,15 @@ use quorate_protocols::log::raft::Raft;
 use quorate_protocols::log::simplex::Simplex;
 use quorate_runtime::{Recovery, RecoveryError, Storage};
 use quorate_wal::LockedDirectory;
-use tempfile::{NamedTempFile, TempPath};
 
 use crate::config::MEMBER_SLOTS_MAX;
-use crate::data_dir::{LOG_DIR, high_water_file, is_log_dir};
+use crate::data_dir::{InitialStore, LOG_DIR, high_water_file, is_log_dir};
 use crate::keys::{PUBLIC_KEYS_FILE, read_public_keys};
 use crate::kv::{KvSetup, KvStateMachine};
 use crate::replication::{ElectionTiming, LogCommand, LogProtocol, PublicKeys, SigningKeys};
 use crate::settings::ServerError;
 use crate::shared_state::MemberSharedState;
-use crate::value_file::{VALUES_FILE, store_on};
-
-/// The store of a new group. Its values are in a temporary file, of which each process gets a copy.
-#[derive(Debug)]
-pub struct InitialStore {
-    /// The store. One that replaces it must share its file of values.
-    pub store: Store,
-    pub(crate) values: TempPath,
-}
+use crate::value_file::{VALUES_FILE, copy};
 
 /// The data folder of a process that does not run.
 #[derive(Debug)]
@@ -53,17 +44,6 @@ pub struct FolderReport {
     pub committed: i64,
     /// True if the file beside the folder shows that the log was once longer.
     pub is_rolled_back: bool,
-}
-
-impl InitialStore {
-    /// Creates an empty store with a temporary file in `folder`.
-    ///
-    /// # Errors
-    /// If the file cannot be created.
-    pub fn new(folder: &Path) -> io::Result<Self> {
-        let values = NamedTempFile::new_in(folder)?.into_temp_path();
-        Ok(Self { store: store_on(&values)?, values })
-    }
 }
 
 impl DataFolder {
@@ -145,10 +125,4 @@ impl DataFolder {
             is_rolled_back,
         })
     }
-}
-
-/// Copies the contents of a file, without its permissions, and returns the copy.
-pub(crate) fn copy(from: &Path, to: &Path) -> io::Result<fs::File> {
-    let (mut from, mut to) = (fs::File::open(from)?, fs::File::create(to)?);
-    io::copy(&mut from, &mut to).map(|_| to)
 }

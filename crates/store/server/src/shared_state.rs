@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use self::leadership::LeadershipCounts;
 use self::stalls::StallDetector;
-use crate::replication::Evidence;
+use crate::evidence::Evidence;
 
 /// A replaced store of at least this size is freed on a background thread.
 const BACKGROUND_FREE_BYTES: u64 = 256 << 10;

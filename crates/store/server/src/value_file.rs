@@ -78,3 +78,9 @@ impl ValueFile for DiskFile {
         std::process::exit(DISK_FAILED)
     }
 }
+
+/// Copies the contents of a file, without its permissions, and returns the copy.
+pub(crate) fn copy(from: &Path, to: &Path) -> io::Result<File> {
+    let (mut from, mut to) = (File::open(from)?, File::create(to)?);
+    io::copy(&mut from, &mut to).map(|_| to)
+}

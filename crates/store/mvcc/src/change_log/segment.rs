@@ -7,9 +7,11 @@ use std::sync::Arc;
 
 use crate::change::{KeyChange, Revision};
 use crate::codec::{ByteReader, CorruptData, put_varint};
-use crate::hash::FNV_PRIME;
 use crate::persistent_btree::{HasSubtreeSummary, SubtreeSummary};
 use crate::value_file::{Extent, ExtentAllocator};
+
+/// The multiplier of the 64-bit hash of Fowler, Noll and Vo.
+pub(crate) const FNV_PRIME: u64 = 0x0100_0000_01b3;
 
 /// The maximum number of puts and tombstones in one segment of the change log.
 const SLOTS: usize = 512;

@@ -17,7 +17,8 @@ use quorate_runtime::BacklogStatus;
 use super::KvStateMachine;
 use super::fault_model::FaultModel;
 use super::invariants::assert_applied;
-use crate::replication::{LogCommand, LogProtocol};
+use super::log_protocol::LogProtocol;
+use crate::log_command::LogCommand;
 
 /// The work of applying commands that is allowed between two commits, in bytes-equivalent units
 /// ([`Store::work`]): about 8 ms.

@@ -17,12 +17,14 @@ use super::expiry_votes::LeaseCommand;
 use super::fault_model::FaultModel;
 use super::leases::LeaseQuery;
 use super::member::Member;
+use super::member::pending_requests::{BarrierWaiter, ProposalWaiter};
 use super::membership::bit;
-use super::pending_requests::{BarrierWaiter, ProposalWaiter};
 use super::permissions::gateway_may;
 use super::state_transfer::{Download, StateTransfer, TransferMessage};
 use super::{BYZANTINE, KvSetup};
-use crate::replication::{Evidence, EvidenceCollector, LogCommand, SignedVote, SigningKeys};
+use crate::evidence::{Evidence, EvidenceCollector, SignedVote};
+use crate::log_command::LogCommand;
+use crate::signing_keys::SigningKeys;
 
 /// The largest number of votes in one message, each of which may cost the check of a signature.
 const VOTES_MAX: usize = 16;

@@ -16,10 +16,10 @@ use super::expiry_votes::{LeaseCommand, LeaseId};
 use super::fault_model::FaultModel;
 use super::leases::{LeaseAnswer, LeaseQuery, Requester};
 use super::member::Member;
+use super::member::pending_requests::{BarrierWaiter, ProposalWaiter};
 use super::membership::bit;
-use super::pending_requests::{BarrierWaiter, ProposalWaiter};
 use super::{CLAIM, CRASH, KvSetup};
-use crate::replication::LogCommand;
+use crate::log_command::LogCommand;
 
 /// The maximum number of reads waiting for a read index.
 const READS_MAX: usize = 1 << 15;

@@ -11,8 +11,8 @@ use quorate_runtime::SnapshotStream;
 use super::KvSetup;
 use super::leases::LeaseQuery;
 use super::member::Member;
-use super::pending_requests::BarrierWaiter;
-use crate::replication::LogCommand;
+use super::member::pending_requests::BarrierWaiter;
+use crate::log_command::LogCommand;
 
 /// All that the state machine does in one way if members only crash, and in another if they may
 /// lie.

@@ -7,7 +7,7 @@ use quorate_kernel::Process;
 use quorate_mvcc::{Command, CommandResult, Error, Store};
 
 use super::KvStateMachine;
-use crate::replication::{LogPositions, LogProtocol};
+use super::log_protocol::{LogPositions, LogProtocol};
 
 impl<L: LogProtocol> KvStateMachine<L> {
     /// Asserts what must hold when all steps so far are durable.

@@ -1,16 +1,13 @@
 //! The timers of leases, the answers to their renewals, and the votes for their end.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use quorate_etcd_api::LeaseTtl;
 use quorate_kernel::Process;
 use quorate_mvcc::{Command, CommandResult, Expirable, Lessor, SESSION_TTL, Store};
 use tokio::sync::oneshot::Sender;
 
-use super::expiry_votes::{EXPIRE_BATCH_MAX, ExpiryVotes, LeaseCommand, LeaseId};
-use super::member::Member;
-use super::pending_requests::ProposalWaiter;
+use super::expiry_votes::ExpiryVotes;
 
 /// A request to renew a lease, or to tell its remaining time.
 #[derive(Debug)]
@@ -94,37 +91,5 @@ impl Leases {
             (Command::Expire(ids), _) => ids.iter().for_each(|id| self.remove(*id)),
             _ => {}
         }
-    }
-}
-
-impl Member {
-    /// Gives each lease its full time from now on.
-    pub(super) fn restart_timers(&mut self) {
-        self.leases.timers = Some(Lessor::new(&self.shared.store()));
-    }
-
-    /// Advances the timers, and votes to end the leases that have expired.
-    pub(super) fn vote_on_leases(&mut self, now: Duration) {
-        let expired = self.leases.timers.as_mut().map(|timers| timers.tick(now));
-        for ids in expired.unwrap_or_default().chunks(EXPIRE_BATCH_MAX) {
-            let (slot, ids) = (self.applied, ids.iter().map(|id| id.parts()).collect());
-            self.write(&LeaseCommand::Expire { slot, ids }.bytes(), ProposalWaiter::Nobody);
-        }
-    }
-
-    /// Counts a vote, and returns the command that ends the leases with more than `f` votes.
-    pub(super) fn count_vote(
-        &mut self,
-        voter: Process,
-        slot: u64,
-        ids: &[LeaseId],
-        f: u16,
-    ) -> Command {
-        let (store, votes) = (self.shared.store(), &mut self.leases.votes);
-        // A session also ends with its user. Its timer and votes are dropped here.
-        let has_ended = |id: &Expirable| {
-            store.granted_ttl(*id).is_none() || votes.count(*id, voter, slot) > f.into()
-        };
-        Command::Expire(ids.iter().copied().map(Expirable::from_parts).filter(has_ended).collect())
     }
 }

@@ -1,20 +1,24 @@
 //! The part of the state machine that is the same under each fault model.
 
+pub(super) mod pending_requests;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_kernel::Process;
-use quorate_mvcc::{Command, Quota};
+use quorate_mvcc::{Command, Expirable, Lessor, Quota};
 use quorate_problems::{LogRequest, Membership};
 
+use self::pending_requests::{PendingRequests, ProposalWaiter};
 use super::corruption_check::CorruptionCheck;
+use super::expiry_votes::{EXPIRE_BATCH_MAX, LeaseCommand, LeaseId};
 use super::leases::Leases;
 use super::membership::MembershipTracker;
-use super::pending_requests::PendingRequests;
 use super::snapshot::LoadedSnapshot;
 use super::{ANSWER, CLAIM, KvSetup};
-use crate::replication::LogCommand;
+use crate::log_command::LogCommand;
 use crate::shared_state::MemberSharedState;
 use crate::shared_state::leadership::LeadershipTracker;
 
@@ -133,5 +137,35 @@ impl Member {
     pub(super) fn set_members(&mut self, members: &Membership) {
         self.membership.set(members);
         self.comparison.set_members(self.membership.members());
+    }
+
+    /// Gives each lease its full time from now on.
+    pub(super) fn restart_timers(&mut self) {
+        self.leases.timers = Some(Lessor::new(&self.shared.store()));
+    }
+
+    /// Advances the timers, and votes to end the leases that have expired.
+    pub(super) fn vote_on_leases(&mut self, now: Duration) {
+        let expired = self.leases.timers.as_mut().map(|timers| timers.tick(now));
+        for ids in expired.unwrap_or_default().chunks(EXPIRE_BATCH_MAX) {
+            let (slot, ids) = (self.applied, ids.iter().map(|id| id.parts()).collect());
+            self.write(&LeaseCommand::Expire { slot, ids }.bytes(), ProposalWaiter::Nobody);
+        }
+    }
+
+    /// Counts a vote, and returns the command that ends the leases with more than `f` votes.
+    pub(super) fn count_vote(
+        &mut self,
+        voter: Process,
+        slot: u64,
+        ids: &[LeaseId],
+        f: u16,
+    ) -> Command {
+        let (store, votes) = (self.shared.store(), &mut self.leases.votes);
+        // A session also ends with its user. Its timer and votes are dropped here.
+        let has_ended = |id: &Expirable| {
+            store.granted_ttl(*id).is_none() || votes.count(*id, voter, slot) > f.into()
+        };
+        Command::Expire(ids.iter().copied().map(Expirable::from_parts).filter(has_ended).collect())
     }
 }

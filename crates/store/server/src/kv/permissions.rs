@@ -3,7 +3,7 @@
 
 use quorate_mvcc::{AuthChange, Caller, Command, ROOT};
 
-use crate::replication::PublicKey;
+use crate::signing_keys::PublicKey;
 
 /// Returns true if a gateway may submit `command`. The store then checks the rights of its user.
 pub(super) fn gateway_may(gateway: &PublicKey, command: &Command) -> bool {

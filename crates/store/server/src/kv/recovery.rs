@@ -7,8 +7,8 @@ use quorate_mvcc::Store;
 use quorate_runtime::{Application, Recovery};
 
 use super::KvStateMachine;
+use super::log_protocol::{LogPositions, LogProtocol};
 use super::snapshot::PartialSnapshot;
-use crate::replication::{LogPositions, LogProtocol};
 
 impl<L: LogProtocol> Recovery<L> for KvStateMachine<L> {
     fn restore(&mut self, chunk: &[u8], stable: Option<&L::Stable>) -> Result<(), String> {

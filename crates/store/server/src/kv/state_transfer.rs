@@ -15,7 +15,8 @@ use quorate_protocols::log::simplex::{BoundedList, Hash, Keyring, Signature, Sta
 use quorate_runtime::SnapshotStream;
 
 use super::snapshot::{CHUNK_BYTES, PartialSnapshot};
-use crate::replication::{LogCommand, SigningKeys};
+use crate::log_command::LogCommand;
+use crate::signing_keys::SigningKeys;
 
 /// The largest number of parts, which is twice that of the largest store.
 const PARTS_MAX: usize = 1 << 16;

@@ -8,8 +8,8 @@ use quorate_protocols::log::simplex::{
 };
 
 use crate::kv::byzantine::ByzantineFaults;
-use crate::replication::keys::SigningKeys;
 use crate::replication::{ElectionTiming, LogCommand, LogPositions, LogProtocol};
+use crate::signing_keys::SigningKeys;
 
 /// The view timeout doubles up to 32 times the heartbeat interval.
 const DOUBLINGS_MAX: u32 = 5;

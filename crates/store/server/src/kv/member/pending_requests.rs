@@ -7,9 +7,9 @@ use quorate_etcd_api::{ProposalOutcome, Unavailable};
 use quorate_problems::LogRequest;
 use tokio::sync::oneshot::Sender;
 
-use super::leases::LeaseQuery;
-use super::member::Member;
-use crate::replication::LogCommand;
+use super::Member;
+use crate::kv::leases::LeaseQuery;
+use crate::log_command::LogCommand;
 
 /// The total size of unapplied local commands above which new ones are rejected.
 const PENDING_BYTES_MAX: usize = 64 << 20;
@@ -19,7 +19,7 @@ const WRITE_OVERHEAD_BYTES: usize = 128;
 
 /// The local commands that are not yet applied, and the replies that wait for a sync.
 #[derive(Debug, Default)]
-pub(super) struct PendingRequests {
+pub(crate) struct PendingRequests {
     /// The token of the next command, by which the applied entry is matched to its client.
     token: u64,
     /// The commands that the protocol has been given, in the order of their tokens.
@@ -31,25 +31,25 @@ pub(super) struct PendingRequests {
 }
 
 impl PendingRequests {
-    pub(super) fn new(token: u64) -> Self {
+    pub(crate) fn new(token: u64) -> Self {
         Self { token, ..Self::default() }
     }
 
     /// Returns true if a command that the member has submitted by itself is not yet applied.
-    pub(super) fn has_unawaited(&self) -> bool {
+    pub(crate) fn has_unawaited(&self) -> bool {
         let mut all = self.submitted.iter().chain(&self.unsubmitted);
         all.any(|write| matches!(write.waiter, ProposalWaiter::Nobody))
     }
 
     /// Asserts that the size of the pending commands is counted exactly.
-    pub(super) fn assert_invariants(&self) {
+    pub(crate) fn assert_invariants(&self) {
         let count = self.submitted.len() + self.unsubmitted.len();
         assert!(self.bytes >= count * WRITE_OVERHEAD_BYTES, "each pending command is counted");
         assert!(count > 0 || self.bytes == 0, "only pending commands are counted");
     }
 
     /// Sends the held replies. A client may have gone away.
-    pub(super) fn release(&mut self) {
+    pub(crate) fn release(&mut self) {
         for reply in self.held.drain(..) {
             match reply {
                 HeldReply::Outcome(to, outcome) => drop(to.send(outcome)),
@@ -61,9 +61,9 @@ impl PendingRequests {
 
 /// A local command that is not yet applied.
 #[derive(Debug)]
-pub(super) struct PendingWrite {
+pub(crate) struct PendingWrite {
     token: u64,
-    pub(super) entry: LogCommand,
+    pub(crate) entry: LogCommand,
     waiter: ProposalWaiter,
 }
 
@@ -84,7 +84,7 @@ impl PendingWrite {
 
 /// The party that waits for a proposed entry.
 #[derive(Debug)]
-pub(super) enum ProposalWaiter {
+pub(crate) enum ProposalWaiter {
     Nobody,
     Outcome(Sender<Result<ProposalOutcome, Unavailable>>),
     Barrier(BarrierWaiter),
@@ -99,12 +99,12 @@ pub enum BarrierWaiter {
 
 impl BarrierWaiter {
     /// Returns whether the client has gone away.
-    pub(super) fn is_closed(&self) -> bool {
+    pub(crate) fn is_closed(&self) -> bool {
         matches!(self, Self::Client(to) if to.is_closed())
     }
 
     /// Fails a client's barrier. A lease query is dropped instead, and its sender retries.
-    pub(super) fn refuse(self, why: Unavailable) {
+    pub(crate) fn refuse(self, why: Unavailable) {
         if let Self::Client(to) = self {
             let _ = to.send(Err(why));
         }
@@ -120,13 +120,13 @@ enum HeldReply {
 
 impl Member {
     /// Submits a command that has no deadline.
-    pub(super) fn write(&mut self, command: &[u8], waiter: ProposalWaiter) {
+    pub(crate) fn write(&mut self, command: &[u8], waiter: ProposalWaiter) {
         self.write_until(None, command, waiter);
     }
 
     /// Submits a command to the protocol as soon as a leader is known. The protocol forwards and
     /// repeats it until it is applied, its client has gone, or the `deadline` in ticks has passed.
-    pub(super) fn write_until(
+    pub(crate) fn write_until(
         &mut self,
         deadline: Option<u64>,
         command: &[u8],
@@ -145,7 +145,7 @@ impl Member {
     }
 
     /// Returns the reason to submit no command for a client, if there is one.
-    pub(super) fn refusal(&self) -> Option<Unavailable> {
+    pub(crate) fn refusal(&self) -> Option<Unavailable> {
         match self.shared.status().corrupt {
             true => Some(Unavailable::Corrupt),
             false => {
@@ -156,7 +156,7 @@ impl Member {
 
     /// Gives the protocol the commands that have waited for a leader, unless their clients have
     /// gone.
-    pub(super) fn submit_writes(&mut self) {
+    pub(crate) fn submit_writes(&mut self) {
         if self.leadership.leader.is_none() {
             return;
         }
@@ -171,7 +171,7 @@ impl Member {
     }
 
     /// Withdraws and fails the pending commands for which `is_given_up` holds.
-    pub(super) fn abandon_writes(&mut self, is_given_up: impl Fn(&PendingWrite) -> bool) {
+    pub(crate) fn abandon_writes(&mut self, is_given_up: impl Fn(&PendingWrite) -> bool) {
         for write in std::mem::take(&mut self.requests.submitted) {
             if is_given_up(&write) {
                 self.inputs.push_back(LogRequest::Abandon(write.entry.clone()));
@@ -183,7 +183,7 @@ impl Member {
     }
 
     /// Withdraws and fails the pending commands whose clients have timed out or gone.
-    pub(super) fn expire_writes(&mut self) {
+    pub(crate) fn expire_writes(&mut self) {
         let now = self.now;
         self.abandon_writes(|write| write.is_given_up(now));
         for write in std::mem::take(&mut self.requests.unsubmitted) {
@@ -196,7 +196,7 @@ impl Member {
 
     /// Replies to the client of the applied local command with `token`. Earlier commands that are
     /// still pending are covered by a snapshot, or will never be applied.
-    pub(super) fn answer(&mut self, token: u64, mut outcome: Option<ProposalOutcome>) {
+    pub(crate) fn answer(&mut self, token: u64, mut outcome: Option<ProposalOutcome>) {
         // Tokens wrap around, so they are compared by their distance from the next one. That of an
         // earlier incarnation is not found.
         let age = |token: u64| Reverse(self.requests.token.wrapping_sub(token));
@@ -228,7 +228,7 @@ impl Member {
         }
     }
 
-    pub(super) fn complete_barrier(&mut self, waiter: BarrierWaiter) {
+    pub(crate) fn complete_barrier(&mut self, waiter: BarrierWaiter) {
         match waiter {
             BarrierWaiter::Client(to) => self.requests.held.push(HeldReply::Barrier(to, Ok(()))),
             BarrierWaiter::Lease(query) => self.leases.answer(query, &self.shared.store()),

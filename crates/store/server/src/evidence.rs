@@ -7,7 +7,7 @@ use quorate_kernel::{Data, Process};
 use quorate_protocols::log::simplex::{Hash, Signature, Statement, View, Vote, VoteKind};
 use serde::{Deserialize, Serialize};
 
-use crate::replication::keys::{PublicKeys, to_bytes, to_words};
+use crate::signing_keys::{PublicKeys, to_bytes, to_words};
 
 /// Votes are compared if they are at most this many views from the last applied block.
 const WINDOW: View = 4_096;
@@ -208,7 +208,7 @@ mod tests {
 
     use super::VoteKind::{Finalize, Notarize, Skip};
     use super::*;
-    use crate::replication::keys::SigningKeys;
+    use crate::signing_keys::SigningKeys;
 
     const SECRETS: [[u8; 32]; 3] = [[0; 32], [1; 32], [2; 32]];
 
