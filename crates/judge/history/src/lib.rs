@@ -28,6 +28,7 @@
 mod abbreviate;
 mod answer;
 mod certificate;
+mod check;
 mod consistency_model;
 mod event;
 mod history;
@@ -37,8 +38,10 @@ mod model;
 mod models;
 mod normalise;
 mod object_type;
+mod pairing;
 mod parse;
 mod query;
+mod quick_xplain;
 mod recording;
 mod remedies;
 mod search;

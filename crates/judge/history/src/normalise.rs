@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::event::HistoryError;
-use crate::history::{History, Operation, OperationCall, REFUSED_CAS, pair_events};
+use crate::history::{History, Operation, OperationCall, REFUSED_CAS};
 use crate::object_type::ObjectType;
-use crate::parse::{ParsedEvents, Source, has_no_argument};
-use crate::query::HistoryQuery;
+use crate::pairing::pair_events;
+use crate::parse::{ParsedEvents, ReadOptions, Source, has_no_argument};
 use crate::value::Value;
 use crate::value_shapes::is_acknowledgement;
 use crate::{infer_object, workloads};
@@ -19,14 +19,14 @@ impl History {
     ///
     /// Fails if the events cannot be paired, or if an operation does not fit the object.
     pub fn new(mut log: ParsedEvents, object: Option<ObjectType>) -> Result<Self, HistoryError> {
-        pair_events(log.events)?.normalised(object, &mut log.source, &HistoryQuery::default())
+        pair_events(log.events)?.normalised(object, &mut log.source, &ReadOptions::default())
     }
 
     pub(crate) fn normalised(
         mut self,
         given: Option<ObjectType>,
         source: &mut Source,
-        HistoryQuery { map, initial, .. }: &HistoryQuery,
+        ReadOptions { map, initial, .. }: &ReadOptions,
     ) -> Result<Self, HistoryError> {
         let given = match given {
             None | Some(ObjectType::Kv | ObjectType::Versioned) if source.has_versions => {

@@ -1,18 +1,11 @@
-//! Reads a file into single operations, or into the compact table of transactions.
+//! A file that has been read: its single operations, or its compact table of transactions.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Read;
 
-use crate::event::{HistoryError, ReadError};
-use crate::history::{History, Operation, Pairing};
+use crate::history::{History, Operation};
 use crate::object_type::ObjectType;
-use crate::parse::{self, OtherOrder, Source};
-use crate::query::HistoryQuery;
-use crate::transactions::{NONE, Transactions, TransactionsBuilder, has_steps};
-use crate::value::Value;
-
-/// The bytes that an operation takes with the tables of its search, besides its values.
-const OPERATION_BYTES: usize = 640;
+use crate::parse::{OtherOrder, Source};
+use crate::transactions::{NONE, Transactions};
 
 /// A file that has been read.
 #[derive(Clone, Debug)]
@@ -103,79 +96,5 @@ impl Recording {
             Content::Operations(history) => &history.operations,
             Content::Transactions(_) => &[],
         }
-    }
-}
-
-impl HistoryQuery {
-    /// Reads a history in one pass, so it may come from a pipe.
-    ///
-    /// # Errors
-    ///
-    /// Fails if docs/history-formats.md does not define it, or it needs more than `limits.bytes`.
-    pub fn read(&self, mut file: impl Read) -> Result<Recording, ReadError> {
-        let (mut pairing, mut history) = (Pairing::default(), History::EMPTY);
-        let (mut table, mut object, mut bytes) = (TransactionsBuilder::default(), self.object, 0);
-        let mut source = parse::read(&mut file, self, &mut |event| {
-            let Some((one, has_failed)) = pairing.add(event)? else { return Ok(()) };
-            object = object.or_else(|| has_steps(&one.call.input).then_some(ObjectType::Registers));
-            if object.is_some_and(ObjectType::has_transactions) {
-                table.add(&one, has_failed)?;
-            } else {
-                bytes += OPERATION_BYTES
-                    + 2 * (one.call.input.bytes()
-                        + one.call.output.as_ref().map_or(0, Value::bytes));
-                history.push(one, has_failed);
-            }
-            if bytes + table.bytes() > self.limits.bytes {
-                Err(ReadError::TooLarge)
-            } else {
-                Ok(())
-            }
-        })?;
-        source.unread.extend(pairing.has_partial_results.then(|| "the results of an info".into()));
-        pairing.finish(&mut history)?;
-        let (orders, mut reordered) = (std::mem::take(&mut source.other_orders), Vec::new());
-        if (orders.len() + 1) * (bytes + table.bytes()) > self.limits.bytes {
-            return Err(ReadError::TooLarge);
-        }
-        bytes *= orders.len() + 1;
-        for (order, positions) in orders {
-            let (mut history, mut table) = (history.clone(), table.clone());
-            history.reorder(&positions);
-            table.reorder(&positions);
-            reordered.push((order, self.recording(history, table, object, source.clone(), bytes)?));
-        }
-        Ok(Recording { reordered, ..self.recording(history, table, object, source, bytes)? })
-    }
-
-    /// Builds a recording from the operations of a file, some of which may be in `table` already.
-    fn recording(
-        &self,
-        history: History,
-        mut table: TransactionsBuilder,
-        object: Option<ObjectType>,
-        mut source: Source,
-        bytes: usize,
-    ) -> Result<Recording, HistoryError> {
-        let (history, reordered) = (history.normalised(object, &mut source, self)?, Vec::new());
-        if !history.object.has_transactions() {
-            return Ok(Recording {
-                content: Content::Operations(history),
-                source,
-                bytes,
-                reordered,
-            });
-        }
-        table.add_all(&history)?;
-        let all = table.finish(history.object == ObjectType::Lists)?;
-        let recording = Recording { content: Content::Transactions(all), source, bytes, reordered };
-        if self.object.is_some_and(|given| given != recording.object()) {
-            let message = format!(
-                "these are transactions on {}: leave out --model",
-                recording.object().name()
-            );
-            return Err(HistoryError::new(1, message));
-        }
-        Ok(recording)
     }
 }

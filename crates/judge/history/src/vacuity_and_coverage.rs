@@ -2,13 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::answer::Outcome;
-use crate::history::{History, Operation, REFUSED_CAS};
+use crate::history::{History, Operation};
 use crate::object_type::ObjectType;
-use crate::parse::{Source, is_plain_write};
-use crate::query::HistoryQuery;
+use crate::parse::Source;
 use crate::recording::{Content, Recording};
-use crate::transactions::{self, IsolationLevel, TransactionOutcome, Transactions};
+use crate::transactions::{TransactionOutcome, Transactions};
 use crate::value::Value;
 use crate::value_shapes::{fencing_token, is_acknowledgement, observed_values, written_values};
 
@@ -54,70 +52,6 @@ pub(crate) fn vacuity_reason(content: &Content) -> Option<String> {
             && !is_checked(history.object, one)
     };
     completed.all(writes).then(|| NO_READS.into())
-}
-
-impl HistoryQuery {
-    /// Says so if no write was acknowledged, and the history would hold too if all had failed.
-    /// Such a history holds on a store that does nothing.
-    pub(crate) fn all_writes_failed(&self, recording: &Recording) -> Option<String> {
-        use TransactionOutcome::{Aborted, Committed, Indeterminate};
-        let (failed, open, outcome) = match &recording.content {
-            Content::Transactions(all) => {
-                let writes = |at: &u32| all.accesses_of(*at).iter().any(|step| step.is_write());
-                let count = |outcome| {
-                    all.indices().filter(|at| all.outcome(*at) == outcome && writes(at)).count()
-                };
-                (count(Committed) == 0).then_some(())?;
-                let mut idle = all.clone();
-                let open = idle.records.iter_mut().filter(|one| one.outcome == Indeterminate);
-                open.for_each(|one| one.outcome = Aborted);
-                // This is the weakest level that forbids reading a write that has failed.
-                let level = IsolationLevel::READ_COMMITTED;
-                let verdict = transactions::check(&idle, level, &self.initial, self.limits);
-                (count(Aborted), count(Indeterminate), verdict.into())
-            }
-            Content::Operations(history) => {
-                let is_open = |one: &Operation| is_write(one) && one.returned.is_none();
-                let is_refused = |one: &Operation| one.call.output == Some(Value::Bool(false));
-                let mut writes = history.operations.iter().filter(|one| is_write(one));
-                writes.all(|one| is_open(one) || is_refused(one)).then_some(())?;
-                (!has_moved_money(history)).then_some(())?;
-                let mut idle = history.clone();
-                idle.failed.extend(idle.operations.extract_if(.., |one| is_open(one)));
-                let open = idle.failed.len() - history.failed.len();
-                let failed = history.all().filter(|one| is_write(one)).count() - open;
-                (failed, open, self.outcome_of(&recording.with_history(idle))?)
-            }
-        };
-        match (failed, open, outcome) {
-            (0, 0, _) | (_, 1.., Outcome::Violated(_)) => None,
-            (_, 0, _) => Some(format!(
-                "every write failed ({failed} in all), so no read had anything to see"
-            )),
-            _ => Some(format!(
-                "every write failed ({failed}) or had no answer and was never read ({open})"
-            )),
-        }
-    }
-}
-
-/// Returns true if two reads of a bank differ. Its model does not ask which transfer they saw.
-fn has_moved_money(history: &History) -> bool {
-    let mut first = BTreeMap::new();
-    let reads = history.operations.iter().filter(|one| one.call.name.ends_with("read"));
-    matches!(history.object, ObjectType::Bank | ObjectType::OverdraftBank)
-        && reads
-            .filter_map(|one| Some((&one.key, one.call.output.as_ref()?)))
-            .any(|(key, balances)| *first.entry(key).or_insert(balances) != balances)
-}
-
-/// Returns true for an operation that puts something into its object. A delete does not.
-fn is_write(one: &Operation) -> bool {
-    let (name, steps) = (&*one.call.name, one.call.input.as_list().unwrap_or_default());
-    let is_send = |step: &Value| matches!(step.as_list(), Some([_, _, _]));
-    is_plain_write(name) && one.call.input != Value::Nil
-        || matches!(name, "cas" | REFUSED_CAS | "add" | "acquire" | "send")
-        || name == "txn" && steps.iter().any(is_send)
 }
 
 impl Source {

@@ -10,21 +10,21 @@ use std::time::{Duration, Instant};
 use rustc_hash::FxBuildHasher;
 
 use crate::event::HistoryError;
-use crate::history::{History, Operation, pair_events};
+use crate::history::{History, Operation};
 use crate::model::Model;
 use crate::models::{
     ContainerModel, ContainerSubhistory, CounterModel, LockModel, ModelSubhistory, RemovalOrder,
     SemaphoreModel, VersionedRegisterModel,
 };
 use crate::object_type::{InitialValue, ObjectType};
+use crate::pairing::pair_events;
 use crate::parse::ParsedEvents;
-use crate::search::{Limits, LinearizationOutcome, StopReason, search};
+use crate::search::{Limits, LinearizationOutcome, StopReason, halve_time, search};
 use crate::subhistory::{FastLinearizabilityResult, KeySubhistory, LinearizationProblem};
 use crate::token_lists::TokenListSubhistory;
 use crate::value::Value;
 use crate::verify;
 
-pub(crate) use shrink::quick_xplain;
 use shrink::{SearchBudget, shrink_witness};
 pub use violation_witness::{ViolationWitness, WitnessMinimality};
 
@@ -266,13 +266,6 @@ fn check_each_key<'h>(
         (left, budget) = (again, budget.saturating_mul(BUDGET_GROWTH));
     }
     result
-}
-
-/// Returns `limits` with half of the remaining time.
-pub(crate) fn halve_time(limits: Limits) -> Limits {
-    let now = Instant::now();
-    let halved = |deadline: Instant| now + deadline.saturating_duration_since(now) / 2;
-    Limits { deadline: limits.deadline.map(halved), ..limits }
 }
 
 pub(crate) type KeyOperations<'h> = (Option<&'h Value>, Vec<(usize, &'h Operation)>);

@@ -7,10 +7,9 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
-use super::{HistoryFormat, Sink, json};
+use super::{HistoryFormat, ReadOptions, Sink, json};
 use crate::event::{EventType, HistoryError, HistoryEvent, ReadError};
 use crate::object_type::InitialValue;
-use crate::query::HistoryQuery;
 use crate::value::Value;
 
 /// The transactions of each session, in their order.
@@ -116,10 +115,10 @@ fn plume(text: &str) -> Result<Sessions, HistoryError> {
 pub(super) fn read(
     text: &str,
     format: HistoryFormat,
-    query: &HistoryQuery,
+    options: &ReadOptions,
     sink: Sink<'_>,
 ) -> Result<(), ReadError> {
-    if !query.map.is_empty() {
+    if !options.map.is_empty() {
         return Err(HistoryError::new(
             1,
             "this format has fixed names: leave out --map and --operations",
@@ -143,13 +142,13 @@ pub(super) fn read(
         let (name, key, value) = match *step {
             Step::Write { variable, version } => ("w", variable, Some(version)),
             Step::Read { variable, version: Some(0) }
-                if query.initial == InitialValue::Default && !zeroed.contains(&variable) =>
+                if options.initial == InitialValue::Default && !zeroed.contains(&variable) =>
             {
                 ("r", variable, None)
             }
             Step::Read { variable, version } => ("r", variable, version),
         };
-        let value = value.map(Value::Int).or_else(|| query.initial.known().cloned());
+        let value = value.map(Value::Int).or_else(|| options.initial.known().cloned());
         Value::List(vec![Value::Keyword(name.into()), Value::Int(key), value.unwrap_or(Value::Nil)])
     };
     for (_, session, Transaction { events, committed, line }) in all {

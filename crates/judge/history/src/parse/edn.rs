@@ -4,7 +4,7 @@
 
 use std::str::FromStr;
 
-use super::maps::Fields;
+use super::Fields;
 use crate::event::{HistoryError, intern_name};
 use crate::value::Value;
 

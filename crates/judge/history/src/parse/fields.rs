@@ -4,12 +4,10 @@ use std::collections::BTreeMap;
 
 use super::clock::Clock;
 use super::intervals::{self, Interval, Time, time};
-use super::maps::Fields;
 use super::unread_fields::{self, UnreadFields, is_annotation, may_be_identifier, may_be_server};
-use super::{HistoryFormat, Sink, Source};
+use super::{Fields, HistoryFormat, ReadOptions, Sink, Source};
 use crate::abbreviate::{abbreviate, format_value};
 use crate::event::{EventType, HistoryError, HistoryEvent, OperationName, ReadError, intern_name};
-use crate::query::HistoryQuery;
 use crate::transactions::{has_steps, steps_in};
 use crate::value::Value;
 
@@ -90,7 +88,7 @@ fn missing(what: &str, field: &str) -> String {
 /// Turns the maps of a file into events.
 pub(super) struct Interpreter<'a> {
     pub(super) source: Source,
-    query: &'a HistoryQuery,
+    options: &'a ReadOptions,
     sink: Sink<'a>,
     /// The present line, its fields with a meaning, and its other fields.
     line: u32,
@@ -114,12 +112,12 @@ pub(super) struct Interpreter<'a> {
 }
 
 impl<'a> Interpreter<'a> {
-    pub(super) fn new(query: &'a HistoryQuery, source: Source, sink: Sink<'a>) -> Self {
+    pub(super) fn new(options: &'a ReadOptions, source: Source, sink: Sink<'a>) -> Self {
         let (line, known, unknown, is_porcupine, presence) = Default::default();
         let (unread_fields, clocks, without_result, records, record_bytes) = Default::default();
         Self {
             source,
-            query,
+            options,
             sink,
             line,
             known,
@@ -170,7 +168,7 @@ impl<'a> Interpreter<'a> {
             (self.sink)(event)?;
         }
         let bytes = self.record_bytes + self.clocks.iter().map(Clock::bytes).sum::<usize>();
-        if bytes > self.query.limits.bytes { Err(ReadError::TooLarge) } else { Ok(()) }
+        if bytes > self.options.bytes_max { Err(ReadError::TooLarge) } else { Ok(()) }
     }
 
     fn add_times(&mut self, event: &HistoryEvent) -> Result<(), HistoryError> {
@@ -210,7 +208,7 @@ impl<'a> Interpreter<'a> {
     }
 
     fn set(&mut self, name: &str, mut value: Value) -> Result<(), String> {
-        let (map, is_part) = (&self.query.map, matches!(name, "Input" | "Output"));
+        let (map, is_part) = (&self.options.map, matches!(name, "Input" | "Output"));
         self.is_porcupine |= is_part;
         let field = match (map.names.get(name), &value) {
             (Some(Some(field)), _) => Some(*field),
@@ -388,7 +386,7 @@ impl<'a> Interpreter<'a> {
     /// Returns the result of an operation that is `ok`. Without a field of its own it is the value.
     fn result(&mut self, name: &str) -> Result<Value, String> {
         let mut result = self.written_result(name)?;
-        self.query.map.replace_result(name, &mut result);
+        self.options.map.replace_result(name, &mut result);
         Ok(result)
     }
 

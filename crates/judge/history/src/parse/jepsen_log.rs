@@ -2,9 +2,10 @@
 
 use std::borrow::Cow;
 
+use super::Fields;
 use super::edn::{EdnReader, SyntaxError};
 use super::fields::Interpreter;
-use super::maps::{Fields, locate};
+use super::maps::locate;
 use crate::event::{EventType, HistoryError, ReadError};
 use crate::value::Value;
 

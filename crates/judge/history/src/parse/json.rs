@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
+use super::Fields;
 use super::edn::{DEPTH_MAX, SyntaxError, number};
-use super::maps::Fields;
 use crate::value::Value;
 
 /// The fields of a JSON object in input order, with their values unparsed.

@@ -1,20 +1,15 @@
 //! Reads a sequence of EDN maps or JSON objects, with only a part of the file in memory.
 
-use std::borrow::Cow;
 use std::io::Read;
 
 use super::edn::{EdnReader, SyntaxError};
 use super::fields::Interpreter;
 use super::{HistoryFormat, json};
 use crate::event::{HistoryError, ReadError};
-use crate::value::Value;
 
 /// The fewest bytes that are read at once, and the most that one map may have.
 const CHUNK_BYTES: usize = 1 << 16;
 const MAP_BYTES_MAX: usize = 1 << 26;
-
-/// The names and values of the fields of one map, in their order.
-pub(super) type Fields<'t> = Vec<(Cow<'t, str>, Value)>;
 
 /// A window on a file.
 pub(super) struct Input<'f> {

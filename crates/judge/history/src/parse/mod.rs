@@ -11,6 +11,7 @@ mod json;
 mod maps;
 mod unread_fields;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
@@ -20,7 +21,8 @@ use self::fields::Interpreter;
 pub(crate) use self::fields::{has_no_argument, is_plain_write};
 use self::maps::Input;
 use crate::event::{HistoryError, HistoryEvent, ReadError};
-use crate::query::HistoryQuery;
+use crate::object_type::InitialValue;
+use crate::search::Limits;
 use crate::value::Value;
 
 /// A file format for histories.
@@ -75,6 +77,22 @@ impl HistoryFormat {
     }
 }
 
+/// The part of a query that says how a file is read.
+pub(crate) struct ReadOptions {
+    pub(crate) format: Option<HistoryFormat>,
+    pub(crate) map: FieldMap,
+    pub(crate) initial: InitialValue,
+    /// The most memory that reading may take, in bytes.
+    pub(crate) bytes_max: usize,
+}
+
+impl Default for ReadOptions {
+    fn default() -> Self {
+        let (format, map, initial) = Default::default();
+        Self { format, map, initial, bytes_max: Limits::NONE.bytes }
+    }
+}
+
 /// What a reader knows of a file besides its events.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Source {
@@ -109,6 +127,9 @@ pub struct ParsedEvents {
     pub source: Source,
 }
 
+/// The names and values of the fields of one map, in their order.
+type Fields<'t> = Vec<(Cow<'t, str>, Value)>;
+
 /// Takes the events of a history in real-time order.
 pub(crate) type Sink<'s> = &'s mut dyn FnMut(HistoryEvent) -> Result<(), ReadError>;
 
@@ -121,8 +142,8 @@ pub fn parse_events(
     text: &str,
     format: Option<HistoryFormat>,
 ) -> Result<ParsedEvents, HistoryError> {
-    let (query, mut events) = (HistoryQuery { format, ..HistoryQuery::default() }, Vec::new());
-    let source = read(&mut text.as_bytes(), &query, &mut |event| {
+    let (options, mut events) = (ReadOptions { format, ..ReadOptions::default() }, Vec::new());
+    let source = read(&mut text.as_bytes(), &options, &mut |event| {
         events.push(event);
         Ok(())
     });
@@ -136,16 +157,16 @@ pub fn parse_events(
 /// Passes the events of a file to `sink`. Events in EDN or JSON are passed on as they are read.
 pub(crate) fn read(
     file: &mut dyn Read,
-    query: &HistoryQuery,
+    options: &ReadOptions,
     sink: Sink<'_>,
 ) -> Result<Source, ReadError> {
-    let mut input = Input::new(file, query.limits.bytes)?;
-    let format = query.format.unwrap_or_else(|| HistoryFormat::of(input.text()));
+    let mut input = Input::new(file, options.bytes_max)?;
+    let format = options.format.unwrap_or_else(|| HistoryFormat::of(input.text()));
     let source = Source { format, ..Source::default() };
     if !format.has_real_time() {
-        return dbcop_and_plume::read(input.whole()?, format, query, sink).map(|()| source);
+        return dbcop_and_plume::read(input.whole()?, format, options, sink).map(|()| source);
     }
-    let mut interpreter = Interpreter::new(query, source, sink);
+    let mut interpreter = Interpreter::new(options, source, sink);
     match format {
         HistoryFormat::JepsenLog => jepsen_log::read(input.whole()?, &mut interpreter)?,
         _ => maps::read(&mut input, &mut interpreter)?,

@@ -18,7 +18,7 @@ pub use specification::{
     Limits, LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval,
     SequentialSpecification, StopReason,
 };
-pub(crate) use specification::{UNOBSERVED_STATE, UNOBSERVED_TEXT};
+pub(crate) use specification::{UNOBSERVED_STATE, UNOBSERVED_TEXT, halve_time};
 
 /// Searches for a linearization of the operations `0..intervals.len()`. Adds the number of
 /// configurations explored to `configurations`.

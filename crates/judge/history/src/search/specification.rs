@@ -118,6 +118,13 @@ impl Limits {
     }
 }
 
+/// Returns `limits` with half of the remaining time.
+pub(crate) fn halve_time(limits: Limits) -> Limits {
+    let now = Instant::now();
+    let halved = |deadline: Instant| now + deadline.saturating_duration_since(now) / 2;
+    Limits { deadline: limits.deadline.map(halved), ..limits }
+}
+
 /// The reason why a check stopped without a verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StopReason {

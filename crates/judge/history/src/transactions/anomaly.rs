@@ -3,41 +3,12 @@
 
 use std::fmt::{self, Display};
 
-use self::DependencyKind::{Process, Realtime, Rw, Wr, Ww};
+use super::dependency_graph::DependencyKind::{self, Process, Realtime, Rw, Wr, Ww};
 use super::dependency_graph::{DependencyGraph, Edge, WriteOrder};
 use super::versions::{DuplicateWritePolicy, InferredKeyVersions};
 use super::{InternedMicroOp, Isolation, IsolationLevel, NONE, Transaction, Transactions};
 use crate::abbreviate::format_value;
 use crate::value::Value;
-
-/// The kind of a dependency edge between two transactions (Adya).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum DependencyKind {
-    /// Write-write dependency: the first transaction wrote a version, and the second a later one.
-    Ww,
-    /// Write-read dependency: the second transaction read what the first wrote.
-    Wr,
-    /// Anti-dependency: the first transaction read a version, and the second wrote a later one.
-    Rw,
-    /// Session order: the first transaction completed before the same process invoked the second.
-    Process,
-    /// Real-time precedence: the first transaction completed before the second was invoked.
-    Realtime,
-}
-
-impl DependencyKind {
-    /// Returns the label of the dependency, such as `ww`.
-    #[must_use]
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Ww => "ww",
-            Self::Wr => "wr",
-            Self::Rw => "rw",
-            Self::Process => "process",
-            Self::Realtime => "realtime",
-        }
-    }
-}
 
 /// One edge of a cycle in the dependency graph.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -15,9 +15,9 @@ use super::{
     Transaction, Transactions, strict_serializability,
 };
 use crate::abbreviate::format_value;
-use crate::linearizability::{halve_time, quick_xplain};
 use crate::object_type::InitialValue;
-use crate::search::{Limits, StopReason};
+use crate::quick_xplain::quick_xplain;
+use crate::search::{Limits, StopReason, halve_time};
 
 /// The verdict of checking transactions against an isolation level.
 #[derive(Clone, PartialEq, Eq, Debug)]

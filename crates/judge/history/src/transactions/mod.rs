@@ -43,8 +43,9 @@ use std::fmt::{self, Display};
 
 use crate::value::Value;
 
-pub use anomaly::{Anomaly, DependencyEdge, DependencyKind};
+pub use anomaly::{Anomaly, DependencyEdge};
 pub use check::{Verdict, check, verify_certificate};
+pub use dependency_graph::DependencyKind;
 pub(crate) use from_events::{has_steps, steps_in};
 pub use isolation_level::{Isolation, IsolationLevel, Precedence};
 pub use ranking::{Ranking, strongest};

@@ -2,9 +2,8 @@
 
 use super::check::{Effort, check_with};
 use super::{Anomaly, Isolation, IsolationLevel, Precedence, Transactions, Verdict};
-use crate::linearizability::halve_time;
 use crate::object_type::InitialValue;
-use crate::search::Limits;
+use crate::search::{Limits, halve_time};
 
 /// The place of a history among the isolation levels.
 #[derive(Clone, PartialEq, Eq, Debug)]
