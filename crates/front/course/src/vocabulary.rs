@@ -10,8 +10,7 @@ use quorate_trace::text::{closest_match, hint};
 use serde_json::Value as Json;
 
 use crate::chapter::Chapter;
-use crate::explain::{glossary, scenarios};
-use crate::{exercise, input};
+use crate::{exercise, glossary, input, scenarios};
 
 /// The values that protocols have without `--values`.
 const DEFAULT_VALUES: [&str; 4] = ["retreat", "attack", "abort", "commit"];

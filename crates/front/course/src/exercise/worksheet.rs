@@ -11,8 +11,8 @@ use serde::Serialize;
 use super::{Exercise, Goal, Task};
 use crate::exercise::traitors::{Received, received_by};
 use crate::input;
-use crate::lab::timeline::Timeline;
 use crate::scene::Scene;
+use crate::timeline::Timeline;
 use quorate_trace::text::wrapped;
 
 /// An exercise as a student gets it.

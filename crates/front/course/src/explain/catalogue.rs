@@ -11,10 +11,9 @@ use quorate_protocols::{ProtocolDescriptor, RequirementInfo};
 use quorate_trace::text::hint;
 use serde_json::{Value as Json, json};
 
-use super::glossary;
-use super::glossary::terms;
 use crate::chapter::Chapter;
-use crate::explain::scenarios;
+use crate::glossary::{self, terms};
+use crate::scenarios;
 use crate::vocabulary::Name;
 use quorate_trace::text::{hanging, wrapped};
 

@@ -2,7 +2,7 @@
 
 pub mod advise;
 pub mod catalogue;
-pub mod glossary;
 pub mod hybrid_faults;
 pub mod museum;
-pub mod scenarios;
+
+pub use crate::{glossary, scenarios};

@@ -8,7 +8,6 @@ mod bundle;
 pub mod page;
 #[cfg(test)]
 mod tests;
-pub(crate) mod timeline;
 #[cfg(all(test, feature = "lab"))]
 mod typescript;
 
@@ -20,9 +19,9 @@ use quorate_kernel::Mutation;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use self::timeline::Timeline;
 use crate::exercise::Exercise;
 use crate::scene::Recorded;
+use crate::timeline::Timeline;
 use crate::vocabulary::with_values;
 use crate::{exercise, input};
 

@@ -8,11 +8,11 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::bundle::bundle;
-use super::timeline::Timeline;
 use crate::chapter::Chapter;
 use crate::errata::errata;
 use crate::exercise::{self, Exercise, Posed};
 use crate::input;
+use crate::timeline::Timeline;
 
 /// The variable that names the file which `cargo xtask lab` builds: the lab's program as gzipped
 /// WebAssembly.

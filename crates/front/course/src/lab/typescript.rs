@@ -6,8 +6,8 @@ use quorate_trace::drawing::{self, Label};
 use serde::Serialize;
 use ts_rs::{Config, TS};
 
-use super::{page, timeline};
-use crate::{chapter, exercise, graph, scene};
+use super::page;
+use crate::{chapter, exercise, graph, scene, timeline};
 
 /// What each call returns, unless it fails.
 const REPLIES: &str = "type Replies = { ask: Answer, read: Written, lies: string[], pose: Posed, \

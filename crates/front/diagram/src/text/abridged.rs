@@ -6,17 +6,12 @@ use alloc::vec::Vec;
 
 use quorate_trace::{EventKind, Trace};
 
-use super::excerpt::Excerpt;
+use super::excerpt::{CAUSAL_PAST_LINES, Excerpt, SCREEN_LINES};
 use super::{LifelineColumns, TextDiagram, framed, symbols, text};
 use crate::canvas::{StyledLine, TextStyle, paragraph};
 use crate::relevance::{Rank, Violation, is_output, rank};
 use crate::trace_index::{TraceIndex, TracedMessage, is_violated, multicasts};
 use crate::{TextOptions, describe};
-
-/// The lines that fit a screen.
-pub(super) const SCREEN_LINES: usize = 45;
-/// The lines that the causal past of a violation may take, since all of it is needed.
-pub(super) const CAUSAL_PAST_LINES: usize = 76;
 
 /// Draws what leads to the violation of `requirement`, and marks no other.
 ///

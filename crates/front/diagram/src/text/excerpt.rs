@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 
 use quorate_trace::{Event, EventKind};
 
-use super::abridged::{CAUSAL_PAST_LINES, SCREEN_LINES};
 use super::snapshots::Snapshots;
 use super::timed::{DiagramRow, rows};
 use super::{LifelineColumns, TIMED_NOTE_COLUMNS, TextDiagram, symbols};
@@ -15,6 +14,11 @@ use crate::canvas::{StyledLine, TextStyle};
 use crate::relevance::{Violation, is_implied_loss, is_output, milestones};
 use crate::time_format::TimeFormat;
 use crate::trace_index::{DeliveryOutcome, TraceIndex, TracedMessage};
+
+/// The lines that fit a screen.
+pub(super) const SCREEN_LINES: usize = 45;
+/// The lines that the causal past of a violation may take, since all of it is needed.
+pub(super) const CAUSAL_PAST_LINES: usize = 76;
 
 /// The width outside the outer lifelines, which is enough for half a decision on each side.
 const MARGINS: usize = 12;

@@ -35,7 +35,7 @@ pub(crate) struct Timeline {
 /// A message, and what has become of it.
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub(super) struct Transfer {
+pub(crate) struct Transfer {
     message: Message,
     #[cfg_attr(test, ts(type = "Span[]"))]
     label: Label,
@@ -50,7 +50,7 @@ pub(super) struct Transfer {
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Fate {
+pub(crate) enum Fate {
     Received,
     Repeated,
     Lost,
@@ -59,7 +59,7 @@ pub(super) enum Fate {
 
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub(super) struct Change {
+pub(crate) struct Change {
     at: u64,
     process: u16,
     what: What,
@@ -68,7 +68,7 @@ pub(super) struct Change {
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "kebab-case")]
-pub(super) enum What {
+pub(crate) enum What {
     Input {
         #[cfg_attr(test, ts(type = "Span[]"))]
         label: Label,
@@ -119,7 +119,7 @@ pub(super) enum What {
 
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub(super) struct Requirement {
+pub(crate) struct Requirement {
     name: String,
     verdict: String,
     /// Whether the requirement asks if something can happen, so that a violation is no error.
