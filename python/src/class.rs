@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, Once, Weak, mpsc};
 use std::time::Duration;
 
 use pyo3::prelude::*;
+use quorate::internal::{Resources, ask_unwatched};
 use quorate::script::{Event, Lie, Strategy};
 use quorate::trace::Trace;
 use quorate::verdict::Note;
@@ -97,11 +98,13 @@ impl Class {
         }
         self.answer(catalogue, question.model.fifo, |catalogue| {
             let (catalogue, question) = (catalogue.clone(), question.clone());
-            let budget = question.budget.clone();
-            let ask = move || quorate::ask_unwatched(&catalogue, &question);
+            let (budget, resources) = (question.budget.clone(), Resources::start());
+            let ask = move || ask_unwatched(&catalogue, &question);
             // Attaching once keeps the thread's state in Python. Otherwise each step makes one.
-            let watched =
-                watch(|time| budget.is_spent(time), || Python::attach(|py| py.detach(ask)));
+            let watched = watch(
+                |time| resources.is_spent(&budget, time),
+                || Python::attach(|py| py.detach(ask)),
+            );
             watched.map_err(|stuck| Error::Unfinished(stuck.to_string()))?
         })
     }
@@ -129,7 +132,7 @@ impl Class {
             let answer = self.supervised(|| work(&catalogue)).and_then(|verdict| {
                 let notes = self.conclude(&verdict)?;
                 let reached = verdict.notes.iter().filter_map(|note| match note {
-                    Note::Reached { run, .. } => run.trace.as_ref(),
+                    Note::Reached { trace, .. } => trace.as_deref(),
                     _ => None,
                 });
                 for trace in verdict.trace().into_iter().chain(reached) {

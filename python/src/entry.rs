@@ -119,7 +119,7 @@ pub(crate) fn entry(
     let mut entry = make(&subject, properties);
     entry.descriptor.signed = subject.1.is_signed;
     entry.code.no_panic = Requirement::no_exception;
-    entry.code.handler_cost = HANDLER_COST;
+    entry.capabilities.handler_cost = HANDLER_COST;
     entry.code.symbolic = extract.map(|extract| symbolic_code(Arc::clone(session), extract));
     Ok(entry)
 }

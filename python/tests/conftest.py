@@ -22,6 +22,8 @@ _WRITTEN = tempfile.TemporaryDirectory()
 
 # The tests get no Rust on their PATH.
 os.environ["PATH"] = f"{BIN}:/usr/bin:/bin"
+# Whether a command prints interim verdicts depends on the speed of the machine.
+os.environ["QUORATE_PROGRESS"] = "off"
 
 
 def _soak_seed():

@@ -120,10 +120,8 @@ def test_judge_names_the_event_that_is_wrong():
         q.judge([(0, "invoke", "read", None), (0, "ok")])
 
 
-@pytest.mark.parametrize(
-    ("line", "waiting"), [("check -n 13 -f 3", "0"), ("run", "sum(range(10**12))")]
-)
-def test_ctrl_c_ends_the_command(line, waiting, write):
+def interrupt(line, waiting, write):
+    """Returns the exit code and the output of a command that gets Ctrl-C in a handler."""
     source = (ASSIGNMENTS / "phase-king" / "right" / "sorted-votes.py").read_text()
     begun = f"print('begun', flush=True)\n        {waiting}\n        self.value, self.sure ="
     verb, *options = line.split()
@@ -131,7 +129,17 @@ def test_ctrl_c_ends_the_command(line, waiting, write):
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         assert process.stderr.readline() == b"begun\n"
         process.send_signal(signal.SIGINT)
-        assert process.communicate()[0] == b"" and process.returncode == -signal.SIGINT
+        output = process.communicate()[0].decode()
+    return process.returncode, output
+
+
+def test_ctrl_c_ends_a_run_at_once(write):
+    assert interrupt("run", "sum(range(10**12))", write) == (-signal.SIGINT, "")
+
+
+def test_ctrl_c_ends_a_check_with_the_verdict_so_far(write):
+    code, output = interrupt("check -n 13 -f 3", "0", write)
+    assert code in (0, 20) and "it was interrupted" in output and "proved" not in output
 
 
 INTERRUPTED = """

@@ -173,19 +173,19 @@ HISTORY_FAULTS = [
      "let count = if ON { 1 } else { permits(&operation.call.input) };"),
 ]
 
-PLAN = "crates/quorate/src/plan.rs"
+PLAN = "crates/quorate/src/plan/"
 JUDGE = "crates/quorate/src/judge/"
 VERDICT_FAULTS = [
-    ("the plan drops --no-duplicates", PLAN,
-     "let engine = search.undecided.map_or(",
-     "let mut question = question; question.model.no_duplicates &= !ON; let engine = search.undecided.map_or("),
-    ("the plan takes the usual bounds for the given ones", PLAN,
+    ("the plan drops --no-duplicates", PLAN + "bounds.rs",
+     "let has_last_round =",
+     "question.model.no_duplicates &= !ON; let has_last_round ="),
+    ("the plan takes the usual bounds for the given ones", PLAN + "bounds.rs",
      "_ if has_counts ||",
      "_ if has_counts && !ON ||"),
-    ("the plan drops a named traitor", PLAN,
-     "None => in_rounds(asked)?,",
-     "None if ON => in_rounds(&asked.with(asked.question.clone().script(Default::default()))?)?, None => in_rounds(asked)?,"),
-    ("the plan searches other groups than the given one", PLAN,
+    ("the plan drops a named traitor", PLAN + "rounds.rs",
+     "let Group { n, f } = asked.group;",
+     "let plain = asked.with(asked.question.clone().script(Default::default()))?; let asked = if ON { &plain } else { asked }; let Group { n, f } = asked.group;"),
+    ("the plan searches other groups than the given one", PLAN + "rounds.rs",
      "if !asked.is_open() {",
      "if !asked.is_open() && !ON {"),
     ("the judge forgets a cut-off", JUDGE + "coverage.rs",

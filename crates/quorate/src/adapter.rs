@@ -7,25 +7,23 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_adapter::{Config, Coverage, Facts, Member, Naming, Session, Source};
-use quorate_catalogue::{Catalogue, CatalogueEntry};
+use quorate_catalogue::{Capabilities, Catalogue, CatalogueEntry};
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Faults, Links, Timing};
 use quorate_node::Node;
 use quorate_trace::Trace;
 use quorate_trace::text::quoted;
 
-use crate::ask::{gather, watched};
-use crate::engine::NetworkRunner;
-use crate::error::{Error, Result, refuse};
-use crate::evidence::{self, Evidence, Finding, Limit, Scope, Stop};
+use crate::ask::watched;
+use crate::engine::{NetworkRunner, difference, repeat};
+use crate::error::{Error, Result, TIME_IS_UP, refuse};
+use crate::evidence::{self, Evidence, Finding, Limit, Scope};
 use crate::experiment::Experiment;
-use crate::judge::{Verdict, judge};
-use crate::question::{Budget, Method, Question, Section};
-use crate::run::{Run, difference, repeat};
-use crate::verdict::Note;
-
-/// Begins the name of a library, so that it is never taken for a protocol of the catalogue.
-pub(crate) const PREFIX: &str = "library ";
+use crate::judge::Verdict;
+use crate::note::Note;
+use crate::plan::{Ledger, gather};
+use crate::question::{Budget, LIBRARY_PREFIX, Method, Question, Section};
+use crate::run::Run;
 
 /// The largest group.
 const NODES_MAX: u16 = 16;
@@ -102,10 +100,10 @@ impl Adapter {
     /// # Errors
     /// If the question is invalid, or the adapter fails or contradicts itself.
     pub fn ask(&self, question: &Question) -> Result<Verdict> {
-        let locate = |error| question.origin.iter().fold(error, |error, it| it.locate(error));
+        let locate =
+            |error| question.origin.iter().fold(error, |error, origin| origin.locate(error));
         let question = Question { node: self.command.clone(), ..with_defaults(question.clone()) };
         let answer = self.watched(move |this| {
-            Budget::begin();
             let (name, n) = (question.subject.protocol.as_deref(), question.group.n.unwrap_or(0));
             // The engines look at the clock too seldom for a slow adapter.
             let deadline = question.budget.budget.and_then(|time| {
@@ -133,8 +131,9 @@ impl Adapter {
         self.watched(move |this| {
             let session =
                 this.open(Some(&trace.header.protocol), trace.header.n, Naming::History, None)?;
-            let required =
-                Vec::from_iter(trace.footer.requirements.iter().map(|it| it.name.clone()));
+            let required = Vec::from_iter(
+                trace.footer.requirements.iter().map(|requirement| requirement.name.clone()),
+            );
             let (catalogue, name) = catalogue(&session, &required);
             trace.header.protocol = name.into();
             let run = repeat(&catalogue, &trace);
@@ -142,7 +141,8 @@ impl Adapter {
             run.experiment.question.node.clone_from(&this.command);
             run.experiment.question.subject.values = None;
             let asked = run.experiment.clone();
-            this.judge(&session, &asked, Ok(vec![Evidence::of_run(run, &evidence::Source::Script)]))
+            let evidence = vec![Evidence::of_run(run, &evidence::Source::Script)];
+            this.judge(&session, &asked, Ok(Ledger { evidence, ..Ledger::new(&asked) }))
         })
     }
 
@@ -165,8 +165,8 @@ impl Adapter {
         naming: Naming,
         deadline: Option<Instant>,
     ) -> Result<Arc<Session>> {
-        if let Some(name) = name.filter(|name| !name.starts_with(PREFIX)) {
-            refuse!("protocol" => "{name} is no library: leave out that or --node");
+        if let Some(name) = name.filter(|name| !name.starts_with(LIBRARY_PREFIX)) {
+            refuse!("protocol" => "{name} is no library: leave out that or `node`");
         } else if n > NODES_MAX {
             refuse!("n" => "a library is run with at most {NODES_MAX} nodes, not {n}");
         }
@@ -178,21 +178,21 @@ impl Adapter {
         &self,
         session: &Session,
         asked: &Experiment,
-        evidence: Result<Vec<Evidence>>,
+        ledger: Result<Ledger>,
     ) -> Result<Verdict> {
         session.check().map_err(Error::Adapter)?;
         let too_slow =
-            || Error::Unfinished(format!("the library's steps have not ended: {}", Stop::TIME));
+            || Error::Unfinished(format!("the library's steps have not ended: {TIME_IS_UP}"));
         if session.is_overdue() {
             return Err(too_slow());
         }
-        let last_round = asked.question.subject.set.get("rounds").and_then(|it| it.parse().ok());
-        let (mut evidence, coverage) =
-            (evidence?, session.coverage(last_round.unwrap_or(u32::MAX)));
-        let is_clean = evidence.iter().all(|it| it.counterexamples().count() == 0);
+        let last_round =
+            asked.question.subject.set.get("rounds").and_then(|last| last.parse().ok());
+        let (mut ledger, coverage) = (ledger?, session.coverage(last_round.unwrap_or(u32::MAX)));
+        let is_clean = !ledger.evidence.iter().any(Evidence::is_violated);
         let is_whole =
-            |it: &Evidence| matches!(it.scope, Scope::Network(..)) && it.stopped.is_none();
-        let may_prove = is_clean && evidence.iter().any(is_whole);
+            |one: &Evidence| matches!(one.scope, Scope::Network(..)) && one.stopped.is_none();
+        let may_prove = is_clean && ledger.evidence.iter().any(is_whole);
         let (wanted, grace) = if may_prove {
             (coverage.steps * 100, GRACE)
         } else {
@@ -206,13 +206,12 @@ impl Adapter {
             return Err(too_slow());
         }
         let notes = notes(asked, &coverage, is_clean.then_some(steps));
-        for one in &mut evidence {
+        for one in &mut ledger.evidence {
             one.counterexamples().try_for_each(|(_, found)| self.confirm(session, &found.run))?;
             limit_to(&coverage, one);
-            one.notes.extend(notes.clone());
         }
-
-        judge(asked, &evidence)
+        ledger.evidence.iter_mut().rev().take(1).for_each(|last| last.notes.extend(notes.clone()));
+        ledger.verdict()
     }
 
     /// Repeats a run with a fresh adapter, whose nodes get nothing but the events of that run.
@@ -233,9 +232,13 @@ impl Adapter {
 }
 
 fn entry(session: &Arc<Session>, required: &[String]) -> CatalogueEntry {
-    let (description, session) = (session.description(PREFIX), Arc::clone(session));
+    let (description, session) = (session.description(LIBRARY_PREFIX), Arc::clone(session));
     let forwards_panics = required.iter().any(|name| is_no_panic(name));
-    CatalogueEntry::of::<Member>(description, move |it| Config::new(&session, it, forwards_panics))
+    let configure = move |setup: &_| Config::new(&session, setup, forwards_panics);
+    CatalogueEntry {
+        capabilities: Capabilities::LIBRARY,
+        ..CatalogueEntry::of::<Member>(description, configure)
+    }
 }
 
 /// Returns a catalogue with the library, and its name there.
@@ -263,11 +266,12 @@ fn with_defaults(mut question: Question) -> Question {
 
 fn check_keys(question: &Question) -> Result<()> {
     let keys = question.entries().map(|(key, _)| (key.name, key.section));
-    for (name, section) in keys.chain(question.script.iter().map(|it| (it.kind(), Section::Script)))
+    for (name, section) in
+        keys.chain(question.script.iter().map(|event| (event.kind(), Section::Script)))
     {
         let steers = !matches!(name, "guided" | "wide-fingerprints" | "no-reduction");
         if REFUSED.contains(&name) || section == Section::Search && steers {
-            refuse!(name => "--{name} does not apply to a library: leave it out");
+            refuse!(name => "`{name}` does not apply to a library: leave it out");
         }
     }
     Ok(())
@@ -280,14 +284,14 @@ fn check_model(asked: &Experiment) -> Result<()> {
         refuse!("require" => "a library has no requirement {name:?}; it has agreement, \
             fresh-reads and no-panic");
     } else if asked.has_requests() {
-        refuse!("request" => "a library gets its calls by --set calls=NAME,..., --set each=K and \
-            --inputs 0,-,-");
+        refuse!("request" => "a library gets its calls by `set = calls=NAME,...`, `set = each=K` \
+            and `inputs = 0,-,-`");
     } else if asked.faults > Faults::Crash {
-        refuse!("faults" => "the nodes of a library can only crash: take --faults crash or none");
+        refuse!("faults" => "the nodes of a library can only crash: take `faults = crash` or none");
     } else if asked.model().is_some_and(|model| model.lossy_disks) {
         refuse!("lossy-disks" => "the disk of a library loses nothing: let its adapter store less");
     } else if asked.timing() != Timing::Asynchronous {
-        refuse!("timing" => "the timers of a library may fire at any time: leave out --timing");
+        refuse!("timing" => "the timers of a library may fire at any time: leave out `timing`");
     }
     Ok(())
 }
@@ -295,9 +299,9 @@ fn check_model(asked: &Experiment) -> Result<()> {
 /// Says what a verdict rests on. Without a violation, that is an audit of so many steps.
 fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<Note> {
     let (own, has_states) = (&asked.descriptor, coverage.has_states);
-    let has_worse_links = asked.model().is_some_and(|it| {
-        let has_duplicates = it.links == Links::Lossy && it.duplicates;
-        it.links > own.links || own.fifo && !it.fifo || has_duplicates && !own.duplicates
+    let has_worse_links = asked.model().is_some_and(|model| {
+        let has_duplicates = model.links == Links::Lossy && model.duplicates;
+        model.links > own.links || own.fifo && !model.fifo || has_duplicates && !own.duplicates
     });
     let mut notes =
         Vec::from_iter((has_worse_links && audited.is_none()).then_some(Note::WorseLinks));

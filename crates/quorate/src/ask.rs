@@ -1,17 +1,20 @@
 //! From a question to its verdict: plan, run, judge.
 
 use quorate_catalogue::Catalogue;
+use quorate_kernel::any::AnyProtocol;
+use quorate_simulator::SimulatedRun;
 use quorate_trace::Trace;
 
 use crate::catch_panics;
+use crate::engine::{NetworkRunner, repeat};
 use crate::error::{Error, Result};
-use crate::evidence::{Evidence, Source, Stop};
+use crate::evidence::{Evidence, Source};
 use crate::experiment::Experiment;
 use crate::judge::{Verdict, judge};
-use crate::plan::{Job, plan};
+use crate::note::Note;
+use crate::plan::gather;
 use crate::question::{Budget, Labels, Method, Question};
-use crate::run::repeat;
-use crate::verdict::Note;
+use crate::resources::Resources;
 
 /// Answers a question about a protocol of the catalogue. A violation is a verdict, and no error.
 ///
@@ -19,7 +22,7 @@ use crate::verdict::Note;
 /// If the question is invalid, or a handler never returns.
 pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
     let entry = question.subject.protocol.as_ref().and_then(|name| catalogue.find(name));
-    if !entry.is_some_and(|entry| entry.is_user_defined) {
+    if !entry.is_some_and(|entry| entry.capabilities.contains_panics()) {
         return ask_unwatched(catalogue, question);
     }
     let (catalogue, question) = (catalogue.clone(), question.clone());
@@ -32,12 +35,11 @@ pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
 /// # Errors
 /// If the question is invalid.
 pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
-    Budget::begin();
     let answer = || {
         let (asked, note) = with_example(Experiment::new(catalogue, question)?)?;
-        let mut evidence = gather(&asked)?;
-        evidence[0].notes.extend(note);
-        judge(&asked, &evidence)
+        let mut ledger = gather(&asked)?;
+        ledger.evidence.iter_mut().take(1).for_each(|first| first.notes.extend(note.clone()));
+        ledger.verdict()
     };
     answer()
         .map_err(|error| question.origin.iter().fold(error, |error, origin| origin.locate(error)))
@@ -48,28 +50,9 @@ pub(crate) fn watched(
     budget: &Budget,
     work: impl FnOnce() -> Result<Verdict> + Send + 'static,
 ) -> Result<Verdict> {
-    catch_panics::watch(|time| budget.is_spent(time), work)
+    let resources = Resources::start();
+    catch_panics::watch(|time| resources.is_spent(budget, time), work)
         .map_err(|stuck| Error::Unfinished(stuck.to_string()))?
-}
-
-/// Carries out the plan of a question.
-///
-/// # Errors
-/// If an engine cannot honour the question, or two engines disagree.
-pub fn gather(asked: &Experiment) -> Result<Vec<Evidence>> {
-    carry_out(asked, plan(asked)?)
-}
-
-/// Runs those jobs whose conditions hold.
-pub(crate) fn carry_out(asked: &Experiment, jobs: Vec<Job>) -> Result<Vec<Evidence>> {
-    let mut evidence: Vec<Evidence> = Vec::new();
-    for job in jobs {
-        let is_halted = evidence.last().is_some_and(|last| last.stopped == Some(Stop::HALT));
-        if !is_halted && job.when.holds(asked, &evidence) {
-            evidence.push(job.run(&evidence)?);
-        }
-    }
-    Ok(evidence)
 }
 
 /// Returns the protocol's example, for a single run of which nothing is said.
@@ -103,6 +86,17 @@ pub fn replay(catalogue: &Catalogue, trace: &Trace) -> Result<Verdict> {
         let evidence = Evidence::of_run(repeat(&catalogue, &trace)?, &Source::Script);
         judge(&evidence.experiment.clone(), &[evidence])
     })
+}
+
+/// Judges a run of real processes, whose events are in `ran`.
+///
+/// # Errors
+/// If more processes are scripted to fail than may.
+pub fn judge_observed(
+    runner: &NetworkRunner<'_>,
+    ran: SimulatedRun<AnyProtocol>,
+) -> Result<Verdict> {
+    judge(runner.experiment, &[runner.observed(ran)?])
 }
 
 /// Searches the runs of a built-in protocol, as `quorate check` does.

@@ -4,38 +4,74 @@ use std::sync::Arc;
 
 use quorate_all_sizes::Sizes;
 use quorate_checker::StopReason;
-use quorate_checker::network::SearchScope;
+use quorate_checker::network::{BoundsHit, Durations, SearchFindings, SearchScope};
 use quorate_simulator::RunBounds;
 use quorate_simulator::semantics::FaultModel;
 use quorate_trace::text::{grouped, plural};
 use quorate_trace::validator::CounterexampleKind;
 
 use crate::experiment::{Experiment, Required};
+use crate::note::Note;
+use crate::phrase::count;
 use crate::run::{Run, Status};
-use crate::verdict::{Note, Statistics};
+use crate::statistics::Statistics;
+use crate::work::Work;
 
-/// The result of one [`Job`](crate::Job). Only an engine can make it, and only
-/// [`judge`](crate::judge()) draws a conclusion from it.
+/// The result of one job. Only an engine makes it, and only the judge draws a conclusion from it.
 #[derive(Clone, Debug)]
-pub struct Evidence {
+pub(crate) struct Evidence {
     /// What the engine was given, which need not be what was asked.
     pub(crate) experiment: Experiment,
     pub(crate) scope: Scope,
     pub(crate) findings: Vec<(Required, Finding)>,
     /// Why the engine has not done all of its work.
     pub(crate) stopped: Option<Stop>,
-    /// Whether a saturated search has ended only for lack of work.
-    pub(crate) needs_more_work: bool,
+    /// The work that the engine has done.
+    pub(crate) work: Work,
+    /// What a saturated search tells the plan. It is there even if the search has no findings.
+    pub(crate) saturation: Option<SaturationResult>,
     /// A run to show if none violates a requirement.
     pub(crate) example: Option<Arc<Run>>,
     pub(crate) statistics: Statistics,
     pub(crate) notes: Vec<Note>,
 }
 
+/// How coarsely a saturated search looks at states and timers.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Abstraction {
+    /// Whether the search is widened, which makes it smaller and may give false alarms.
+    pub(crate) is_widened: bool,
+    pub(crate) durations: Durations,
+}
+
+/// What the plan needs to know of a saturated search, to choose the next one. In its sets of
+/// requirements, bit k stands for requirement k.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SaturationResult {
+    /// The abstraction to which the search was refined in the end.
+    pub(crate) abstraction: Abstraction,
+    /// The work of the search with that abstraction alone.
+    pub(crate) work: Work,
+    /// The requirements that hold in every run within the bounds.
+    pub(crate) holding: u64,
+    /// The requirements that some run could have violated.
+    pub(crate) tested: u64,
+    /// The bounds that have ended some run.
+    pub(crate) cut_off: BoundsHit,
+    /// Whether the bound on retries has ended some run.
+    pub(crate) limits_retries: bool,
+    /// Whether some facts violate a requirement, which a real run may or may not do.
+    pub(crate) has_alarm: bool,
+    /// Whether the search has ended only for lack of work.
+    pub(crate) needs_more_work: bool,
+    /// Whether a process has too many states between two messages.
+    pub(crate) is_endless: bool,
+}
+
 /// The runs that an engine has searched, in its own terms.
 #[derive(Clone, Debug)]
 pub(crate) enum Scope {
-    /// Only some runs.
+    /// The engine has made only some runs.
     Samples,
     /// The runs in rounds with these faults.
     Rounds(FaultModel),
@@ -49,13 +85,13 @@ pub(crate) enum Scope {
 #[derive(Clone, Debug)]
 pub(crate) enum Finding {
     Violated(Counterexample),
-    /// It holds in every run of the scope, and no bound has cut one off.
+    /// The requirement holds in every run of the scope, and no bound has cut one off.
     Exhausted,
-    /// It holds up to these bounds, which some runs exceed.
+    /// The requirement holds up to these bounds, which some runs exceed.
     CutOff(Vec<Limit>),
-    /// It holds in the runs that were made.
+    /// The requirement holds in the runs that were made.
     Sampled,
-    /// No run had anything that it applies to.
+    /// No run had anything that the requirement applies to.
     Vacuous,
     Open(Gap),
 }
@@ -162,9 +198,9 @@ pub(crate) enum Source {
 /// Why an engine has not done all of its work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Stop {
-    /// It has visited as many states as the plan gives to it.
+    /// The engine has done all the work that the plan has given to it.
     States,
-    /// A resource is spent, or the user has interrupted it.
+    /// A resource is spent, or the user has interrupted the engine.
     Engine(StopReason),
 }
 
@@ -214,7 +250,8 @@ impl Evidence {
             scope: Scope::Samples,
             findings: Vec::new(),
             stopped: None,
-            needs_more_work: false,
+            work: Work::ZERO,
+            saturation: None,
             example: None,
             statistics: Statistics::default(),
             notes: Vec::new(),
@@ -239,12 +276,29 @@ impl Evidence {
         }
         let statistics =
             Statistics { runs: 1, fired_rules: run.fired_rules, ..Statistics::default() };
-        Self { example: Some(run), statistics, ..evidence }
+        let work =
+            Work::EVENT.times(run.trace.as_ref().map_or(0, |trace| trace.events.len() as u64));
+        Self { example: Some(run), statistics, work, ..evidence }
     }
 
-    /// Returns true if it is from a saturated search.
+    /// Returns true if the evidence is from a saturated search.
     pub(crate) fn is_saturated(&self) -> bool {
-        self.statistics.search.as_ref().and_then(|it| it.network.as_ref()?.saturation).is_some()
+        self.search_findings().is_some_and(|found| found.saturation.is_some())
+    }
+
+    /// Returns the checker's own account, if the evidence is from a search on a network.
+    pub(crate) fn search_findings(&self) -> Option<&SearchFindings> {
+        self.statistics.search.as_ref()?.network.as_ref()
+    }
+
+    /// Returns the evidence with the work of an earlier attempt added.
+    pub(crate) fn after(self, earlier: Work) -> Self {
+        Self { work: self.work + earlier, ..self }
+    }
+
+    /// Returns true if some run violates a requirement.
+    pub(crate) fn is_violated(&self) -> bool {
+        self.counterexamples().next().is_some()
     }
 
     pub(crate) fn finding(&self, name: &str) -> Option<&Finding> {
@@ -256,5 +310,25 @@ impl Evidence {
             Finding::Violated(counterexample) => Some((required, counterexample)),
             _ => None,
         })
+    }
+
+    /// Says in which runs a requirement holds that the engine has searched to its end.
+    pub(crate) fn extent(&self, required: &Required) -> String {
+        let search = match (&self.scope, &self.statistics.search) {
+            (Scope::Sizes(sizes), _) => return format!("for {sizes}"),
+            (_, search) => search.clone().unwrap_or_default(),
+        };
+        let found = search.network.unwrap_or_default();
+        match (
+            search.runs,
+            found.liveness.filter(|it| it.is_complete() && required.class.is_liveness()),
+        ) {
+            (Some(runs), _) => format!("in all {}", count(runs, "run")),
+            (None, None) => format!("in all {}", count(search.states, "state")),
+            (None, Some(cycles)) => {
+                let surely = if found.is_randomised { " with probability 1" } else { "" };
+                format!("in every fair run{surely} ({})", count(cycles.states, "state"))
+            }
+        }
     }
 }

@@ -38,11 +38,11 @@
 //! ```
 //!
 //! [`check`], [`run()`] and [`sweep`] ask about the protocols of the catalogue. The crate
-//! `quorate-cli`
-//! has the program `quorate`, to which you can add protocols of your own.
+//! `quorate-cli` has the program `quorate`, to which you can add protocols of your own.
 //!
-//! [`ask()`] has three steps. [`plan()`] lists the [`Job`]s of a question, each job gives
-//! [`Evidence`], and [`judge()`] compares that with what was asked.
+//! [`ask()`] runs the jobs that a question needs, and compares what they find with what was asked.
+//! The verdict lists them in [`jobs`](verdict::Report::jobs), and [`set_progress_handler`] gives
+//! the verdict so far while they run.
 //!
 //! An [`Adapter`] asks the same questions about somebody's library, as it is published.
 //!
@@ -54,18 +54,33 @@ mod ask;
 mod catch_panics;
 #[cfg(feature = "hosts")]
 mod distributed_search;
-pub mod engine;
+mod engine;
 mod error;
 mod evidence;
 pub mod experiment;
 mod judge;
+mod keyword;
+mod note;
+mod phrase;
 mod plan;
 mod progress;
 pub mod question;
+mod resources;
 mod run;
 pub mod script;
+mod statistics;
 mod subject;
 pub mod verdict;
+mod work;
+
+/// What Quorate's own programs need of the engines. It is no part of the interface, and may change
+/// in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::ask::{ask_unwatched, judge_observed};
+    pub use crate::engine::{NetworkRunner, OBSERVED, RoundsRunner, erase_inputs};
+    pub use crate::resources::Resources;
+}
 
 /// The types, traits and macros needed to write and check a protocol of your own.
 pub mod prelude {
@@ -94,16 +109,15 @@ pub mod prelude {
 }
 
 pub use adapter::Adapter;
-pub use ask::{ask, ask_unwatched, check, gather, replay, run, sweep};
+pub use ask::{ask, check, replay, run, sweep};
 pub use catch_panics::{Exception, contain};
 pub use error::{Error, Result};
-pub use evidence::{Evidence, Stop};
+pub use evidence::Stop;
 pub use experiment::Experiment;
-pub use judge::{Verdict, judge};
-pub use plan::{Effort, Engine, FollowUp, Job, When, plan};
+pub use judge::Verdict;
 pub use progress::{Progress, ProgressHandler, set_progress_handler};
 pub use question::{Method, Question};
-pub use quorate_catalogue::{Catalogue, CatalogueEntry};
+pub use quorate_catalogue::{Catalogue, CatalogueEntry, capabilities};
 pub use quorate_kernel as kernel;
 pub use quorate_node as node;
 pub use quorate_problems as problems;

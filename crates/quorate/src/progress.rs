@@ -10,10 +10,10 @@ use quorate_checker::SearchProgress;
 use quorate_simulator::SweepProgress;
 use quorate_trace::text::grouped;
 
-use crate::question::Budget;
+use crate::experiment::Experiment;
 
-/// How far an engine is.
-#[derive(Clone, Copy, Debug, derive_more::Display)]
+/// How far the work on a question is.
+#[derive(Clone, Debug, derive_more::Display)]
 #[allow(missing_docs)]
 pub enum Progress {
     /// A search has visited so many states. In rounds, `depth` and `frontier` are 0.
@@ -23,12 +23,16 @@ pub enum Progress {
     /// So many runs or guided searches are done.
     #[display("simulating: {} of {}", grouped((*done).into()), grouped((*all).into()))]
     Simulation { done: u64, all: u64 },
+    /// The verdict so far has changed, and more work follows. The text is its first line.
+    #[display("so far: {_0}")]
+    Verdict(String),
     /// This host, counted from 1, waits for the others. That is reported once.
     #[display("host {host} of {hosts}: waiting for the others")]
     Waiting { host: usize, hosts: usize },
 }
 
-/// A function that is called ten times a second, and stops the work by returning `Break`.
+/// A function that is called ten times a second, and at each change of the verdict. If it returns
+/// `Break`, the question ends with the verdict so far.
 pub type ProgressHandler = fn(Progress) -> ControlFlow<()>;
 
 static HANDLER: OnceLock<ProgressHandler> = OnceLock::new();
@@ -57,11 +61,14 @@ fn watched<T>(poll: impl Fn(u64) + Sync, work: impl FnOnce() -> T) -> T {
     })
 }
 
-/// Does a search within the memory of a budget.
-pub(crate) fn searching<T>(budget: &Budget, search: impl FnOnce(&SearchProgress) -> T) -> T {
+/// Does a search within the memory of its question.
+pub(crate) fn searching<T>(
+    experiment: &Experiment,
+    search: impl FnOnce(&SearchProgress) -> T,
+) -> T {
     fn tell(progress: &SearchProgress) {
-        let [states, depth, frontier] =
-            [&progress.states, &progress.depth, &progress.frontier].map(|it| it.load(Relaxed));
+        let [states, depth, frontier] = [&progress.states, &progress.depth, &progress.frontier]
+            .map(|count| count.load(Relaxed));
         progress.halt.fetch_or(report(Progress::Search { states, depth, frontier }), Relaxed);
     }
     let progress = SearchProgress::default();
@@ -69,7 +76,7 @@ pub(crate) fn searching<T>(budget: &Budget, search: impl FnOnce(&SearchProgress)
         let _ = progress.on_poll.set(tell);
     }
     let poll = |tick: u64| {
-        progress.memory_full.fetch_or(budget.is_memory_full(), Relaxed);
+        progress.memory_full.fetch_or(experiment.is_memory_full(), Relaxed);
         if tick.is_multiple_of(10) {
             tell(&progress);
         }
@@ -79,9 +86,8 @@ pub(crate) fn searching<T>(budget: &Budget, search: impl FnOnce(&SearchProgress)
     watched(poll, || search(&progress))
 }
 
-/// Does `all` runs or guided searches.
-pub(crate) fn simulating<T>(all: u64, work: impl FnOnce(&SweepProgress) -> T) -> T {
-    let progress = SweepProgress::default();
+/// Does `all` runs or guided searches, which count themselves in `progress`.
+pub(crate) fn simulating<T>(progress: &SweepProgress, all: u64, work: impl FnOnce() -> T) -> T {
     let poll = |tick: u64| {
         let done = progress.runs.load(Relaxed);
         progress.stop.fetch_or(
@@ -89,5 +95,5 @@ pub(crate) fn simulating<T>(all: u64, work: impl FnOnce(&SweepProgress) -> T) ->
             Relaxed,
         );
     };
-    watched(poll, || work(&progress))
+    watched(poll, work)
 }

@@ -52,7 +52,7 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         self.entry.descriptor.name
     }
 
-    /// Lets `--all-sizes` prove the protocol for every n and f. Its handlers must only count
+    /// Lets `all-sizes` prove the protocol for every n and f. Its handlers must only count
     /// messages: see [`threshold`](crate::threshold).
     #[must_use]
     pub fn with_automaton(mut self) -> Self

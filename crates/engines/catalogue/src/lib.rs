@@ -11,6 +11,7 @@
 //! assert!(paxos.invariants.is_empty());
 //! ```
 
+pub mod capabilities;
 mod configured_protocol;
 mod proposal_workload;
 mod registry;
@@ -18,6 +19,7 @@ mod rounds;
 mod timed_rounds;
 mod validation;
 
+pub use capabilities::Capabilities;
 pub use configured_protocol::ConfiguredProtocol;
 pub use proposal_workload::{ProposalSource, ProposalWorkload, requests};
 pub use registry::{Catalogue, CatalogueEntry, ConfigureFn, ProtocolFactories, entry};

@@ -15,6 +15,7 @@ use quorate_simulator::{SimulationRunner, TypeErasedInstance};
 
 use quorate_threshold::SymbolicCode;
 
+use crate::capabilities::Capabilities;
 use crate::configured_protocol::{self, ConfiguredProtocol};
 use crate::rounds::{self, ConfiguredRounds};
 use crate::timed_rounds;
@@ -41,9 +42,6 @@ pub struct ProtocolFactories {
     /// The function that returns the requirement that no handler fails, as the protocol's language
     /// names it.
     pub no_panic: fn() -> Requirement<AnyProblem>,
-    /// The time that a handler takes, as a multiple of that of one in Rust. Searches that do a
-    /// fixed amount of work do that much less of it.
-    pub handler_cost: u64,
     /// The code that reads an automaton off the handlers, if they only count messages.
     pub symbolic: Option<SymbolicCode>,
 }
@@ -67,9 +65,8 @@ pub struct CatalogueEntry {
     /// The predicates on global states that some of the protocol's additional requirements
     /// evaluate.
     pub properties: Vec<StateProperty>,
-    /// True unless the protocol is built in, in which case the project's tests check its
-    /// declarations. A panic in a user-defined protocol is a violation, not an internal error.
-    pub is_user_defined: bool,
+    /// What the protocol's code can do, and how far it is trusted.
+    pub capabilities: Capabilities,
 }
 
 impl CatalogueEntry {
@@ -87,7 +84,6 @@ impl CatalogueEntry {
             in_rounds: None,
             runner: |it| it.runner(),
             no_panic: Requirement::no_panic,
-            handler_cost: 1,
             symbolic: None,
         };
         Self::new(ProtocolDescriptor::hosted::<P>(description), code)
@@ -106,7 +102,6 @@ impl CatalogueEntry {
             in_rounds: Some(in_rounds),
             runner: |it| it.runner(),
             no_panic: Requirement::no_panic,
-            handler_cost: 1,
             symbolic: None,
         };
         Self::new(ProtocolDescriptor::in_rounds::<R>(description), code)
@@ -123,7 +118,7 @@ impl CatalogueEntry {
             code,
             invariants: Vec::new(),
             properties: Vec::new(),
-            is_user_defined: true,
+            capabilities: Capabilities::USER,
         }
     }
 
@@ -186,10 +181,10 @@ const MONOMORPHISED: [(&[&str], RunnerFactory); 3] = [
 /// The catalogue of built-in protocols.
 static BUILT_IN: LazyLock<Catalogue> = LazyLock::new(|| {
     let mut entries = map_protocols::<CatalogueEntry>();
-    for CatalogueEntry { descriptor, code, is_user_defined, .. } in &mut entries {
+    for CatalogueEntry { descriptor, code, capabilities, .. } in &mut entries {
         let specialised = MONOMORPHISED.iter().find(|(names, _)| names.contains(&descriptor.name));
-        (code.runner, *is_user_defined) =
-            (specialised.map_or(code.runner, |(_, runner)| *runner), false);
+        code.runner = specialised.map_or(code.runner, |(_, runner)| *runner);
+        *capabilities = Capabilities::CATALOGUE;
         code.symbolic = symbolic_code(descriptor.name);
     }
     Catalogue { entries }

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
 
 use indexmap::IndexMap;
 use indexmap::map::Entry;
@@ -141,11 +140,10 @@ impl<'q, 'a, R: Rounds> InitialCaseSearcher<'q, 'a, R> {
         question: &'q RoundsQuestion<'a, R>,
         fault_limit: u32,
         progress: &'q SearchProgress,
-        deadline: Option<Instant>,
+        limit_checker: LimitChecker<'q>,
     ) -> Self {
         let tables = MemoTables::new(question.arena, question.model.protection);
         let chooser = ReceiverOutcomeEnumerator::new(&question.model, fault_limit);
-        let limit_checker = LimitChecker::new(progress, deadline, &question.budget);
         Self {
             question,
             tables,

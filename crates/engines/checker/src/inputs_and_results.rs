@@ -42,14 +42,14 @@ impl<R: Rounds> std::fmt::Debug for RoundsQuestion<'_, R> {
 pub struct SearchBudget {
     /// The wall-clock time at which the search stops.
     pub deadline: Option<Instant>,
-    /// A deterministic work limit. In synchronous rounds it counts the steps of one thread in one
-    /// pass; on a network, the states found. A single-threaded search then stops at the same point
-    /// on any machine.
+    /// The limit on work, which is the same on any machine and with any number of threads. In
+    /// synchronous rounds it counts the steps of one pass, and on a network the states found.
     pub steps_max: Option<u64>,
-    /// How long the search continues after the first violation, to check the other requirements.
-    pub after_violation: Option<std::time::Duration>,
-    /// The time allowed for fair-cycle detection after the reachability search of a network.
-    pub liveness_time: Option<std::time::Duration>,
+    /// The further work after the first violation, to decide the other requirements. It has the
+    /// unit of `steps_max`.
+    pub after_violation: Option<u64>,
+    /// The most transitions that the search for fair cycles on a network may follow.
+    pub liveness_transitions: Option<u64>,
     /// The approximate memory limit for visited states, in bytes.
     pub memory_bytes: u64,
 }
@@ -60,7 +60,7 @@ impl Default for SearchBudget {
             deadline: None,
             steps_max: None,
             after_violation: None,
-            liveness_time: None,
+            liveness_transitions: None,
             memory_bytes: 4 << 30,
         }
     }
@@ -142,24 +142,22 @@ const POLL_INTERVAL: u32 = 1024;
 
 /// Polls the deadline, the step and memory limits and the stop flags once every `POLL_INTERVAL`
 /// calls.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct LimitChecker<'q> {
     progress: &'q SearchProgress,
     deadline: Option<Instant>,
-    steps_left: u64,
+    /// The value of the shared counter of transitions at which the search stops.
+    steps_end: u64,
     memory_bytes: u64,
     calls_since_poll: u32,
 }
 
 impl<'q> LimitChecker<'q> {
-    pub(crate) fn new(
-        progress: &'q SearchProgress,
-        deadline: Option<Instant>,
-        budget: &SearchBudget,
-    ) -> Self {
-        let (steps_left, memory_bytes) =
-            (budget.steps_max.unwrap_or(u64::MAX), budget.memory_bytes);
-        Self { progress, deadline, steps_left, memory_bytes, calls_since_poll: 0 }
+    pub(crate) fn new(progress: &'q SearchProgress, budget: &SearchBudget) -> Self {
+        let SearchBudget { deadline, steps_max, memory_bytes, .. } = *budget;
+        let before = progress.transitions.load(Ordering::Relaxed);
+        let steps_end = steps_max.map_or(u64::MAX, |steps| before.saturating_add(steps));
+        Self { progress, deadline, steps_end, memory_bytes, calls_since_poll: 0 }
     }
 
     /// Checks the deadline, the step and memory limits and the stop flags immediately, and fails if
@@ -179,12 +177,11 @@ impl<'q> LimitChecker<'q> {
 
     fn poll(&mut self) -> Result<(), StopReason> {
         self.progress.add(&self.progress.transitions, u64::from(self.calls_since_poll));
-        self.steps_left = self.steps_left.saturating_sub(self.calls_since_poll.into());
         self.calls_since_poll = 0;
         if let Some(stop) = self.progress.stop_reason(self.deadline) {
             return Err(stop);
         }
-        if self.steps_left == 0 {
+        if self.progress.transitions.load(Ordering::Relaxed) >= self.steps_end {
             return Err(StopReason::Time);
         }
         if self.progress.bytes.load(Ordering::Relaxed) > self.memory_bytes {

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
 
 use quorate_kernel::{Faults, Rounds};
 use quorate_simulator::run_in_parallel;
@@ -14,8 +13,8 @@ use crate::initial_case_search::{
 };
 use crate::initial_cases::{InitialCase, InitialCaseEnumerator};
 use crate::inputs_and_results::{
-    FaultCost, LatestDecidingRun, RoundsCounterexample, RoundsQuestion, RoundsSearchResult,
-    RoundsSearchStats, ScriptedRun, SearchProgress, StopReason,
+    FaultCost, LatestDecidingRun, LimitChecker, RoundsCounterexample, RoundsQuestion,
+    RoundsSearchResult, RoundsSearchStats, ScriptedRun, SearchBudget, SearchProgress, StopReason,
 };
 
 /// The maximum numbers of faults per run in the early search passes, which find small
@@ -26,29 +25,28 @@ const INITIAL_FAULT_LIMITS: [u32; 2] = [1, 2];
 /// thread count.
 ///
 /// Runs with few faults are searched first. After a violation, the search continues for
-/// [`crate::SearchBudget::after_violation`] to check the other requirements.
+/// [`SearchBudget::after_violation`] to check the other requirements.
 pub fn search<R: Rounds>(
     question: &RoundsQuestion<'_, R>,
     threads: usize,
     progress: &SearchProgress,
 ) -> RoundsSearchResult<R> {
-    let mut deadline = question.budget.deadline;
+    let mut budget = question.budget;
     let mut first: Option<RoundsSearchResult<R>> = None;
     if worth_deepening(question) {
         for limit in INITIAL_FAULT_LIMITS {
-            let answer = search_pass(question, limit, threads, progress, deadline);
+            let answer = search_pass(question, limit, threads, progress, &budget);
             if answer.stopped.is_some_and(|stop| stop == StopReason::Time) {
                 return answer;
             }
             if !answer.findings.is_empty() {
-                let grace = question.budget.after_violation.map(|more| Instant::now() + more);
-                deadline = [deadline, grace].into_iter().flatten().min();
+                budget.steps_max = budget.steps_max.into_iter().chain(budget.after_violation).min();
                 first = Some(answer);
                 break;
             }
         }
     }
-    let mut answer = search_pass(question, u32::MAX, threads, progress, deadline);
+    let mut answer = search_pass(question, u32::MAX, threads, progress, &budget);
     // An interrupted pass may have missed violations that an earlier, complete pass found.
     for finding in first.map(|answer| answer.findings).unwrap_or_default() {
         let known = answer.findings.iter_mut().find(|f| f.requirement == finding.requirement);
@@ -75,14 +73,15 @@ fn search_pass<R: Rounds>(
     limit: u32,
     threads: usize,
     progress: &SearchProgress,
-    deadline: Option<Instant>,
+    budget: &SearchBudget,
 ) -> RoundsSearchResult<R> {
+    let limits = LimitChecker::new(progress, budget);
     let source = Mutex::new(InitialCaseEnumerator::new(question).enumerate());
     let done: Mutex<Vec<IndexedCaseResult<R>>> = Mutex::new(Vec::new());
     let stopped: Mutex<Option<StopReason>> = Mutex::new(None);
     let (fired_rules, tested) = (AtomicU64::new(0), AtomicU64::new(0));
     run_in_parallel(0..threads.max(1), |_| {
-        let mut worker = InitialCaseSearcher::new(question, limit, progress, deadline);
+        let mut worker = InitialCaseSearcher::new(question, limit, progress, limits.clone());
         let mut mine: Vec<IndexedCaseResult<R>> = Vec::new();
         while stopped.lock().is_ok_and(|stop| stop.is_none()) {
             let next = source.lock().ok().and_then(|mut cases| cases.next());
@@ -200,7 +199,9 @@ fn reconstruct_run<R: Rounds>(
     case: &InitialCase<R>,
     index: usize,
 ) -> Result<ScriptedRun<R>, StopReason> {
-    let mut worker = InitialCaseSearcher::new(question, limit, progress, None);
+    let unlimited = SearchBudget { deadline: None, steps_max: None, ..question.budget };
+    let limits = LimitChecker::new(progress, &unlimited);
+    let mut worker = InitialCaseSearcher::new(question, limit, progress, limits);
     let layers = worker.search_layers(case, &mut CaseSearchResult::default())?;
     let script = worker.fault_script(&layers, index)?;
     Ok(ScriptedRun { inputs: case.inputs.clone(), faulty: case.faulty.clone(), script })

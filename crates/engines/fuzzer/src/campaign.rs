@@ -63,6 +63,7 @@ pub(crate) fn run_campaigns(job: &Job<'_>, method: Method) -> JobResult {
     let finding = (0..CAMPAIGNS_MAX).find_map(|_| campaign.run(method));
     JobResult {
         finding,
+        work: campaign.execution.transitions.work,
         runs: 0,
         scenes: 0,
         views: campaign.views,

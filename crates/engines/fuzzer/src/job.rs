@@ -91,6 +91,8 @@ pub struct Finding {
 pub struct JobResult {
     /// The first violation, at which the job ended.
     pub finding: Option<Finding>,
+    /// The work that the job has done, in the unit of [`Job::work`].
+    pub work: u64,
     /// The number of random runs.
     pub runs: u64,
     /// The number of views that were run.

@@ -3,7 +3,7 @@
 //! It advances one *view* at a time. A random policy says which kinds of message are late or lost
 //! in that view, who times out, who restarts, and who hears which copy of a traitor. States that
 //! show something new are kept, and the search goes on from them. Of a protocol it knows only the
-//! handlers, [`Protocol::round`](quorate_kernel::Protocol::round) and the `Debug` text of messages.
+//! handlers, [`Protocol::round`](quorate_kernel::Protocol::round) and the kinds of its messages.
 //!
 //! Short random walks, also with the group split in two, complement it. So does a search by
 //! *scenes*, each of which is one event and some of its consequences (decision 0057).

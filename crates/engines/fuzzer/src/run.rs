@@ -34,17 +34,17 @@ impl Job<'_> {
     }
 
     fn random_runs(&self) -> JobResult {
-        let (mut result, mut work) = (JobResult::default(), 0);
+        let mut result = JobResult::default();
         let all = self.instance.requirements.iter().enumerate();
         let mut judged = all.filter(|(at, _)| self.judged >> at & 1 == 1);
         let has_liveness = judged.any(|(_, one)| one.class.is_liveness());
         let events_max =
             if has_liveness { RUN_EVENTS_MAX / self.handler_cost } else { PREFIX_EVENTS };
-        while work < self.work && result.finding.is_none() && !(self.is_stopped)() {
+        while result.work < self.work && result.finding.is_none() && !(self.is_stopped)() {
             let plan = self.runner.plan(self.seed.wrapping_add(result.runs));
             let checked = self.runner.run(&plan, events_max);
-            work += RUN_WORK + checked.outcome.events * EVENT_WORK * self.handler_cost;
-            work += (self.external_work)();
+            result.work += RUN_WORK + checked.outcome.events * EVENT_WORK * self.handler_cost;
+            result.work += (self.external_work)();
             result.runs += 1;
             result.cited |= checked.outcome.cited;
             let mut violated = checked.violations.iter().map(|(requirement, _)| *requirement);

@@ -101,7 +101,8 @@ pub(crate) fn search_scenes(job: &Job<'_>, method: Method) -> JobResult {
     }
     let Search { player: Player { mut execution, .. }, scenes, .. } = search;
     let finding = found.map(|(run, broken)| run.finding(&mut execution, broken, FoundBy::Scenes));
-    JobResult { finding, scenes, cited: execution.transitions.cited, ..JobResult::default() }
+    let (work, cited) = (execution.transitions.work, execution.transitions.cited);
+    JobResult { finding, work, scenes, cited, ..JobResult::default() }
 }
 
 impl Search<'_> {

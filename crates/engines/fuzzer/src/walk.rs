@@ -117,7 +117,8 @@ pub(crate) fn run_walks(job: &Job<'_>, method: Method) -> JobResult {
             break;
         }
     }
-    JobResult { cited: walker.execution.transitions.cited, ..result }
+    let transitions = &walker.execution.transitions;
+    JobResult { work: transitions.work, cited: transitions.cited, ..result }
 }
 
 /// Draws half of the correct processes and one copy of each traitor, with like inputs if it can.

@@ -76,10 +76,7 @@ fn shown<T>(
     ask: impl FnOnce() -> Result<T, Failure>,
 ) -> Result<T, Failure> {
     check_files(question, output)?;
-    if question.files.checkpoint.is_some() {
-        progress::stop_on_signal()?;
-    }
-    progress::shown(ask)
+    progress::shown(output.quiet, ask)
 }
 
 pub(crate) fn ask(
@@ -88,6 +85,9 @@ pub(crate) fn ask(
     args: &AskArgs,
 ) -> Result<u8, Failure> {
     let question = args.question.question(&protocols.catalogue, method)?;
+    if method != Method::Run && !question.is_about_all_sizes() {
+        progress::stop_on_signal(question.files.checkpoint.is_some())?;
+    }
     let (verdict, notes) = args.ask(&mut protocols, &question)?;
     let mut answer = Answer::new(&verdict);
     answer.notes = notes;

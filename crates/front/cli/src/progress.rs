@@ -2,36 +2,94 @@
 
 use std::io::{IsTerminal as _, Write as _};
 use std::ops::ControlFlow;
-use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate::Progress;
+use quorate_terminal::command_error::exit;
 
 use crate::failure::Failure;
 
-/// Set by the first signal.
-static IS_STOPPED: AtomicBool = AtomicBool::new(false);
-/// The bar of the question that is being answered.
-static BAR: Mutex<Option<ProgressBar>> = Mutex::new(None);
+/// A question that is answered within this time shows nothing but its answer.
+const SILENCE: Duration = Duration::from_millis(700);
+/// The time after a signal in which the engines must have stopped. Some never look for one, as
+/// while they minimise a run.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+/// Signals that follow each other within this time count as one. `timeout` sends its signal twice,
+/// to the program and to its process group.
+const REPEAT_INTERVAL: Duration = Duration::from_millis(100);
+/// The environment variable that turns all progress off if it is `off`.
+const VARIABLE: &str = "QUORATE_PROGRESS";
 
-/// Does work that asks questions, and shows its progress after a second.
-pub(crate) fn shown<T>(work: impl FnOnce() -> T) -> T {
+/// Whether a signal has asked the question to end.
+static IS_STOPPED: AtomicBool = AtomicBool::new(false);
+static SCREEN: Mutex<Screen> = Mutex::new(Screen::EMPTY);
+
+/// What is shown of the question that is being answered.
+struct Screen {
+    /// The progress bar, once the first moments are over. It is hidden unless on a terminal.
+    bar: Option<ProgressBar>,
+    /// The latest interim verdict.
+    verdict: String,
+    is_verdict_shown: bool,
+}
+
+fn screen() -> MutexGuard<'static, Screen> {
+    SCREEN.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Screen {
+    const EMPTY: Self = Self { bar: None, verdict: String::new(), is_verdict_shown: true };
+
+    fn show_verdict(&mut self) {
+        if let (Some(bar), false) = (&self.bar, self.is_verdict_shown) {
+            bar.suspend(|| _ = writeln!(std::io::stderr(), "{}", self.verdict));
+            self.is_verdict_shown = true;
+        }
+    }
+}
+
+/// Does work that asks questions. If that is slow, and unless the user wants it `quiet`, each
+/// change of the verdict is one line on standard error, and a terminal also gets a progress bar.
+pub(crate) fn shown<T>(quiet: bool, work: impl FnOnce() -> T) -> T {
     quorate::set_progress_handler(show);
-    let swap = |new| BAR.lock().ok().and_then(|mut bar| std::mem::replace(&mut *bar, new));
-    swap(std::io::stderr().is_terminal().then(ProgressBar::no_length));
-    let done = work();
-    swap(None).inspect(ProgressBar::finish_and_clear);
+    let is_off = quiet || std::env::var_os(VARIABLE).is_some_and(|value| value == "off");
+    let done = std::thread::scope(|scope| {
+        let (_alive, ended) = channel::<()>();
+        scope.spawn(move || {
+            if ended.recv_timeout(SILENCE) == Err(RecvTimeoutError::Timeout) && !is_off {
+                let (mut screen, is_terminal) = (screen(), std::io::stderr().is_terminal());
+                screen.bar = Some(if is_terminal {
+                    ProgressBar::no_length()
+                } else {
+                    ProgressBar::hidden()
+                });
+                screen.show_verdict();
+            }
+        });
+        work()
+    });
+    let Screen { bar, .. } = std::mem::replace(&mut *screen(), Screen::EMPTY);
+    bar.iter().for_each(ProgressBar::finish_and_clear);
     done
 }
 
 fn show(progress: Progress) -> ControlFlow<()> {
-    let bar = BAR.lock().ok().and_then(|bar| bar.clone()).filter(|bar| bar.elapsed().as_secs() > 0);
+    let mut screen = screen();
     let style = |template| ProgressStyle::with_template(template).expect("the template is valid");
-    match (progress, bar) {
+    match (&progress, &screen.bar) {
         (Progress::Waiting { .. }, _) => _ = writeln!(std::io::stderr(), "{progress}"),
-        (Progress::Simulation { done, all }, Some(bar)) => {
+        (Progress::Verdict(_), _) => {
+            let line = progress.to_string();
+            screen.is_verdict_shown &= line == screen.verdict;
+            screen.verdict = line;
+            screen.show_verdict();
+        }
+        (&Progress::Simulation { done, all }, Some(bar)) => {
             bar.set_style(style("{bar:30} {human_pos} of {human_len}, {eta} left"));
             bar.set_length(all);
             bar.set_position(done);
@@ -45,13 +103,24 @@ fn show(progress: Progress) -> ControlFlow<()> {
     if IS_STOPPED.load(Relaxed) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
 }
 
-/// Lets the first SIGINT or SIGTERM stop the search, so that it is saved, and the second exit.
-pub(crate) fn stop_on_signal() -> Result<(), Failure> {
-    ctrlc::set_handler(|| {
-        if IS_STOPPED.swap(true, Relaxed) {
-            std::process::exit(quorate_terminal::command_error::exit::INTERRUPTED.into());
+/// Lets the first SIGINT or SIGTERM end the question with its verdict so far, and the second exit
+/// at once. A search that `is_saved` may take any time for that.
+pub(crate) fn stop_on_signal(is_saved: bool) -> Result<(), Failure> {
+    let interrupted = || {
+        let verdict = &screen().verdict;
+        let _ = writeln!(std::io::stderr(), "quorate: interrupted within a job\n{verdict}");
+        std::process::exit(exit::INTERRUPTED.into())
+    };
+    let mut first: Option<Instant> = None;
+    ctrlc::set_handler(move || {
+        if first.get_or_insert_with(Instant::now).elapsed() > REPEAT_INTERVAL {
+            interrupted();
+        } else if !IS_STOPPED.swap(true, Relaxed) && !is_saved {
+            std::thread::spawn(move || {
+                std::thread::sleep(STOP_TIMEOUT);
+                interrupted();
+            });
         }
     })
-    .map_err(|error| Failure::internal(format!("Ctrl-C cannot be waited for: {error}")))?;
-    Ok(())
+    .map_err(|error| Failure::internal(format!("Ctrl-C cannot be waited for: {error}")))
 }

@@ -66,8 +66,9 @@ fn keys() -> impl Iterator<Item = &'static Key> {
 }
 
 fn option(key: &'static Key) -> Arg {
+    let help = Key::as_options(key.help);
     let paragraphs =
-        key.help.split("\n\n").map(|it| it.split_whitespace().collect::<Vec<_>>().join(" "));
+        help.split("\n\n").map(|it| it.split_whitespace().collect::<Vec<_>>().join(" "));
     let paragraphs: Vec<String> = paragraphs.collect();
     let heading = match key.section {
         _ if key.name == "traitor" => "Model",

@@ -2,6 +2,7 @@
 //!
 //! A topic never stands for a protocol that is not about it. It is refused with a list of choices.
 
+use quorate::capabilities::Origin;
 use quorate::question::{Keyword, Values};
 use quorate::script::{Event, Lie};
 use quorate::{Catalogue, Error, Method, Question, Result};
@@ -238,8 +239,9 @@ pub fn question(
             .fold(base.method(method).read(entries.clone())?, Question::require))
     };
     let (mut base, mut chapter) = (Question::open(catalogue, &given)?, None);
-    let is_own =
-        catalogue.find(&given).is_some_and(|it| it.is_user_defined || it.descriptor.name == given);
+    let is_own = catalogue.find(&given).is_some_and(|entry| {
+        entry.capabilities.origin != Origin::Catalogue || entry.descriptor.name == given
+    });
     if !is_own && base.origin.is_none() {
         let name = Name::new(catalogue, &given);
         chapter = name.chapter.filter(|it| it.about.iter().any(|word| key(word) == key(&given)));

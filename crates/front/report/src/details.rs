@@ -2,7 +2,9 @@
 
 use std::fmt::Write as _;
 
-use quorate::verdict::{FaultsByRule, Judgment, SearchStatistics, Statistics};
+use quorate::verdict::{
+    FaultsByRule, JobOutcome, JobRecord, Judgment, SearchStatistics, Statistics,
+};
 use quorate::{Method, Verdict};
 use quorate_all_sizes::Lemma;
 use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability, SearchFindings};
@@ -120,6 +122,41 @@ pub(super) fn work(verdict: &Verdict) -> String {
     });
     out.extend(found.map(|found| states(verdict, found)));
     out
+}
+
+/// Lists the jobs of a check, each with its work and its outcome. Guided searches are many, so
+/// those of one method share a line.
+pub(super) fn ledger(verdict: &Verdict) -> String {
+    let mut lines: Vec<(&JobRecord, usize, f64)> = Vec::new();
+    for job in verdict.jobs.iter().filter(|_| verdict.asked.question.method == Method::Check) {
+        let is_alike = |(first, ..): &&mut (&JobRecord, usize, f64)| {
+            (first.purpose, &first.engine, first.outcome) == (job.purpose, &job.engine, job.outcome)
+                && job.outcome == JobOutcome::NoViolation
+        };
+        match lines.iter_mut().find(is_alike) {
+            Some((_, count, work)) => (*count, *work) = (*count + 1, *work + job.work.as_seconds()),
+            None => lines.push((job, 1, job.work.as_seconds())),
+        }
+    }
+    let asked = verdict.asked.question.words();
+    let line = |&(job, count, work): &(&JobRecord, usize, f64)| {
+        let engine =
+            if count > 1 { format!("{count} × {}", job.engine) } else { job.engine.clone() };
+        let other = job.question.as_ref().filter(|_| count == 1).map(|other| other.words());
+        let own = other.map(|words| format!("\n{:17}{}", "", options_beyond(&words, &asked)));
+        let (purpose, outcome, own) = (job.purpose, job.outcome, own.unwrap_or_default());
+        format!("  {purpose:<14} {engine:<30} {work:>6.2}  {outcome}{}\n", own.trim_end())
+    };
+    let head = "Jobs, with their work in seconds of a usual core (counted, not timed):\n";
+    lines.first().map(|_| head.to_owned()).into_iter().chain(lines.iter().map(line)).collect()
+}
+
+/// Returns those options among `words`, with their values, that `asked` does not have.
+fn options_beyond(words: &[String], asked: &[String]) -> String {
+    let is_value = |word: &String| !word.starts_with("--") && !["-n", "-f"].contains(&&**word);
+    let options = |words| <[String]>::chunk_by(words, |_, next| is_value(next));
+    let new = options(words).filter(|option| options(asked).all(|known| known != *option));
+    new.map(|option| option.join(" ")).collect::<Vec<_>>().join(" ")
 }
 
 /// Says how the states of a search on a network were stored.

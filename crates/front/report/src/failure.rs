@@ -1,6 +1,7 @@
 //! The error that ends a command.
 
 use quorate::Error;
+use quorate::question::Key;
 use quorate_terminal::command_error::{CommandError, exit};
 
 /// What is wrong and how to repair it, with the exit code for that.
@@ -34,10 +35,14 @@ impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         let code = match error {
             Error::Question { .. } => exit::USAGE,
-            Error::File(_) | Error::Adapter(_) => exit::FILE,
+            Error::Read { .. }
+            | Error::Write { .. }
+            | Error::Scenario { .. }
+            | Error::File(_)
+            | Error::Adapter(_) => exit::FILE,
             Error::Unfinished(_) => exit::INCONCLUSIVE,
             Error::Defect(_) => exit::INTERNAL,
         };
-        Self(CommandError { code, text: error.to_string() })
+        Self(CommandError { code, text: Key::as_options(&error.to_string()) })
     }
 }

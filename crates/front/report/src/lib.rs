@@ -9,6 +9,7 @@ pub mod trace_files;
 
 use std::collections::BTreeMap;
 
+use quorate::capabilities::Origin;
 use quorate::question::{Expect, Keyword as _, Labels};
 use quorate::verdict::Note;
 use quorate::{Fault, Method, Outcome, ProcessSummary, Question, Run, Verdict};
@@ -130,7 +131,7 @@ impl<'v> Answer<'v> {
                     .run
                     .iter()
                     .filter(|_| verdict.asked.question.method == Method::Run)
-                    .filter(|_| !verdict.asked.is_library())
+                    .filter(|_| !is_of_library(verdict))
                     .map(|run| processes(run)),
             );
             paragraphs.extend(is_verbose.then(|| details::requirements(verdict, colour)));
@@ -139,7 +140,7 @@ impl<'v> Answer<'v> {
                 .iter()
                 .filter(|_| is_verbose || verdict.outcome != Outcome::Violated);
             // A library never finishes, so its runs have no duration.
-            let kept = if verdict.asked.is_library() { 1 } else { usize::MAX };
+            let kept = if is_of_library(verdict) { 1 } else { usize::MAX };
             paragraphs.extend(
                 sweep.flat_map(|it| sweep::paragraphs(it, &options, is_verbose)).take(kept),
             );
@@ -148,6 +149,7 @@ impl<'v> Answer<'v> {
             );
             paragraphs.extend(statistics.probabilities.iter().map(details::probabilities));
             paragraphs.extend(is_verbose.then(|| details::work(verdict)));
+            paragraphs.extend(is_verbose.then(|| details::ledger(verdict)));
             paragraphs.push(notes.join("\n"));
             paragraphs.extend((!verdict.is_clean()).then(|| self.commands(is_verbose)));
         }
@@ -161,7 +163,7 @@ impl<'v> Answer<'v> {
     fn commands(&self, is_verbose: bool) -> String {
         let run = self.verdict.violation().and_then(|_| self.verdict.found_run());
         let first = match run.as_ref().map(self.spell.unwrap_or(Question::command)) {
-            Some(_) if self.verdict.asked.is_library() => {
+            Some(_) if is_of_library(self.verdict) => {
  "try a repair: add --trace run.jsonl, then quorate replay run.jsonl --node COMMAND\n".into()
 }
 Some(command) if is_verbose || command.len() <= COMMAND_MAX => {
@@ -175,6 +177,11 @@ Some(command) if is_verbose || command.len() <= COMMAND_MAX => {
         };
         format!("{first}reproduce: {}", self.reproduce)
     }
+}
+
+/// Returns true if a verdict is about a library. Its runs are listed, and not drawn.
+fn is_of_library(verdict: &Verdict) -> bool {
+    verdict.asked.capabilities.origin == Origin::Library
 }
 
 /// Returns the exit code of a verdict, given what its question expects.
@@ -194,7 +201,7 @@ pub fn exit_code(verdict: &Verdict) -> u8 {
 pub fn picture(verdict: &Verdict, options: &TextOptions, is_whole: bool) -> Option<String> {
     let (trace, Question { method, search, .. }) = (verdict.trace()?, &verdict.asked.question);
     match verdict.violation() {
-        violation if verdict.asked.is_library() => {
+        violation if is_of_library(verdict) => {
             let events = if is_whole || violation.is_some() { usize::MAX } else { LISTED_MAX };
             Some(quorate_diagram::listing(trace, options.width, events))
         }
@@ -216,8 +223,8 @@ pub fn picture(verdict: &Verdict, options: &TextOptions, is_whole: bool) -> Opti
 /// Draws the runs that reach what the protocol says can happen, unless they only guard a proof.
 fn reached(verdict: &Verdict, options: &TextOptions, is_verbose: bool) -> Vec<String> {
     let drawn = verdict.notes.iter().filter_map(|note| match note {
-        Note::Reached { name, run, .. } if is_verbose || verdict.requirements.len() == 1 => {
-            Some(quorate_diagram::counterexample(run.trace.as_ref()?, name, options))
+        Note::Reached { name, trace, .. } if is_verbose || verdict.requirements.len() == 1 => {
+            Some(quorate_diagram::counterexample(trace.as_ref()?, name, options))
         }
         _ => None,
     });

@@ -11,7 +11,7 @@ use quorate_terminal::output::OutputArgs;
 use quorate_trace::{Event, EventKind, Footer, Header, SCHEMA, Trace, VERSION};
 
 use crate::failure::Failure;
-use crate::{ProcessNames, plot};
+use crate::{ProcessNames, is_of_library, plot};
 
 /// Checks that the answer to a question can be shown, and overwrites no input.
 ///
@@ -51,7 +51,7 @@ pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<Strin
     if let Some(run) = &verdict.run {
         if let (Some(path), Some(trace)) = (&output.svg, &run.trace) {
             let names = ProcessNames(question.labels.names.clone());
-            let draw = if verdict.asked.is_library() {
+            let draw = if is_of_library(verdict) {
                 quorate_diagram::listing_svg
             } else {
                 quorate_diagram::svg

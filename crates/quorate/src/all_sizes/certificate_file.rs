@@ -1,4 +1,4 @@
-//! The file that `check --all-sizes --certificate` writes, and `prove verify` checks.
+//! The file with the certificate of a proof for all sizes, and its verification.
 
 use std::path::Path;
 
@@ -72,8 +72,9 @@ pub struct Verified {
 pub fn verify(catalogue: &Catalogue, path: &Path) -> Option<Result<Verified>> {
     let is_small =
         std::fs::metadata(path).is_ok_and(|data| data.len() <= BYTES_MAX && data.is_file());
-    let text =
-        is_small.then(|| std::fs::read_to_string(path).ok())?.filter(|it| it.contains(SCHEMA))?;
+    let text = is_small
+        .then(|| std::fs::read_to_string(path).ok())?
+        .filter(|text| text.contains(SCHEMA))?;
     let refused = |why| Error::File(format!("{}: refused: {why}", path.display()));
     Some(verify_text(catalogue, &text).map_err(refused))
 }

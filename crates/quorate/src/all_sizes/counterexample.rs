@@ -9,16 +9,13 @@ use quorate_kernel::{Group, Value};
 use quorate_trace::text::TICKS_PER_MS;
 
 use crate::all_sizes::question::AllSizesQuestion;
-use crate::ask::gather;
-use crate::engine::SEARCHED_MAX;
 use crate::error::{Error, Result};
 use crate::evidence::{Counterexample, Source};
-use crate::experiment::Required;
-use crate::judge::{judge, violations};
-use crate::question::{Method, Question, Search};
+use crate::experiment::{Experiment, Required};
+use crate::question::{Method, Question, SEARCHED_MAX, Search};
 use crate::script::{Event, Lie, Message, NEVER, Script, Strategy, Which};
 
-/// The steps of one search that counts processes, without `--budget`: a few seconds.
+/// The steps of one search that counts processes, without `budget`: a few seconds.
 const WITNESS_STEPS: u64 = 60_000_000;
 
 /// The number of sizes at which a message-passing protocol is checked, each for some seconds.
@@ -31,11 +28,15 @@ const LARGE_TIME: Duration = Duration::from_secs(10);
 const DELAY: u64 = 5_000;
 
 /// The violations at one size, with the one first that is to be shown.
-pub(super) type Violations = Vec<(Required, Counterexample)>;
+pub(crate) type Violations = Vec<(Required, Counterexample)>;
+
+/// A function that returns the violations which the judge accepts for a question about one size.
+pub(crate) type CheckOneSize = fn(&Experiment) -> Result<Violations>;
 
 /// The search for runs of one protocol.
 pub(super) struct RunFinder<'a> {
     pub(super) question: &'a AllSizesQuestion,
+    pub(super) check: CheckOneSize,
     /// The number of checks on a network so far.
     pub(super) checks: Cell<u32>,
 }
@@ -53,13 +54,7 @@ impl RunFinder<'_> {
     /// Returns the violations that the judge accepts for a question about one size.
     fn ask(&self, mut question: Question) -> Result<Violations> {
         question.budget.memory.take_if(|_| question.method != Method::Check);
-        let asked = self.question.experiment.with(question)?;
-        let evidence = gather(&asked)?;
-        drop(judge(&asked, &evidence)?);
-        Ok(violations(&asked, &evidence)
-            .into_iter()
-            .map(|(_, required, it)| (*required, it.clone()))
-            .collect())
+        (self.check)(&self.question.experiment.with(question)?)
     }
 
     /// Returns true if further sizes are not worth trying.
@@ -132,7 +127,10 @@ impl RunFinder<'_> {
             if !swept.is_empty() {
                 return Ok(swept);
             }
-            question.budget.budget.get_or_insert(experiment.started.elapsed() + LARGE_TIME);
+            question
+                .budget
+                .budget
+                .get_or_insert(experiment.resources.started.elapsed() + LARGE_TIME);
         }
         match self.ask(question) {
             Ok(none) if none.is_empty() => Ok(counted),
@@ -152,7 +150,7 @@ fn in_rounds(witness: &Witness) -> Script {
     let silent = |&process| Event::Traitor { process, strategy: Strategy::Silent };
     let mut script: Script = witness.traitors.iter().map(silent).collect();
     for (round, played) in (1..).zip(&witness.rounds) {
-        script.extend(played.lies.iter().map(|it| lie(it, Which::Round(round))));
+        script.extend(played.lies.iter().map(|told| lie(told, Which::Round(round))));
         script.extend(
             played
                 .crashes
@@ -172,18 +170,18 @@ fn on_network(witness: &Witness) -> Script {
         Script::from_iter([Event::Delay { min: DELAY, max: DELAY }, Event::Until(end)]);
     for (which, played) in (0..).map(Which::Number).zip(&witness.rounds) {
         let links = (0..n).flat_map(|from| (0..n).map(move |to| (from, to)));
-        let unheard = links.filter(|it| {
-            it.0 != it.1 && !witness.traitors.contains(&it.1) && !played.heard.contains(it)
+        let unheard = links.filter(|link| {
+            link.0 != link.1 && !witness.traitors.contains(&link.1) && !played.heard.contains(link)
         });
         script.extend(unheard.map(|(from, to)| Event::Deliver {
             message: Message { from, to, which },
             delays: vec![NEVER],
         }));
-        script.extend(played.lies.iter().map(|it| lie(it, which)));
+        script.extend(played.lies.iter().map(|told| lie(told, which)));
     }
     for process in 0..n {
         let coins =
-            witness.rounds.iter().flat_map(|it| &it.coins).filter(|(who, _)| *who == process);
+            witness.rounds.iter().flat_map(|round| &round.coins).filter(|(who, _)| *who == process);
         let results: Vec<u32> = coins.map(|(_, coin)| u32::from(*coin)).collect();
         script.extend((!results.is_empty()).then_some(Event::Choices {
             process,

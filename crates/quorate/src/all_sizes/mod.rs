@@ -11,20 +11,22 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 
-use quorate_all_sizes::{Lemma, Proof, Prover, Resilience, Sizes, Stopped, Theorem};
+use quorate_all_sizes::{Proof, Prover, Resilience, Sizes, Stopped, Theorem};
 use quorate_kernel::Group;
 
 pub use self::certificate_file::{Verified, verify};
-use crate::all_sizes::counterexample::{RunFinder, Violations};
+pub(crate) use crate::all_sizes::counterexample::Violations;
+use crate::all_sizes::counterexample::{CheckOneSize, RunFinder};
 use crate::all_sizes::question::AllSizesQuestion;
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Evidence, Finding, Stop};
 use crate::experiment::{Experiment, Required};
+use crate::note::Note;
 use crate::question::{Files, Question, Size};
 use crate::run::Run;
-use crate::verdict::Note;
+pub use crate::statistics::{AllSizes, SizeStatus};
 
-/// The solver's steps for one command without `--budget`: about half a minute.
+/// The solver's steps for one command without `budget`: about half a minute.
 const STEPS_MAX: u64 = 3_000_000;
 
 /// The solver's steps for the proof that a plain check adds: less than a second.
@@ -33,7 +35,7 @@ const REMARK_STEPS_MAX: u64 = 30_000;
 /// The largest n at which a run is looked for.
 const N_MAX: u16 = 1_000;
 
-/// The number of sizes without a proof or a run after which the search ends, without `--budget`.
+/// The number of sizes without a proof or a run after which the search ends, without `budget`.
 const OPEN_SIZES_MAX: usize = 12;
 
 /// The steps of the search for a run at each size of a plot.
@@ -41,38 +43,6 @@ const PLOT_STEPS: u64 = 2_000_000;
 
 /// The value of a threshold that is left open.
 const OPEN: &str = "?";
-
-/// What is known of all sizes.
-#[derive(Clone, Debug)]
-pub struct AllSizes {
-    /// The sizes for which a proof was tried.
-    pub sizes: Sizes,
-    /// The sizes for which all requirements are proved that the method covers.
-    pub proved: Option<Sizes>,
-    /// The requirements that the method does not cover.
-    pub uncovered: Vec<&'static str>,
-    /// Whether only the quorums of the protocol are known.
-    pub is_of_quorums: bool,
-    /// The threshold that was left open, and the formulas for it that are proved.
-    pub threshold: Option<(String, Vec<String>)>,
-    /// The proof in words.
-    pub lemmas: Vec<Lemma>,
-    /// The number of queries to the solver.
-    pub queries: u64,
-    /// What is known of each small (n, f), if a plot was asked for.
-    pub grid: BTreeMap<(u16, u16), SizeStatus>,
-}
-
-/// What is known of one size.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum SizeStatus {
-    /// The prover covers it.
-    Proved,
-    /// A run of the real code violates a requirement.
-    Violated,
-    /// There is neither a proof nor a run.
-    Open,
-}
 
 /// Says whether a check of one size is also proved for all, if that is quick to find out.
 pub(crate) fn note(experiment: &Experiment) -> Option<Note> {
@@ -99,7 +69,8 @@ pub(crate) fn note(experiment: &Experiment) -> Option<Note> {
     })
 }
 
-pub(crate) fn prove(experiment: &Experiment) -> Result<Evidence> {
+/// Tries the proof for all sizes. Where it fails, `check` looks for a run at single sizes.
+pub(crate) fn prove(experiment: &Experiment, check: CheckOneSize) -> Result<Evidence> {
     let must_stop =
         &|steps| experiment.deadline().map_or(steps > STEPS_MAX, |_| experiment.is_time_up());
     if experiment.question.files.is_shared() {
@@ -110,7 +81,8 @@ pub(crate) fn prove(experiment: &Experiment) -> Result<Evidence> {
         return open_threshold(experiment, key, must_stop);
     }
     let question = &AllSizesQuestion::new(experiment)?;
-    Attempt { question, finder: RunFinder { question, checks: Cell::new(0) }, must_stop }.evidence()
+    let finder = RunFinder { question, check, checks: Cell::new(0) };
+    Attempt { question, finder, must_stop }.evidence()
 }
 
 /// Finds the formulas for the threshold `key` with which the protocol is proved.
@@ -212,7 +184,7 @@ impl Attempt<'_> {
             violations = self.smallest_violation(&prover, &mut summary, &mut notes)?;
         }
         if files.plot.is_some() {
-            let shown = violations.first().map(|(_, it)| &it.run).or(example.as_ref());
+            let shown = violations.first().map(|(_, found)| &found.run).or(example.as_ref());
             summary.grid = self.grid(&proof, &prover, shown.map(|run| run.experiment.group))?;
         }
         if let Some(path) = &files.certificate {
@@ -231,7 +203,7 @@ impl Attempt<'_> {
             Evidence { stopped, example, notes, ..question.evidence(names, summary) };
         evidence.findings.splice(
             ..0,
-            violations.into_iter().map(|(required, it)| (required, Finding::Violated(it))),
+            violations.into_iter().map(|(required, found)| (required, Finding::Violated(found))),
         );
         Ok(evidence)
     }
@@ -240,7 +212,8 @@ impl Attempt<'_> {
     fn weakest_bound(&self) -> Result<Sizes> {
         let AllSizesQuestion { experiment, theorem, .. } = self.question;
         if experiment.question.group != Size::default() {
-            refuse!("weakest-bound" => "a weakest bound is about all n and f: leave out -n and -f");
+            refuse!("weakest-bound" => "a weakest bound is about all n and f: leave out `n` and \
+                `f`");
         }
         let prover = self.prover(theorem.sizes);
         for is_odd in
@@ -272,8 +245,10 @@ impl Attempt<'_> {
             notes.push(Note::NoWeakerBound);
             return Ok(None);
         }
-        let is_just_outside = |it: &Group| {
-            it.f < it.n && !sizes.contains(it.n, it.f) && sizes.contains(it.n + 1, it.f)
+        let is_just_outside = |group: &Group| {
+            group.f < group.n
+                && !sizes.contains(group.n, group.f)
+                && sizes.contains(group.n + 1, group.f)
         };
         let groups =
             (1..=48).flat_map(|n| (0..=4).map(move |f| Group { n, f })).filter(is_just_outside);
@@ -340,7 +315,7 @@ impl Attempt<'_> {
         shown: Option<Group>,
     ) -> Result<BTreeMap<(u16, u16), SizeStatus>> {
         let sizes = proof.certificate.theorem.sizes;
-        let n_max = shown.map_or(0, |it| it.n.saturating_add(2)).clamp(16, 40);
+        let n_max = shown.map_or(0, |group| group.n.saturating_add(2)).clamp(16, 40);
         let f_max = (n_max / sizes.bound.per_f.max(2) + 1).min(10);
         let status = |group @ Group { n, f }| {
             let unproved = match proof.unproved.is_empty() && sizes.contains(n, f) {
@@ -369,6 +344,5 @@ impl Attempt<'_> {
 }
 
 fn write(path: &Path, bytes: &[u8]) -> Result<Note> {
-    let failed = |error| Error::File(format!("{} cannot be written: {error}", path.display()));
-    std::fs::write(path, bytes).map(|()| Note::Wrote(path.into())).map_err(failed)
+    std::fs::write(path, bytes).map(|()| Note::Wrote(path.into())).map_err(Error::writing(path))
 }

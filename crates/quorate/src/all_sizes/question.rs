@@ -3,19 +3,18 @@
 use std::collections::BTreeMap;
 
 use quorate_all_sizes::{FaultKind, Resilience, Sizes, Theorem, is_covered};
+use quorate_catalogue::capabilities::Origin;
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Bound, Faults, Group, Links, RequirementClass};
 use quorate_threshold::Extraction;
 use quorate_threshold::automaton::{Automaton, Body};
 
-use crate::all_sizes::AllSizes;
 use crate::catch_panics;
-use crate::engine::requirements;
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Evidence, Finding, Gap, Scope};
 use crate::experiment::{Experiment, Required};
 use crate::question::Size;
-use crate::verdict::Statistics;
+use crate::statistics::{AllSizes, Statistics};
 
 /// The keys that a proof for all sizes honours.
 const HONOURED: &[&str] = &[
@@ -55,12 +54,12 @@ pub(crate) fn extract(
 ) -> Result<Automaton> {
     let name = experiment.descriptor.name;
     let Some(code) = &experiment.code.symbolic else {
-        let remedy = match experiment.is_user_defined {
+        let remedy = match experiment.capabilities.origin != Origin::Catalogue {
             true => {
                 "write it with ThresholdRounds or ThresholdHandlers, and in Rust call \
                 with_automaton on it (see docs/all-sizes.md)"
             }
-            false => "check one size with -n and -f",
+            false => "check one size with `n` and `f`",
         };
         return Err(Error::question(format!(
             "{name} cannot be proved for all sizes: its handlers see the names of processes or \
@@ -80,7 +79,7 @@ pub(crate) fn extract(
     };
     let automaton = catch_panics::contain(read).map_err(|panic| format!("on some path it {panic}"));
     automaton
-        .and_then(|it| it)
+        .and_then(|result| result)
         .map_err(|why| Error::question(format!("{name} cannot be proved for all sizes: {why}")))
 }
 
@@ -88,7 +87,7 @@ impl AllSizesQuestion {
     pub(super) fn new(experiment: &Experiment) -> Result<Self> {
         if let Some(key) = experiment.question.key_other_than(HONOURED) {
             refuse!(key => "a proof for all sizes covers every input and every fault of the \
-                protocol's model: leave out --{key}");
+                protocol's model: leave out `{key}`");
         }
         let faults = match experiment.faults {
             Faults::None => FaultKind::None,
@@ -96,30 +95,31 @@ impl AllSizesQuestion {
             Faults::Byzantine => FaultKind::Byzantine,
             _ => {
                 refuse!("faults" => "a proof for all sizes knows crashes and traitors, and no \
-                    omissions: check one size with -n and -f")
+                    omissions: check one size with `n` and `f`")
             }
         };
         if experiment.descriptor.in_rounds && experiment.given_links().is_some() {
             refuse!("links" => "a proof for all sizes knows synchronous rounds only without \
-                losses: leave out --links");
+                losses: leave out `links`");
         }
-        let has_restarts = experiment.model().is_some_and(|it| it.restarts);
-        let has_losses = experiment.model().is_some_and(|it| it.links == Links::Lossy);
+        let has_restarts = experiment.model().is_some_and(|model| model.restarts);
+        let has_losses = experiment.model().is_some_and(|model| model.links == Links::Lossy);
         let (mut plain, named) = (experiment.clone(), &experiment.question.subject.require);
         plain
             .question
             .subject
             .require
-            .retain(|name| QUORUM_REQUIREMENTS.iter().all(|(it, _)| it != name));
+            .retain(|name| QUORUM_REQUIREMENTS.iter().all(|(known, _)| known != name));
         let is_only_quorums = plain.question.subject.require.is_empty() && !named.is_empty();
-        let own = requirements(&plain)?
-            .0
+        let own = plain
+            .requirements()?
+            .required
             .into_iter()
-            .filter(|it| !is_no_panic(it.name) && !is_only_quorums);
+            .filter(|required| !is_no_panic(required.name) && !is_only_quorums);
         let automaton = extract(experiment, faults, has_restarts)?;
         let is_asked = |name: &str| match named.is_empty() {
             true => matches!(automaton.body, Body::Quorums(_)),
-            false => named.iter().any(|it| it == name),
+            false => named.iter().any(|other| other == name),
         };
         let quorums = QUORUM_REQUIREMENTS.into_iter().filter(|(name, _)| is_asked(name));
         let class = RequirementClass::Safety;
@@ -139,8 +139,9 @@ impl AllSizesQuestion {
             has_restarts,
             has_losses,
         };
-        let covered = required.iter().filter(|it| is_covered(&automaton, &theorem, it.name));
-        theorem.requirements = covered.map(|it| it.name.into()).collect();
+        let covered =
+            required.iter().filter(|required| is_covered(&automaton, &theorem, required.name));
+        theorem.requirements = covered.map(|required| required.name.into()).collect();
         Ok(Self { experiment: experiment.clone(), automaton, theorem, required })
     }
 
@@ -150,8 +151,10 @@ impl AllSizesQuestion {
 
     /// Returns the names of the requirements that the method does not cover.
     pub(super) fn uncovered(&self) -> Vec<&'static str> {
-        let names = self.required.iter().map(|it| it.name);
-        names.filter(|name| !self.theorem.requirements.iter().any(|it| it == name)).collect()
+        let names = self.required.iter().map(|required| required.name);
+        names
+            .filter(|name| !self.theorem.requirements.iter().any(|covered| covered == name))
+            .collect()
     }
 
     /// Returns the summary of an attempt at these sizes that has proved nothing.
@@ -169,8 +172,7 @@ impl AllSizesQuestion {
     }
 
     /// Returns the evidence that these requirements are `proved`. One that the method does not
-    /// cover
-    /// is left out, unless it is named, or only the quorums of the protocol are known.
+    /// cover is left out, unless it is named, or only the quorums of the protocol are known.
     pub(super) fn evidence(&self, proved: &[String], summary: AllSizes) -> Evidence {
         let needs_all =
             !self.experiment.question.subject.require.is_empty() || self.is_of_quorums();
@@ -181,7 +183,11 @@ impl AllSizesQuestion {
         };
         Evidence {
             scope: Scope::Sizes(summary.sizes),
-            findings: self.required.iter().filter_map(|it| Some((*it, finding(it)?))).collect(),
+            findings: self
+                .required
+                .iter()
+                .filter_map(|required| Some((*required, finding(required)?)))
+                .collect(),
             statistics: Statistics { all_sizes: Some(summary), ..Statistics::default() },
             ..Evidence::new(&self.experiment)
         }
@@ -198,7 +204,7 @@ fn sizes(experiment: &Experiment) -> Result<Sizes> {
     let bound = experiment.descriptor.bound;
     let mut sizes = linear_sizes(bound).ok_or_else(|| {
         Error::question(format!(
-            "the bound {bound:?} is not of the form an >= bf + c: give both -n and -f"
+            "the bound {bound:?} is not of the form an >= bf + c: give both `n` and `f`"
         ))
     })?;
     sizes.n = n.map(|_| [given_n; 2]);
@@ -206,7 +212,7 @@ fn sizes(experiment: &Experiment) -> Result<Sizes> {
     match sizes.n.is_none() || sizes.contains(given_n, 0) {
         true => Ok(sizes),
         false => {
-            Err(Error::question(format!("no f fits n = {given_n} and {bound:?}: give -f too")))
+            Err(Error::question(format!("no f fits n = {given_n} and {bound:?}: give `f` too")))
         }
     }
 }
@@ -214,7 +220,9 @@ fn sizes(experiment: &Experiment) -> Result<Sizes> {
 /// Finds the linear form of a bound, which is known only as a predicate.
 fn linear_sizes(bound: Bound) -> Option<Sizes> {
     let groups = || (0..=24).flat_map(|f| (f + 1..=400).map(move |n| Group { n, f }));
-    let fits = |sizes: &Sizes| groups().all(|it| sizes.contains(it.n, it.f) == (bound.admits)(it));
+    let fits = |sizes: &Sizes| {
+        groups().all(|group| sizes.contains(group.n, group.f) == (bound.admits)(group))
+    };
     let constants = || [1].into_iter().chain(-8..=16);
     let factors = (1..=4).flat_map(|per_n| (per_n..=12 * per_n).map(move |per_f| (per_n, per_f)));
     let bounds = factors.flat_map(|(per_n, per_f)| {

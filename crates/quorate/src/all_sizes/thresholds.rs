@@ -8,7 +8,7 @@ pub(super) fn candidates() -> Vec<String> {
     let thirds = (1..=2).flat_map(|a| (-1..=1).map(move |b| (a, 3 * b, 3)));
     for (a, b, divisor) in halves.chain(thirds) {
         for formula in (-1..=2 * divisor).map(|c| formula([a, b, c], divisor)) {
-            all.extend(formula.filter(|it| !all.contains(it)));
+            all.extend(formula.filter(|new| !all.contains(new)));
         }
     }
     all
@@ -17,7 +17,7 @@ pub(super) fn candidates() -> Vec<String> {
 /// Formats (an + bf + c)/divisor. Returns `None` unless a term with n or f is positive.
 fn formula(coefficients: [i32; 3], divisor: i32) -> Option<String> {
     let [a, b, c] = coefficients;
-    let is_whole = |it: i32| it % divisor == 0;
+    let is_whole = |number: i32| number % divisor == 0;
     let (mut inside, mut outside) = (String::new(), String::new());
     for (factor, name) in [(a, "n"), (b, "f")] {
         if is_whole(factor) {

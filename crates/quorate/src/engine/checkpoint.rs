@@ -10,8 +10,8 @@ use quorate_checker::network::{
 
 use crate::error::{Error, Result};
 use crate::experiment::Experiment;
+use crate::note::Note;
 use crate::question::{Bytes, Files, Question};
-use crate::verdict::Note;
 
 /// Tells the search where to save itself, and loads what it resumes.
 pub(super) fn prepare(
@@ -39,18 +39,18 @@ pub(super) fn prepare(
 fn resume_error(path: &Path, refusal: &CheckpointError) -> Error {
     let file = path.display();
     Error::File(match refusal {
-        CheckpointError::Unreadable(kind) => format!("{file} cannot be read: {kind}"),
+        CheckpointError::Unreadable(kind) => return Error::reading(path)((*kind).into()),
         CheckpointError::Corrupt => format!(
-            "{file} is not a search that --checkpoint saved, or it is damaged: leave out \
-             --resume to start again"
+            "{file} is not a search that `checkpoint` saved, or it is damaged: leave out \
+             `resume` to start again"
         ),
         CheckpointError::OtherVersion(version) => format!(
-            "{file} was written by quorate {version}, and this is {}: leave out --resume to \
+            "{file} was written by quorate {version}, and this is {}: leave out `resume` to \
              start again",
             env!("CARGO_PKG_VERSION")
         ),
         CheckpointError::OtherQuestion(question) => format!(
-            "{file} belongs to another command, `{}`: run that, or leave out --resume",
+            "{file} belongs to another command, `{}`: run that, or leave out `resume`",
             question.lines().next().unwrap_or_default()
         ),
     })
@@ -61,12 +61,12 @@ pub(super) fn check_accepted(files: &Files, found: &SearchFindings) -> Result<()
     match (&files.hosts, &files.resume) {
         _ if !found.checkpoint_rejected => Ok(()),
         (None, Some(path)) => Err(Error::File(format!(
-            "{} does not fit this program, whose protocol behaves differently: leave out --resume \
+            "{} does not fit this program, whose protocol behaves differently: leave out `resume` \
              to start again",
             path.display()
         ))),
         _ => Err(Error::File(
-            "the checkpoints of the hosts do not fit together: leave out --resume on all of them"
+            "the checkpoints of the hosts do not fit together: leave out `resume` on all of them"
                 .into(),
         )),
     }
@@ -89,7 +89,7 @@ pub(super) fn notes(experiment: &Experiment, found: &SearchFindings) -> impl Ite
         None if found.stopped.is_some() => {
             Note::Unsaved(path, "was stopped between two checkpoints")
         }
-        None if found.liveness.is_some_and(|it| it.stopped.is_some()) => {
+        None if found.liveness.is_some_and(|liveness| liveness.stopped.is_some()) => {
             Note::Unsaved(path, "was stopped while it looked for infinite runs")
         }
         None => Note::Unsaved(path, "came to its end"),

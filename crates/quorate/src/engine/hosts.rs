@@ -1,4 +1,4 @@
-//! `check --hosts`: reads the hosts file and connects the machines of a distributed search.
+//! Reads the hosts file and connects the machines of a distributed search.
 
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
 use std::path::Path;
@@ -39,8 +39,9 @@ pub(super) fn connect(
 
 fn read_addresses(file: &Path) -> Result<Vec<SocketAddr>> {
     let mut all = Vec::new();
-    let unreadable = |error| Error::File(format!("{} cannot be read: {error}", file.display()));
-    for (line, number) in std::fs::read_to_string(file).map_err(unreadable)?.lines().zip(1..) {
+    for (line, number) in
+        std::fs::read_to_string(file).map_err(Error::reading(file))?.lines().zip(1..)
+    {
         let text = line.split('#').next().unwrap_or_default().trim();
         let wrong =
             |why| Error::File(format!("{}, line {number}: `{text:.80}` {why}", file.display()));

@@ -8,8 +8,8 @@ use quorate_trace::text::TICKS_PER_MS;
 use crate::engine::NetworkRunner;
 use crate::error::Result;
 use crate::experiment::Experiment;
+use crate::note::Note;
 use crate::script::Event;
-use crate::verdict::Note;
 
 impl NetworkRunner<'_> {
     /// If the scripted faults come after all work is done, adds a request after them, which shows
@@ -19,7 +19,7 @@ impl NetworkRunner<'_> {
         let unchanged = |note| Ok((experiment.clone(), note));
         let faults = plan.fault_events.iter().filter(|(_, fault)| is_disruptive(fault));
         let times: Vec<u64> = faults.map(|(at, _)| *at).collect();
-        let says_more = |it: &Event| matches!(it.kind(), "request" | "until" | "traitor");
+        let says_more = |event: &Event| matches!(event.kind(), "request" | "until" | "traitor");
         let (Some(&first), Some(&last), false) =
             (times.first(), times.last(), experiment.question.script.iter().any(says_more))
         else {
@@ -46,7 +46,8 @@ impl NetworkRunner<'_> {
     /// Shortens a run to end soon after all liveness obligations are met, if processes would keep
     /// sending messages and the shorter run has the same verdict.
     pub(crate) fn end_when_done(&self, plan: &mut RunPlan) {
-        let ends_by_itself = self.decides_once() && !self.experiment.is_user_defined;
+        let ends_by_itself =
+            self.decides_once() && self.experiment.capabilities.trusts_declarations();
         if self.network.scripted.end_time.is_some() || ends_by_itself {
             return;
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use quorate_catalogue::{ConfiguredProtocol, ProposalSource, ProposalWorkload};
-use quorate_kernel::any::{AnyMessage, AnyProtocol, Instrumentation, NO_SUCH_PROCESS};
+use quorate_kernel::any::{AnyMessage, AnyProtocol, Instrumentation};
 use quorate_kernel::{Faults, Observations as _, Process, Protocol as _, Setup, Value, Violation};
 use quorate_simulator::semantics::{FaultEvent, SynchronousRunCost, SystemModel};
 use quorate_simulator::{
@@ -15,13 +15,13 @@ use quorate_trace::text::TICKS_PER_MS;
 use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{Header, TimingAssumptions};
 
-use crate::Method;
 use crate::error::{Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Source};
 use crate::experiment::{Experiment, Network, Required, Selection};
+use crate::note::Note;
+use crate::question::Method;
 use crate::run::{ProcessSummary, Run, Status, Witness, fault_of};
 use crate::script::{Event, Moment, Strategy};
-use crate::verdict::Note;
 
 /// The fewest events before a run is given up, if the protocol declares no time to recover.
 const EVENTS_MIN: u64 = 5_000;
@@ -43,26 +43,6 @@ pub struct NetworkRunner<'e> {
     pub(super) declares_lies: bool,
 }
 
-pub(super) fn configure(
-    experiment: &Experiment,
-) -> Result<(Arc<dyn ConfiguredProtocol>, Selection)> {
-    let setup = experiment.setup();
-    let protocol = experiment.set_up(|| {
-        let protocol = (experiment.code.configure)(&setup)?;
-        let requests = protocol.requests(&setup, &experiment.run_inputs());
-        match requests.iter().find(|it| it.process.0 >= experiment.everyone().n) {
-            Some(request) => {
-                Err(format!("a request is for {}, {NO_SUCH_PROCESS}", request.process))
-            }
-            None => Ok(protocol),
-        }
-    })?;
-    let has_deadline = protocol.deadline_ticks(setup.group).is_some();
-    let selection =
-        experiment.select(AnyProtocol::requirements(protocol.config()), has_deadline)?;
-    Ok((protocol.into(), selection))
-}
-
 impl<'e> NetworkRunner<'e> {
     /// Configures the protocol.
     ///
@@ -72,10 +52,11 @@ impl<'e> NetworkRunner<'e> {
         let Some(network) = &experiment.network else {
             refuse!(
                 "in synchronous rounds all messages of a round arrive together: choose a network \
-                    with --timing"
+                    with `timing`"
             );
         };
-        let (protocol, Selection { monitors, required, .. }) = configure(experiment)?;
+        let (protocol, Selection { monitors, required, .. }) =
+            experiment.configure_for_network()?;
         let mut instance = instantiate(experiment, network, &protocol);
         instance.requirements = monitors;
         let has_traitors = experiment.faults == Faults::Byzantine && experiment.group.f > 0;
@@ -95,11 +76,11 @@ impl<'e> NetworkRunner<'e> {
         let (experiment, mut inputs) = (self.experiment, self.experiment.run_inputs());
         for &(_, who, value) in &self.network.requests {
             let why = if experiment.descriptor.in_rounds {
-                "begins with all its inputs: give them with --inputs".into()
+                "begins with all its inputs: give them with `inputs`".into()
             } else if !experiment.proposes(who) {
                 format!("takes an input only at {}", experiment.distinguished)
             } else if inputs[who.index()].replace(value).is_some() && self.decides_once() {
-                format!("decides once, and {who} has two proposals: give one, and - in --inputs")
+                format!("decides once, and {who} has two proposals: give one, and - in `inputs`")
             } else {
                 continue;
             };
@@ -135,7 +116,8 @@ impl<'e> NetworkRunner<'e> {
     pub fn record(&self, plan: &RunPlan) -> Run {
         let simulate = |plan| self.instance.as_dyn().recorded(plan, self.recorder());
         let run = self.conclude(plan, simulate(plan));
-        let is_violated = run.requirements.iter().any(|(_, it)| matches!(it, Status::Violated(_)));
+        let is_violated =
+            run.requirements.iter().any(|(_, status)| matches!(status, Status::Violated(_)));
         if self.experiment.question.method != Method::Run
             || !is_violated
             || !self.is_unfair(plan, &run)
@@ -152,17 +134,18 @@ impl<'e> NetworkRunner<'e> {
     /// prefix of a run of its model.
     fn is_unfair(&self, plan: &RunPlan, run: &Run) -> bool {
         let count = |is_one: fn(&FaultEvent) -> bool| {
-            plan.fault_events.iter().filter(|(_, it)| is_one(it)).count()
+            plan.fault_events.iter().filter(|(_, fault)| is_one(fault)).count()
         };
-        let holds_back = count(|it| matches!(it, FaultEvent::Cut { .. }))
-            > count(|it| matches!(it, FaultEvent::Heal { .. }))
+        let holds_back = count(|fault| matches!(fault, FaultEvent::Cut { .. }))
+            > count(|fault| matches!(fault, FaultEvent::Heal { .. }))
             || plan
                 .message_outcomes
                 .values()
-                .any(|it| matches!(it, MessageOutcome::Arrives(NEVER..)));
+                .any(|outcome| matches!(outcome, MessageOutcome::Arrives(NEVER..)));
         let since = plan.cycle_start.unwrap_or(plan.gst.midpoint(plan.end_time));
-        let is_correct =
-            |who: Process| run.processes.get(who.index()).is_some_and(|it| it.fault.is_none());
+        let is_correct = |who: Process| {
+            run.processes.get(who.index()).is_some_and(|process| process.fault.is_none())
+        };
         let has_cycle = plan.cycle_start.is_some();
         let starves = |pending: &ScheduledEvent<AnyProtocol>| {
             pending.since <= since
@@ -179,7 +162,7 @@ impl<'e> NetworkRunner<'e> {
             && run
                 .trace
                 .as_ref()
-                .is_some_and(|it| validate(it, CounterexampleKind::Fair(since)).is_err())
+                .is_some_and(|trace| validate(trace, CounterexampleKind::Fair(since)).is_err())
             || (has_cycle || !plan.timers.is_empty())
                 && self.instance.as_dyn().pending(plan).iter().any(starves)
     }
@@ -188,7 +171,7 @@ impl<'e> NetworkRunner<'e> {
     ///
     /// # Errors
     /// If more processes are scripted to fail than may.
-    pub fn observed(&self, ran: SimulatedRun<AnyProtocol>) -> Result<Evidence> {
+    pub(crate) fn observed(&self, ran: SimulatedRun<AnyProtocol>) -> Result<Evidence> {
         let mut run = self.conclude(&self.plan()?, ran);
         run.trace.iter_mut().for_each(|trace| trace.header.build += super::OBSERVED);
         let mut evidence = Evidence::of_run(run, &Source::Observed);
@@ -206,7 +189,9 @@ impl<'e> NetworkRunner<'e> {
         let CheckedRun { outcome, violations, undecided } = &checked;
         let status = |index: usize| {
             let among = |all: &[(usize, Violation)]| {
-                all.iter().find(|it| it.0 == index).map(|(_, it)| Witness::new(experiment, it))
+                all.iter()
+                    .find(|entry| entry.0 == index)
+                    .map(|(_, violation)| Witness::new(experiment, violation))
             };
             among(violations)
                 .map(Status::Violated)
@@ -214,8 +199,8 @@ impl<'e> NetworkRunner<'e> {
                 .unwrap_or(Status::Holds)
         };
         let process = |who: Process| {
-            let is_named =
-                plan.faulty.contains(&who) || plan.omitting.iter().any(|it| it.process == who);
+            let is_named = plan.faulty.contains(&who)
+                || plan.omitting.iter().any(|omission| omission.process == who);
             let omits = experiment.has_omissions() && (is_named || !outcome.hit.contains(who));
             let is_asked = plan.requests.iter().any(|request| request.process == who);
             let input = plan.inputs.get(who.index()).copied().flatten().filter(|_| is_asked);
@@ -244,7 +229,7 @@ impl<'e> NetworkRunner<'e> {
                 .required
                 .iter()
                 .enumerate()
-                .map(|(index, it)| (*it, status(index)))
+                .map(|(index, required)| (*required, status(index)))
                 .collect(),
             processes: experiment.everyone().processes().map(process).collect(),
             cost: SynchronousRunCost { rounds, messages, items: messages, bits },
@@ -286,7 +271,8 @@ impl<'e> NetworkRunner<'e> {
 
     fn notes(&self, plan: &RunPlan, checked: &CheckedRun) -> Vec<Note> {
         let CheckedRun { outcome, violations, undecided } = checked;
-        let is_given_up = self.experiment.is_user_defined
+        // The time to recover is a declaration, and a run that was given up may only need longer.
+        let is_given_up = !self.experiment.capabilities.trusts_declarations()
             && !outcome.quiescent
             && plan.cycle_start.is_none()
             && violations.iter().any(|(index, _)| self.required[*index].class.is_liveness());
@@ -326,7 +312,8 @@ impl<'e> NetworkRunner<'e> {
     pub(super) fn minimised(&self, sampled: &RunPlan, requirement: usize) -> RunPlan {
         let (simulator, Required { name, class, .. }) =
             (self.simulator(), self.required[requirement]);
-        if self.experiment.is_library()
+        let capabilities = self.experiment.capabilities;
+        if capabilities.has_opaque_states()
             && self.experiment.question.script.events.is_empty()
             && let Some(plan) = self.fewest_steps(sampled, name)
         {
@@ -334,13 +321,13 @@ impl<'e> NetworkRunner<'e> {
         }
         let keeps_given = |plan: &RunPlan| {
             let has = |&(who, how): &(Process, Strategy)| {
-                plan.traitors
-                    .iter()
-                    .any(|it| it.0 == who && (how == Strategy::Worst || it.1 == how.into()))
+                plan.traitors.iter().any(|traitor| {
+                    traitor.0 == who && (how == Strategy::Worst || traitor.1 == how.into())
+                })
             };
             self.experiment.traitors.iter().all(has)
                 && self.instance.plan_generator.scripted.are_in(plan)
-                && (!self.experiment.is_user_defined || has_request_prefixes(plan, sampled))
+                && (capabilities.trusts_declarations() || has_request_prefixes(plan, sampled))
         };
         let is_scripted = !self.network.scripted.fault_events.is_empty()
             || !self.network.scripted.message_outcomes.is_empty();
@@ -353,7 +340,7 @@ impl<'e> NetworkRunner<'e> {
             };
             keeps_given(plan)
                 && run.violates(name)
-                && run.trace.is_none_or(|it| validate(&it, ending).is_ok())
+                && run.trace.is_none_or(|trace| validate(&trace, ending).is_ok())
         };
         let attempts =
             [&keeps_given as &dyn Fn(&RunPlan) -> bool, &is_valid].into_iter().map(|admits| {
@@ -401,7 +388,7 @@ fn instantiate(
         scripted.fault_events =
             question.script.iter().flat_map(|event| event.faults(round_ticks)).collect();
     }
-    if experiment.is_user_defined
+    if !experiment.capabilities.trusts_declarations()
         && recovery_ticks == Setup::RECOVERY_TICKS
         && scripted.end_time.is_none()
     {
@@ -437,8 +424,7 @@ fn instantiate(
 /// Returns what honest processes send in some runs, if the protocol declares no lies.
 ///
 /// A script names a lie by its index. So the list must not depend on what differs between a
-/// question
-/// and one of its runs: inputs, traitors and events.
+/// question and one of its runs: inputs, traitors and events.
 fn sampled_lies(
     experiment: &Experiment,
     network: &Network,

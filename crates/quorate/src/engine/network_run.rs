@@ -12,14 +12,17 @@ use quorate_simulator::{
 
 use crate::engine::scripted_adversary::{find_label, listed, with_flipped_bit};
 use crate::engine::{NetworkRunner, RoundsRunner};
-use crate::error::{Error, Result, refuse};
-use crate::evidence::Stop;
+use crate::error::{Error, Result, TIME_IS_UP, refuse};
 use crate::experiment::Experiment;
+use crate::note::Note;
 use crate::run::Run;
 use crate::script::{Event, Lie, Message, NEVER, after_any_end};
-use crate::verdict::Note;
 
-pub(super) fn run(experiment: &Experiment) -> Result<Run> {
+/// Makes the one run that a question scripts.
+pub(super) fn run_once(experiment: &Experiment) -> Result<Run> {
+    if experiment.network.is_none() {
+        return RoundsRunner::new(experiment)?.run();
+    }
     let (experiment, note) = NetworkRunner::new(experiment)?.within_budget().with_late_request()?;
     let runner = NetworkRunner::new(&experiment)?;
     runner.check_no_rounds()?;
@@ -33,8 +36,8 @@ pub(super) fn run(experiment: &Experiment) -> Result<Run> {
     }
     runner.end_when_done(&mut plan);
     let mut run = runner.record(&plan);
-    if experiment.is_time_up() && run.notes.iter().any(|it| matches!(it, Note::Truncated(_))) {
-        return Err(Error::Unfinished(format!("the run has not ended: {}", Stop::TIME)));
+    if experiment.is_time_up() && run.is_truncated() {
+        return Err(Error::Unfinished(format!("the run has not ended: {TIME_IS_UP}")));
     }
     run.notes.splice(..0, notes.into_iter().chain(note));
     Ok(run)
@@ -50,10 +53,9 @@ impl Experiment {
         const UNKNOWN: &str = "?";
         let with = |content| {
             let mut question = self.question.clone();
-            question
-                .script
-                .events
-                .retain(|it| !matches!(it, Event::Lie { .. }) || it.message() != Some(message));
+            question.script.events.retain(|event| {
+                !matches!(event, Event::Lie { .. }) || event.message() != Some(message)
+            });
             question.script.push(Event::Lie { message, content });
             self.with(question)
         };
@@ -72,7 +74,7 @@ impl NetworkRunner<'_> {
     /// moment in any case.
     fn within_budget(mut self) -> Self {
         let soonest = || Instant::now() + Duration::from_millis(500);
-        self.instance.until = self.experiment.deadline().map(|it| it.max(soonest()));
+        self.instance.until = self.experiment.deadline().map(|deadline| deadline.max(soonest()));
         self
     }
 
@@ -80,8 +82,8 @@ impl NetworkRunner<'_> {
     pub(super) fn check_no_rounds(&self) -> Result<()> {
         let descriptor = &self.experiment.descriptor;
         if self.experiment.question.subject.rounds.is_some() && !descriptor.in_rounds {
-            refuse!("rounds" => "{} does not run for a number of rounds: leave out --rounds \
-                (--until ends a run)", descriptor.name);
+            refuse!("rounds" => "{} does not run for a number of rounds: leave out `rounds` \
+                (`until` ends a run)", descriptor.name);
         }
         Ok(())
     }
@@ -93,7 +95,8 @@ impl NetworkRunner<'_> {
     pub fn plan(&self) -> Result<RunPlan> {
         let (experiment, generator) = (self.experiment, &self.instance.plan_generator);
         let (model, scripted) = (&generator.model, generator.scripted.clone());
-        let is_slow = experiment.question.model.timing.is_some_and(|it| it != Timing::Synchronous);
+        let is_slow =
+            experiment.question.model.timing.is_some_and(|timing| timing != Timing::Synchronous);
         let link_model = RandomLinkModel {
             delay_ticks: scripted
                 .delay_ticks
@@ -128,9 +131,10 @@ impl NetworkRunner<'_> {
         plan.end_time = scripted.end_time.unwrap_or_else(|| self.liveness_due(&plan));
         let (failed, f) = (plan.failing().len(), model.faulty_max);
         if failed > 0 && model.faults == Faults::None {
-            refuse!("faults" => "with --faults none no process fails for good: leave it out");
+            refuse!("faults" => "with `faults = none` no process fails for good: leave it out");
         } else if failed > f.into() {
-            refuse!("f" => "{failed} processes fail permanently, but f is {f}: take -f {failed}");
+            refuse!("f" => "{failed} processes fail permanently, but f is {f}: take `f = \
+                {failed}`");
         }
         Ok(plan)
     }
@@ -143,13 +147,16 @@ impl NetworkRunner<'_> {
             match *event {
                 // A request that is added to a saved run is made too.
                 Event::Request { process, at, .. } => {
-                    let own = usual.iter().rfind(|it| it.process.0 == process && it.at == at);
+                    let own = usual
+                        .iter()
+                        .rfind(|request| request.process.0 == process && request.at == at);
                     named.iter_mut().for_each(|named| named.extend(own));
                 }
                 Event::NoInput => _ = named.get_or_insert_default(),
                 Event::Input { process, at, number } => {
-                    let Some(one) =
-                        usual.iter().find(|it| it.number == number && it.process.0 == process)
+                    let Some(one) = usual
+                        .iter()
+                        .find(|request| request.number == number && request.process.0 == process)
                     else {
                         refuse!("request" =>
                             "the inputs give p{process} no request with the number {number}");
@@ -159,8 +166,9 @@ impl NetworkRunner<'_> {
                         .push(ScheduledRequest { at: after_any_end(at), ..*one });
                 }
                 Event::Deliver { message, ref delays } => {
-                    plan.extra_duplicates
-                        .extend(delays.iter().skip(2).filter_map(|it| Some((message.id()?, *it))));
+                    plan.extra_duplicates.extend(
+                        delays.iter().skip(2).filter_map(|delay| Some((message.id()?, *delay))),
+                    );
                 }
                 Event::Coin { toss, heads } => _ = plan.coins.insert(toss, heads),
                 Event::Slow { factor, .. } => plan.link_model.slow_factor = factor,

@@ -1,7 +1,7 @@
 //! Searches every run on a network within bounds.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_checker::network::{
     ANY, Durations, LOSSES_MAX, NetworkSearchOptions, NetworkSearchResult, SearchFindings,
@@ -20,13 +20,14 @@ use quorate_trace::validator::CounterexampleKind;
 use crate::engine::{NetworkRunner, check_unscripted, checkpoint, search_budget};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Limit, Scope, Source, Stop};
-use crate::plan::Effort;
+use crate::note::Note;
 use crate::progress::searching;
 use crate::question::{Adversary, Bounds, Fairness, Max, Question};
-use crate::verdict::{Note, SearchStatistics};
+use crate::statistics::SearchStatistics;
+use crate::work::Work;
 
-/// How long a search continues after the first violation, to decide the other requirements.
-const AFTER_VIOLATION: Duration = Duration::from_secs(5);
+/// The work of a search after the first violation, to decide the other requirements.
+const AFTER_VIOLATION: Work = Work::seconds(5.0);
 
 /// The maximum number of input vectors that a search enumerates.
 const INPUT_VECTORS_MAX: usize = 1 << 16;
@@ -55,35 +56,54 @@ const SHORT_DEPTH: u32 = 200;
 /// The time for a state with a zone, as a multiple of that for another.
 const ZONE_COST: u64 = 4;
 
-/// The states and the time for infinite runs after which a search with durations first gives way.
-const TIMED_STATES: u64 = 400_000;
-const TIMED_LIVENESS: Duration = Duration::from_secs(5);
+/// The work after which a search with durations first gives way to one without.
+const TIMED_WORK: Work = Work::STATE.times(400_000);
+/// The work for infinite runs in that first search with durations.
+const TIMED_LIVENESS: Work = Work::seconds(5.0);
 
 /// The number of honest copies that play one traitor as twins.
 const COPIES: u8 = 2;
 
+/// The options of a breadth-first search.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Search {
+    /// The work for infinite runs, beside that for the finite ones; `None` for no limit.
+    pub(crate) liveness: Option<Work>,
+    /// Whether an unfinished search says nothing, because the verdict can do without it.
+    pub(crate) is_optional: bool,
+    /// Whether the search drops the bound on timeouts.
+    pub(crate) any_timeouts: bool,
+}
+
+impl Search {
+    /// A search of the finite and the infinite runs that the verdict needs.
+    pub(crate) const WHOLE: Self = Self { liveness: None, is_optional: false, any_timeouts: false };
+    /// A search of the finite and the infinite runs that the verdict can do without.
+    pub(crate) const OPTIONAL: Self = Self { is_optional: true, ..Self::WHOLE };
+    /// An optional search of the finite runs alone.
+    pub(crate) const FINITE: Self = Self { liveness: Some(Work::ZERO), ..Self::OPTIONAL };
+}
+
 impl NetworkRunner<'_> {
     /// Refuses the models and the events that the checker cannot honour.
     pub(crate) fn check_searchable(&self) -> Result<()> {
-        let (descriptor, model) = (&self.experiment.descriptor, &self.network.model);
-        // An untimed search can model synchrony only if no timer is faster than a message.
-        let waits = descriptor.timing == Timing::Synchronous
-            && !descriptor.in_rounds
-            && descriptor.search.enabled;
-        if model.timing == Timing::Synchronous && !waits && !self.experiment.is_timed() {
+        let (experiment, model) = (self.experiment, &self.network.model);
+        let models_synchrony = experiment.waits_for_messages() || experiment.is_timed();
+        if model.timing == Timing::Synchronous && !models_synchrony {
             refuse!("timing" =>
-                "`check` does not model time on a network: take --timing partial or \
-                asynchronous, or sample runs with `quorate sweep {}`, which keeps every bound on \
-                    time", descriptor.name);
+                "this search cannot follow the durations that synchrony needs: take `timing = \
+                partial` or asynchronous, or sample runs with `method = sweep`, which keeps every \
+                bound on time");
         }
         if matches!(model.faults, Faults::Omission | Faults::GeneralOmission) {
             refuse!("faults" =>
                 "on a network a process that omits is one whose links lose messages: \
-                take --links lossy with --faults crash, or make many runs with `quorate sweep`");
+                take `links = lossy` with `faults = crash`, or make many runs with `method = \
+                sweep`");
         }
         if !model.protection.is_none() && !model.restarts {
             refuse!("protect" => "a search on a network follows detected errors only if processes \
-                restart: take a protocol that stores records, as paxos, or `quorate sweep`");
+                restart: take a protocol that stores records, as paxos, or `method = sweep`");
         }
         check_unscripted(self.experiment)
     }
@@ -93,8 +113,10 @@ impl NetworkRunner<'_> {
         let Question { subject, bounds, search, .. } = &experiment.question;
         let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio } =
             *bounds;
-        let mut scope =
-            SearchScope::for_model(model, self.required.iter().any(|it| it.class.is_liveness()));
+        let mut scope = SearchScope::for_model(
+            model,
+            self.required.iter().any(|required| required.class.is_liveness()),
+        );
         // Rounds that are simulated with timers end by themselves.
         let is_endless = !experiment.descriptor.in_rounds;
         scope.timeouts_max =
@@ -113,7 +135,7 @@ impl NetworkRunner<'_> {
         if model.faults == Faults::Byzantine && (scope.crashes > 0 || scope.restarts > 0) {
             refuse!(
                 "a traitor can fall silent by itself, and a crash beside it would be more than f \
-                faults: leave out --max-crashes and --max-restarts, or take --faults crash"
+                faults: leave out `max-crashes` and `max-restarts`, or take `faults = crash`"
             );
         }
         // Each crash beyond f needs a restart.
@@ -126,21 +148,22 @@ impl NetworkRunner<'_> {
             Some(..=LOSSES_MAX) => (scope.links, scope.losses) = (Links::Reliable, max_losses),
             Some(_) => {
                 refuse!("max-losses" =>
-                    "a search counts at most {LOSSES_MAX} losses: take --links lossy")
+                    "a search counts at most {LOSSES_MAX} losses: take `links = lossy`")
             }
             None => {}
         }
         scope.twin_copies = if self.has_twins(&scope)? { COPIES } else { 0 };
         scope.reduce_order = !search.no_reduction;
-        scope.symmetry =
-            !search.no_symmetry && !experiment.is_library() && durations == Durations::Ignored;
+        scope.symmetry = !search.no_symmetry
+            && !experiment.capabilities.has_opaque_states()
+            && durations == Durations::Ignored;
         scope.per_sender = self.is_per_sender();
         let has_ratio = scope.has_gst
             && durations == Durations::Ignored
             && experiment.everyone().n <= TIMER_RATIO_GROUP_MAX;
         if scope.has_gst && !has_ratio && timer_ratio.is_some() {
             refuse!("timer-ratio" =>
-                "--timer-ratio takes at most {TIMER_RATIO_GROUP_MAX} processes: leave it out");
+                "`timer-ratio` takes at most {TIMER_RATIO_GROUP_MAX} processes: leave it out");
         }
         scope.timer_ratio = timer_ratio.or(scope.timer_ratio).filter(|_| has_ratio);
         let strong = search.fairness == Some(Fairness::Strong);
@@ -155,13 +178,13 @@ impl NetworkRunner<'_> {
         let has_twins = search.adversary == Some(Adversary::Twins)
             || !self.declares_lies && experiment.descriptor.signed;
         if has_twins && experiment.faults != Faults::Byzantine {
-            refuse!("adversary" => "--adversary twins needs a traitor: add --faults byzantine, or \
-                leave out --adversary");
+            refuse!("adversary" => "`adversary = twins` needs a traitor: add `faults = \
+                byzantine`, or leave out `adversary`");
         }
         if has_twins && (scope.lies.is_some() || scope.flips > 0 || search.undecided.is_some()) {
             refuse!("adversary" =>
                 "twins are searched without other faults, and their lies are not counted: \
-                leave out --max-lies, --max-flips and --undecided, or use --adversary messages");
+                leave out `max-lies`, `max-flips` and `undecided`, or use `adversary = messages`");
         }
         Ok(has_twins)
     }
@@ -175,29 +198,33 @@ impl NetworkRunner<'_> {
             && !experiment.has_requests()
             && search.undecided.or(search.probabilities).is_none()
             && !self.protocol.per_sender().is_empty()
-            && self.required.iter().all(|it| self.protocol.per_sender().contains(&it.name))
+            && self
+                .required
+                .iter()
+                .all(|required| self.protocol.per_sender().contains(&required.name))
     }
 
     pub(super) fn options(
         &self,
-        effort: Effort,
+        search: Search,
+        work: Option<Work>,
         durations: Durations,
     ) -> Result<NetworkSearchOptions> {
         self.check_searchable()?;
         let (experiment, group, mut scope) =
             (self.experiment, self.instance.group, self.scope(durations)?);
-        scope.timeouts_max.take_if(|_| effort.any_timeouts);
+        scope.timeouts_max.take_if(|_| search.any_timeouts);
         scope.merges_repeats = scope.fifo
             && scope.duplicates
             && scope.links == Links::Lossy
             && !scope.has_gst
             && experiment.is_timed()
             && durations != Durations::Exact
-            && self.required.iter().all(|it| !it.class.is_progress());
-        if experiment.is_user_defined && effort.states.is_some() {
-            scope.depth_max = Some(if effort.is_optional { SHORT_DEPTH } else { 10 * SHORT_DEPTH });
+            && self.required.iter().all(|required| !required.class.is_progress());
+        if work.is_some() {
+            scope.depth_max = Some(if search.is_optional { SHORT_DEPTH } else { 10 * SHORT_DEPTH });
         }
-        scope.step_cost = if effort.is_optional { experiment.code.handler_cost } else { 0 };
+        scope.step_cost = experiment.capabilities.handler_cost;
         let faulty = match &experiment.traitors[..] {
             [] => {
                 scope.faulty_sets(group, &self.network.model, experiment.descriptor.watches_crashes)
@@ -206,7 +233,7 @@ impl NetworkRunner<'_> {
         };
         let values: Vec<Value> = experiment.domain.values().collect();
         let kinds = experiment.input_kinds();
-        let proposers = kinds.iter().filter(|it| **it == Inputs::Values).count() as u32;
+        let proposers = kinds.iter().filter(|kind| **kind == Inputs::Values).count() as u32;
         let inputs = match values.len().checked_pow(proposers) {
             _ if experiment.inputs.is_some() || experiment.has_requests() => {
                 vec![experiment.run_inputs()]
@@ -216,29 +243,36 @@ impl NetworkRunner<'_> {
                     kinds[who.index()] == Inputs::Values
                 });
                 let each = all.iter_mut().flat_map(|inputs| inputs.iter_mut().zip(&kinds));
-                each.filter(|it| *it.1 == Inputs::Unread).for_each(|it| *it.0 = Some(Value(0)));
+                each.filter(|input| *input.1 == Inputs::Unread)
+                    .for_each(|input| *input.0 = Some(Value(0)));
                 all
             }
-            _ => refuse!("there are too many inputs to search them all: give one with --inputs"),
+            _ => refuse!("there are too many inputs to search them all: give one with `inputs`"),
         };
-        // The search of a library would seldom come to an end.
+        // A search of opaque states would seldom come to an end.
         let after_violation =
-            if experiment.is_library() { Duration::ZERO } else { AFTER_VIOLATION };
-        let budget = search_budget(experiment, after_violation);
+            if experiment.capabilities.has_opaque_states() { Work::ZERO } else { AFTER_VIOLATION };
+        let cost = if durations == Durations::Exact { ZONE_COST } else { 1 };
+        let (state, transition) = (Work::STATE.times(cost), Work::TRANSITION.times(cost));
+        let budget = search_budget(experiment, after_violation.count_of(state));
         Ok(NetworkSearchOptions {
             scope,
             inputs,
             values,
             faulty,
             budget: SearchBudget {
-                steps_max: effort
-                    .states
-                    .map(|it| it / if durations == Durations::Exact { ZONE_COST } else { 1 }),
-                liveness_time: effort.liveness,
+                steps_max: work.map(|work| work.count_of(state)),
+                liveness_transitions: search.liveness.map(|work| work.count_of(transition)),
                 ..budget
             },
             wide_fingerprints: experiment.question.search.wide_fingerprints,
-            threads: experiment.question.budget.threads(),
+            // Each thread skips the zones that it has covered itself, so with several the states
+            // would depend on their timing.
+            threads: if durations == Durations::Exact {
+                1
+            } else {
+                experiment.question.budget.threads()
+            },
             checkpoint_file: None,
             hosts: None,
         })
@@ -246,14 +280,14 @@ impl NetworkRunner<'_> {
 
     /// Runs the checker. It leaves in `options` what was searched.
     fn explore(&self, options: &mut NetworkSearchOptions) -> Result<NetworkSearchResult> {
-        let (Question { files, budget, .. }, instance) =
-            (&self.experiment.question, self.instance.as_dyn());
+        let (files, instance) = (&self.experiment.question.files, self.instance.as_dyn());
         let search = |options: &NetworkSearchOptions, saved| {
-            searching(budget, |progress| {
+            searching(self.experiment, |progress| {
                 checker::search_instance(&instance, options, saved, progress)
             })
         };
-        if self.experiment.is_user_defined && options.is_split() && !files.is_shared() {
+        let is_trusted = self.experiment.capabilities.trusts_declarations();
+        if !is_trusted && options.is_split() && !files.is_shared() {
             let mut whole = options.clone();
             (whole.scope.per_sender, whole.budget.steps_max) = (false, Some(UNSPLIT_STATES_MAX));
             let result = search(&whole, None);
@@ -265,8 +299,8 @@ impl NetworkRunner<'_> {
         #[cfg(feature = "hosts")]
         let _connection = super::hosts::connect(self.experiment, options)?;
         if files.hosts.is_some() && options.hosts.is_none() {
-            refuse!("hosts" => "--hosts needs the feature `hosts`. In Quorate's repository, run: \
-                cargo install --path crates/front/cli --features hosts");
+            refuse!("hosts" => "`hosts` needs Quorate to be built with the Cargo feature \
+                \"hosts\"");
         }
         let saved = checkpoint::prepare(self.experiment, options)?;
         let result = search(options, saved);
@@ -275,15 +309,16 @@ impl NetworkRunner<'_> {
     }
 
     /// Searches with as much of the durations as the answer needs. They cost states.
-    pub(super) fn search(&self, effort: Effort) -> Result<Evidence> {
-        let has_liveness = self.required.iter().any(|it| it.class.is_liveness());
+    pub(super) fn search(&self, search: Search, work: Option<Work>) -> Result<Evidence> {
+        let has_liveness = self.required.iter().any(|required| required.class.is_liveness());
+        let with = |durations| self.search_with(search, work, durations);
         match self.experiment.timing() {
-            _ if !self.experiment.is_timed() => self.search_with(effort, Durations::Ignored),
-            Timing::Synchronous => self.search_with(effort, Durations::Exact),
-            Timing::Partial if has_liveness => self.search_after_gst(effort),
-            _ => match self.search_with(effort, Durations::Ignored)? {
-                found if found.counterexamples().any(|(_, it)| it.run.misorders_timers) => {
-                    self.search_with(effort, Durations::Ordered)
+            _ if !self.experiment.is_timed() => with(Durations::Ignored),
+            Timing::Synchronous => with(Durations::Exact),
+            Timing::Partial if has_liveness => self.search_after_gst(search, work),
+            _ => match with(Durations::Ignored)? {
+                found if found.counterexamples().any(|(_, found)| found.run.misorders_timers) => {
+                    Ok(with(Durations::Ordered)?.after(found.work))
                 }
                 found => Ok(found),
             },
@@ -292,52 +327,59 @@ impl NetworkRunner<'_> {
 
     /// If the zones are too many, messages are assumed to be faster than timers. The verdict then
     /// says so. A violation counts only with the real durations.
-    fn search_after_gst(&self, effort: Effort) -> Result<Evidence> {
-        let first = Effort {
-            states: effort.states.or(Some(TIMED_STATES)),
-            liveness: Some(effort.liveness.unwrap_or(Duration::MAX).min(TIMED_LIVENESS)),
-            ..effort
-        };
-        let timed = self.search_with(first, Durations::Exact)?;
+    fn search_after_gst(&self, search: Search, work: Option<Work>) -> Result<Evidence> {
+        let liveness = Some(search.liveness.map_or(TIMED_LIVENESS, |own| own.min(TIMED_LIVENESS)));
+        let first = Search { liveness, ..search };
+        let timed = self.search_with(first, work.or(Some(TIMED_WORK)), Durations::Exact)?;
         let is_open = timed.findings.is_empty()
-            || timed.findings.iter().any(|(_, it)| matches!(it, Finding::Open(_)));
+            || timed.findings.iter().any(|(_, finding)| matches!(finding, Finding::Open(_)));
         if !is_open
-            || effort.is_optional
-            || timed.counterexamples().count() > 0
+            || search.is_optional
+            || timed.is_violated()
             || timed.stopped == Some(Stop::HALT)
         {
             return Ok(timed);
         }
-        match self.search_with(effort, Durations::Ignored)? {
-            untimed if untimed.counterexamples().count() == 0 => Ok(untimed),
-            _ if effort.states.is_some() => Ok(timed),
-            _ => self.search_with(effort, Durations::Exact),
-        }
+        let untimed = self.search_with(search, work, Durations::Ignored)?;
+        Ok(match untimed.is_violated() {
+            false => untimed.after(timed.work),
+            true if work.is_some() => timed.after(untimed.work),
+            true => {
+                self.search_with(search, work, Durations::Exact)?.after(timed.work + untimed.work)
+            }
+        })
     }
 
-    fn search_with(&self, effort: Effort, durations: Durations) -> Result<Evidence> {
-        let (mut options, started) = (self.options(effort, durations)?, Instant::now());
+    fn search_with(
+        &self,
+        search: Search,
+        work: Option<Work>,
+        durations: Durations,
+    ) -> Result<Evidence> {
+        let (mut options, started) = (self.options(search, work, durations)?, Instant::now());
         let result = self.explore(&mut options)?;
-        self.evidence_of_search(effort, &options, result, started)
+        self.evidence_of_search(search, work.is_some(), &options, result, started)
     }
 
-    /// Says what a search that has `started` then has found, and verifies that.
+    /// Says what a search that has `started` then has found, and verifies that. It `has_limit` if
+    /// the plan has limited its work.
     pub(super) fn evidence_of_search(
         &self,
-        effort: Effort,
+        search: Search,
+        has_limit: bool,
         options: &NetworkSearchOptions,
         NetworkSearchResult { findings: found, plans }: NetworkSearchResult,
         started: Instant,
     ) -> Result<Evidence> {
         let (experiment, mut evidence) = (self.experiment, Evidence::new(self.experiment));
         // The checker reports all of its limits on work as time.
-        let is_limited = effort.states.is_some() && options.budget.deadline > Some(Instant::now());
+        let is_limited = has_limit && options.budget.deadline > Some(Instant::now());
         let wants_cycles =
             !experiment.question.subject.require.is_empty() || experiment.is_bounded();
         let of_cycles = found
             .liveness
-            .and_then(|it| it.stopped)
-            .filter(|_| wants_cycles && effort.liveness != Some(Duration::ZERO));
+            .and_then(|liveness| liveness.stopped)
+            .filter(|_| wants_cycles && search.liveness != Some(Work::ZERO));
         let stopped = found.stopped.or(of_cycles).map(|why| {
             if why == StopReason::Time && is_limited || why == StopReason::TooManySilentSteps {
                 Stop::States
@@ -345,10 +387,14 @@ impl NetworkRunner<'_> {
                 Stop::Engine(why)
             }
         });
+        evidence.work = self.work_of(options, &found);
         // An unfinished extra search must not hide the bounds of the search that has proved
         // something.
-        if effort.is_optional && stopped.is_some() && plans.is_empty() {
-            return Ok(Evidence { stopped: stopped.filter(|it| *it != Stop::States), ..evidence });
+        if search.is_optional && stopped.is_some() && plans.is_empty() {
+            return Ok(Evidence {
+                stopped: stopped.filter(|why| *why != Stop::States),
+                ..evidence
+            });
         }
         evidence.stopped = stopped;
         evidence.scope = Scope::Network(options.scope.clone(), options.bounds());
@@ -357,7 +403,7 @@ impl NetworkRunner<'_> {
                 .counterexamples
                 .iter()
                 .zip(&plans)
-                .find(|(it, _)| it.requirement == index)
+                .find(|(counterexample, _)| counterexample.requirement == index)
             {
                 Some((counterexample, plan)) => self.replay(counterexample, plan, &found),
                 None => self.finding(index, &options.scope, &found),
@@ -373,7 +419,7 @@ impl NetworkRunner<'_> {
             self.cross_check(options, &found, &mut evidence)?;
         }
         if let Some(last) = experiment.question.search.probabilities {
-            let odds = searching(&experiment.question.budget, |progress| {
+            let odds = searching(experiment, |progress| {
                 checker::decision_probabilities(
                     &self.instance.as_dyn(),
                     options,
@@ -383,10 +429,25 @@ impl NetworkRunner<'_> {
             });
             evidence.statistics.probabilities =
                 Some(odds.map_err(|why| {
-                    Error::key("probabilities", format!("--probabilities: {why}"))
+                    Error::key("probabilities", format!("`probabilities`: {why}"))
                 })?);
         }
         Ok(evidence)
+    }
+
+    /// Returns the work of a breadth-first search. A part that has reached its limit counts for
+    /// that limit, since its last states are discarded.
+    fn work_of(&self, options: &NetworkSearchOptions, found: &SearchFindings) -> Work {
+        let done = |count, stopped, limit: Option<u64>| {
+            let is_limited = stopped == Some(StopReason::Time) && !self.experiment.is_time_up();
+            limit.filter(|_| is_limited).unwrap_or(count)
+        };
+        let states = done(found.explored.states, found.stopped, options.budget.steps_max);
+        let transitions = found.liveness.map_or(0, |liveness| {
+            done(liveness.transitions, liveness.stopped, options.budget.liveness_transitions)
+        });
+        let cost = if options.scope.durations == Durations::Exact { ZONE_COST } else { 1 };
+        (Work::STATE.times(states) + Work::TRANSITION.times(transitions)).times(cost)
     }
 
     /// Lets the simulator repeat a run of the checker.
@@ -427,7 +488,7 @@ impl NetworkRunner<'_> {
         let mut events = run.trace.iter().flat_map(|trace| &trace.events);
         if self.experiment.is_timed()
             && self.experiment.timing() != Timing::Synchronous
-            && events.any(|it| matches!(it.kind, EventKind::Timer { spontaneous: false, .. }))
+            && events.any(|event| matches!(event.kind, EventKind::Timer { spontaneous: false, .. }))
         {
             run.notes.push(if found.run.times.is_empty() {
                 Note::Untimely
@@ -449,7 +510,7 @@ impl NetworkRunner<'_> {
         let is_live = is_in(found.liveness_requirements);
         // It is complete only if it has met no panic.
         let has_cycles = (is_live || is_no_panic(self.required[index].name))
-            && found.liveness.is_some_and(|it| it.is_complete());
+            && found.liveness.is_some_and(|liveness| liveness.is_complete());
         // The search ends once all others are violated, so it may miss a later panic.
         let is_last = is_no_panic(self.required[index].name)
             && index > 0
@@ -457,8 +518,8 @@ impl NetworkRunner<'_> {
         let gaps = [
             (Gap::Stopped, found.stopped.is_some()),
             (Gap::Preempted, is_last),
-            (Gap::Unconfirmed, found.saturation.is_some_and(|it| is_in(it.alarms))),
-            (Gap::BeyondMethod, found.saturation.is_some_and(|it| !is_in(it.holding))),
+            (Gap::Unconfirmed, found.saturation.is_some_and(|stats| is_in(stats.alarms))),
+            (Gap::BeyondMethod, found.saturation.is_some_and(|stats| !is_in(stats.holding))),
             (Gap::Tosses, found.cut_off.tosses),
             (Gap::BlockedTimers, found.blocks_timers),
             (Gap::HiddenStarvation, is_in(found.inconclusive)),
@@ -475,7 +536,7 @@ impl NetworkRunner<'_> {
         let limits = [
             (Limit::Timeouts, counts_before_gst || found.cut_off.timers && !has_cycles),
             (Limit::Rounds, found.cut_off.rounds),
-            (Limit::Retries, found.saturation.is_some_and(|it| it.limits_retries)),
+            (Limit::Retries, found.saturation.is_some_and(|stats| stats.limits_retries)),
             (Limit::SampledLies, !self.declares_lies && !are_twins_asked),
             (Limit::AbsentFault, !absent_faults(found).is_empty()),
         ];
@@ -491,7 +552,7 @@ impl NetworkRunner<'_> {
     fn search_notes(&self, options: &NetworkSearchOptions, found: &SearchFindings) -> Vec<Note> {
         let (experiment, scope, absent) = (self.experiment, &options.scope, absent_faults(found));
         let is_clean = found.counterexamples.is_empty();
-        let is_unreached = experiment.is_user_defined
+        let is_unreached = !experiment.capabilities.trusts_declarations()
             && scope.rounds.is_some()
             && !(found.cut_off.rounds || experiment.question.bounds.has_any());
         let notes = [
@@ -509,8 +570,8 @@ impl NetworkRunner<'_> {
     }
 
     /// Follows a search without a violation by random runs within its bounds. If one has a
-    /// violation,
-    /// that is a defect, unless the search was incomplete or rests on what the protocol declares.
+    /// violation, that is a defect, unless the search was incomplete or rests on what the protocol
+    /// declares.
     fn cross_check(
         &self,
         options: &NetworkSearchOptions,
@@ -520,9 +581,10 @@ impl NetworkRunner<'_> {
         let events = EVENTS_MIN.max(found.explored.transitions / TRANSITIONS_PER_EVENT);
         let (runs, failing) = self.first_violation_within(
             options,
-            found.saturation.map_or(u64::MAX, |it| it.holding),
+            found.saturation.map_or(u64::MAX, |stats| stats.holding),
             events,
         );
+        evidence.work += Work::EVENT.times(events);
         let Some((plan, requirement)) = failing else {
             evidence.notes.push(Note::SimulatorAgrees(runs));
             return Ok(());
@@ -535,7 +597,7 @@ impl NetworkRunner<'_> {
             _ if found.uses_timestamps || options.scope.durations != Durations::Ignored => {
                 "it depends on durations"
             }
-            _ if found.saturation.is_some_and(|it| it.limits_retries) => {
+            _ if found.saturation.is_some_and(|stats| stats.limits_retries) => {
                 "it repeats a request more often"
             }
             _ if found.saturation.is_some()
@@ -543,7 +605,7 @@ impl NetworkRunner<'_> {
             {
                 "the requirement is declared monotone, and is not"
             }
-            _ if self.experiment.is_user_defined && options.is_split() => {
+            _ if !self.experiment.capabilities.trusts_declarations() && options.is_split() => {
                 "senders are not independent"
             }
             _ => {
@@ -618,7 +680,7 @@ impl NetworkRunner<'_> {
     /// Finds a run that stays bivalent, as in the proof of Fischer, Lynch and Paterson.
     pub(super) fn bivalent_run(&self, steps: usize) -> Result<Evidence> {
         let (experiment, options) =
-            (self.experiment, self.options(Effort::default(), Durations::Ignored)?);
+            (self.experiment, self.options(Search::WHOLE, None, Durations::Ignored)?);
         let Some(found) = checker::find_bivalent_plan(&self.instance.as_dyn(), &options, steps)
         else {
             let stopped = (options.budget.deadline <= Some(Instant::now())).then_some(Stop::TIME);

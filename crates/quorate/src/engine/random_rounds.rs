@@ -10,6 +10,7 @@ use quorate_simulator::semantics::{RandomAdversary, RoundAdversary, RoundEngine,
 
 use crate::engine::splitting_adversary::SplittingAdversary;
 use crate::engine::{RoundsRunner, erase_inputs};
+use crate::work::Work;
 
 /// The number of random runs from which messages are sampled for Byzantine processes to send, if
 /// the protocol declares none.
@@ -72,11 +73,10 @@ impl RoundsRunner<'_> {
         (adversary, inputs, faulty)
     }
 
-    /// Returns messages for Byzantine processes to send, if a user-defined protocol declares none:
-    /// the messages sent in a sample of runs, with every value substituted. Built-in protocols are
-    /// covered by tests.
+    /// Returns messages for Byzantine processes to send, if the protocol may have forgotten to
+    /// declare any: the messages sent in a sample of runs, with every value substituted.
     pub(super) fn generic_lies(&self) -> Option<Vec<AnyMessage>> {
-        if !self.experiment.is_user_defined || !self.has_traitors() {
+        if self.experiment.capabilities.trusts_declarations() || !self.has_traitors() {
             return None;
         }
         let mut lies = Vec::new();
@@ -92,7 +92,8 @@ impl RoundsRunner<'_> {
         Some(lies)
     }
 
-    /// Returns true if an interpreter lists every lie, and a larger group may have too many.
+    /// Returns true if every lie is listed, as an interpreter does and as signatures need, and a
+    /// larger group may have too many.
     pub(crate) fn lists_many_lies(&self) -> bool {
         let size = || {
             let SplittingAdversary { inputs, traitors, .. } = SplittingAdversary::new(self, 0);
@@ -104,9 +105,20 @@ impl RoundsRunner<'_> {
             world.send_phase(&[]).ok()?;
             world.with_lie_space(from, to, |space| space.size())
         };
+        let is_interpreted = self.experiment.capabilities.handler_cost > 1;
         self.has_traitors()
-            && self.experiment.code.handler_cost > 1
-            && (self.experiment.descriptor.signed || size().is_none_or(|size| size > FEW_LIES))
+            && (self.experiment.descriptor.signed
+                || is_interpreted && size().is_none_or(|size| size > FEW_LIES))
+    }
+
+    /// Returns the work of a random run, as one such run predicts. It grows with the size of the
+    /// messages too, which is exponential in some protocols.
+    pub(super) fn work_of_a_run(&self) -> Work {
+        let (mut adversary, inputs, faulty) = self.sample_setup(0);
+        let done =
+            run(self.arena(), &self.model, &erase_inputs(&inputs), faulty, &mut adversary, None);
+        let messages = u64::from(self.experiment.group.n).pow(2) * u64::from(self.last_round);
+        Work::EVENT.times(1 + messages + done.map_or(0, |done| done.cost.bits))
     }
 
     /// Returns the first requirement that a run violates, or an error if it leaves the model.

@@ -47,16 +47,6 @@ pub struct RoundsRunner<'e> {
     pub(super) declares_lies: bool,
 }
 
-pub(super) fn configure(experiment: &Experiment) -> Result<(Box<dyn ConfiguredRounds>, Selection)> {
-    let Some(configure) = &experiment.code.in_rounds else {
-        refuse!("{} does not run in synchronous rounds", experiment.descriptor.name)
-    };
-    let protocol = experiment.set_up(|| configure(&experiment.setup()))?;
-    let has_deadline = experiment.question.subject.rounds.is_none();
-    let selection = experiment.select(AnyRounds::requirements(protocol.config()), has_deadline)?;
-    Ok((protocol, selection))
-}
-
 /// Converts inputs to the type-erased form that the engines take.
 pub fn erase_inputs(inputs: &[Option<Value>]) -> Vec<Option<AnyData>> {
     inputs.iter().map(|input| input.map(AnyData::new)).collect()
@@ -68,23 +58,24 @@ impl<'e> RoundsRunner<'e> {
     /// # Errors
     /// If it has no rounds, or refuses the experiment.
     pub fn new(experiment: &'e Experiment) -> Result<Self> {
-        let (protocol, Selection { monitors, required, .. }) = configure(experiment)?;
+        let (protocol, Selection { monitors, required, .. }) = experiment.configure_for_rounds()?;
         let (Question { subject, script, .. }, model) =
             (&experiment.question, experiment.fault_model());
         if model.is_lossy() && (experiment.has_omissions() || model.flips_max > 0) {
             refuse!("links" => "lossy links in rounds go with crashes and traitors, and not with \
-                omissions or flipped bits: leave those out (--omit-receive loses one message)");
+                omissions or flipped bits: leave those out (`omit-receive` loses one message)");
         }
         if model.faults == Faults::Crash && !script.faulty(model.is_lossy()).is_empty() {
-            refuse!("faulty" => "in rounds a process is faulty once it crashes: take --crash");
+            refuse!("faulty" => "in rounds a process is faulty once it crashes: take `crash`");
         }
         let own =
             experiment.set_up(|| Ok(AnyRounds::rounds(experiment.group, protocol.config())))?;
         let last_round = subject.rounds.unwrap_or(own);
         for event in script.iter() {
-            if let Some(round) = event.moment().filter(|it| *it > Moment::Round(last_round)) {
+            if let Some(round) = event.moment().filter(|moment| *moment > Moment::Round(last_round))
+            {
                 refuse!(event.kind() => "nothing can fail in round {round}: this run has \
-                    {last_round} (more with --rounds)");
+                    {last_round} (more with `rounds`)");
             }
         }
         let config = protocol.config().with(experiment.instrumentation());
@@ -151,7 +142,7 @@ impl<'e> RoundsRunner<'e> {
         let messages = formula.map_or(n * n * rounds, |cost| cost.messages);
         if messages.saturating_add(n * rounds) > MESSAGES_MAX {
             let [messages, rounds, max] =
-                [messages, rounds, MESSAGES_MAX].map(|it| grouped(it.into()));
+                [messages, rounds, MESSAGES_MAX].map(|number| grouped(number.into()));
             refuse!(
                 "this run would send {messages} messages in {rounds} rounds, and a run is made of \
                     at most {max}: take a smaller n or f"
@@ -166,14 +157,15 @@ impl<'e> RoundsRunner<'e> {
     /// Makes the run with the inputs, the traitors, the script and the seed of `given`.
     pub(super) fn follow(&self, given: &Experiment) -> Result<Run> {
         let scripted = given.question.script.faulty(self.model.is_lossy());
-        let faulty = scripted.iter().chain(given.traitors.iter().map(|it| it.0)).collect();
+        let faulty =
+            scripted.iter().chain(given.traitors.iter().map(|traitor| traitor.0)).collect();
         let run = self.record(given.run_inputs(), faulty, &mut ScriptedAdversary::new(given));
         run.map_err(|why| {
             if given.is_time_up() {
                 Error::Unfinished(why)
             } else {
                 Error::Question {
-                    key: given.question.script.iter().next_back().map(|it| it.kind()),
+                    key: given.question.script.iter().next_back().map(|event| event.kind()),
                     text: why,
                 }
             }
@@ -184,14 +176,16 @@ impl<'e> RoundsRunner<'e> {
     pub(super) fn offered_lies(&self) -> Result<Vec<String>> {
         let (given, mut adversary) = (self.experiment, ScriptedAdversary::new(self.experiment));
         let scripted = given.question.script.faulty(self.model.is_lossy());
-        let faulty = scripted.iter().chain(given.traitors.iter().map(|it| it.0)).collect();
+        let faulty =
+            scripted.iter().chain(given.traitors.iter().map(|traitor| traitor.0)).collect();
         let run = self.record(given.run_inputs(), faulty, &mut adversary).map(|_| Vec::new());
         run.or_else(|why| adversary.offered.take().ok_or_else(|| Error::question(why)))
     }
 
     /// Repeats a run that an engine has found.
     pub(super) fn replay(&self, found: &ScriptedRun<AnyRounds>) -> Result<Run> {
-        let inputs = found.inputs.iter().map(|input| input.as_ref().map(|it| *it.get())).collect();
+        let inputs =
+            found.inputs.iter().map(|input| input.as_ref().map(|data| *data.get())).collect();
         let run = self.record(inputs, found.faulty.clone(), &mut found.script.clone());
         run.map_err(|why| {
             Error::Defect(format!("a run that was found is outside the model ({why})"))
@@ -221,15 +215,15 @@ impl<'e> RoundsRunner<'e> {
             recorder,
         )?;
         let statuses = done.check(&self.monitors).into_iter().map(|checked| {
-            checked
-                .violation
-                .map_or(Status::Holds, |it| Status::Violated(Witness::new(experiment, &it)))
+            checked.violation.map_or(Status::Holds, |violation| {
+                Status::Violated(Witness::new(experiment, &violation))
+            })
         });
         let process = |who: Process| {
             let output = done
                 .observations
                 .decision(who)
-                .map(|(it, round)| (it, Moment::Round(round as u16)));
+                .map(|(decision, round)| (decision, Moment::Round(round as u16)));
             ProcessSummary::new(
                 experiment,
                 inputs[who.index()],

@@ -2,13 +2,16 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_catalogue::search;
-use quorate_checker::{RoundsSearchResult, RoundsSearchStats, SearchBudget, SearchProgress};
+use quorate_checker::{
+    RoundsSearchResult, RoundsSearchStats, SearchBudget, SearchProgress, StopReason,
+};
 use quorate_fuzzer::Random;
 use quorate_kernel::any::AnyRounds;
 use quorate_kernel::{Faults, Rounds as _};
+use quorate_simulator::SweepProgress;
 use quorate_simulator::semantics::RoundSetup;
 use quorate_trace::validator::CounterexampleKind;
 
@@ -16,15 +19,16 @@ use crate::engine::{RoundsRunner, check_unscripted, search_budget};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Limit, Scope, Source, Stop};
 use crate::experiment::Required;
-use crate::progress::searching;
-use crate::question::Max;
-use crate::question::{Adversary, Bounds, Question};
+use crate::note::Note;
+use crate::progress::{searching, simulating};
+use crate::question::{Adversary, Bounds, Max, Question, Shard};
 use crate::run::Run;
 use crate::script::Strategy;
-use crate::verdict::{Note, SearchStatistics};
+use crate::statistics::SearchStatistics;
+use crate::work::Work;
 
-/// How long a search continues after the first violation, to decide the other requirements.
-const AFTER_VIOLATION: Duration = Duration::from_secs(20);
+/// The work of a search after the first violation, to decide the other requirements.
+const AFTER_VIOLATION: Work = Work::seconds(20.0);
 
 /// The number of random runs made when the state space is too large to search.
 const SAMPLE_RUNS: u64 = 2_000;
@@ -72,18 +76,18 @@ impl RoundsRunner<'_> {
                 max_crashes
                     .and_then(Max::count)
                     .is_some_and(|max| u16::from(max) < self.model.faulty_max),
-                "bound the crashes by -f alone",
+                "bound the crashes by `f` alone",
             ),
             (
                 "max-lies",
                 max_lies.and_then(Max::count).is_some() && self.model.faults == Faults::Byzantine,
-                "bound the traitors by -f, and not their lies",
+                "bound the traitors by `f`, and not their lies",
             ),
             ("max-restarts", max_restarts > Some(Max::Count(0)), "have no restarts"),
         ];
         if let Some((key, _, reason)) = refusals.into_iter().find(|(_, is_given, _)| *is_given) {
-            refuse!(key => "synchronous rounds {reason}: leave out --{key}, or search a network \
-                with --timing asynchronous");
+            refuse!(key => "synchronous rounds {reason}: leave out `{key}`, or search a network \
+                with `timing = asynchronous`");
         }
         check_unscripted(self.experiment)
     }
@@ -91,9 +95,10 @@ impl RoundsRunner<'_> {
     pub(super) fn search(&self) -> Result<Evidence> {
         let (experiment, started) = (self.experiment, Instant::now());
         let (mut answer, is_assumed) =
-            searching(&experiment.question.budget, |it| self.search_with_symmetry(it));
+            searching(experiment, |progress| self.search_with_symmetry(progress));
         let RoundsSearchStats { runs, states, transitions, depth, .. } = answer.work;
         let mut evidence = Evidence::new(experiment);
+        evidence.work = Work::STEP.times(transitions);
         evidence.scope = Scope::Rounds(self.model.clone());
         evidence.stopped = answer.stopped.map(Stop::Engine);
         evidence.statistics.fired_rules = answer.fired_rules;
@@ -109,7 +114,7 @@ impl RoundsRunner<'_> {
         });
         evidence.notes.extend((!self.declares_lies).then(|| Note::undeclared_lies(experiment)));
         // The simplest violation comes first.
-        answer.findings.sort_by_key(|it| (it.faults, it.lost, it.requirement));
+        answer.findings.sort_by_key(|found| (found.faults, found.lost, found.requirement));
         for found in &answer.findings {
             let share = Source::Rounds { violating: found.runs, all: runs };
             let source = answer.stopped.map_or(share, |_| Source::Unfinished);
@@ -122,7 +127,9 @@ impl RoundsRunner<'_> {
         if answer.findings.is_empty() {
             match answer.stopped {
                 None => self.cross_check(transitions, is_assumed, &mut evidence)?,
-                Some(_) if self.has_traitors() => self.add_samples(&mut evidence)?,
+                Some(why) if self.has_traitors() && why != StopReason::Halt => {
+                    self.add_samples(&mut evidence, None)?
+                }
                 Some(_) => {}
             }
         }
@@ -156,8 +163,10 @@ impl RoundsRunner<'_> {
         progress: &SearchProgress,
     ) -> (RoundsSearchResult<AnyRounds>, bool) {
         let experiment = self.experiment;
-        let (budget, threads) =
-            (search_budget(experiment, AFTER_VIOLATION), experiment.question.budget.threads());
+        let (budget, threads) = (
+            search_budget(experiment, AFTER_VIOLATION.count_of(Work::STEP)),
+            experiment.question.budget.threads(),
+        );
         let symmetry = !experiment.question.search.no_symmetry
             && experiment.instrumentation().properties.is_empty();
         let question = self.question(budget, symmetry);
@@ -177,7 +186,7 @@ impl RoundsRunner<'_> {
             }
         }
         let mut pairs = group.processes().flat_map(|p| group.others(p).map(move |q| (p, q)));
-        let is_assumed = experiment.is_user_defined
+        let is_assumed = !experiment.capabilities.trusts_declarations()
             && symmetry
             && pairs.any(|(p, q)| AnyRounds::are_symmetric(p, q, group, config));
         if is_assumed {
@@ -191,8 +200,7 @@ impl RoundsRunner<'_> {
     }
 
     /// Follows a search without a violation by random runs. If one has a violation, that is a
-    /// defect,
-    /// unless a wrong declaration in a user's protocol explains it.
+    /// defect, unless a wrong declaration in a user's protocol explains it.
     fn cross_check(
         &self,
         transitions: u64,
@@ -208,7 +216,7 @@ impl RoundsRunner<'_> {
         let (run, requirement) = found.map_err(Error::Defect)?;
         evidence.notes.push(Note::Missed(match self.model.faults {
             _ if is_assumed => "processes declared symmetric behave differently",
-            Faults::Byzantine if self.experiment.is_user_defined => {
+            Faults::Byzantine if !self.experiment.capabilities.trusts_declarations() => {
                 "the declared lies do not include silence"
             }
             _ => {
@@ -223,25 +231,48 @@ impl RoundsRunner<'_> {
     }
 
     /// Makes random runs of a group that is too large to search.
-    pub(super) fn sample(&self) -> Result<Evidence> {
+    pub(super) fn sample(&self, work: Option<Work>) -> Result<Evidence> {
         let mut evidence = Evidence::new(self.experiment);
-        self.add_samples(&mut evidence)?;
+        self.add_samples(&mut evidence, work)?;
         if evidence.findings.is_empty() && evidence.statistics.runs > 0 {
-            evidence.findings.extend(self.required.iter().map(|it| (*it, Finding::Sampled)));
+            evidence
+                .findings
+                .extend(self.required.iter().map(|required| (*required, Finding::Sampled)));
         }
-        Ok(Evidence { stopped: self.experiment.is_time_up().then_some(Stop::TIME), ..evidence })
+        let stopped = evidence.stopped.or(self.experiment.is_time_up().then_some(Stop::TIME));
+        Ok(Evidence { stopped, ..evidence })
     }
 
     pub(super) fn has_traitors(&self) -> bool {
         self.model.faults == Faults::Byzantine && self.model.faulty_max > 0
     }
 
-    /// Makes random runs until one has a violation. In three of four, traitors split the group.
-    fn add_samples(&self, evidence: &mut Evidence) -> Result<()> {
+    /// Makes random runs until one has a violation, or the work is done. In three of four, traitors
+    /// split the group.
+    fn add_samples(&self, evidence: &mut Evidence, work: Option<Work>) -> Result<()> {
+        let (experiment, progress) = (self.experiment, SweepProgress::default());
+        let shard = experiment.question.sweep.shard.unwrap_or(Shard::WHOLE);
+        let random = Random::new(experiment.seed() ^ (shard.number - 1) << 32);
+        let each = self.work_of_a_run();
+        let most = work.map_or(u64::MAX, |work| work.count_of(each).max(1));
+        let runs = experiment.share_of(SAMPLE_RUNS).div_ceil(shard.count).min(most);
+        simulating(&progress, runs, || self.add_runs(evidence, random, runs, &progress))?;
+        evidence.work += each.times(evidence.statistics.runs);
+        evidence.stopped = progress.stop.into_inner().then_some(Stop::HALT).or(evidence.stopped);
+        Ok(())
+    }
+
+    fn add_runs(
+        &self,
+        evidence: &mut Evidence,
+        mut random: Random,
+        runs: u64,
+        progress: &SweepProgress,
+    ) -> Result<()> {
         let experiment = self.experiment;
-        let mut random = Random::new(experiment.seed());
-        let runs = experiment.share_of(SAMPLE_RUNS);
-        for run in (1..=runs).take_while(|_| !experiment.is_time_up()) {
+        let may_go_on = |_: &u64| !experiment.is_time_up() && !progress.stop.load(Relaxed);
+        for run in (1..=runs).take_while(may_go_on) {
+            progress.runs.store(run, Relaxed);
             evidence.statistics.runs = run;
             let found = match self.has_traitors() && run % 4 > 0 {
                 true => self.split_violation(random.bits()),
@@ -264,7 +295,7 @@ impl RoundsRunner<'_> {
         evidence: &mut Evidence,
     ) -> Result<()> {
         let mut given = self.experiment.clone();
-        let traitor = given.traitors.drain(..).next().map_or(given.distinguished, |it| it.0);
+        let traitor = given.traitors.drain(..).next().map_or(given.distinguished, |first| first.0);
         given.question.script.events.clear();
         let mut example = self.follow(&given)?;
         evidence.statistics.usual_cost = Some(example.cost);
@@ -272,10 +303,10 @@ impl RoundsRunner<'_> {
             |failures| AnyRounds::deadline(self.experiment.group, self.protocol.config(), failures);
         let latest = answer.slowest.iter().rev().max_by_key(|slowest| slowest.round);
         if let Some(latest) = latest.filter(|_| promised(0) < promised(self.model.faulty_max)) {
-            evidence.notes.extend(answer.slowest.iter().map(|it| Note::Slowest {
-                failures: it.failures,
-                round: it.round,
-                promised: promised(it.failures),
+            evidence.notes.extend(answer.slowest.iter().map(|slowest| Note::Slowest {
+                failures: slowest.failures,
+                round: slowest.round,
+                promised: promised(slowest.failures),
             }));
             example = self.replay(&latest.run)?;
         } else if self.has_traitors() {

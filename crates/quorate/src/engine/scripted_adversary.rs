@@ -47,7 +47,7 @@ impl<'e> ScriptedAdversary<'e> {
             .question
             .script
             .iter()
-            .filter(move |it| it.moment() == Some(Moment::Round(round)))
+            .filter(move |event| event.moment() == Some(Moment::Round(round)))
     }
 
     /// Finds a lie among the protocol's, or else as the honest message with at most one bit
@@ -72,10 +72,10 @@ impl<'e> ScriptedAdversary<'e> {
                     let declared = space
                         .indices()
                         .take(LIES_MAX)
-                        .filter_map(|it| space.lie(&it).map(|lie| (Some(it), lie)));
+                        .filter_map(|index| space.lie(&index).map(|lie| (Some(index), lie)));
                     let flipped = honest
                         .into_iter()
-                        .flat_map(|it| with_flipped_bit(it, domain).map(|(_, lie)| lie));
+                        .flat_map(|message| with_flipped_bit(message, domain).map(|(_, lie)| lie));
                     declared
                         .chain(honest.cloned().into_iter().chain(flipped).map(|lie| (None, lie)))
                 };
@@ -115,14 +115,14 @@ impl RoundAdversary<AnyRounds> for ScriptedAdversary<'_> {
         let (round, last) = (world.round(), world.setup().last);
         // The search for the worst lie may spend the whole budget, and its example is still made.
         let is_searched =
-            |it: &Event| matches!(it, Event::Traitor { strategy: Strategy::Worst, .. });
+            |event: &Event| matches!(event, Event::Traitor { strategy: Strategy::Worst, .. });
         let question = &self.experiment.question;
         if question.method == Method::Run
             && self.experiment.is_time_up()
             && !question.script.iter().any(is_searched)
         {
             return Err(format!(
-                "the time was up in round {round} of {last} (raise it with --budget)"
+                "the time was up in round {round} of {last} (raise it with `budget`)"
             ));
         }
         let (mut faults, mut lied) = (Vec::new(), BTreeSet::new());
@@ -146,8 +146,8 @@ impl RoundAdversary<AnyRounds> for ScriptedAdversary<'_> {
                 _ => continue,
             });
         }
-        let is_free = |it: &RoundFault<_>| {
-            !matches!(*it, RoundFault::Lie { from, to,
+        let is_free = |fault: &RoundFault<_>| {
+            !matches!(*fault, RoundFault::Lie { from, to,
             .. } if lied.contains(&(from, to)))
         };
         faults.extend(self.strategist.faults(world, outgoing)?.into_iter().filter(is_free));
@@ -175,11 +175,11 @@ pub(super) fn find_label<K, I: Iterator<Item = (K, AnyMessage)>>(
     candidates: impl Fn() -> I,
 ) -> Result<(K, AnyMessage), Vec<String>> {
     let by_name = |message: &AnyMessage| message.label(&|value| experiment.names.of(value));
-    let by_number = || candidates().find(|(_, it)| it.label(&|value| value.to_string()) == label);
-    candidates().find(|(_, it)| by_name(it) == label).or_else(by_number).ok_or_else(|| {
+    let by_number = || candidates().find(|(_, lie)| lie.label(&|value| value.to_string()) == label);
+    candidates().find(|(_, lie)| by_name(lie) == label).or_else(by_number).ok_or_else(|| {
         let mut seen = BTreeSet::new();
-        let labels = candidates().take(8).map(|(_, it)| by_name(&it));
-        labels.filter(|it| seen.insert(it.clone())).collect()
+        let labels = candidates().take(8).map(|(_, lie)| by_name(&lie));
+        labels.filter(|label| seen.insert(label.clone())).collect()
     })
 }
 

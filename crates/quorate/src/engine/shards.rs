@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Result};
 use crate::evidence::Stop;
-use crate::verdict::Note;
+use crate::note::Note;
 
 const SCHEMA: &str = "quorate/sweep";
 
@@ -18,7 +18,7 @@ const SCHEMA: &str = "quorate/sweep";
 pub(super) struct SweepShardResults {
     schema: String,
     version: u32,
-    /// The command line of the sweep to which these results belong, without `--runs` and `--shard`.
+    /// The command line of the sweep to which these results belong, without `runs` and `shard`.
     experiment: String,
     /// The half-open range of seeds of all shards of the sweep together.
     whole: (u64, u64),
@@ -75,13 +75,12 @@ pub(super) fn save_results(path: &Path, results: &SweepShardResults) -> Result<(
     let temporary = path.with_extension("part");
     let written =
         std::fs::write(&temporary, text + "\n").and_then(|()| std::fs::rename(&temporary, path));
-    written.map_err(|error| Error::File(format!("{name} cannot be written: {error}")))
+    written.map_err(Error::writing(path))
 }
 
 fn read_results(path: &Path) -> Result<SweepShardResults> {
     let name = path.display();
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| Error::File(format!("{name} cannot be read: {error}")))?;
+    let text = std::fs::read_to_string(path).map_err(Error::reading(path))?;
     let results: SweepShardResults = serde_json::from_str(&text)
         .map_err(|error| Error::File(format!("{name} holds no results of a sweep: {error}")))?;
     if results.schema != SCHEMA

@@ -39,7 +39,8 @@ impl SplittingAdversary {
     /// Draws the traitors, unless they are named, and two sides with an input for each.
     pub(super) fn new(runner: &RoundsRunner<'_>, seed: u64) -> Self {
         let (group, mut random) = (runner.experiment.group, Random::new(seed));
-        let mut traitors: ProcessSet = runner.experiment.traitors.iter().map(|it| it.0).collect();
+        let mut traitors: ProcessSet =
+            runner.experiment.traitors.iter().map(|traitor| traitor.0).collect();
         if traitors.is_empty() {
             // The first processes are the usual leaders.
             let f = runner.model.faulty_max;
@@ -82,10 +83,12 @@ impl Story {
     fn index(self, space: &LieSpace<'_, AnyMessage>, own: Option<&AnyMessage>) -> Option<Vec<u32>> {
         match self {
             Self::Truth | Self::Silence => None,
-            Self::Lie(digit) => space.radices().iter().map(|it| digit.checked_rem(*it)).collect(),
+            Self::Lie(digit) => {
+                space.radices().iter().map(|radix| digit.checked_rem(*radix)).collect()
+            }
             Self::Echo(digit) => own
                 .and_then(|_| {
-                    space.indices().take(ECHOES_MAX).find(|it| space.lie(it).as_ref() == own)
+                    space.indices().take(ECHOES_MAX).find(|index| space.lie(index).as_ref() == own)
                 })
                 .or_else(|| Self::Lie(digit).index(space, own)),
         }

@@ -5,35 +5,35 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use quorate_kernel::Links;
-use quorate_simulator::{CheckedRun, EVENTS_MAX, RunOutcome, RunPlan, SeedSweep};
+use quorate_simulator::{CheckedRun, EVENTS_MAX, RunOutcome, RunPlan, SeedSweep, SweepProgress};
 
 use crate::engine::NetworkRunner;
 use crate::engine::shards::{SweepShardResults, Swept, merge_shards, resume_results, save_results};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Evidence, Finding, Gap, Source, Stop};
+use crate::note::Note;
 use crate::progress::simulating;
-use crate::question::{Method, Question, Sweep};
+use crate::question::{Method, Question, SWEEP_RUNS, Sweep};
 use crate::script::{Event, NEVER};
-use crate::verdict::{Note, Statistics, SweepStatistics};
+use crate::statistics::{Statistics, SweepStatistics};
+use crate::work::Work;
 
-/// The number of runs of a sweep, unless another is given.
-pub(crate) const SWEEP_RUNS: u64 = 10_000;
 /// The most runs that are examined to learn which requirements a run can violate.
 const TESTED_RUNS: u64 = 10;
-/// The most runs of a probe, and their most events in all.
+/// The most runs of a probe.
 const PROBE_RUNS: u64 = 100;
-const PROBE_EVENTS: u64 = 20_000;
-/// The most runs of a sample, and their events in all, as a few pilot runs predict.
+/// The most runs of a sample.
 const SAMPLE_RUNS: u64 = 20_000;
-const SAMPLE_EVENTS: u64 = 1_000_000;
+/// The number of runs from which a sample learns how many fit into its work.
 const PILOTS: u64 = 8;
 /// The mean events after which the runs of a sample are cut off: ten times those of a usual run.
 const SAMPLE_RUN_EVENTS: u64 = 5_000;
 
 impl NetworkRunner<'_> {
     /// Makes a few runs, and keeps the violation that matters most.
-    pub(super) fn probe(&self) -> Evidence {
-        let (experiment, simulator, mut left) = (self.experiment, self.simulator(), PROBE_EVENTS);
+    pub(super) fn probe(&self, work: Work) -> Evidence {
+        let (experiment, simulator) = (self.experiment, self.simulator());
+        let mut left = work.count_of(Work::EVENT);
         let violations = (0..PROBE_RUNS).flat_map(|run| {
             let plan = simulator.plan(experiment.seed().wrapping_add(run));
             let CheckedRun { outcome, violations, .. } =
@@ -47,21 +47,24 @@ impl NetworkRunner<'_> {
         let worst = violations.min_by_key(|(index, _)| self.required[*index].rank());
         let findings =
             worst.iter().map(|(index, plan)| self.violation(plan, *index, Source::Probe));
-        Evidence { findings: findings.collect(), ..Evidence::new(experiment) }
+        let work = work.without(Work::EVENT.times(left));
+        Evidence { findings: findings.collect(), work, ..Evidence::new(experiment) }
     }
 
-    /// Makes as many runs as a check can afford.
-    pub(super) fn sample(&self) -> Result<Evidence> {
+    /// Makes as many runs as fit into the work.
+    pub(super) fn sample(&self, work: Work) -> Result<Evidence> {
         self.check_sweepable()?;
         let simulator = self.simulator();
         let events = |seed| simulator.run(&simulator.plan(seed), SAMPLE_RUN_EVENTS).outcome.events;
         let mean = (0..PILOTS).map(events).sum::<u64>().div_ceil(PILOTS);
-        let runs = self.experiment.share_of(SAMPLE_RUNS.min(SAMPLE_EVENTS / mean.max(1)));
+        let runs = self
+            .experiment
+            .share_of(SAMPLE_RUNS.min(work.count_of(Work::EVENT.times(mean.max(1)))));
         let swept = self.run_seeds(runs, SAMPLE_RUN_EVENTS)?;
         let mut evidence = self.evidence(swept);
         let sweep = evidence.statistics.sweep.take();
         if let Some(SweepStatistics { tally, .. }) =
-            sweep.filter(|it| it.expected.len() > 1 && it.tally.violations.is_empty())
+            sweep.filter(|sweep| sweep.expected.len() > 1 && sweep.tally.violations.is_empty())
         {
             let shares = tally.rounds.counts().take(6).scan(0, |done, (round, count)| {
                 *done += count;
@@ -97,8 +100,8 @@ impl NetworkRunner<'_> {
                 _ => matches!(event.kind(), "lie" | "twin" | "coin" | "cycle" | "crash-loss"),
             };
             if is_of_one_run {
-                refuse!(event.kind() => "--{} {event} is about one run, but a sweep makes many: \
-                    use `quorate run`", event.kind());
+                refuse!(event.kind() => "`{} = {event}` is about one run, but a sweep makes many: \
+                    use `method = run`", event.kind());
             }
         }
         Ok(())
@@ -116,16 +119,21 @@ impl NetworkRunner<'_> {
         let fresh = SweepShardResults::new(
             &self.identity(),
             seeds,
-            sweep.shard.map_or((1, 1), |it| (it.number, it.count)),
+            sweep.shard.map_or((1, 1), |shard| (shard.number, shard.count)),
         );
         let mut results = match &files.results {
             Some(path) if path.exists() => resume_results(path, &fresh)?,
             _ => fresh,
         };
-        let names: Vec<_> = self.required.iter().map(|it| it.name).collect();
-        let unpromised: Vec<_> =
-            self.required.iter().filter(|it| !it.promised).map(|it| it.name).collect();
-        let stopped = simulating(results.to - results.next, |progress| {
+        let names: Vec<_> = self.required.iter().map(|required| required.name).collect();
+        let unpromised: Vec<_> = self
+            .required
+            .iter()
+            .filter(|required| !required.promised)
+            .map(|required| required.name)
+            .collect();
+        let progress = &SweepProgress::default();
+        let stopped = simulating(progress, results.to - results.next, || {
             let mut block = 4_096;
             while results.next < results.to {
                 let batch = SeedSweep {
@@ -175,8 +183,11 @@ impl NetworkRunner<'_> {
     fn evidence(&self, Swept { results, stopped, mut notes, is_incomplete }: Swept) -> Evidence {
         let (experiment, simulator) = (self.experiment, self.simulator());
         let SweepShardResults { from, next, seconds, tally, .. } = results;
-        let failures = self.required.iter().enumerate().filter_map(|(index, it)| {
-            tally.violations.get(it.name).map(|&(count, seed)| (it.rank(), seed, index, count))
+        let failures = self.required.iter().enumerate().filter_map(|(index, required)| {
+            tally
+                .violations
+                .get(required.name)
+                .map(|&(count, seed)| (required.rank(), seed, index, count))
         });
         let (failures, mut findings) = (BTreeSet::from_iter(failures), Vec::new());
         for &(_, seed, index, violating) in &failures {
@@ -231,6 +242,7 @@ impl NetworkRunner<'_> {
             .collect();
         let mut statistics =
             Statistics { runs: tally.runs, fired_rules: tally.cited, ..Statistics::default() };
+        let work = Work::EVENT.times(tally.events);
         statistics.sweep = Some(SweepStatistics {
             tally,
             seconds,
@@ -239,6 +251,6 @@ impl NetworkRunner<'_> {
             is_exact: experiment.inputs.is_some() && tails.iter().all(|tail| tail.exact),
             first_failure: failures.first().map(|(_, seed, ..)| *seed),
         });
-        Evidence { findings, stopped, statistics, notes, ..Evidence::new(experiment) }
+        Evidence { findings, stopped, statistics, notes, work, ..Evidence::new(experiment) }
     }
 }

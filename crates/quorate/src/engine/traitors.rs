@@ -2,7 +2,6 @@
 //! and else lie as clearly as possible.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use quorate_checker::{RoundsSearchResult, SearchBudget};
 use quorate_kernel::Process;
@@ -10,13 +9,14 @@ use quorate_kernel::any::AnyRounds;
 use quorate_simulator::RunPlan;
 use quorate_trace::{EventKind, Trace, UnsentCause};
 
-use crate::engine::{NetworkRunner, RoundsRunner, SEARCHED_MAX, erase_inputs};
+use crate::engine::{NetworkRunner, RoundsRunner, erase_inputs};
 use crate::error::Result;
 use crate::experiment::Experiment;
+use crate::note::Note;
 use crate::progress::searching;
+use crate::question::SEARCHED_MAX;
 use crate::run::Run;
 use crate::script::Strategy;
-use crate::verdict::Note;
 
 /// The most random runs, and their most events, in which a harmful lie is looked for.
 const WORST_RUNS: u64 = 20_000;
@@ -79,7 +79,7 @@ fn clearest_strategy(
         [best].into_iter().chain(random).chain([(Strategy::Flip, seed), (Strategy::Silent, seed)])
     {
         let found = trace_of(strategy, seed)
-            .map_or(Deception::Equivocation, |it| clearest_lie(&it.events, traitors));
+            .map_or(Deception::Equivocation, |trace| clearest_lie(&trace.events, traitors));
         if found > clearest {
             (best, clearest) = ((strategy, seed), found);
         }
@@ -96,7 +96,12 @@ fn clearest_strategy(
 }
 
 fn worst_traitors(experiment: &Experiment) -> Vec<Process> {
-    experiment.traitors.iter().filter(|it| it.1 == Strategy::Worst).map(|it| it.0).collect()
+    experiment
+        .traitors
+        .iter()
+        .filter(|traitor| traitor.1 == Strategy::Worst)
+        .map(|traitor| traitor.0)
+        .collect()
 }
 
 impl NetworkRunner<'_> {
@@ -113,8 +118,8 @@ impl NetworkRunner<'_> {
             lying
                 .traitors
                 .iter_mut()
-                .filter(|it| traitors.contains(&it.0))
-                .for_each(|it| it.1 = strategy.into());
+                .filter(|traitor| traitors.contains(&traitor.0))
+                .for_each(|traitor| traitor.1 = strategy.into());
             lying
         };
         let (strategy, seed, note) = clearest_strategy(plan.seed, &traitors, |how, seed| {
@@ -155,7 +160,9 @@ impl RoundsRunner<'_> {
             && experiment.group.n <= SEARCHED_MAX;
         let answer = can_search.then(|| self.search_lies());
         let findings = answer.iter().flat_map(|answer| &answer.findings);
-        if let Some(finding) = findings.min_by_key(|it| (it.faults, it.lost, it.requirement)) {
+        if let Some(finding) =
+            findings.min_by_key(|found| (found.faults, found.lost, found.requirement))
+        {
             let mut run = self.replay(&finding.run)?;
             run.notes.insert(0, Note::WorstFound(traitors));
             return Ok(run);
@@ -166,8 +173,8 @@ impl RoundsRunner<'_> {
             lying
                 .traitors
                 .iter_mut()
-                .filter(|it| it.1 == Strategy::Worst)
-                .for_each(|it| it.1 = strategy);
+                .filter(|traitor| traitor.1 == Strategy::Worst)
+                .for_each(|traitor| traitor.1 = strategy);
             self.follow(&lying)
         };
         let trace_of =
@@ -189,20 +196,24 @@ impl RoundsRunner<'_> {
         let budget = SearchBudget {
             deadline,
             steps_max,
-            after_violation: Some(Duration::ZERO),
+            after_violation: Some(0),
             ..SearchBudget::default()
         };
         let mut question = self.question(budget, true);
-        question.inputs =
-            erase_inputs(&self.experiment.run_inputs()).into_iter().map(|it| vec![it]).collect();
-        if self.required.iter().any(|it| it.promised) {
-            question
-                .requirements
-                .retain(|one| self.required.iter().any(|it| it.promised && it.name == one.name));
+        question.inputs = erase_inputs(&self.experiment.run_inputs())
+            .into_iter()
+            .map(|input| vec![input])
+            .collect();
+        if self.required.iter().any(|required| required.promised) {
+            question.requirements.retain(|one| {
+                self.required.iter().any(|required| required.promised && required.name == one.name)
+            });
         }
         // Steps are counted for each thread, so only a single one stops at the same point each
         // time.
         let threads = if deadline.is_some() { resources.threads() } else { 1 };
-        searching(resources, |progress| quorate_catalogue::search(&question, threads, progress))
+        searching(self.experiment, |progress| {
+            quorate_catalogue::search(&question, threads, progress)
+        })
     }
 }

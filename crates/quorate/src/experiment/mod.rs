@@ -1,7 +1,9 @@
 //! A question that is checked against its protocol, with every default filled in.
 
 mod condition;
+mod configure;
 mod network;
+mod premises;
 mod properties;
 mod requirements;
 mod subject;
@@ -13,12 +15,10 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Instant;
 
-use quorate_adapter::Facts;
+use quorate_catalogue::capabilities::Durations;
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::any::{Instrumentation, Modality, StateProperty};
-use quorate_kernel::{
-    Domain, Faults, Group, Links, Mutation, Problem as _, Process, Setup, Timing, Value,
-};
+use quorate_kernel::{Domain, Faults, Group, Links, Mutation, Process, Setup, Timing, Value};
 use quorate_protocols::MutantInfo;
 use quorate_simulator::semantics::{FaultModel, SystemModel, UNBOUNDED, ValueNames};
 
@@ -33,6 +33,7 @@ use crate::catch_panics;
 use crate::error::{Error, Result, refuse};
 use crate::question::Keyword as _;
 use crate::question::{Adversary, Bounds, Max, Method, Model, Question};
+use crate::resources::Resources;
 use crate::script::{Event, Moment, Script, Strategy};
 
 /// A valid [`Question`], with what it leaves open taken from its protocol. Every engine gets one.
@@ -68,8 +69,8 @@ pub struct Experiment {
     pub network: Option<Network>,
     /// Which requirements are judged besides those that the protocol claims in this model.
     pub unclaimed: Unclaimed,
-    /// The instant from which the budget counts.
-    pub(crate) started: Instant,
+    /// The time and the memory that the question has used. Its variations share them.
+    pub(crate) resources: Arc<Resources>,
 }
 
 impl Deref for Experiment {
@@ -117,7 +118,7 @@ impl Experiment {
         let flips = script.iter().filter(|event| matches!(event, Event::Flip { .. })).count();
         let max_flips = question.model.max_flips.map(|max| max.count().unwrap_or(u16::MAX));
         if let Some(max) = max_flips.filter(|max| flips > usize::from(*max)) {
-            refuse!("max-flips" => "the script has more flips than {max}: leave out --max-flips");
+            refuse!("max-flips" => "the script has more flips than {max}: leave out `max-flips`");
         }
         let mut new = Self {
             group,
@@ -131,8 +132,11 @@ impl Experiment {
             flips: max_flips.unwrap_or(flips as u16),
             network: None,
             unclaimed: Unclaimed::Nothing,
-            started: parent.map_or_else(Instant::now, |it| it.started),
-            conditions: parent.map(|it| it.conditions.clone()).unwrap_or_default(),
+            resources: parent.map_or_else(
+                || Arc::new(Resources::start()),
+                |parent| Arc::clone(&parent.resources),
+            ),
+            conditions: parent.map(|parent| parent.conditions.clone()).unwrap_or_default(),
             declared: Arc::clone(&entry),
             entry,
             question,
@@ -150,24 +154,28 @@ impl Experiment {
         Group { n: self.group.n + self.descriptor.nonmembers(), ..self.group }
     }
 
-    /// Returns true if a search respects the durations of timers. The catalogue's protocols claim
-    /// to be right for any, and the other searches here cannot follow them.
+    /// Returns true if a search respects the durations of timers. They count under synchrony, and
+    /// for a protocol that may rely on them. The searches that are excluded here cannot follow
+    /// them.
     pub(crate) fn is_timed(&self) -> bool {
         let Question { bounds, search, files, .. } = &self.question;
         let has_twins = search.adversary == Some(Adversary::Twins)
             || self.descriptor.signed && self.faults == Faults::Byzantine;
-        self.is_user_defined
+        let is_synchronous = self.model().is_some_and(|model| model.timing == Timing::Synchronous);
+        let needs_durations = is_synchronous && !self.waits_for_messages();
+        (self.capabilities.durations == Durations::Matter || needs_durations)
             && !(search.untimed || self.descriptor.in_rounds || has_twins || files.is_shared())
-            && !(self.is_library() || self.has_omissions())
+            && !self.has_omissions()
             && self.flips == 0
             && bounds.timer_ratio.is_none()
             && search.undecided.or(search.probabilities).is_none()
     }
 
-    /// Returns true if the protocol is somebody's library behind an [`Adapter`](crate::Adapter).
-    pub fn is_library(&self) -> bool {
-        self.descriptor.problem == Facts::NAME
-            && self.descriptor.name.starts_with(crate::adapter::PREFIX)
+    /// Returns true if the protocol assumes synchrony and declares a search, which says that none
+    /// of its timers is faster than a message. A search without durations can then model synchrony.
+    pub(crate) fn waits_for_messages(&self) -> bool {
+        let own = &self.descriptor;
+        own.timing == Timing::Synchronous && !own.in_rounds && own.search.enabled
     }
 
     /// Returns the kind of links, if the question gives or implies one.
@@ -211,10 +219,10 @@ impl Experiment {
             (Faults::Crash, Faults::None | Faults::Byzantine) => !self.has_restarts(kind),
             _ => *needed != kind,
         });
-        let Some(other) = needed.first().map(|it| it.name()) else { return Ok(kind) };
+        let Some(other) = needed.first().map(|faults| faults.name()) else { return Ok(kind) };
         match given {
             Some(_) => {
-                refuse!("faults" => "--faults {} does not allow the scripted faults, which need \
+                refuse!("faults" => "`faults = {}` does not allow the scripted faults, which need \
                     {other}", kind.name())
             }
             None => refuse!(
@@ -289,16 +297,20 @@ impl Experiment {
 
     /// Returns the instant at which the budget is spent, if there is one.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.started.checked_add(self.question.budget.budget?)
+        self.resources.started.checked_add(self.question.budget.budget?)
     }
 
-    /// Returns the share of the `usual` work that `--guided` asks for, or else all of it.
+    /// Returns the share of the `usual` work that `guided` asks for, or else all of it.
     pub(crate) fn share_of(&self, usual: u64) -> u64 {
         usual * u64::from(self.question.search.guided.unwrap_or(100)) / 100
     }
 
     pub(crate) fn is_time_up(&self) -> bool {
         self.deadline().is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    pub(crate) fn is_memory_full(&self) -> bool {
+        self.resources.is_memory_full(&self.question.budget)
     }
 
     /// Returns the parameters that are set, as pairs of a key and a value.
@@ -340,7 +352,7 @@ impl Experiment {
             && origin.is_none()
             && bounds.max_losses.is_none()
             && !selects
-            && !self.is_library()
+            && !self.capabilities.has_opaque_states()
     }
 
     /// Returns true if the question is about the runs within bounds, and not about every run.
@@ -370,21 +382,21 @@ impl Experiment {
     /// Returns what the engines add to the protocol's configuration.
     pub fn instrumentation(&self) -> Instrumentation {
         let required = &self.question.subject.require;
-        let is_required = |it: &&StateProperty| {
-            required.is_empty() && it.modality != Modality::Never
-                || required.iter().any(|name| name == it.name)
+        let is_required = |property: &&StateProperty| {
+            required.is_empty() && property.modality != Modality::Never
+                || required.iter().any(|name| name == property.name)
         };
         Instrumentation {
-            catch: self.is_user_defined.then_some(catch_panics::catch),
+            catch: self.capabilities.contains_panics().then_some(catch_panics::catch),
             drops_misaddressed: self.faults == Faults::Byzantine || self.flips > 0,
             lies: None,
             nonmembers: self.descriptor.nonmembers(),
-            fifo: self.model().is_some_and(|it| it.fifo),
+            fifo: self.model().is_some_and(|model| model.fifo),
             settings: self.settings(),
             properties: self.properties.iter().filter(is_required).cloned().collect(),
             keeps_messages: self
                 .model()
-                .is_some_and(|it| it.links == Links::Lossy && it.duplicates),
+                .is_some_and(|model| model.links == Links::Lossy && model.duplicates),
         }
     }
 
@@ -400,13 +412,13 @@ impl Experiment {
         } else {
             return Ok(());
         };
-        refuse!("{} is judged {place}, or name other requirements with --require", property.name)
+        refuse!("{} is judged {place}, or name other requirements with `require`", property.name)
     }
 
     /// Runs code such as `configure`. A panic of a user's protocol becomes an error.
     pub(crate) fn set_up<T>(&self, work: impl FnOnce() -> Result<T, String>) -> Result<T> {
-        match if self.is_user_defined { catch_panics::call("configure", work) } else { Ok(work()) }
-        {
+        let is_contained = self.capabilities.contains_panics();
+        match if is_contained { catch_panics::call("configure", work) } else { Ok(work()) } {
             Ok(done) => done.map_err(|why| Error::key("set", why)),
             Err(panic) => {
                 refuse!("{} cannot be set up for this question: it {panic}", self.descriptor.name)
@@ -419,7 +431,7 @@ impl Experiment {
 fn check_keys(question: &Question) -> Result<()> {
     let Question { method, subject, model, bounds, search, sweep, budget, files, .. } = question;
     if let Some((key, _)) = question.entries().find(|(key, _)| !key.applies_to(*method)) {
-        refuse!(key.name => "{} does not use {}: leave it out", method.word(), key.option());
+        refuse!(key.name => "{} does not use `{}`: leave it out", method.word(), key.name);
     }
     let ranges = [
         ("rounds", subject.rounds, u16::MAX),
@@ -438,23 +450,26 @@ fn check_keys(question: &Question) -> Result<()> {
     let wants_proof = files.certificate.is_some() || files.smtlib.is_some() || files.plot.is_some();
     let contradiction = if sweep.runs == Some(0) {
         "a sweep needs at least one run"
-    } else if bounds.max_losses.is_some() && model.links.is_some_and(|it| it != Links::Lossy) {
-        "only lossy links lose messages: leave out --links or --max-losses"
+    } else if *method == Method::Check && sweep.shard.is_some() && search.guided.is_none() {
+        "only a guided search or a sweep has shards: add `guided = 100`, or leave out `shard`"
+    } else if bounds.max_losses.is_some() && model.links.is_some_and(|links| links != Links::Lossy)
+    {
+        "only lossy links lose messages: leave out `links` or `max-losses`"
     } else if model.crash_stop && bounds.max_restarts > Some(Max::Count(0)) {
-        "with --crash-stop no process restarts: leave out that or --max-restarts"
+        "with `crash-stop` no process restarts: leave out that or `max-restarts`"
     } else if is_special && (files.is_shared() || bounds.max_losses.is_some()) {
-        "--undecided and --probabilities do not count losses, and cannot be saved or shared: leave \
-         out --max-losses, --checkpoint, --resume and --hosts"
+        "`undecided` and `probabilities` do not count losses, and cannot be saved or shared: leave \
+         out `max-losses`, `checkpoint`, `resume` and `hosts`"
     } else if search.undecided.and(bounds.max_timeouts).is_some() {
-        "an undecided run is fair, so all of its timers fire: leave out --max-timeouts"
+        "an undecided run is fair, so all of its timers fire: leave out `max-timeouts`"
     } else if is_special && bounds.has_any_restarts() {
-        "--undecided and --probabilities count restarts: give a number with --max-restarts"
+        "`undecided` and `probabilities` count restarts: give a number with `max-restarts`"
     } else if search.undecided.and(search.probabilities).is_some() {
-        "--undecided and --probabilities are two questions: leave out one"
+        "`undecided` and `probabilities` are two questions: leave out one"
     } else if !files.merge.is_empty() && (sweep.shard.is_some() || files.results.is_some()) {
-        "--merge makes no runs: leave out --shard and --results"
+        "`merge` makes no runs: leave out `shard` and `results`"
     } else if wants_proof && *method == Method::Check && !question.is_about_all_sizes() {
-        "--certificate, --smtlib and --plot are about a proof: add --all-sizes"
+        "`certificate`, `smtlib` and `plot` are about a proof: add `all-sizes`"
     } else {
         return Ok(());
     };
@@ -500,7 +515,7 @@ fn check_script(script: &Script, group: Group, nonmembers: u16) -> Result<()> {
             }
             Event::Traitor { .. } if traitors.len() > group.f.into() => {
                 let (named, f) = (traitors.len(), group.f);
-                refuse!(key => "{named} named as faulty, and at most {f} may be (raise -f)");
+                refuse!(key => "{named} named as faulty, and at most {f} may be (raise `f`)");
             }
             Event::Crash { process, at: Moment::Round(_), .. } if !crashed.insert(process) => {
                 refuse!(key => "p{process} crashes twice: give one round");

@@ -1,5 +1,6 @@
 //! The network of an experiment: its model, and its script in the simulator's terms.
 
+use quorate_catalogue::capabilities::Origin;
 use quorate_kernel::{Links, Process, Setup, Timing, Value};
 use quorate_simulator::semantics::{FaultEvent, SystemModel};
 use quorate_simulator::{ByzantineTwin, MessageOutcome, Probability, ScriptedFaults};
@@ -48,15 +49,15 @@ impl Network {
             ScriptedFaults { message_outcomes, fault_events, timers, slow, delay_ticks, .. },
             model,
         ) = (&self.scripted, &self.model);
-        let is_late = |it: &MessageOutcome| match *it {
+        let is_late = |outcome: &MessageOutcome| match *outcome {
             MessageOutcome::Arrives(delay @ ..NEVER)
             | MessageOutcome::Duplicated(delay @ ..NEVER, _) => delay > model.delay_ticks,
             _ => false,
         };
         // A partition delays the messages that its links may not lose.
-        let delays = |it: &FaultEvent| {
-            it.is_clock_fault()
-                || matches!(it, FaultEvent::Cut { .. }) && model.links != Links::Lossy
+        let delays = |fault: &FaultEvent| {
+            fault.is_clock_fault()
+                || matches!(fault, FaultEvent::Cut { .. }) && model.links != Links::Lossy
         };
         model.timing == Timing::Synchronous
             && (message_outcomes.values().any(is_late)
@@ -84,13 +85,13 @@ impl Network {
                 "restarts a process, and in this model none does"
             }
             Event::Restart { .. } if !experiment.question.script.iter().any(stops) => {
-                "restarts a process that is up: say with --crash when it crashes"
+                "restarts a process that is up: say with `crash` when it crashes"
             }
             _ if duplicates(event) && !(is_lossy && self.model.duplicates) => {
                 "duplicates a message, and these links duplicate none"
             }
             Event::Input { .. } if experiment.question.model.requests_first => {
-                "gives a request its time, and so does --requests-first"
+                "gives a request its time, and so does `requests-first`"
             }
             Event::Deliver { message, delays }
                 if message.from == message.to
@@ -101,7 +102,11 @@ impl Network {
             }
             Event::Gst(gst)
                 if self.model.timing == Timing::Partial
-                    && experiment.question.script.iter().any(|it| disturbs_until(it) > *gst) =>
+                    && experiment
+                        .question
+                        .script
+                        .iter()
+                        .any(|other| disturbs_until(other) > *gst) =>
             {
                 "comes before a partition, a pause or a jump of a clock is over: take a later time"
             }
@@ -119,7 +124,8 @@ impl Network {
         match *event {
             Event::Faulty { process } => scripted.faulty.push(Process(process)),
             Event::Twin { process, ref input } => {
-                let input = input.as_ref().map(|it| experiment.value("twin", it)).transpose()?;
+                let input =
+                    input.as_ref().map(|text| experiment.value("twin", text)).transpose()?;
                 self.twins.push(ByzantineTwin { of: Process(process), input });
                 scripted.faulty.push(Process(process));
             }
@@ -150,7 +156,12 @@ impl Network {
             }
             Event::Delay { min, max } => {
                 scripted.delay_ticks = Some((min, max));
-                if !experiment.question.script.iter().any(|it| matches!(it, Event::DelayBound(_))) {
+                if !experiment
+                    .question
+                    .script
+                    .iter()
+                    .any(|other| matches!(other, Event::DelayBound(_)))
+                {
                     self.model.delay_ticks = max;
                 }
             }
@@ -209,9 +220,10 @@ fn model(experiment: &Experiment) -> SystemModel {
     // A search can tell that a message is lost only if it has no copies.
     let counts_losses =
         bounds.max_losses.is_some() || descriptor.counts_losses && *method == Method::Check;
+    let is_library = experiment.capabilities.origin == Origin::Library;
     SystemModel {
         // An adapter names its links in one phrase, so other links replace all of it.
-        fifo: fifo || descriptor.fifo && !(experiment.is_library() && model.links.is_some()),
+        fifo: fifo || descriptor.fifo && !(is_library && model.links.is_some()),
         duplicates: !no_duplicates && !counts_losses && (descriptor.duplicates || given.is_some()),
         restarts: experiment.has_restarts(experiment.faults),
         lossy_disks: lossy_disks

@@ -1,5 +1,6 @@
 //! Selects the requirements that are judged.
 
+use quorate_catalogue::capabilities::OnPanic;
 use quorate_kernel::any::{AnyProblem, Modality, is_no_panic};
 use quorate_kernel::{Claim, Links, Requirement, RequirementClass, Timing};
 use quorate_protocols::{SystemAssumptions, is_promised, promised};
@@ -16,30 +17,33 @@ const REQUIREMENTS_MAX: usize = 62;
 /// Which requirements are judged besides those that the protocol claims in the model that is asked.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Unclaimed {
-    /// None, since this is the model that the protocol is made for.
+    /// No others are judged, since this is the model that the protocol is made for.
     Nothing,
-    /// The safety that it claims in other models. Infinite runs would usually break its liveness.
+    /// The safety that the protocol claims in other models is judged. Infinite runs would usually
+    /// break its liveness.
     Safety,
-    /// All that it claims in other models.
+    /// All that the protocol claims in other models is judged.
     Elsewhere,
-    /// All of its problem, since there are more faults than it tolerates.
+    /// All requirements of the problem are judged, since there are more faults than the protocol
+    /// tolerates.
     All,
 }
 
 /// A requirement that is judged.
 #[derive(Clone, Copy, Debug)]
 pub struct Required {
-    /// Its name, such as `agreement`.
+    /// The requirement's name, such as `agreement`.
     pub name: &'static str,
-    /// Its definition, in one sentence.
+    /// The requirement's definition, in one sentence.
     pub text: &'static str,
-    /// Whether it is safety, validity or liveness.
+    /// Whether the requirement is safety, validity or liveness.
     pub class: RequirementClass,
-    /// Whether the protocol claims it in this model.
+    /// Whether the protocol claims the requirement in this model.
     pub promised: bool,
-    /// Whether the protocol claims it in any model.
+    /// Whether the protocol claims the requirement in any model.
     pub(crate) is_claimed: bool,
-    /// Whether it asks if something can happen, so that a run that violates it is no error.
+    /// Whether the requirement asks if something can happen, so that a run that violates it is no
+    /// error.
     pub asks_if_reachable: bool,
 }
 
@@ -63,15 +67,17 @@ pub(crate) struct Selection {
 impl Experiment {
     pub(super) fn default_unclaimed(&self) -> Unclaimed {
         let (descriptor, settings) = (&self.descriptor, self.settings());
-        let is_own_network = |it: &SystemModel| {
-            it.timing <= descriptor.timing && it.links <= descriptor.links && !it.lossy_disks
+        let is_own_network = |model: &SystemModel| {
+            model.timing <= descriptor.timing
+                && model.links <= descriptor.links
+                && !model.lossy_disks
         };
         let is_own_model = self.model().map_or(!self.fault_model().is_lossy(), is_own_network)
             && self.faults <= descriptor.faults
             && descriptor
                 .claims
                 .iter()
-                .all(|it| it.applies_with(&settings) || !it.applies_with(&[]));
+                .all(|claim| claim.applies_with(&settings) || !claim.applies_with(&[]));
         let is_of_one_size = !self.question.is_about_all_sizes();
         match (self.question.method, is_of_one_size && self.is_outside_bound()) {
             (Method::Run, _) => Unclaimed::Elsewhere,
@@ -117,9 +123,12 @@ impl Experiment {
         };
         let (mut monitors, mut left_out) = (Vec::<Requirement<AnyProblem>>::new(), Vec::new());
         let named = &self.question.subject.require;
-        for name in named.iter().filter(|name| !self.is_user_defined || !is_no_panic(name)) {
+        let (capabilities, contains_panics) =
+            (self.capabilities, self.capabilities.contains_panics());
+        for name in named.iter().filter(|name| !contains_panics || !is_no_panic(name)) {
             let one = self.find_requirement(&known, name)?;
-            monitors.extend(monitors.iter().all(|it| it.name != one.name).then(|| one.clone()));
+            monitors
+                .extend(monitors.iter().all(|other| other.name != one.name).then(|| one.clone()));
         }
         if named.is_empty() {
             let here = promised(claims, terms, &settings);
@@ -145,30 +154,26 @@ impl Experiment {
         }
         let is_empty = monitors.is_empty()
             && named.is_empty()
-            && !claims.iter().any(|it| is_no_panic(it.requirement));
-        if is_empty
-            && self.is_user_defined
-            && self.question.method != Method::Run
-            && self.reachability().count() == 0
-        {
+            && !claims.iter().any(|claim| is_no_panic(claim.requirement));
+        if is_empty && self.question.method != Method::Run && self.reachability().count() == 0 {
             let (name, failure) = (self.descriptor.name, (self.code.no_panic)().name);
             let remedy = left_out
                 .first()
-                .map_or("give it an invariant".into(), |it| format!("add --require {it}"));
-            refuse!("nothing is required of {name} here: {remedy}, or ask for --require {failure}");
+                .map_or("give it an invariant".into(), |first| format!("add `require = {first}`"));
+            refuse!(
+                "nothing is required of {name} here: {remedy}, or ask for `require = {failure}`"
+            );
         }
         if monitors.len() > REQUIREMENTS_MAX {
             refuse!(
                 "at most {REQUIREMENTS_MAX} requirements can be judged at once: name some with \
-                    --require"
+                    `require`"
             );
         }
-        // A panic of a library only stops its node, unless the question is about that.
-        let judges_panics = !self.is_library() || named.iter().any(|name| is_no_panic(name));
-        monitors.extend((self.is_user_defined && judges_panics).then(self.code.no_panic));
+        monitors.extend(self.judges_panics().then(self.code.no_panic));
         let required = monitors.iter().map(|&Requirement { name, text, class, .. }| {
-            // A finite asynchronous run is also one before GST.
-            let is_finite = self.is_user_defined && !class.is_progress();
+            // A finite asynchronous run is also one before GST. Tested claims say so themselves.
+            let is_finite = !capabilities.trusts_declarations() && !class.is_progress();
             let timing = if is_finite { terms.timing.min(Timing::Partial) } else { terms.timing };
             let terms = SystemAssumptions { timing, ..terms };
             let promised = is_no_panic(name) || is_promised(name, claims, terms, &settings);
@@ -176,6 +181,22 @@ impl Experiment {
             Required { name, text, class, promised, is_claimed, asks_if_reachable }
         });
         Ok(Selection { required: required.collect(), monitors, left_out })
+    }
+
+    /// Returns true if the protocol promises a requirement even where timers miss their durations.
+    pub(crate) fn promises_without_synchrony(&self, name: &str) -> bool {
+        let terms = SystemAssumptions { timing: Timing::Partial, ..self.assumptions() };
+        is_no_panic(name) || is_promised(name, &self.descriptor.claims, terms, &self.settings())
+    }
+
+    fn judges_panics(&self) -> bool {
+        match self.capabilities.on_panic {
+            OnPanic::Defect => false,
+            OnPanic::Violation => true,
+            OnPanic::StopsNode => {
+                self.question.subject.require.iter().any(|name| is_no_panic(name))
+            }
+        }
     }
 
     fn asks_if_reachable(&self, name: &str) -> bool {
@@ -192,14 +213,14 @@ impl Experiment {
                 || name.contains(',') && !self.conditions.iter().any(|known| known.name == name)
                 || name.trim() != name
             {
-                refuse!("--require could not name {name:?}: take a name like one-leader");
+                refuse!("`require` could not name {name:?}: take a name like one-leader");
             }
             if is_no_panic(name) || known.iter().any(|one| one.name == name) {
                 refuse!("two requirements are called {name:?}: rename yours");
             }
             known.push(own.clone());
         }
-        for claim in self.descriptor.claims.iter().filter(|it| !is_no_panic(it.requirement)) {
+        for claim in self.descriptor.claims.iter().filter(|claim| !is_no_panic(claim.requirement)) {
             if let Err(error) = self.find_requirement(&known, claim.requirement) {
                 refuse!("{} promises {:?}, but {error}", self.descriptor.name, claim.requirement);
             }

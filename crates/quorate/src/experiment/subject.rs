@@ -10,7 +10,7 @@ use quorate_trace::text::hint;
 use crate::catch_panics;
 use crate::error::{Error, Result, refuse};
 use crate::experiment::Experiment;
-use crate::question::{Question, SCENARIOS, Size, Values};
+use crate::question::{LIBRARY_PREFIX, Question, SCENARIOS, Size, Values};
 
 /// The largest number of processes.
 const N_MAX: u16 = 60_000;
@@ -25,22 +25,26 @@ pub fn find_protocol<'c>(
 ) -> Result<&'c CatalogueEntry> {
     let Some(name) = &question.subject.protocol else { refuse!("the question names no protocol") };
     let Some(mut entry) = catalogue.find(name) else {
-        if name.starts_with(crate::adapter::PREFIX) {
-            refuse!("protocol" => "this is about the {name}: name its adapter with --node COMMAND");
+        if name.starts_with(LIBRARY_PREFIX) {
+            refuse!("protocol" => "this is about the {name}: name its adapter with `node = \
+                COMMAND`");
         }
-        let names = catalogue.descriptors().flat_map(|it| it.aliases.iter().chain([&it.name]));
+        let names = catalogue.descriptors().flat_map(|own| own.aliases.iter().chain([&own.name]));
         let near = hint(name, names.chain(SCENARIOS.iter().map(|(name, _)| name)).copied());
         refuse!("protocol" => "unknown protocol or scenario {name:?}{near} (`quorate list` shows \
             the protocols, `quorate list --scenarios` the scenarios)");
     };
-    let (name, is_users) = (entry.descriptor.name, entry.is_user_defined);
-    if is_users
-        && let Err(why) = catch_panics::call("describe", || entry.validate()).and_then(|it| it)
+    let (name, capabilities) = (entry.descriptor.name, entry.capabilities);
+    if !capabilities.trusts_declarations()
+        && let Err(why) =
+            catch_panics::call("describe", || entry.validate()).and_then(|result| result)
     {
         refuse!("{why}");
     }
     let variant = |suffix| {
-        catalogue.find(&format!("{name}-{suffix}")).filter(|it| it.is_user_defined == is_users)
+        catalogue
+            .find(&format!("{name}-{suffix}"))
+            .filter(|other| other.capabilities.origin == capabilities.origin)
     };
     let is_untimed = question.model.timing.is_some_and(|timing| timing != Timing::Synchronous);
     if question.subject.signed && !entry.descriptor.signed {
@@ -130,7 +134,8 @@ pub(super) fn value_names(
     };
     for (at, name) in names.iter().enumerate() {
         // Names appear in lists and in lies.
-        let is_separator = |it: char| it.is_whitespace() || it.is_control() || ",;=#".contains(it);
+        let is_separator =
+            |letter: char| letter.is_whitespace() || letter.is_control() || ",;=#".contains(letter);
         if name.is_empty() || name == "-" || name.contains(is_separator) {
             refuse!("values" =>
                 "{name:?} cannot be the name of a value: take a word without blanks and commas");
@@ -149,7 +154,7 @@ impl Experiment {
         match names.iter().position(|name| name == text).or_else(|| text.parse().ok()) {
             Some(number) if number < names.len() => Ok(Value(number as u16)),
             _ => {
-                refuse!(key => "{text:?} is not a value; the values are {} (more with --values)",
+                refuse!(key => "{text:?} is not a value; the values are {} (more with `values`)",
                     names.join(", "))
             }
         }

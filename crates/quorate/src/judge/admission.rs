@@ -43,8 +43,11 @@ pub(super) fn admit(asked: &Experiment, required: &Required, found: &Counterexam
         return Ok(());
     }
     // A script says itself which of its messages never arrive.
-    let is_scripted =
-        asked.question.script.iter().any(|it| it.moment().is_some() || it.message().is_some());
+    let is_scripted = asked
+        .question
+        .script
+        .iter()
+        .any(|event| event.moment().is_some() || event.message().is_some());
     let ending = if is_scripted && asked.question.method != Method::Check {
         CounterexampleKind::Prefix
     } else {
@@ -154,8 +157,13 @@ fn exceeded_bound(asked: &Experiment, found: &Counterexample) -> Option<&'static
     let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio: _ } =
         asked.question.bounds;
     let trace = found.run.trace.as_ref().filter(|_| asked.network.is_some())?;
-    let is_traitor =
-        |id| trace.header.faulty.iter().any(|it| it.process == id && it.kind == Fault::Traitor);
+    let is_traitor = |id| {
+        trace
+            .header
+            .faulty
+            .iter()
+            .any(|faulty| faulty.process == id && faulty.kind == Fault::Traitor)
+    };
     let keeps = |max: Option<u16>, is_one: &dyn Fn(&EventKind) -> bool| {
         let honest = trace.events.iter().filter(|event| !is_traitor(event.process));
         max.is_none_or(|max| honest.filter(|event| is_one(&event.kind)).count() <= max.into())
@@ -171,23 +179,23 @@ fn exceeded_bound(asked: &Experiment, found: &Counterexample) -> Option<&'static
     first_broken([
         (
             "max-timeouts",
-            keeps(timeouts.map(u16::from), &|it| {
-                matches!(it, EventKind::Timer { spontaneous: false, .. })
+            keeps(timeouts.map(u16::from), &|kind| {
+                matches!(kind, EventKind::Timer { spontaneous: false, .. })
             }),
         ),
         (
             "max-crashes",
-            keeps(unless_flips(max_crashes), &|it| matches!(it, EventKind::Crash { .. })),
+            keeps(unless_flips(max_crashes), &|kind| matches!(kind, EventKind::Crash { .. })),
         ),
         (
             "max-restarts",
-            keeps(unless_flips(max_restarts), &|it| matches!(it, EventKind::Restart { .. })),
+            keeps(unless_flips(max_restarts), &|kind| matches!(kind, EventKind::Restart { .. })),
         ),
         (
             "max-lies",
             keeps(
                 max_lies.and_then(Max::count),
-                &|it| matches!(it, EventKind::Receive { from, .. } if is_traitor(*from)),
+                &|kind| matches!(kind, EventKind::Receive { from, .. } if is_traitor(*from)),
             ),
         ),
         // A trace does not tell a lost message from one that is still in flight.

@@ -78,9 +78,9 @@ pub(super) fn proves_within_bounds(
         narrow.subject.inputs.clone_from(&given.subject.inputs);
     }
     if asked.traitors.is_empty() {
-        narrow
-            .script
-            .extend(given.script.iter().filter(|it| matches!(it, Event::Traitor { .. })).cloned());
+        narrow.script.extend(
+            given.script.iter().filter(|event| matches!(event, Event::Traitor { .. })).cloned(),
+        );
     }
     asked.with(narrow).is_ok_and(|narrow| proves(&narrow, evidence, finding))
 }
@@ -151,7 +151,7 @@ fn covers_bounds(asked: &Experiment, scope: &SearchScope, searched: &RunBounds) 
     let Search { adversary, fairness, adversarial_coins, untimed, .. } = asked.question.search;
     let reaches = |searched: Option<u8>, wanted| searched.is_none() || searched >= wanted;
     let (has_restarts, faulty) =
-        asked.model().map_or((false, 0), |it| (it.restarts, it.faulty_max));
+        asked.model().map_or((false, 0), |model| (model.restarts, model.faulty_max));
     let number = |max: Max<u8>| max.count().unwrap_or(ANY);
     let usual = if asked.question.bounds.has_any_restarts() {
         ANY.into()
@@ -171,8 +171,8 @@ fn covers_bounds(asked: &Experiment, scope: &SearchScope, searched: &RunBounds) 
         && scope.losses == max_losses.and_then(Max::count)
         && reaches(scope.timer_ratio, timer_ratio)
         && (scope.twin_copies > 0) == (adversary == Some(Adversary::Twins))
-        && scope.fairness.is_some_and(|it| {
-            it.strong == (fairness == Some(Fairness::Strong))
-                && it.probabilistic != adversarial_coins
+        && scope.fairness.is_some_and(|searched| {
+            searched.strong == (fairness == Some(Fairness::Strong))
+                && searched.probabilistic != adversarial_coins
         })
 }

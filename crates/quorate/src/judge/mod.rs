@@ -4,8 +4,8 @@
 
 mod admission;
 mod coverage;
+mod verdict;
 
-use std::ops::Deref;
 use std::sync::Arc;
 
 use quorate_kernel::any::is_no_panic;
@@ -14,28 +14,12 @@ use quorate_trace::Outcome;
 use self::admission::admit;
 pub(crate) use self::admission::needs_asynchrony;
 use self::coverage::{is_same_subject, proves, proves_within_bounds};
-use crate::engine::requirements;
+pub use self::verdict::Verdict;
 use crate::error::Result;
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Scope, Source, Stop};
 use crate::experiment::{Experiment, Required, Unclaimed};
 use crate::question::{Method, Question};
 use crate::verdict::{Judgment, Note, Report, Statistics};
-
-/// The answer to a [`Question`](crate::Question). Only [`judge`] makes one, and nothing can change
-/// it. It dereferences to its contents, and displays as a short text.
-///
-/// In a test, call one of the `assert_` methods. Each fails on an inconclusive result.
-#[must_use = "a verdict may be a violation: call assert_proved(), or look at outcome"]
-#[derive(Clone)]
-pub struct Verdict(Report);
-
-impl Deref for Verdict {
-    type Target = Report;
-
-    fn deref(&self) -> &Report {
-        &self.0
-    }
-}
 
 /// A violation, with the evidence that it is part of.
 type Found<'e> = (&'e Evidence, &'e Required, &'e Counterexample);
@@ -44,47 +28,50 @@ type Found<'e> = (&'e Evidence, &'e Required, &'e Counterexample);
 ///
 /// # Errors
 /// If a run is not one of the model that was asked. Then a script or an engine is wrong.
-pub fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict> {
+pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict> {
     let found = violations(asked, evidence);
     for (_, required, counterexample) in &found {
         admit(asked, required, counterexample)?;
     }
     let shown = found.first().copied();
     // All that is said beside the run of a variation is about that variation.
-    let is_variation = |it: &&Evidence| {
-        it.experiment.group != asked.group
-            || it.notes.iter().any(|it| matches!(it, Note::Variation(_)))
+    let is_variation = |one: &&Evidence| {
+        one.experiment.group != asked.group
+            || one.notes.iter().any(|note| matches!(note, Note::Variation(_)))
     };
-    let about = shown.map(|(it, ..)| it).filter(is_variation).map_or(asked, |it| &it.experiment);
+    let about =
+        shown.map(|(one, ..)| one).filter(is_variation).map_or(asked, |one| &one.experiment);
     let relevant: Vec<&Evidence> =
-        evidence.iter().filter(|it| is_same_subject(about, it)).collect();
+        evidence.iter().filter(|one| is_same_subject(about, one)).collect();
     let is_of_sizes = asked.question.is_about_all_sizes();
+    let selection = (!is_of_sizes).then(|| about.requirements()).transpose()?;
     let (mut required, mut left_out) =
-        if is_of_sizes { Default::default() } else { requirements(about)? };
+        selection.map(|selection| (selection.required, selection.left_out)).unwrap_or_default();
     // The prover has requirements of its own, and a job may add those that nobody claims.
     let wider =
-        relevant.iter().filter(|it| is_of_sizes || it.experiment.unclaimed == Unclaimed::All);
+        relevant.iter().filter(|one| is_of_sizes || one.experiment.unclaimed == Unclaimed::All);
     let settled = wider
-        .flat_map(|it| &it.findings)
-        .filter(|(_, it)| is_of_sizes || !matches!(it, Finding::Open(_)));
-    for more in found.iter().map(|(_, required, _)| *required).chain(settled.map(|(it, _)| it)) {
-        required.extend(required.iter().all(|it| it.name != more.name).then_some(*more));
+        .flat_map(|one| &one.findings)
+        .filter(|(_, finding)| is_of_sizes || !matches!(finding, Finding::Open(_)));
+    for more in
+        found.iter().map(|(_, required, _)| *required).chain(settled.map(|(other, _)| other))
+    {
+        required.extend(required.iter().all(|known| known.name != more.name).then_some(*more));
         left_out.retain(|name| *name != more.name);
     }
     let grounds = Grounds { asked: about, evidence: &relevant, violations: &found };
-    let mut requirements: Vec<Judgment> = required.iter().map(|it| grounds.judgment(it)).collect();
-    for one in requirements.iter_mut().filter(|it| it.outcome != Outcome::Violated) {
-        if asked
-            .conditions
-            .iter()
-            .any(|it| it.name == one.required.name && it.ambiguous.get().is_some())
-        {
+    let mut requirements: Vec<Judgment> =
+        required.iter().map(|one| grounds.judgment(one)).collect();
+    for one in requirements.iter_mut().filter(|judgment| judgment.outcome != Outcome::Violated) {
+        if asked.conditions.iter().any(|condition| {
+            condition.name == one.required.name && condition.ambiguous.get().is_some()
+        }) {
             one.outcome = Outcome::Inconclusive;
         }
     }
     // A proof may be empty if what the protocol says can happen does not.
-    let is_empty =
-        evidence.iter().flat_map(|it| &it.notes).any(|it| matches!(it, Note::Unreached { .. }));
+    let mut notes = evidence.iter().flat_map(|one| &one.notes);
+    let is_empty = notes.any(|note| matches!(note, Note::Unreached { .. }));
     let outcome = if is_empty && shown.is_none() {
         Outcome::Inconclusive
     } else {
@@ -92,12 +79,13 @@ pub fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict> {
     };
     let run = match shown {
         Some((_, _, counterexample)) => Some(Arc::clone(&counterexample.run)),
-        None => relevant.iter().find_map(|it| it.example.clone()),
+        None => relevant.iter().find_map(|one| one.example.clone()),
     };
     let mut report = Report {
         asked: asked.clone(),
         outcome,
-        shown: shown.and_then(|(_, it, _)| required.iter().position(|one| one.name == it.name)),
+        shown: shown
+            .and_then(|(_, broken, _)| required.iter().position(|one| one.name == broken.name)),
         requirements,
         run,
         cut_short: cut_short(evidence).filter(|_| shown.is_none()),
@@ -105,10 +93,13 @@ pub fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict> {
         proof: None,
         statistics: Statistics::default(),
         notes: Vec::new(),
+        jobs: Vec::new(),
     };
     let search = main_search(about, &relevant, &report.names(Outcome::Proved));
-    report.proof = search.filter(|it| it.1 && shown.is_none()).map(|(it, _)| it.experiment.clone());
-    report.annotate(evidence, shown.map(|(it, ..)| it).or(search.map(|it| it.0)), left_out);
+    report.proof = search
+        .filter(|(_, is_saturated)| *is_saturated && shown.is_none())
+        .map(|(proof, _)| proof.experiment.clone());
+    report.annotate(evidence, shown.map(|(one, ..)| one).or(search.map(|(one, _)| one)), left_out);
     Ok(Verdict(report))
 }
 
@@ -116,24 +107,25 @@ pub fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict> {
 pub(crate) fn violations<'e>(asked: &Experiment, evidence: &'e [Evidence]) -> Vec<Found<'e>> {
     let all = evidence
         .iter()
-        .flat_map(|one| one.counterexamples().map(move |(required, it)| (one, required, it)));
+        .flat_map(|one| one.counterexamples().map(move |(required, found)| (one, required, found)));
     // A random run that was given up only suggests a violation, so a proof overrules it.
     let is_overruled = |(one, required, found): &Found<'e>| {
-        let has_proof = |it: &Evidence| {
-            it.finding(required.name).is_some_and(|finding| proves(asked, it, finding))
+        let has_proof = |other: &Evidence| {
+            other.finding(required.name).is_some_and(|finding| proves(asked, other, finding))
         };
-        found.run.notes.iter().any(|it| matches!(it, Note::GivenUp(_)))
+        found.run.notes.iter().any(|note| matches!(note, Note::GivenUp(_)))
             && required.class.is_liveness()
-            && !one.notes.iter().any(|it| matches!(it, Note::Variation(_)))
+            && !one.notes.iter().any(|note| matches!(note, Note::Variation(_)))
             && evidence.iter().any(has_proof)
     };
-    let mut all =
-        Vec::from_iter(all.filter(|it| !needs_asynchrony(asked, it.2) && !is_overruled(it)));
-    all.sort_by_key(|(_, required, it)| {
+    let mut all = Vec::from_iter(
+        all.filter(|found| !needs_asynchrony(asked, found.2) && !is_overruled(found)),
+    );
+    all.sort_by_key(|(_, required, found)| {
         (
             required.rank(),
-            matches!(it.source, Source::Probe),
-            matches!(it.source, Source::Saturated(_)),
+            matches!(found.source, Source::Probe),
+            matches!(found.source, Source::Saturated(_)),
             !is_no_panic(required.name),
         )
     });
@@ -142,15 +134,18 @@ pub(crate) fn violations<'e>(asked: &Experiment, evidence: &'e [Evidence]) -> Ve
 
 /// Returns true if every run of the question is covered, and not only those within chosen bounds.
 pub(crate) fn is_proved(asked: &Experiment, evidence: &[Evidence]) -> bool {
-    judge(asked, evidence).is_ok_and(|it| {
-        it.outcome == Outcome::Proved && are_proved(asked, evidence, &it.names(Outcome::Proved))
+    judge(asked, evidence).is_ok_and(|verdict| {
+        verdict.outcome == Outcome::Proved
+            && are_proved(asked, evidence, &verdict.names(Outcome::Proved))
     })
 }
 
-/// Returns true if that is so for each of these requirements.
+/// Returns true if each of these requirements is proved for every run of the question.
 pub(crate) fn are_proved(asked: &Experiment, evidence: &[Evidence], names: &[&str]) -> bool {
     names.iter().all(|name| {
-        evidence.iter().any(|it| it.finding(name).is_some_and(|finding| proves(asked, it, finding)))
+        evidence
+            .iter()
+            .any(|one| one.finding(name).is_some_and(|finding| proves(asked, one, finding)))
     })
 }
 
@@ -164,29 +159,29 @@ fn main_search<'e>(
     let is_proved_otherwise = |name: &&str| {
         evidence
             .iter()
-            .any(|it| !it.is_saturated() && are_proved(asked, std::slice::from_ref(it), &[name]))
+            .any(|one| !one.is_saturated() && are_proved(asked, std::slice::from_ref(one), &[name]))
     };
     let is_saturated = !proved.iter().all(is_proved_otherwise);
-    let mut searches = evidence.iter().copied().filter(|it| it.statistics.search.is_some());
-    Some((searches.rfind(|it| it.is_saturated() || !is_saturated)?, is_saturated))
+    let mut searches = evidence.iter().copied().filter(|one| one.statistics.search.is_some());
+    Some((searches.rfind(|one| one.is_saturated() || !is_saturated)?, is_saturated))
 }
 
 /// Returns why the plan was not carried out whole. A later search makes up for a limited one.
 fn cut_short(evidence: &[Evidence]) -> Option<Stop> {
-    let spent = evidence.iter().find_map(|it| it.stopped.filter(|stop| *stop != Stop::States));
-    spent.or_else(|| evidence.iter().rfind(|it| matches!(it.scope, Scope::Network(..)))?.stopped)
+    let spent = evidence.iter().find_map(|one| one.stopped.filter(|stop| *stop != Stop::States));
+    spent.or_else(|| evidence.iter().rfind(|one| matches!(one.scope, Scope::Network(..)))?.stopped)
 }
 
 /// Returns the weakest outcome of the requirements that count.
 fn weakest(asked: &Experiment, all: &[Judgment]) -> Outcome {
-    let counts = |it: &&Judgment| match it.outcome {
+    let counts = |judgment: &&Judgment| match judgment.outcome {
         Outcome::Violated => true,
         // The run that was asked for ends before liveness is due, or nobody promised that it would.
-        Outcome::Inconclusive if it.witness.is_some() => {
-            it.required.promised && asked.question.search.undecided.is_none()
+        Outcome::Inconclusive if judgment.witness.is_some() => {
+            judgment.required.promised && asked.question.search.undecided.is_none()
         }
         // That nothing panics does not make up for requirements that were not tested.
-        Outcome::Proved | Outcome::Holds => !is_no_panic(it.required.name) || all.len() == 1,
+        Outcome::Proved | Outcome::Holds => !is_no_panic(judgment.required.name) || all.len() == 1,
         _ => true,
     };
     let order = [
@@ -196,7 +191,8 @@ fn weakest(asked: &Experiment, all: &[Judgment]) -> Outcome {
         Outcome::Proved,
         Outcome::Holds,
     ];
-    let has = |outcome: &Outcome| all.iter().filter(counts).any(|it| it.outcome == *outcome);
+    let has =
+        |outcome: &Outcome| all.iter().filter(counts).any(|judgment| judgment.outcome == *outcome);
     order.into_iter().find(has).unwrap_or(Outcome::Inconclusive)
 }
 
@@ -211,23 +207,26 @@ struct Grounds<'e> {
 impl Grounds<'_> {
     fn judgment(&self, required: &Required) -> Judgment {
         let name = required.name;
-        if let Some((_, required, it)) = self.violations.iter().find(|(_, it, _)| it.name == name) {
-            let (witness, remark) = (it.run.witness(name).cloned(), it.source.to_string());
+        if let Some((_, required, found)) =
+            self.violations.iter().find(|(_, own, _)| own.name == name)
+        {
+            let (witness, remark) = (found.run.witness(name).cloned(), found.source.to_string());
             return Judgment { required: **required, outcome: Outcome::Violated, witness, remark };
         }
         let (outcome, remark) = self.without_violation(required);
         let is_pending =
-            |it: &&&Evidence| matches!(it.finding(name), Some(Finding::Open(Gap::Pending)));
-        let pending = self.evidence.iter().find(is_pending).and_then(|it| it.example.as_ref());
+            |one: &&&Evidence| matches!(one.finding(name), Some(Finding::Open(Gap::Pending)));
+        let pending = self.evidence.iter().find(is_pending).and_then(|one| one.example.as_ref());
         let witness = pending.and_then(|run| run.witness(name).cloned());
         Judgment { required: *required, outcome, witness, remark }
     }
 
     /// Names the bounds of a search, unless all searches have the same, which the verdict states.
     fn bounds_of(&self, search: &Evidence) -> String {
-        let scope = |it: &Evidence| Some(it.statistics.search.as_ref()?.scope.join(", "));
-        let differs =
-            |own: &String| self.evidence.iter().filter_map(|it| scope(it)).any(|it| it != *own);
+        let scope = |one: &Evidence| Some(one.statistics.search.as_ref()?.scope.join(", "));
+        let differs = |own: &String| {
+            self.evidence.iter().filter_map(|one| scope(one)).any(|other| other != *own)
+        };
         match scope(search).filter(|own| !own.is_empty() && differs(own)) {
             Some(own) => format!(" ({own})"),
             None => " within the bounds".into(),
@@ -240,40 +239,42 @@ impl Grounds<'_> {
             .evidence
             .iter()
             .rev()
-            .filter_map(|it| Some((*it, it.finding(required.name)?)))
+            .filter_map(|one| Some((*one, one.finding(required.name)?)))
             .collect();
         // No requirement is evaluated after a panic.
-        if self.violations.iter().any(|(_, it, _)| is_no_panic(it.name)) {
+        if self.violations.iter().any(|(_, broken, _)| is_no_panic(broken.name)) {
             return (Outcome::Inconclusive, "not judged after a handler has failed".into());
         }
         let within_bounds = || {
-            all.iter().find(|(it, finding)| {
+            all.iter().find(|(one, finding)| {
                 self.violations.is_empty()
-                    && proves_within_bounds(self.asked, it, (required, finding))
+                    && proves_within_bounds(self.asked, one, (required, finding))
             })
         };
-        if let Some((evidence, _)) =
-            all.iter().find(|(it, finding)| proves(self.asked, it, finding)).or_else(within_bounds)
+        if let Some((evidence, _)) = all
+            .iter()
+            .find(|(one, finding)| proves(self.asked, one, finding))
+            .or_else(within_bounds)
         {
             return (Outcome::Proved, evidence.extent(required));
         }
         let (samples, searches): (Vec<_>, Vec<_>) =
-            all.iter().partition(|(it, _)| matches!(it.scope, Scope::Samples));
+            all.iter().partition(|(one, _)| matches!(one.scope, Scope::Samples));
         let is_stopped =
-            |(_, it): &(&Evidence, &Finding)| matches!(it, Finding::Open(Gap::Stopped));
+            |(_, finding): &(&Evidence, &Finding)| matches!(finding, Finding::Open(Gap::Stopped));
         if searches.first().into_iter().chain(&samples).any(is_stopped) {
             return open(if self.violations.is_empty() { Gap::Stopped } else { Gap::Preempted });
         }
-        let searched =
-            searches.iter().find(|(_, it)| matches!(it, Finding::Exhausted | Finding::CutOff(_)));
-        let searched = searched.map(|(it, _)| it.extent(required) + &self.bounds_of(it));
-        let is_sampled = samples.iter().any(|(_, it)| matches!(it, Finding::Sampled));
+        let searched = searches
+            .iter()
+            .find(|(_, finding)| matches!(finding, Finding::Exhausted | Finding::CutOff(_)));
+        let searched = searched.map(|(one, _)| one.extent(required) + &self.bounds_of(one));
+        let is_sampled = samples.iter().any(|(_, finding)| matches!(finding, Finding::Sampled));
         let Question { method, search, .. } = &self.asked.question;
         // That a requirement is not monotone matters only if no other engine has looked at it.
-        let gap = all
-            .iter()
-            .filter(|(it, _)| !it.is_saturated() || all.len() == 1)
-            .find_map(|(_, it)| if let Finding::Open(gap) = it { Some(*gap) } else { None });
+        let gap = all.iter().filter(|(one, _)| !one.is_saturated() || all.len() == 1).find_map(
+            |(_, finding)| if let Finding::Open(gap) = finding { Some(*gap) } else { None },
+        );
         match (searched, is_sampled) {
             (_, true) if *method == Method::Run || search.undecided.is_some() => {
                 (Outcome::Holds, String::new())
@@ -284,7 +285,9 @@ impl Grounds<'_> {
             (Some(extent), true) => (Outcome::NoViolation, extent + ", and in random runs"),
             (Some(extent), false) => (Outcome::NoViolation, extent),
             (None, true) => (Outcome::NoViolation, "in random runs".into()),
-            _ if gap.is_none() && all.iter().any(|(_, it)| matches!(it, Finding::Vacuous)) => {
+            _ if gap.is_none()
+                && all.iter().any(|(_, finding)| matches!(finding, Finding::Vacuous)) =>
+            {
                 (Outcome::NotTested, "no run contained anything it applies to".into())
             }
             _ => open(gap.unwrap_or(if self.violations.is_empty() {

@@ -1,6 +1,9 @@
 //! Gives the judge evidence for other questions than were asked.
 
-use crate::{Catalogue, Evidence, Experiment, Outcome, gather, judge};
+use super::judge;
+use crate::evidence::Evidence;
+use crate::plan::gather;
+use crate::{Catalogue, Experiment, Outcome};
 
 fn experiment(keys: &str) -> Experiment {
     let question = keys.replace("; ", "\n").parse().expect(keys);
@@ -15,7 +18,7 @@ fn outcome(asked: &str, evidence: &[Evidence]) -> Option<Outcome> {
 fn assert_only_for_its_question(expected: Outcome, base: &str, pairs: &[(&str, &str)]) {
     for (given, asked) in pairs {
         let [given, asked] = [given, asked].map(|keys| format!("{base}; {keys}"));
-        let evidence = gather(&experiment(&given)).expect(&given);
+        let evidence = gather(&experiment(&given)).expect(&given).evidence;
         assert_eq!(outcome(&given, &evidence), Some(expected), "{given}");
         assert_ne!(outcome(&asked, &evidence), Some(expected), "{given} answers {asked}");
     }
@@ -92,9 +95,8 @@ fn without_evidence_nothing_is_proved() {
 #[test]
 fn a_plan_has_other_groups_only_where_the_question_allows_them() {
     let most = |keys: &str| {
-        let jobs =
-            crate::plan(&experiment(&format!("protocol = 'flood-set'; {keys}"))).expect(keys);
-        jobs.iter().map(|job| job.experiment.group.f).max()
+        let ledger = gather(&experiment(&format!("protocol = 'flood-set'; {keys}"))).expect(keys);
+        ledger.evidence.iter().map(|evidence| evidence.experiment.group.f).max()
     };
     assert_eq!(["", "f = 1", "max-crashes = 1"].map(most), [2, 1, 1].map(Some));
 }

@@ -1,57 +1,59 @@
-//! The bounds of the saturated searches where a question gives none: iterative deepening.
+//! The strategy that proves the monotone requirements where a question gives no bounds. It begins
+//! with small bounds, and raises them one at a time while its work lasts: iterative deepening.
 
 use std::collections::VecDeque;
 
-use quorate_checker::network::SearchFindings;
-use quorate_kernel::{Faults, Inputs, ProofBounds};
+use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{Faults, ProofBounds};
 
-use super::{Engine, FollowUp, Job, SECOND, When, declared_inputs, job, scaled};
+use super::bounds::{with_one_parameter_changed, within};
+use super::saturated::{COUNT_MAX, Saturator};
+use super::scheduler::Scheduler;
 use crate::engine::NetworkRunner;
+use crate::error::Result;
+use crate::evidence::{Evidence, SaturationResult};
 use crate::experiment::Experiment;
-use crate::question::{Bounds, Max};
-use crate::script::{Event, Strategy};
+use crate::judge::are_proved;
+use crate::note::Note;
+use crate::question::Question;
+use crate::work::Work;
 
+/// The work of all searches together, without a budget.
+const USUAL_WORK: Work = Work::seconds(4.0);
+/// The work that no raise may use. Most raises fail, so it is kept for the first proof alone.
+const RESERVE: Work = Work::seconds(1.5);
 /// A raised bound is tried only if so many times the work of the last proof is left.
 const LEAST_GROWTH: u64 = 2;
-/// The work that an attempt counts for at least, and the bound above which none is raised.
-const LEAST_WORK: u64 = SECOND / 200;
-const COUNT_MAX: u8 = 16;
-/// The most variations that get a breadth-first search.
-const OTHER_SAFETY_SEARCHES: usize = 4;
+/// The work that an attempt counts for at least.
+const LEAST_WORK: Work = Work::seconds(0.005);
 /// The work of a search that only looks for errors.
-const SIDE_WORK: u64 = SECOND * 2 / 5;
+const SIDE_WORK: Work = Work::seconds(0.4);
 
-/// Raises one bound of a proof, or returns `None` if it has ended no run.
-type Raise = fn(ProofBounds, &SearchFindings) -> Option<ProofBounds>;
+/// Raises one bound of a proof, or returns `None` if that bound has ended no run.
+type Raise = fn(ProofBounds, &SaturationResult) -> Option<ProofBounds>;
 
-/// They take turns, each until it has failed once.
+/// The raises take turns, each until it has failed once.
 const RAISES: [Raise; 11] = [
-    |it, _| Some(ProofBounds { restarts: None, ..it }),
-    |it, _| Some(ProofBounds { lies: None, ..it }),
-    |it, _| Some(ProofBounds { any_traitor: true, ..it }),
-    |it, found| found.saturation?.limits_retries.then_some(ProofBounds { retries: None, ..it }),
-    |it, _| Some(ProofBounds { proposers: None, ..it }),
-    |it, found| found.cut_off.timers.then_some(ProofBounds { timeouts: None, ..it }),
-    |it, found| {
-        found
-            .cut_off
-            .timers
-            .then_some(ProofBounds { timeouts: Some(one_more(it.timeouts?)?), ..it })
+    |old, _| Some(ProofBounds { restarts: None, ..old }),
+    |old, _| Some(ProofBounds { lies: None, ..old }),
+    |old, _| Some(ProofBounds { any_traitor: true, ..old }),
+    |old, found| found.limits_retries.then_some(ProofBounds { retries: None, ..old }),
+    |old, _| Some(ProofBounds { proposers: None, ..old }),
+    |old, found| found.cut_off.timers.then_some(ProofBounds { timeouts: None, ..old }),
+    |old, found| {
+        let timeouts = Some(one_more(old.timeouts?)?);
+        found.cut_off.timers.then_some(ProofBounds { timeouts, ..old })
     },
-    |it, found| {
-        found
-            .cut_off
-            .rounds
-            .then_some(ProofBounds { rounds: one_more(it.rounds.try_into().ok()?)?.into(), ..it })
+    |old, found| {
+        let rounds = one_more(old.rounds.try_into().ok()?)?.into();
+        found.cut_off.rounds.then_some(ProofBounds { rounds, ..old })
     },
-    |it, found| {
-        found
-            .saturation?
-            .limits_retries
-            .then_some(ProofBounds { retries: Some(one_more(it.retries?)?), ..it })
+    |old, found| {
+        let retries = Some(one_more(old.retries?)?);
+        found.limits_retries.then_some(ProofBounds { retries, ..old })
     },
-    |it, _| Some(ProofBounds { restarts: Some(one_more(it.restarts?)?), ..it }),
-    |it, _| Some(ProofBounds { proposers: Some(it.proposers?.checked_add(1)?), ..it }),
+    |old, _| Some(ProofBounds { restarts: Some(one_more(old.restarts?)?), ..old }),
+    |old, _| Some(ProofBounds { proposers: Some(old.proposers?.checked_add(1)?), ..old }),
 ];
 
 /// Bounds for errors that need more leaders, or more restarts, than a proof may reach.
@@ -64,188 +66,194 @@ fn one_more(count: u8) -> Option<u8> {
     (count < COUNT_MAX).then(|| count + 1)
 }
 
-/// Chooses each search from the results of the earlier ones.
-pub(crate) struct Deepening<'e> {
-    asked: &'e Experiment,
-    work_left: u64,
-    /// The bounds to begin with, while none is proved.
-    starts: VecDeque<ProofBounds>,
-    raises: VecDeque<Raise>,
-    /// The raises that wait for another to succeed.
-    idle: Vec<Raise>,
-    trying: (ProofBounds, Option<Raise>),
-    /// The largest bounds that are proved, with the findings and the work of their search.
-    proved: Option<(ProofBounds, SearchFindings, u64)>,
+/// The largest bounds within which some requirements are proved.
+#[derive(Clone, Copy)]
+struct Proof {
+    bounds: ProofBounds,
+    result: SaturationResult,
+    /// The requirements that hold and were tested: bit k stands for requirement k.
+    proved: u64,
 }
 
-impl<'e> Deepening<'e> {
-    pub(crate) fn new(asked: &'e Experiment, work: u64) -> Self {
-        let own = asked.descriptor.proof;
-        let mut starts = vec![own];
-        // With one proposal, all that decide once agree anyway.
-        let fewest =
-            if NetworkRunner::new(asked).is_ok_and(|it| it.decides_once()) { 2 } else { 1 };
-        starts.extend((fewest..=2).rev().map(|count| ProofBounds {
-            proposers: Some(count),
-            settings: own.settings,
-            ..ProofBounds::USUAL
-        }));
-        starts.dedup();
-        Self {
-            asked,
-            work_left: work,
-            starts: starts.into(),
-            raises: RAISES.into(),
-            idle: Vec::new(),
-            trying: (own, None),
-            proved: None,
-        }
+/// The searches of one question, from the first proof on.
+pub(super) struct Deepening<'d> {
+    asked: &'d Experiment,
+    saturator: Saturator,
+    work_left: Work,
+    best: Option<Proof>,
+}
+
+/// Proves the monotone requirements within small bounds. If that succeeds, the result can widen
+/// them.
+pub(super) fn prove<'d>(
+    scheduler: &mut Scheduler,
+    asked: &'d Experiment,
+) -> Result<Option<Deepening<'d>>> {
+    let runner = NetworkRunner::new(asked)?;
+    if are_proved(asked, &scheduler.ledger.evidence, &runner.monotone()) {
+        return Ok(None);
+    }
+    let budget = asked.question.budget.budget.map(|time| time.as_secs_f64().min(1e6));
+    let work_left =
+        budget.map_or(USUAL_WORK, |budget| Work::seconds((0.4 * budget).min(1.0 + 0.3 * budget)));
+    let mut deepening =
+        Deepening { asked, saturator: Saturator::new(asked), work_left, best: None };
+    // With one proposal, all that decide once agree anyway.
+    let fewest_proposers = if runner.decides_once() { 2 } else { 1 };
+    let own = asked.descriptor.proof;
+    let smaller = Vec::from_iter((fewest_proposers..=2).rev().map(|count| ProofBounds {
+        proposers: Some(count),
+        settings: own.settings,
+        ..ProofBounds::USUAL
+    }));
+    match own == ProofBounds::USUAL {
+        true => deepening.undeclared_proof(scheduler, &smaller)?,
+        false => deepening.declared_proof(scheduler, &smaller)?,
+    }
+    Ok(deepening.best.is_some().then_some(deepening))
+}
+
+impl Deepening<'_> {
+    /// Looks for errors within other bounds, and then raises those of the proof.
+    pub(super) fn widen(mut self, scheduler: &mut Scheduler) -> Result<()> {
+        self.look_for_errors(scheduler)?;
+        self.raise(scheduler)
     }
 
-    /// Returns the next question, its bound on retries, and the work that its search may do.
-    pub(crate) fn next_attempt(&mut self) -> Option<(Experiment, Option<u8>, u64)> {
-        let Some((bounds, found, work)) = &self.proved else {
-            self.trying.0 = self.starts.pop_front()?;
-            // The catalogue's bounds are known to fit, in the usual group.
-            let is_known = self.asked.descriptor.proof != ProofBounds::USUAL;
-            let share =
-                if is_known { self.work_left - self.work_left / 8 } else { self.work_left / 2 };
-            return Some((within(self.asked, self.trying.0)?, self.trying.0.retries, share));
-        };
-        let before = within(self.asked, *bounds)?.question;
-        // Most raises fail, so a part of the work is kept for the first proof alone.
-        let left = self.work_left.saturating_sub(SECOND * 3 / 2);
-        while left > LEAST_GROWTH * work && !self.asked.is_time_up() {
-            let raise = self.raises.pop_front()?;
-            match raise(*bounds, found).and_then(|it| Some((it, within(self.asked, it)?))) {
-                Some((raised, next))
-                    if next.question != before || raised.retries != bounds.retries =>
-                {
-                    self.trying = (raised, Some(raise));
-                    return Some((next, raised.retries, (left / 3).max(4 * work).min(left)));
-                }
-                _ => self.idle.push(raise),
+    fn may_go_on(&self, scheduler: &Scheduler) -> bool {
+        scheduler.ledger.is_clean() && !self.asked.is_time_up()
+    }
+
+    /// Tries the bounds that the protocol declares, and then smaller ones. Those bounds are known
+    /// to fit in its usual group, so they get most of the work.
+    fn declared_proof(&mut self, scheduler: &mut Scheduler, smaller: &[ProofBounds]) -> Result<()> {
+        let own = self.asked.descriptor.proof;
+        for bounds in [&own].into_iter().chain(smaller.iter().filter(|bounds| **bounds != own)) {
+            let work = self.work_left.without(self.work_left.divided_by(8));
+            if self.attempt(scheduler, "proof", *bounds, work)? || !self.may_go_on(scheduler) {
+                break;
             }
         }
-        None
+        Ok(())
     }
 
-    /// Returns brief searches that only look for errors, each with its work: within other bounds,
-    /// and with one parameter changed. They get half of the work that is left.
-    pub(crate) fn side_searches(&self) -> Vec<(Experiment, u64)> {
-        let asked = self.asked;
-
-        let all = OTHER_BOUNDS.into_iter().filter_map(|it| within(asked, it)).chain(changed(asked));
-        let each = SIDE_WORK.max(self.work_left / 16);
-        // The closures of processes that tally lies leave a brief search no depth.
-        let count = if asked.faults == Faults::Byzantine { 0 } else { self.work_left / 2 / each };
-        all.take(count as usize).map(|it| (it, each)).collect()
-    }
-
-    /// Takes the work of the last attempt, and its findings if it is a proof.
-    pub(crate) fn report(&mut self, work: u64, proof: Option<&SearchFindings>) {
-        self.work_left = self.work_left.saturating_sub(work.max(LEAST_WORK));
-        if let Some(found) = proof {
-            let work = found.saturation.map_or(work, |it| it.work);
-            self.proved = Some((self.trying.0, found.clone(), work));
-            self.raises.extend(self.idle.drain(..).chain(self.trying.1));
+    /// Tries smaller bounds before the usual ones, for which nobody knows whether they fit. So a
+    /// protocol that is too large for those still gets a proof, and gets it early.
+    fn undeclared_proof(
+        &mut self,
+        scheduler: &mut Scheduler,
+        smaller: &[ProofBounds],
+    ) -> Result<()> {
+        let (all, usual) = (self.work_left, self.question(ProofBounds::USUAL));
+        if self.question(smaller[0]) != usual {
+            self.attempt(scheduler, "proof", smaller[0], all.divided_by(2))?;
         }
+        // The usual bounds need more work than the smaller ones, so they cannot fit if those do
+        // not.
+        if self.work_left > all.divided_by(2) && self.may_go_on(scheduler) {
+            self.work_left = all;
+            self.attempt(scheduler, "proof", ProofBounds::USUAL, all.divided_by(2))?;
+        }
+        for bounds in &smaller[1..] {
+            if self.best.is_none() && self.may_go_on(scheduler) {
+                self.attempt(scheduler, "proof", *bounds, self.work_left.divided_by(2))?;
+            }
+        }
+        Ok(())
     }
-}
 
-/// Returns the question with these bounds for what it leaves open.
-fn within(asked: &Experiment, bounds: ProofBounds) -> Option<Experiment> {
-    let ProofBounds {
-        rounds,
-        timeouts,
-        restarts,
-        retries: _,
-        lies,
-        any_traitor,
-        proposers,
-        settings,
-    } = bounds;
-    let max = |count: Option<u8>| count.map_or(Max::Any, Max::Count);
-    let (mut question, has_traitors) =
-        (asked.question.clone().rounds(rounds), asked.faults == Faults::Byzantine);
-    let has_restarts = asked.model()?.restarts && !has_traitors;
-    question.bounds = Bounds {
-        max_timeouts: Some(max(timeouts)),
-        max_crashes: has_restarts.then_some(Max::Any),
-        max_restarts: Some(if has_restarts { max(restarts) } else { Max::Count(0) }),
-        max_lies: lies.filter(|_| has_traitors).map(Max::Count),
-        ..Bounds::default()
-    };
-    for (key, value) in settings {
-        question.subject.set.entry((*key).into()).or_insert((*value).into());
+    /// Returns the question within some bounds, unless the protocol refuses it.
+    fn question(&self, bounds: ProofBounds) -> Option<Question> {
+        within(self.asked, bounds).map(|experiment| experiment.question)
     }
-    let all_propose = asked.input_kinds().iter().all(|it| *it == Inputs::Values);
-    if let Some(count) = proposers.filter(|_| asked.inputs.is_none() && all_propose) {
-        // A process without an input is one whose request has not come yet.
-        let is_late = NetworkRunner::new(asked).ok()?.instance.plan_generator.late_requests;
-        let input = |who: u16| {
-            if who < count || !is_late { asked.names.0[usize::from(who % 2)].as_str() } else { "-" }
-        };
-        let declared =
-            declared_inputs(asked).filter(|all| count >= asked.group.n && !all.contains(&"-"));
-        question = question
-            .inputs(declared.unwrap_or_else(|| (0..asked.everyone().n).map(input).collect()));
+
+    /// Makes brief searches that only look for errors: within other bounds, and with one parameter
+    /// changed. They get half of the work that is left.
+    fn look_for_errors(&mut self, scheduler: &mut Scheduler) -> Result<()> {
+        let asked = self.asked;
+        let each = SIDE_WORK.max(self.work_left.divided_by(16));
+        // The closures of processes that tally lies leave a brief search no depth.
+        let count = self.work_left.divided_by(2).count_of(each) as usize;
+        let count = if asked.faults == Faults::Byzantine { 0 } else { count };
+        let others = OTHER_BOUNDS.into_iter().filter_map(|bounds| within(asked, bounds));
+        for other in others.chain(with_one_parameter_changed(asked)).take(count) {
+            if !self.may_go_on(scheduler) || NetworkRunner::new(&other).is_err() {
+                continue;
+            }
+            let mut saturator = self.saturator;
+            let evidence = saturator.attempt(scheduler, "other bounds", (&other, Some(0)), each)?;
+            self.work_left = self.work_left.without(evidence.work.max(LEAST_WORK));
+            if evidence.counterexamples().any(|(required, _)| required.promised) {
+                self.accept_violation(scheduler, evidence);
+            }
+        }
+        Ok(())
     }
-    let is_last = asked.descriptor.search.only_last_is_byzantine;
-    if (is_last || !any_traitor) && has_traitors && asked.group.f == 1 && asked.traitors.is_empty()
-    {
-        let process = if is_last { asked.group.n - 1 } else { 0 };
-        question.script.push(Event::Traitor { process, strategy: Strategy::Worst });
+
+    /// Raises the bounds of a proof while that is likely to succeed with the work that is left.
+    fn raise(&mut self, scheduler: &mut Scheduler) -> Result<()> {
+        // A raise that changes nothing now is idle until another one has succeeded.
+        let (mut raises, mut idle) = (VecDeque::from(RAISES), Vec::new());
+        while let (Some(raise), Some(proof)) = (raises.pop_front(), self.best) {
+            let (left, last) = (self.work_left.without(RESERVE), proof.result.work);
+            if left <= last.times(LEAST_GROWTH) || !self.may_go_on(scheduler) {
+                break;
+            }
+            let is_wider = |raised: &ProofBounds| {
+                self.question(*raised).is_some_and(|next| {
+                    Some(next) != self.question(proof.bounds)
+                        || raised.retries != proof.bounds.retries
+                })
+            };
+            let Some(raised) = raise(proof.bounds, &proof.result).filter(is_wider) else {
+                idle.push(raise);
+                continue;
+            };
+            let work = left.divided_by(3).max(last.times(4)).min(left);
+            if self.attempt(scheduler, "wider proof", raised, work)? {
+                raises.extend(idle.drain(..).chain([raise]));
+            }
+        }
+        Ok(())
     }
-    let mut narrow = asked.with(question).ok()?;
-    narrow.unclaimed = asked.unclaimed;
-    Some(narrow)
-}
 
-/// Returns the bounds on retries that follow a proof without any, which took `work`, each with the
-/// work that it may take. Where a request can be stored only once, any number costs little.
-pub(crate) fn more_retries(asked: &Experiment, work: u64) -> [(Option<u8>, u64); 3] {
-    [
-        (None, 2 * work + SECOND / 4),
-        (Some(1), scaled(asked, 3 * SECOND)),
-        (Some(COUNT_MAX), SECOND / 20),
-    ]
-}
+    /// Searches within some bounds. If that proves no less than the best proof so far, or finds a
+    /// violation, its evidence takes the place of that proof. Returns true for a proof.
+    fn attempt(
+        &mut self,
+        scheduler: &mut Scheduler,
+        purpose: &'static str,
+        bounds: ProofBounds,
+        work: Work,
+    ) -> Result<bool> {
+        let Some(experiment) = within(self.asked, bounds) else { return Ok(false) };
+        let Ok(runner) = NetworkRunner::new(&experiment) else { return Ok(false) };
+        let mut evidence =
+            self.saturator.attempt(scheduler, purpose, (&experiment, bounds.retries), work)?;
+        // That note warns of a bound that the user has given in vain.
+        evidence.notes.retain(|note| !matches!(note, Note::RoundsUnreached));
+        self.work_left = self.work_left.without(evidence.work.max(LEAST_WORK));
+        let Some(result) = evidence.saturation else { return Ok(false) };
+        if evidence.is_violated() {
+            self.accept_violation(scheduler, evidence);
+            return Ok(false);
+        }
+        let named = runner.mask(|required| !is_no_panic(required.name));
+        let proved = result.holding & result.tested & named;
+        if proved == 0 || self.best.is_some_and(|best| best.proved & !proved != 0) {
+            return Ok(false);
+        }
+        scheduler.replace_saturated(evidence);
+        self.best = Some(Proof { bounds, result, proved });
+        Ok(true)
+    }
 
-/// Returns the question with each single parameter changed, within small bounds.
-fn changed(asked: &Experiment) -> impl Iterator<Item = Experiment> {
-    let is_open = |key: &str| asked.is_open() && !asked.question.subject.set.contains_key(key);
-    let ranges = asked.descriptor.ranges.iter().filter(move |(key, _)| is_open(key));
-    let bounds = ProofBounds { proposers: Some(2), ..ProofBounds::USUAL };
-    ranges
-        .flat_map(|(key, values)| values.iter().map(|value| asked.question.clone().set(key, value)))
-        .filter_map(move |it| within(&asked.with(it).ok()?, bounds))
-}
-
-/// Returns brief breadth-first searches of those variations without crashes, for the safety that
-/// is promised and not monotone. A user's protocol has them as follow-up questions.
-pub(super) fn other_safety(asked: &Experiment) -> Vec<Job> {
-    let search = |it: Experiment| {
-        let runner = NetworkRunner::new(&it)
-            .ok()
-            .filter(|_| it.descriptor.restarts && it.faults == Faults::Crash)?;
-        let (mut question, monotone) =
-            (it.question.clone().max_crashes(0).max_restarts(0), runner.monotone());
-        let rest = runner
-            .required
-            .iter()
-            .filter(|it| it.promised && !it.class.is_progress() && !monotone.contains(&it.name));
-        question.subject.require = rest.map(|it| it.name.into()).collect();
-        let is_wanted = !(question.subject.require.is_empty() || monotone.is_empty());
-        Some(job(
-            When::Unproved,
-            Engine::FollowUp(FollowUp::Variation),
-            &it.with(question).ok().filter(|_| is_wanted)?,
-        ))
-    };
-    changed(asked)
-        .filter(|_| !asked.is_user_defined)
-        .filter_map(search)
-        .take(OTHER_SAFETY_SEARCHES)
-        .collect()
+    /// Accepts a violation, with a note if it has other parameters than were asked for.
+    fn accept_violation(&mut self, scheduler: &mut Scheduler, mut evidence: Evidence) {
+        let mut question = self.asked.question.bare();
+        question.subject.set.clone_from(&evidence.experiment.question.subject.set);
+        let is_varied = question.subject.set != self.asked.question.subject.set;
+        evidence.notes.extend(is_varied.then(|| Note::Variation(Box::new(question))));
+        scheduler.replace_saturated(evidence);
+    }
 }

@@ -10,24 +10,12 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value as Json;
 
-use super::Keyword;
+use super::values::Arity;
 use crate::error::{Error, Result, refuse};
-use crate::question::{Method, Question};
+use crate::keyword::Keyword;
+use crate::question::{LIBRARY_PREFIX, Method, Question};
 use crate::script::{Event, KINDS, Script, read_event, read_id};
 use serde_json::json;
-
-/// How many values a key takes.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Arity {
-    /// It is true or false.
-    Flag,
-    /// It has one value.
-    One,
-    /// It has one list, which an option writes with commas.
-    List,
-    /// It can be given any number of times.
-    Many,
-}
 
 /// The part of a question to which a key belongs. Each has the name of its type.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -52,7 +40,8 @@ pub struct Key {
     pub name: &'static str,
     /// What stands for its value in the help.
     pub placeholder: &'static str,
-    /// Its description: a summary, and perhaps more paragraphs after empty lines.
+    /// Its description: a summary, and perhaps more paragraphs after empty lines. It names other
+    /// keys in backticks.
     pub help: &'static str,
     /// The part of the question that it sets.
     pub section: Section,
@@ -114,7 +103,7 @@ impl Key {
     /// Returns true if a question of this method can have the key.
     pub fn applies_to(&self, method: Method) -> bool {
         match (self.section, self.name) {
-            (_, "plot") => method != Method::Run,
+            (_, "plot" | "shard") => method != Method::Run,
             (Section::Sweep, _) | (_, "results" | "merge") => method == Method::Sweep,
             (Section::Bounds | Section::Search | Section::Files, _) | (_, "memory") => {
                 method == Method::Check
@@ -126,6 +115,28 @@ impl Key {
     /// Returns its name as an option, such as `-n` or `--inputs`.
     pub fn option(&self) -> String {
         format!("{}{}", if self.name.len() == 1 { "-" } else { "--" }, self.name)
+    }
+
+    /// Writes the keys that a text names in backticks as options of the program. So
+    /// `` `faults = crash` `` becomes `--faults crash`, and `` `method = run` `` its command.
+    pub fn as_options(text: &str) -> String {
+        let option = |code: &str| {
+            let (name, value) = code.split_once(" = ").unwrap_or((code, ""));
+            let option = match KEYS.iter().find(|key| key.name == name) {
+                Some(key) => key.option(),
+                None if name == "node" => "--node".into(),
+                None if name == "method" => return format!("`quorate {value}`"),
+                None => return format!("`{code}`"),
+            };
+            format!("{option} {value}").trim_end().into()
+        };
+        let (mut out, mut rest) = (String::new(), text);
+        while let Some((before, after)) = rest.split_once('`')
+            && let Some((code, after)) = after.split_once('`')
+        {
+            (out, rest) = (out + before + &option(code), after);
+        }
+        out + rest
     }
 
     /// Returns the texts that a value stands for, or `None` if it has the wrong shape.
@@ -254,7 +265,7 @@ impl Question {
     pub fn words(&self) -> Vec<String> {
         let mut words = Vec::from_iter(self.subject.protocol.clone());
         if let Some(command) = &self.node {
-            words.retain(|name| !name.starts_with(crate::adapter::PREFIX));
+            words.retain(|name| !name.starts_with(LIBRARY_PREFIX));
             words.extend(["--node".into(), command.clone()]);
         }
         for (key, value) in

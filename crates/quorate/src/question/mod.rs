@@ -10,18 +10,24 @@ mod values;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use quorate_kernel::{Faults, Group, Links, Process, Timing};
 use quorate_simulator::semantics::BitFlipProtection;
 
-pub use self::keys::{Arity, KEYS, Key, Section};
+pub use self::keys::{KEYS, Key, Section};
 pub use self::scenario::{Origin, SCENARIOS};
 use self::values::Field;
-pub(crate) use self::values::read_number;
-pub use self::values::{Adversary, Bytes, Expect, Fairness, Keyword, Max, Method, Shard, Values};
+pub use self::values::{Adversary, Arity, Bytes, Expect, Fairness, Max, Method, Shard, Values};
+pub use crate::keyword::Keyword;
 use crate::script::Script;
+
+/// The name of a library begins with this, so it is never taken for a protocol of the catalogue.
+pub(crate) const LIBRARY_PREFIX: &str = "library ";
+/// The largest number of processes of which every run is searched.
+pub(crate) const SEARCHED_MAX: u16 = 64;
+/// The number of runs of a sweep, unless another is given.
+pub(crate) const SWEEP_RUNS: u64 = 10_000;
 
 /// A question about a protocol. What it leaves open is taken from the protocol's description.
 ///
@@ -111,7 +117,7 @@ sections! {
     subject: Subject {
         /// A protocol, a built-in scenario, or a file
         ///
-        /// `quorate list` and `quorate list --scenarios` print the names.
+        /// `quorate list` prints the names of the protocols.
         protocol: Option<String> = "PROTOCOL|FILE",
         /// How many values, or their names [default: 2]
         values: Option<Values> = "K|NAME,...",
@@ -184,21 +190,21 @@ sections! {
     bounds: Bounds {
         /// Largest number of timeouts before GST
         ///
-        /// The default is 2 beside --max-crashes or --max-restarts, and else the protocol's own.
-        /// With any, --rounds is at most 2 unless it is given.
+        /// The default is 2 beside `max-crashes` or `max-restarts`, and else the protocol's own.
+        /// With any, `rounds` is at most 2 unless it is given.
         max_timeouts: Option<Max<u8>> = "K|any",
         /// Largest number of crashes [default: f; one more if processes restart]
         max_crashes: Option<Max<u8>> = "K|any",
         /// Largest number of restarts [default: 1 if processes restart, else 0]
         ///
-        /// With any, so are the crashes, and --rounds is at most 2, unless those are given. For
+        /// With any, so are the crashes, and `rounds` is at most 2, unless those are given. For
         /// safety that is often faster than a number.
         max_restarts: Option<Max<u8>> = "K|any",
         /// Largest number of messages from Byzantine processes [default: no limit]
         max_lies: Option<Max<u16>> = "K|any",
         /// Largest number of messages that links lose; they duplicate none [default: no limit]
         ///
-        /// It implies --links lossy. Messages to and from a process that crashes do not count.
+        /// It implies `links = lossy`. Messages to and from a process that crashes do not count.
         max_losses: Option<Max<u8>> = "K|any",
         /// After GST: how often other timers may fire before a pending one must [default: 2]
         ///
@@ -210,14 +216,14 @@ sections! {
     search: Search {
         /// Prove it for every n and f, or find a size that breaks
         ///
-        /// For protocols whose handlers only count messages. With -n or -f, only the other varies.
-        /// With --set THRESHOLD=?, list the formulas for that threshold that are proved.
+        /// For protocols whose handlers only count messages. With `n` or `f`, only the other
+        /// varies. With `set = THRESHOLD=?`, list the formulas for that threshold that are proved.
         all_sizes: bool = "",
         /// Find the weakest bound n >= af + b that is proved, and a run just below it
         weakest_bound: bool = "",
         /// Make only random and guided searches, with this share of the usual work
         ///
-        /// It is for groups that are too large to search, and proves nothing. Unlike with --budget,
+        /// It is for groups that are too large to search, and proves nothing. Unlike with `budget`,
         /// the answer does not depend on the machine.
         guided: Option<u16> = "PERCENT",
         /// Compare states by 128-bit fingerprints [default: 64 bits]
@@ -260,7 +266,7 @@ sections! {
         keep_going: bool = "",
         /// Execute every run twice and compare the two step by step, to detect nondeterminism
         check_determinism: bool = "",
-        /// Execute only one shard of the runs: 3/16 is the third of sixteen
+        /// Do only one part of a sweep or a guided search: 3/16 is the third of sixteen
         shard: Option<Shard> = "K/M",
         /// Show the first failing run unminimised [default: minimise it]
         no_minimise: bool = "",
@@ -283,19 +289,19 @@ sections! {
         /// For message-passing protocols. Without explicit bounds, the search uses the widest
         /// default bounds.
         checkpoint: Option<PathBuf> = "FILE",
-        /// Continue the search that --checkpoint saved to this file
+        /// Continue the search that `checkpoint` saved to this file
         resume: Option<PathBuf> = "FILE",
         /// Distribute the search over several machines: a file with one ADDRESS:PORT per line
         ///
         /// Start the same command once for each line. A process takes the first address on which it
-        /// can listen. Each has its own checkpoint, FILE.1, FILE.2 and so on, and --memory is for
+        /// can listen. Each has its own checkpoint, FILE.1, FILE.2 and so on, and `memory` is for
         /// one process. Hosts trust each other: use a private network.
         hosts: Option<PathBuf> = "FILE",
-        /// With --all-sizes: write the certificate of the proof, for `quorate prove verify`
+        /// With `all-sizes`: write the certificate of the proof, for `quorate prove verify`
         certificate: Option<PathBuf> = "FILE",
-        /// With --all-sizes: write the queries of the proof as SMT-LIB, for z3 or cvc5
+        /// With `all-sizes`: write the queries of the proof as SMT-LIB, for z3 or cvc5
         smtlib: Option<PathBuf> = "FILE",
-        /// Plot as SVG: the distributions of a sweep, or with --all-sizes n against f
+        /// Plot as SVG: the distributions of a sweep, or with `all-sizes` n against f
         plot: Option<PathBuf> = "FILE",
         /// Save the statistics to this file; if it exists, resume from it
         results: Option<PathBuf> = "FILE",
@@ -309,7 +315,7 @@ sections! {
         title: Option<String> = "TEXT",
         /// Names for p0, p1, ... in the options and the report: C,L1,L2
         names: Vec<String> = "NAME,...",
-        /// Exit with code 0 if this is the verdict, else with 1
+        /// The verdict that counts as success; any other counts as failure
         expect: Option<Expect> = "VERDICT",
     }
 }
@@ -362,7 +368,8 @@ impl Question {
             self.search = Search::default();
         }
         if method != Method::Sweep {
-            self.sweep = Sweep::default();
+            let shard = self.sweep.shard.filter(|_| self.search.guided.is_some());
+            self.sweep = Sweep { shard, ..Sweep::default() };
         }
         Self { method, ..self }
     }
@@ -427,18 +434,6 @@ impl Question {
     }
 }
 
-/// The resident bytes of this process when the latest question was asked.
-static MEMORY_BEFORE: AtomicU64 = AtomicU64::new(0);
-
-/// The most resident bytes that were seen since then. A search looks a hundred times a second.
-static MEMORY_PEAK: AtomicU64 = AtomicU64::new(0);
-
-fn resident_bytes() -> u64 {
-    let now = memory_stats::memory_stats().map_or(0, |it| it.physical_mem as u64);
-    MEMORY_PEAK.fetch_max(now, Relaxed);
-    now
-}
-
 impl Budget {
     /// Returns the number of threads to use. WebAssembly has only one.
     pub fn threads(&self) -> usize {
@@ -449,29 +444,6 @@ impl Budget {
     /// Returns the memory that a search may take, in bytes.
     pub fn memory_bytes(&self) -> u64 {
         self.memory.map_or(4 << 30, |bytes| bytes.0)
-    }
-
-    /// Returns true if this process has more memory than that. The default does not count what it
-    /// had before the question, as a notebook may.
-    pub(crate) fn is_memory_full(&self) -> bool {
-        let before = if self.memory.is_none() { MEMORY_BEFORE.load(Relaxed) } else { 0 };
-        resident_bytes().saturating_sub(before) > self.memory_bytes()
-    }
-
-    /// Notes the memory that this process has before a question.
-    pub(crate) fn begin() {
-        MEMORY_PEAK.store(0, Relaxed);
-        MEMORY_BEFORE.store(resident_bytes(), Relaxed);
-    }
-
-    /// Returns the most memory that this process has had since then, in bytes.
-    pub(crate) fn peak_bytes() -> u64 {
-        resident_bytes().max(MEMORY_PEAK.load(Relaxed))
-    }
-
-    /// Returns true if work that has taken `time` has no time or no memory left.
-    pub fn is_spent(&self, time: Duration) -> bool {
-        self.budget.is_some_and(|budget| time >= budget) || self.is_memory_full()
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::str::FromStr;
 
-use quorate_catalogue::Catalogue;
+use quorate_catalogue::{Catalogue, capabilities};
 use serde_json::Value as Json;
 use toml::Spanned;
 
@@ -30,12 +30,12 @@ pub struct Origin {
 impl Origin {
     /// Turns an error of the question into one of the file, if only the file can be its cause.
     pub(crate) fn locate(&self, error: Error) -> Error {
-        let (Error::Question { key, text }, false) = (&error, self.is_changed) else {
+        let (Error::Question { key, .. }, false) = (&error, self.is_changed) else {
             return error;
         };
         let place = key.and_then(|key| self.places.get(key));
         let place = place.map(|(line, column)| format!(":{line}:{column}")).unwrap_or_default();
-        Error::File(format!("{}{place}: {text}", self.name))
+        Error::Scenario { place: format!("{}{place}", self.name), source: Box::new(error) }
     }
 }
 
@@ -66,16 +66,20 @@ impl Question {
     /// If the file cannot be read, or is no scenario.
     pub fn open(catalogue: &Catalogue, name: &str) -> Result<Self> {
         // A user's protocol can have the name of a built-in scenario.
-        let is_users = catalogue.find(name).is_some_and(|entry| entry.is_user_defined);
+        let is_users = catalogue
+            .find(name)
+            .is_some_and(|entry| entry.capabilities.origin != capabilities::Origin::Catalogue);
         let Some(stem) = name.strip_suffix(".toml") else {
             let scenario = Self::scenario(name).filter(|_| !is_users);
             return Ok(scenario.unwrap_or_else(|| Self::default().protocol(name)));
         };
         let text = std::fs::read_to_string(name).map_err(|error| {
             let stem = stem.rsplit('/').next().filter(|stem| Self::scenario(stem).is_some());
-            let hint =
-                stem.map(|it| format!("; a scenario of this name is built in: take {it} alone"));
-            Error::File(format!("{name} cannot be read: {error}{}", hint.unwrap_or_default()))
+            let Some(stem) = stem else { return Error::reading(name)(error) };
+            Error::File(format!(
+                "{name} cannot be read: {error}; a scenario of this name is built in: take {stem} \
+                 alone"
+            ))
         })?;
         let question = Self::from_toml(name, &text)?;
         match question.subject.protocol {

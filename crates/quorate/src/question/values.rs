@@ -8,12 +8,25 @@ use std::time::Duration;
 
 use quorate_kernel::{Faults, Links, Process, Timing};
 use quorate_simulator::semantics::BitFlipProtection;
-use quorate_trace::text::{hint, read_bytes, read_time, split_outside};
+use quorate_trace::text::{read_bytes, read_time, split_outside};
 use serde_json::Value as Json;
 
-use crate::question::Arity;
+use crate::keyword::{Keyword, read_number};
 use crate::script::{Strategy, read_id};
 use serde_json::json;
+
+/// How many values a key takes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Arity {
+    /// It is true or false.
+    Flag,
+    /// It has one value.
+    One,
+    /// It has one list, which an option writes with commas.
+    List,
+    /// It can be given any number of times.
+    Many,
+}
 
 /// A field of a question.
 pub(super) trait Field {
@@ -63,11 +76,6 @@ optional! {
     Bytes: |text| read_bytes(text).map(Bytes), |it| json!(it.0);
     Shard: str::parse, |it| json!(format!("{}/{}", it.number, it.count));
     BitFlipProtection: str::parse, |it| json!(it.name());
-}
-
-/// Reads a whole number of a type whose largest is `max`.
-pub(crate) fn read_number<T: FromStr + Display>(text: &str, max: T) -> Result<T, String> {
-    text.trim().parse().map_err(|_| format!("{text:?} is not a whole number from 0 to {max}"))
 }
 
 /// Splits at the commas that are outside brackets.
@@ -189,11 +197,15 @@ impl<T: FromStr + Display + Ord> Max<T> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Bytes(pub u64);
 
-/// One of several equal parts of a sweep's seeds. It parses from `3/16`.
+/// One of several equal parts of a sweep or of a guided search. It parses from `3/16`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Shard {
     pub(crate) number: u64,
     pub(crate) count: u64,
+}
+
+impl Shard {
+    pub(crate) const WHOLE: Self = Self { number: 1, count: 1 };
 }
 
 impl FromStr for Shard {
@@ -207,32 +219,6 @@ impl FromStr for Shard {
             }
             _ => Err(format!("{text:?} is not a shard: write 3/16 for the third of sixteen")),
         }
-    }
-}
-
-/// An enum whose variants are written as words.
-pub trait Keyword: Copy + PartialEq + 'static {
-    /// What an error calls it, such as `timing`.
-    const NOUN: &str;
-    /// Each variant with its word.
-    const WORDS: &[(Self, &str)];
-
-    /// Returns its word.
-    fn word(self) -> &'static str {
-        Self::WORDS.iter().find(|(it, _)| *it == self).map_or("", |(_, word)| word)
-    }
-
-    /// Reads a word.
-    ///
-    /// # Errors
-    /// If it is none of the words. The error lists them, and suggests the closest.
-    fn from_word(given: &str) -> Result<Self, String> {
-        let known = Self::WORDS.iter().find(|(_, word)| *word == given);
-        known.map(|(it, _)| *it).ok_or_else(|| {
-            let words = Option::<Self>::choices();
-            let (all, near) = (words.join(", "), hint(given, words));
-            format!("there is no {} {given:?}; there are {all}{near}", Self::NOUN)
-        })
     }
 }
 

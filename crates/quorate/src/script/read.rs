@@ -7,7 +7,7 @@ use quorate_kernel::{Setup, read_ticks};
 use quorate_trace::text::hint;
 
 use crate::error::{Error, Result};
-use crate::question::{Keyword, read_number};
+use crate::keyword::{Keyword, read_number};
 use crate::script::{Event, Lie, Message, Moment, NEVER, Script, Step, Strategy, Target, Which};
 
 /// The kinds of events, each with its form and its description.
@@ -77,7 +77,7 @@ pub(crate) const KINDS: &[(&str, &str, &str)] = &[
         "Drop a message at its receiver (receive omission): p3@2:p1\n\n\
          With p3@2:p1, p3 does not receive the message of p1 in round 2. In a timed run, 'p1>p3#2' \
          drops message 2 from p1 to p3, counting from 0; =3ms says when.\n\n\
-         In rounds with --links lossy, the link loses the message, and no process is faulty.",
+         In rounds with `links = lossy`, the link loses the message, and no process is faulty.",
     ),
     (
         "request",

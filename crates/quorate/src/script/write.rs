@@ -6,7 +6,7 @@ use std::fmt::Display;
 use quorate_kernel::Process;
 use quorate_trace::text::ms_text;
 
-use crate::question::Keyword;
+use crate::keyword::Keyword;
 use crate::script::{Event, Lie, Message, Moment, NEVER, Script, Step, Strategy, Target, Which};
 
 /// Writes a time so that it is read back exactly.

@@ -10,19 +10,18 @@ use quorate_trace::Outcome;
 use quorate_trace::text::TICKS_PER_MS;
 use serde_json::{Value as Json, json};
 
-use crate::all_sizes::AllSizes;
 use crate::experiment::Required;
 use crate::question::{Keyword, Method};
 use crate::run::{Fault, ProcessSummary};
 use crate::script::Moment;
-use crate::verdict::{FaultsByRule, Judgment, Note, Report, Statistics, SweepStatistics};
+use crate::verdict::{AllSizes, FaultsByRule, Judgment, Note, Report, Statistics, SweepStatistics};
 
 impl Report {
     /// Returns the object that `--format json` prints.
     pub fn json(&self) -> Json {
         let (subject, statistics, run) = (self.subject(), &self.statistics, self.run.as_deref());
         let SynchronousRunCost { rounds, messages, items, bits } =
-            statistics.usual_cost.or(run.map(|it| it.cost)).unwrap_or_default();
+            statistics.usual_cost.or(run.map(|run| run.cost)).unwrap_or_default();
         let rules = subject.descriptor.rules.iter().enumerate();
         let rules = rules.map(
             |(at, rule)| json!({"id": rule.id, "fired": statistics.fired_rules >> at & 1 == 1}),
@@ -36,7 +35,7 @@ impl Report {
         let bounds = match statistics.search.as_ref().filter(|search| search.network.is_some()) {
             Some(search) => [&search.bounds[..], &search.premises].concat(),
             None => [
-                self.stated_search().map_or(Vec::new(), |it| it.scope.clone()),
+                self.stated_search().map_or(Vec::new(), |search| search.scope.clone()),
                 subject.premises(self.asked.question.method == Method::Run),
             ]
             .concat(),
@@ -59,8 +58,8 @@ impl Report {
             "requirements": Json::from_iter(self.requirements.iter().map(judgment)),
             "work": self.work(),
             "cost": {"rounds": rounds, "messages": messages, "items": items, "bits": bits},
-            "processes": Json::from_iter(run.iter().flat_map(|it|
-                &it.processes).zip(0..).map(process)),
+            "processes": Json::from_iter(run.iter().flat_map(|run|
+                &run.processes).zip(0..).map(process)),
             "rules": Json::from_iter(rules),
             "slowest": Json::from_iter(slowest),
             "bounds": bounds,
@@ -70,14 +69,14 @@ impl Report {
             "run": self.found_run().map(|question| question.command()),
         });
         let parts = [
-            ("sweep", statistics.sweep.as_ref().map(|it| self.sweep(it))),
+            ("sweep", statistics.sweep.as_ref().map(|sweep| self.sweep(sweep))),
             (
                 "coverage",
                 statistics
                     .search
                     .as_ref()
-                    .and_then(|it| it.network.as_ref())
-                    .map(|it| self.coverage(it)),
+                    .and_then(|search| search.network.as_ref())
+                    .map(|found| self.coverage(found)),
             ),
             ("all_sizes", statistics.all_sizes.as_ref().map(all_sizes)),
             ("probabilities", statistics.probabilities.as_ref().map(probabilities_json)),
@@ -92,14 +91,14 @@ impl Report {
         let Statistics { runs, search, sweep, seconds, .. } = &self.statistics;
         let seconds = search
             .as_ref()
-            .map(|it| it.seconds)
-            .or(sweep.as_ref().map(|it| it.seconds))
+            .map(|search| search.seconds)
+            .or(sweep.as_ref().map(|sweep| sweep.seconds))
             .unwrap_or(*seconds);
         let search = search.clone().unwrap_or_default();
         json!({
             "runs": runs_json(search.runs.unwrap_or(0).max((*runs).into())),
             "states": search.states,
-            "transitions": sweep.as_ref().map_or(search.transitions, |it| it.tally.events),
+            "transitions": sweep.as_ref().map_or(search.transitions, |sweep| sweep.tally.events),
             "depth": search.depth,
             "seconds": seconds,
         })
@@ -118,9 +117,9 @@ impl Report {
     }
 
     fn coverage(&self, found: &SearchFindings) -> Json {
-        let tested = |it: &Judgment| {
-            json!({"name": it.required.name,
-            "tested": it.outcome != Outcome::NotTested})
+        let tested = |judgment: &Judgment| {
+            json!({"name": judgment.required.name,
+            "tested": judgment.outcome != Outcome::NotTested})
         };
         let requirements = Json::from_iter(self.requirements.iter().map(tested));
         json!({"met": self.faults_by_rule(&found.fault_coverage), "requirements": requirements})
@@ -167,9 +166,9 @@ fn histogram(all: &Histogram, scale: f64) -> Json {
 }
 
 fn judgment(Judgment { required, outcome, witness, remark }: &Judgment) -> Json {
-    let witness = witness.as_ref().filter(|_| *outcome == Outcome::Violated).map(|it| {
-        let processes = Json::from_iter(it.processes.iter().map(|id| format!("p{id}")));
-        json!({"processes": processes, "because": it.because, "found": remark})
+    let witness = witness.as_ref().filter(|_| *outcome == Outcome::Violated).map(|witness| {
+        let processes = Json::from_iter(witness.processes.iter().map(|id| format!("p{id}")));
+        json!({"processes": processes, "because": witness.because, "found": remark})
     });
     let verdict = if *outcome == Outcome::Proved { Outcome::Holds } else { *outcome }.word();
     let Required { name, promised, .. } = required;
@@ -194,8 +193,10 @@ fn process((summary, id): (&ProcessSummary, u16)) -> Json {
 }
 
 fn all_sizes(all: &AllSizes) -> Json {
-    let lemma =
-        |it: &Lemma| json!({"statement": it.statement, "case": it.supposition, "steps": it.steps});
+    let lemma = |lemma: &Lemma| {
+        let Lemma { statement, supposition, steps, .. } = lemma;
+        json!({"statement": statement, "case": supposition, "steps": steps})
+    };
     json!({
         "proved_for": all.proved.map(|sizes| sizes.to_string()),
         "except": all.uncovered,

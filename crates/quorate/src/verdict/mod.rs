@@ -1,31 +1,32 @@
 //! What a verdict says, and its forms as text and as JSON.
 
 mod json;
-mod note;
-mod statistics;
 mod summary;
 
 use std::sync::Arc;
 
+use quorate_catalogue::capabilities::Origin;
 use quorate_kernel::{Group, Problem as _, Process, Timing};
 use quorate_problems::Consensus;
 use quorate_trace::{Outcome, Trace};
 
 pub use self::json::runs_json;
-pub use self::note::{Note, Survival};
-pub use self::statistics::{FaultsByRule, SearchStatistics, Statistics, SweepStatistics};
-use crate::engine::SWEEP_RUNS;
 use crate::evidence::{Evidence, Scope, Stop};
 use crate::experiment::{Experiment, Required};
-use crate::judge::Verdict;
-use crate::question::{Bounds, Method, Question, Sweep};
+pub use crate::note::{Note, Survival};
+use crate::question::{Bounds, Method, Question, SWEEP_RUNS, Sweep};
 use crate::run::{Run, Witness};
+pub use crate::statistics::{
+    AllSizes, FaultsByRule, JobOutcome, JobRecord, SearchStatistics, SizeStatus, Statistics,
+    SweepStatistics,
+};
+pub use crate::work::Work;
 
-/// The contents of a [`Verdict`].
+/// The contents of a [`Verdict`](crate::Verdict).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Report {
-    /// The question that it answers.
+    /// The question that the verdict answers.
     pub asked: Experiment,
     /// The weakest outcome of the requirements.
     pub outcome: Outcome,
@@ -37,14 +38,16 @@ pub struct Report {
     pub run: Option<Arc<Run>>,
     /// Why the plan was not carried out whole. The rest of it might have found a violation.
     pub cut_short: Option<Stop>,
-    /// The bounds of its search, if the question has any: those that are given, and the defaults.
+    /// The bounds of the search, if the question has any: those that are given, and the defaults.
     pub(crate) bounds: Bounds,
     /// The question of the saturated search, if some proof rests on that alone.
     pub(crate) proof: Option<Experiment>,
-    /// The work behind it.
+    /// The work behind the verdict.
     pub statistics: Statistics,
-    /// What else there is to know.
+    /// The facts about the verdict that its outcomes do not state.
     pub notes: Vec<Note>,
+    /// The ledger: each job that was run for the verdict, in the order of the plan.
+    pub jobs: Vec<JobRecord>,
 }
 
 /// The outcome of one requirement.
@@ -53,16 +56,16 @@ pub struct Report {
 pub struct Judgment {
     /// The requirement.
     pub required: Required,
-    /// Its outcome.
+    /// The requirement's outcome.
     pub outcome: Outcome,
-    /// What violates it, or what is still to happen at the end of a single run.
+    /// What violates the requirement, or what is still to happen at the end of a single run.
     pub witness: Option<Witness>,
     /// What the outcome rests on, for people: `in all 20 states`.
     pub remark: String,
 }
 
 impl Report {
-    /// Returns the violation that its run shows.
+    /// Returns the violation that the verdict's run shows.
     pub fn violation(&self) -> Option<&Judgment> {
         self.requirements.get(self.shown?)
     }
@@ -71,8 +74,8 @@ impl Report {
     pub fn names(&self, outcome: Outcome) -> Vec<&'static str> {
         self.requirements
             .iter()
-            .filter(|it| it.outcome == outcome)
-            .map(|it| it.required.name)
+            .filter(|judgment| judgment.outcome == outcome)
+            .map(|judgment| judgment.required.name)
             .collect()
     }
 
@@ -81,22 +84,23 @@ impl Report {
         self.names(Outcome::Violated)
     }
 
-    /// Returns true if it is neither violated nor inconclusive.
+    /// Returns true if the verdict is neither violated nor inconclusive.
     pub fn is_clean(&self) -> bool {
         matches!(self.outcome, Outcome::Proved | Outcome::NoViolation | Outcome::Holds)
     }
 
-    /// Returns the events of its run.
+    /// Returns the events of the verdict's run.
     pub fn trace(&self) -> Option<&Trace> {
         self.run.as_ref()?.trace.as_ref()
     }
 
-    /// Returns the number of distinct states of its search, if it had one.
+    /// Returns the number of distinct states of the exhaustive search, if there was one.
     pub fn states(&self) -> Option<u64> {
         self.statistics.search.as_ref().map(|search| search.states)
     }
 
-    /// Returns what its first line names: the experiment of the violation, or else the asked one.
+    /// Returns what the verdict's first line names: the experiment of the violation, or else the
+    /// asked one.
     pub fn subject(&self) -> &Experiment {
         self.shown.and(self.run.as_ref()).map_or(&self.asked, |run| &run.experiment)
     }
@@ -120,7 +124,7 @@ impl Report {
             again = Question::default().method(asked.method).protocol(&origin.name);
             again.node.clone_from(&asked.node);
         }
-        // The budget decides how much the portfolio does.
+        // The budget decides how much the guided searches do.
         again.budget.budget = asked
             .budget
             .budget
@@ -159,20 +163,22 @@ impl Report {
         self.notes.extend(self.run.iter().flat_map(|run| run.notes.clone()));
         for one in evidence
             .iter()
-            .filter(|it| is_main(it) || self.shown.is_none() && it.statistics.search.is_none())
+            .filter(|one| is_main(one) || self.shown.is_none() && one.statistics.search.is_none())
         {
             self.statistics.add(&one.statistics);
-            let is_apt = |it: &&Note| {
-                self.outcome != Outcome::Inconclusive || !matches!(it, Note::AlsoProved { .. })
+            let is_apt = |note: &&Note| {
+                self.outcome != Outcome::Inconclusive || !matches!(note, Note::AlsoProved { .. })
             };
             self.notes.extend(one.notes.iter().filter(is_apt).cloned());
         }
-        self.statistics.seconds = self.asked.started.elapsed().as_secs_f64();
+        self.statistics.seconds = self.asked.resources.started.elapsed().as_secs_f64();
         let finished = evidence
             .iter()
-            .filter(|it| matches!(it.scope, Scope::Rounds(_)) && it.stopped.is_none());
+            .filter(|one| matches!(one.scope, Scope::Rounds(_)) && one.stopped.is_none());
         let mut others = Vec::new();
-        for group in finished.map(|it| it.experiment.group).filter(|it| *it != self.asked.group) {
+        for group in
+            finished.map(|one| one.experiment.group).filter(|group| *group != self.asked.group)
+        {
             others.extend((!others.contains(&group)).then_some(group));
         }
         if self.shown.is_none() {
@@ -207,8 +213,9 @@ impl Report {
         let fewest = (group.n..=group.n.saturating_mul(16))
             .find(|&n| (own.bound.admits)(Group { n, ..group }));
         let is_one_size = self.shown.is_some() || !self.asked.question.is_about_all_sizes();
-        let is_live =
-            |it: &Judgment| it.required.class.is_liveness() && it.outcome != Outcome::NotTested;
+        let is_live = |judgment: &Judgment| {
+            judgment.required.class.is_liveness() && judgment.outcome != Outcome::NotTested
+        };
         let is_clean = self.is_clean() && is_of_many && is_one_size;
         let is_stuck = self.violation().is_some_and(is_live) && own.problem == Consensus::NAME;
         let lacks_input = |who: &Process| {
@@ -238,47 +245,11 @@ impl Report {
                 && subject.timing() == Timing::Partial
                 && self.requirements.iter().any(is_live))
             .then_some(Note::NeedsGst),
-            (subject.is_user_defined && is_of_many && !quorate_fuzzer::is_optimised())
-                .then_some(Note::Unoptimised),
+            (subject.capabilities.origin != Origin::Catalogue
+                && is_of_many
+                && !quorate_fuzzer::is_optimised())
+            .then_some(Note::Unoptimised),
         ];
         notes.into_iter().flatten().collect()
-    }
-}
-
-impl Verdict {
-    /// Asserts that every run within the bounds was searched, and none violates a requirement.
-    ///
-    /// # Panics
-    /// Otherwise.
-    #[track_caller]
-    pub fn assert_proved(&self) {
-        self.expect(self.outcome == Outcome::Proved, "a proof");
-    }
-
-    /// Asserts that no violation was found.
-    ///
-    /// # Panics
-    /// If a requirement is violated, or the outcome is inconclusive.
-    #[track_caller]
-    pub fn assert_no_violation(&self) {
-        self.expect(self.is_clean(), "no violation");
-    }
-
-    /// Asserts that the requirement `name` is violated.
-    ///
-    /// # Panics
-    /// Unless some run violates it.
-    #[track_caller]
-    pub fn assert_violated(&self, name: &str) {
-        self.expect(self.violated().contains(&name), &format!("a violation of {name}"));
-    }
-
-    #[track_caller]
-    fn expect(&self, is_so: bool, what: &str) {
-        if !is_so {
-            // The text has its scenario only if it is written before the panic.
-            let text = self.to_string();
-            panic!("expected {what}\n{text}");
-        }
     }
 }

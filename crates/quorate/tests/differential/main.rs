@@ -19,7 +19,7 @@ use quorate::question::{KEYS, Keyword, Section};
 use quorate::{Catalogue, Method};
 use quorate_seeds::seeds;
 
-use crate::case::Case;
+use crate::case::{Case, Expected};
 
 /// How often each key, method and outcome has occurred.
 type Tally = BTreeMap<&'static str, u64>;
@@ -44,6 +44,8 @@ fn assert_agreement(seeds: impl IntoIterator<Item = u64>) -> Tally {
         seen.extend(case.question.entries().map(|(key, _)| key.name));
         seen.extend(case.question.script.iter().map(|event| event.kind()));
         seen.extend(case.is_decisive.then_some("decisive"));
+        let is_exact = case.expected.values().all(|expected| *expected != Expected::Unknown);
+        seen.extend((is_exact && !case.question.search.untimed).then_some("exact with durations"));
         match quorate::contain(|| compare(&catalogue, &case)) {
             Ok(verdict) => {
                 seen.extend(verdict.requirements.iter().map(|it| it.outcome.word()));
@@ -70,4 +72,5 @@ fn generated_protocols_get_the_verdicts_of_the_reference() {
         assert!(tally.contains_key(key), "no question has {key}");
     }
     assert!(["proved", "violated", "decisive"].iter().all(|it| tally[it] > cases / 2), "{tally:?}");
+    assert!(tally["exact with durations"] > cases / 3, "{tally:?}");
 }

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use quorate::CatalogueEntry;
 use quorate::prelude::*;
 use quorate::question::{Adversary, Bounds, Fairness, Values};
+use quorate::{CatalogueEntry, Method};
 use quorate_reference::generator::{
-    GeneratedProblem, MessagePassingTestCase, Random, RuleInterpreter,
+    GeneratedProblem, MessagePassingTestCase, Random, RuleInterpreter, RuleTable,
 };
 use quorate_reference::model::{
     LivenessVerdict, NetworkCheckParameters, ProcessFaultModel, network_runs,
@@ -100,15 +100,37 @@ pub(crate) fn draw<P: GeneratedProblem>(
         P::requirements().iter().filter(|it| question.subject.require.contains(&it.name.into()));
     let expected = required.map(|it| (it.name, expect(it))).collect();
     let description = describe(&mut question, &model, random);
-    let entry = CatalogueEntry::of::<RuleInterpreter<P>>(description, move |_| Ok(table.clone()));
-    Some(Case { entry, question, expected, is_decisive })
+    let mut case =
+        Case { entry: entry_of::<P>(description, &table), question, expected, is_decisive };
+    respect_durations(&mut case, &table, model.partial_synchrony, random);
+    Some(case)
+}
+
+/// Lets most questions keep the default of a user's protocol, with which durations count. The
+/// reference knows none, so it says less about those where they make a difference.
+fn respect_durations(case: &mut Case, table: &RuleTable, has_gst: bool, random: &mut Random) {
+    // After GST, the real durations give other runs than the reference has, and not only fewer.
+    if case.question.method != Method::Check || random.percent(if has_gst { 70 } else { 10 }) {
+        return;
+    }
+    case.question.search.untimed = false;
+    for expected in case.expected.values_mut() {
+        if has_gst || table.has_unequal_timers() && *expected != Expected::Holds {
+            *expected = Expected::Unknown;
+        }
+    }
+}
+
+fn entry_of<P: GeneratedProblem>(description: Description, table: &RuleTable) -> CatalogueEntry {
+    let table = table.clone();
+    CatalogueEntry::of::<RuleInterpreter<P>>(description, move |_| Ok(table.clone()))
 }
 
 /// Writes a model of the reference as a question, after changing what no option can say.
 fn question_of(model: &mut Parameters, random: &mut Random) -> Question {
     let timing = if model.partial_synchrony { Timing::Partial } else { Timing::Asynchronous };
     let mut question = Question::default().group(model.group).timing(timing).links(model.links);
-    // The reference knows no durations.
+    // The reference knows no durations. `respect_durations` switches them on again.
     question.search.untimed = true;
     if model.requests.iter().any(|lists| lists.len() == 1) {
         let inputs =

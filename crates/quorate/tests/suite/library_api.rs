@@ -3,6 +3,7 @@
 
 use quorate::Error;
 use quorate::prelude::*;
+use quorate::question::{KEYS, Key};
 
 #[test]
 fn a_scenario_is_read_as_a_question() -> quorate::Result<()> {
@@ -20,7 +21,9 @@ fn errors_have_kinds() {
     let requirement = protocol::<TimeoutCounter>().check(&Question::default().require("agrement"));
     assert!(matches!(requirement, Err(Error::Question { .. })), "{requirement:?}");
     let missing = Question::open(quorate::Catalogue::known(), "nowhere/run.toml");
-    assert!(matches!(missing, Err(Error::File(_))), "{missing:?}");
+    let missing = missing.expect_err("there is no such file");
+    assert!(matches!(missing, Error::Read { .. }), "{missing:?}");
+    assert!(std::error::Error::source(&missing).is_some());
 }
 
 /// A protocol whose state has fields of the commonly used Rust types.
@@ -308,4 +311,29 @@ fn a_panic_beyond_the_bounds_proves_no_leads_to() -> quorate::Result<()> {
     let verdict = ticker.check(&Question::new(1, 0).max_timeouts(1))?;
     assert_ne!(verdict.outcome, Outcome::Proved, "{verdict}");
     Ok(())
+}
+
+#[test]
+fn errors_and_fields_name_keys_and_no_options() {
+    let refusals = [
+        "protocol = 'paxos'; max-losses = 1; links = 'reliable'",
+        "protocol = 'paxos'; crash-stop = true; max-restarts = 1",
+        "protocol = 'paxos'; faults = 'omission'",
+        "protocol = 'paxos'; crash = ['p0@1ms']",
+        "protocol = 'paxos'; guided = 1; max-timeouts = 1",
+        "protocol = 'om'; max-lies = 1",
+        "protocol = 'om'; inputs = 'maybe'",
+    ];
+    for keys in refusals {
+        let question = keys.replace("; ", "\n").parse().expect(keys);
+        let text = quorate::check(&question).expect_err(keys).to_string();
+        assert!(!text.contains("--") && Key::as_options(&text).contains(" --"), "{text}");
+    }
+    for key in KEYS.iter() {
+        assert!(!key.help.contains("--"), "{}: {}", key.name, key.help);
+    }
+    assert_eq!(
+        Key::as_options("take `faults = crash`, `n` or `method = run`, and not `other` or `"),
+        "take --faults crash, -n or `quorate run`, and not `other` or `"
+    );
 }

@@ -8,5 +8,6 @@ mod conditions;
 mod global_state_invariants;
 mod library_api;
 mod own_problems;
+mod plan;
 mod saturation;
 mod unfinished;

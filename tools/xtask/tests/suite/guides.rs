@@ -75,7 +75,7 @@ fn follow(page: &str) {
     for (name, folder) in [("PROGRAMS", &programs), ("PROJECT", &root()), ("SCRATCH", &at)] {
         cases.env(name, folder.display().to_string());
     }
-    cases.case(at.join("page.md")).run();
+    cases.env("QUORATE_PROGRESS", "off").case(at.join("page.md")).run();
 }
 
 macro_rules! pages {

@@ -12,7 +12,7 @@ mod successor_batch;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_kernel::Protocol;
 use quorate_simulator::run_in_parallel;
@@ -251,14 +251,14 @@ impl<'s> BreadthFirstSearch<'s> {
     fn run(
         &mut self,
         workers: &mut [SuccessorGenerator<'s>],
-        after_violation: Option<Duration>,
+        after_violation: Option<u64>,
     ) -> Option<StopReason> {
         let mut grace = false;
         loop {
             if !self.violations.is_empty() && !grace {
                 grace = true;
-                let end = after_violation.map(|more| Instant::now() + more);
-                self.deadline = [self.deadline, end].into_iter().flatten().min();
+                let end = after_violation.map(|more| self.work().saturating_add(more));
+                self.states_max = self.states_max.into_iter().chain(end).min();
             }
             let frontier_len: u64 =
                 self.layer.iter().flatten().map(|chunk| chunk.len() as u64).sum();
@@ -280,6 +280,12 @@ impl<'s> BreadthFirstSearch<'s> {
                 return stop;
             }
         }
+    }
+
+    /// Returns the work so far, in states: those found, and the cost of each distinct local step.
+    fn work(&self) -> u64 {
+        let steps = self.shared.lock().unwrap_or_else(PoisonError::into_inner).transition_count();
+        self.progress.states.load(Ordering::Relaxed) + self.scope.step_cost * steps as u64
     }
 
     /// Expands the current BFS layer in parallel and builds the next one.
@@ -320,8 +326,15 @@ impl<'s> BreadthFirstSearch<'s> {
         };
         let needed = workers.len().min(layer.len());
         run_in_parallel(&mut workers[..needed], work);
-        let done = done.into_inner().unwrap_or_default();
-        let stop = stop.into_inner().unwrap_or_default();
+        let mut done = done.into_inner().unwrap_or_default();
+        let mut stop = stop.into_inner().unwrap_or_default();
+        // Which chunks were expanded before the limit was reached depends on the threads. So the
+        // layer that reaches the limit counts for nothing, unless the search is to be continued.
+        let is_shared = self.checkpoint_file.is_some() || self.hosts.is_some();
+        if !is_shared && self.states_max.is_some_and(|max| self.work() >= max) {
+            done.iter_mut().for_each(|(_, result, _)| *result = ChunkExpansionResult::default());
+            stop = stop.or(Some(StopReason::Time));
+        }
         let left = layer.into_iter().map(|slot| slot.into_inner().unwrap_or_default());
         self.close_layer(left.collect(), done, stop, workers)
     }

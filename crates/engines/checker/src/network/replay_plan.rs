@@ -94,7 +94,8 @@ impl MessagePassingRun {
         let group = builder.plan.inputs.len();
         faulty.extend((group..self.boots.len()).map(|at| Process(at as u16)));
         let unscheduled = if twins.is_some() || traitors_listen { &[] } else { traitors };
-        builder.finish((unscheduled, &faulty), complete.then_some(end));
+        let timed_end = self.times.last().copied();
+        builder.finish((unscheduled, &faulty), complete.then_some(end), timed_end);
         plan.sort();
     }
 
@@ -245,8 +246,14 @@ impl ReplayPlanBuilder<'_> {
     /// the run.
     ///
     /// In a complete run, messages between correct processes on lossless links are instead
-    /// delivered at the very end, where they have no effect.
-    fn finish(&mut self, (traitors, faulty): (&[Process], &[Process]), complete: Option<u64>) {
+    /// delivered at the very end, where they have no effect. `timed_end` is the time of the last
+    /// step, if the run has real durations.
+    fn finish(
+        &mut self,
+        (traitors, faulty): (&[Process], &[Process]),
+        complete: Option<u64>,
+        timed_end: Option<u64>,
+    ) {
         let is_reliable = self.plan.model.links != Links::Lossy;
         let strong = self.plan.model.links == Links::Strong;
         let is_synchronous = self.plan.model.timing == Timing::Synchronous;
@@ -266,10 +273,11 @@ impl ReplayPlanBuilder<'_> {
             let later = *message_id..=MessageId { number: u32::MAX, ..*message_id };
             let is_skipped =
                 self.plan.model.fifo && self.plan.message_outcomes.range(later).count() > 0;
+            let may_arrive = timed_end.is_some_and(|end| sent + self.plan.model.delay_ticks > end);
             let outcome = match complete {
                 _ if is_skipped => MessageOutcome::Lost,
                 // Under synchrony a message that misses its delay bound is lost.
-                None if is_synchronous && !is_reliable => MessageOutcome::Lost,
+                None if is_synchronous && !is_reliable && !may_arrive => MessageOutcome::Lost,
                 None => MessageOutcome::Arrives(NEVER),
                 Some(_) if must_arrive => {
                     last += STEP_TICKS;

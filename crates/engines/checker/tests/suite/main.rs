@@ -129,7 +129,7 @@ fn counterexample_has_the_fewest_faults() {
 
 #[test]
 fn violation_found_before_the_deadline_is_reported() {
-    let budget = SearchBudget { after_violation: Some(Duration::ZERO), ..SearchBudget::default() };
+    let budget = SearchBudget { after_violation: Some(0), ..SearchBudget::default() };
     let (.., findings) = search_named("interactive-consistency", 4, 3, budget);
     // Two truthful relays outvote one lie, but not two.
     let fewest = findings.iter().map(|(_, faults, ..)| *faults).min();

@@ -28,6 +28,14 @@ impl RuleTable {
         self.values
     }
 
+    /// Returns true if the generated protocol sets timers of two different durations, so that the
+    /// durations decide in which order they may fire.
+    pub fn has_unequal_timers(&self) -> bool {
+        let actions = self.rules.iter().flat_map(|rule| &rule.actions);
+        let mut timers = actions.filter(|action| matches!(action, RuleAction::SetTimer(_)));
+        timers.next().is_some_and(|first| timers.any(|other| other != first))
+    }
+
     /// Returns true if the generated protocol tells the model checker which messages it ignores for
     /// ever.
     pub fn declares_obsolete(&self) -> bool {

@@ -138,7 +138,7 @@ impl RoundsFixture {
     ) -> RoundsSearchResult<AnyRounds> {
         let model = FaultModel::of(self.group, faults);
         let mut question = self.question(model, self.requirements_named(names), true);
-        question.budget.after_violation = Some(std::time::Duration::ZERO);
+        question.budget.after_violation = Some(0);
         search(&question, 2, &SearchProgress::default())
     }
 

@@ -33,9 +33,16 @@ pub(super) fn monitors<P: Protocol>(
 /// obligations.
 ///
 /// That test covers only the problem's own requirements. A user's protocol must also satisfy
-/// `no-panic`, and a timer that it leaves running may still panic or decide again.
+/// `no-panic`, and a timer that it leaves running may still panic or decide again. A
+/// synchronous plan that gives its timers and its end is followed to that end too: it is the run of
+/// a search with durations, whose last timer may fire long after all have decided.
 pub(super) fn may_end_early<P: Protocol>(setup: &RunSetup<'_, P>, plan: &RunPlan) -> bool {
-    monitors(setup, plan).is_empty() && setup.requirements.iter().all(|one| !is_no_panic(one.name))
+    let is_given = plan.model.timing == Timing::Synchronous
+        && !plan.timers.is_empty()
+        && plan.end_time < crate::NEVER;
+    !is_given
+        && monitors(setup, plan).is_empty()
+        && setup.requirements.iter().all(|one| !is_no_panic(one.name))
 }
 
 impl<P: Protocol> Simulation<'_, P> {

@@ -68,7 +68,7 @@ pub(crate) fn command(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, Fa
     let erratum = Erratum::find(name)?;
     let case = erratum.case(args.mutant.as_deref())?;
     check_outputs(output, &[])?;
-    let both = progress::shown(|| Comparison::new(catalogue, case, args.budget))?;
+    let both = progress::shown(output.quiet, || Comparison::new(catalogue, case, args.budget))?;
     write_outputs(&both.published, output)?;
     super::show(output.format, &text(erratum, &both, output), &both.json(erratum))?;
     Ok(match both.is_as_expected() {

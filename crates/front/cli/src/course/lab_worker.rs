@@ -12,6 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate::Catalogue;
+use quorate::internal::Resources;
 use quorate::question::{Budget, Bytes};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::executables::PYTHON;
@@ -89,7 +90,8 @@ pub(super) fn answer_call(catalogue: &Catalogue) -> Result<u8, Failure> {
     });
     std::thread::spawn(|| {
         let limit = Budget { memory: Some(Bytes(MEMORY_GIB_MAX << 30)), ..Budget::default() };
-        while !limit.is_spent(Duration::ZERO) {
+        let resources = Resources::start();
+        while !resources.is_memory_full(&limit) {
             std::thread::sleep(HEARTBEAT);
             send("");
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate::engine::NetworkRunner;
+use quorate::internal::NetworkRunner;
 use quorate::script::Event;
 use quorate::{Experiment, Question};
 use quorate_kernel::Process;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate::engine::{RoundsRunner, erase_inputs};
+use quorate::internal::{RoundsRunner, erase_inputs};
 use quorate::script::{Event, Moment, Target};
 use quorate::{Experiment, Question};
 use quorate_catalogue::run;

@@ -1,6 +1,6 @@
 //! Checks sampled failure estimates against exact ones, and exact ones against exhaustive search.
 
-use quorate::engine::RoundsRunner;
+use quorate::internal::RoundsRunner;
 use quorate::{Experiment, Method, Question};
 use quorate_catalogue::{Catalogue, search};
 use quorate_checker::{SearchBudget, SearchProgress};

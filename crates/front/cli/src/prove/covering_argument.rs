@@ -3,8 +3,8 @@
 
 use std::time::Instant;
 
-use quorate::engine::RoundsRunner;
 use quorate::experiment::find_protocol;
+use quorate::internal::RoundsRunner;
 use quorate::{Experiment, Question};
 use quorate_catalogue::Catalogue;
 use quorate_diagram::TextOptions;

@@ -46,6 +46,7 @@ fn run(name: &str) {
         .current_dir(temp_folder(&format!("transcripts/{name}")))
         .env("PATH", format!("{}:/usr/bin:/bin", programs.display()))
         .env("LC_ALL", "C")
+        .env("QUORATE_PROGRESS", "off")
         .output()
         .expect("the executable starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

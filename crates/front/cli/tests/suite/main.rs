@@ -5,6 +5,7 @@ mod all_sizes_certificates;
 mod distributed_search;
 mod fuzz;
 mod impossibility_proofs;
+mod interim_verdicts;
 mod lists;
 mod output;
 mod program;

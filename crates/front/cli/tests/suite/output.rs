@@ -47,6 +47,7 @@ fn a_closed_pipe_is_no_failure() {
     for line in [["list", "--format", "json"], ["run", "om", "-v"], ["check", "om", "-v"]] {
         let mut child = Command::new(env!("CARGO_BIN_EXE_quorate"))
             .args(line)
+            .env("QUORATE_PROGRESS", "off")
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()

@@ -38,6 +38,7 @@ fn name() -> &'static str {
 pub(crate) fn run_args<S: AsRef<str>>(run_args: &[S]) -> ProgramOutput {
     let out = Command::new(crate::PROGRAM)
         .args(run_args.iter().map(S::as_ref))
+        .env("QUORATE_PROGRESS", "off")
         .stdin(Stdio::null())
         .output()
         .expect("the program starts");

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use quorate::question::Key;
 use quorate::{Catalogue, Error, Result};
 use serde::Serialize;
 
@@ -30,7 +31,7 @@ pub fn grade(catalogue: &Catalogue, assignment: &str, files: &[String]) -> Resul
             false => match std::fs::read(given) {
                 Ok(bytes) => (given.as_str(), String::from_utf8_lossy(&bytes).into_owned()),
                 Err(error) => {
-                    return Err(Error::File(format!("{given} cannot be read: {error}")));
+                    return Err(Error::reading(given)(error));
                 }
             },
         };
@@ -45,7 +46,7 @@ pub fn grade(catalogue: &Catalogue, assignment: &str, files: &[String]) -> Resul
             let student = field(link, "student");
             let Grade { solved, text } =
                 check_link(catalogue, assignment, link, student.as_deref())
-                    .unwrap_or_else(|error| Grade::new(false, error.to_string()));
+                    .unwrap_or_else(|error| Grade::new(false, Key::as_options(&error.to_string())));
             let (student, text) = (one_line(student.as_deref().unwrap_or("-")), one_line(&text));
             rows.push(Row { file: file.into(), student, points: most * u32::from(solved), text });
         }

@@ -164,8 +164,7 @@ pub(crate) fn text(subject: &str) -> Result<String> {
     if !subject.ends_with(".toml") {
         return built_in_text(subject);
     }
-    std::fs::read_to_string(subject)
-        .map_err(|error| Error::File(format!("{subject} cannot be read: {error}")))
+    std::fs::read_to_string(subject).map_err(Error::reading(subject))
 }
 
 /// Returns the TOML text of a built-in exercise.

@@ -297,7 +297,7 @@ mod tests {
             read,
             Some(HybridFaultCounts { byzantine: 1, manifest: 2, ..HybridFaultCounts::default() })
         );
-        assert_eq!(HybridFaultCounts::read("crash"), Ok(None));
+        assert!(matches!(HybridFaultCounts::read("crash"), Ok(None)));
         assert!(HybridFaultCounts::read("byzantine=1,late=2").is_err());
         assert!(HybridFaultCounts::read("byzantine=many").is_err());
     }

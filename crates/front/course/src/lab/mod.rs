@@ -11,7 +11,7 @@ mod tests;
 #[cfg(all(test, feature = "lab"))]
 mod typescript;
 
-use quorate::question::{Keyword, Max};
+use quorate::question::{Key, Keyword, Max};
 use quorate::script::{Event, Lie, Message, Script};
 use quorate::verdict::Note;
 use quorate::{Catalogue, Error, Experiment, Method, Question, Result, Verdict};
@@ -134,7 +134,8 @@ struct Mutant {
 pub fn call(catalogue: &Catalogue, request: &str) -> Json {
     let call =
         serde_json::from_str(request).and_then(serde_json::from_value).map_err(Error::question);
-    call.and_then(|it| reply(catalogue, it)).unwrap_or_else(|it| json!({"error": it.to_string()}))
+    call.and_then(|call| reply(catalogue, call))
+        .unwrap_or_else(|error| json!({"error": Key::as_options(&error.to_string())}))
 }
 
 fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
@@ -185,7 +186,7 @@ impl Answer {
         // A search has its verdict even if its run cannot be drawn.
         let run = match run {
             Err(error) if verdict.asked.question.method != Method::Run => {
-                details.push(error.to_string());
+                details.push(Key::as_options(&error.to_string()));
                 None
             }
             run => run?,

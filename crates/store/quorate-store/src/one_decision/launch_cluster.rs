@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use quorate::Experiment;
-use quorate::engine::NetworkRunner;
+use quorate::internal::NetworkRunner;
 use quorate_report::Answer;
 use quorate_report::failure::Failure;
 use quorate_terminal::command_error::{CommandError, exit};

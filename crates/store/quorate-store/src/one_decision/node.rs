@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use quorate::engine::{NetworkRunner, OBSERVED};
+use quorate::internal::{NetworkRunner, OBSERVED};
 use quorate::script::Strategy;
 use quorate::{Experiment, Outcome, Question};
 use quorate_catalogue::{Catalogue, ConfiguredProtocol};

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use quorate::engine::NetworkRunner;
+use quorate::internal::{NetworkRunner, judge_observed};
 use quorate::{Experiment, Verdict};
 use quorate_catalogue::ConfiguredProtocol;
 use quorate_kernel::any::{AnyData, AnyMessage, AnyProblem, AnyProtocol};
@@ -35,7 +35,7 @@ pub(super) fn judge(
     let trace = merge(parts).ok_or_else(|| Failure::file("the traces are not of one run"))?;
     let mut run = repeat(runner, cluster, &trace)?;
     run.events = Some(trace.events);
-    Ok(quorate::judge(runner.experiment, &[runner.observed(run)?])?)
+    Ok(judge_observed(runner, run)?)
 }
 
 /// Merges the traces of the nodes by time, but puts each receive after its send. Returns `None` if

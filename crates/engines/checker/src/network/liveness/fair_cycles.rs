@@ -150,6 +150,7 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
             if let Some(stop) = limits.stop_reason(0) {
                 return (found, Some(stop));
             }
+            limits.spend(states.len() as u64);
             let suspect =
                 states.iter().fold(persistence, |set, at| set | self.violated(*at)) & wanted;
             if suspect == 0 || !self.is_fair(&states, &mut work) {

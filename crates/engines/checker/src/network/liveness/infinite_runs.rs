@@ -1,7 +1,6 @@
 //! Checks liveness properties on fair infinite runs, after the reachability search.
 
 use std::sync::{Mutex, PoisonError};
-use std::time::Instant;
 
 use quorate_kernel::{Links, Protocol};
 
@@ -53,9 +52,7 @@ pub(crate) fn check_liveness<P: Protocol>(
     if !(found.unchecked_cycles || cut) || found.stopped.is_some() || wanted == 0 && !may_block {
         return;
     }
-    let own = budget.liveness_time.map(|longest| Instant::now() + longest);
-    let deadline = [budget.deadline, own].into_iter().flatten().min();
-    let limits = GraphSearchLimits { deadline, memory_bytes: budget.memory_bytes, progress };
+    let limits = GraphSearchLimits::new(budget, budget.liveness_transitions, progress);
     let unreduced = SearchScope { reduce_order: false, ..scope.clone() };
     let any_timeouts = SearchScope {
         timeouts_max: None,

@@ -36,9 +36,9 @@ pub(crate) fn find_lassos_depth_first(
     let mut graph = StateGraph::with_roots(expander, roots, Some(normaliser));
     let mut on_stack = vec![false; graph.len()];
     let (mut back_edges, mut next_check) = (0u64, 1);
-    let (mut expanded, mut stack) = (0u64, Vec::new());
+    let (mut expanded, mut stack, mut newest_history) = (0u64, Vec::new(), 0);
     for root in 0..graph.roots {
-        stack.push(expand_frame(&mut graph, expander, normaliser, root, Vec::new())?);
+        stack.push(expand_frame(&mut graph, expander, normaliser, root, Vec::new(), limits)?);
         while let Some(top) = stack.last_mut() {
             on_stack.resize(graph.len(), false);
             on_stack[top.at as usize] = true;
@@ -66,12 +66,18 @@ pub(crate) fn find_lassos_depth_first(
             let mut queue = top.queue.clone();
             queue.retain(|event| *event != step.event);
             expanded += 1;
-            let late = expanded % POLL_INTERVAL == 0
+            // A history of outputs may grow with the run, so copying a new one takes that long.
+            let history = graph.state(to).observations();
+            if history > newest_history {
+                newest_history = history;
+                limits.spend(stack.len() as u64 / 2);
+            }
+            let late = (expanded % POLL_INTERVAL == 0 || limits.is_work_spent())
                 && limits.stop_reason(graph.bytes() + expander.bytes()).is_some();
             if late || graph.len() > states_max {
                 return Some((graph, Vec::new()));
             }
-            let next = expand_frame(&mut graph, expander, normaliser, to, queue)?;
+            let next = expand_frame(&mut graph, expander, normaliser, to, queue, limits)?;
             // In a fair run, an enabled output eventually occurs unless it is disabled, so skip
             // such states.
             let ends = |(step, after): &(Step, u32)| produces_output(&graph, *step, (to, *after));
@@ -97,8 +103,9 @@ fn expand_frame(
     normaliser: &mut RoundNormaliser,
     at: u32,
     mut queue: Vec<u32>,
+    limits: &GraphSearchLimits<'_>,
 ) -> Option<DfsFrame> {
-    let steps = graph.expand_state(expander, Some(normaliser), at)?;
+    let steps = graph.expand_state(expander, Some(normaliser), at, limits)?;
     let mut new: Vec<u32> = steps.iter().map(|step| step.event).collect();
     new.retain(|event| !queue.contains(event));
     new.sort_unstable();

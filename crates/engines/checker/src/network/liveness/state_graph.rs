@@ -20,6 +20,11 @@ use crate::network::successors::sink::{SuccessorInfo, SuccessorSink};
 
 /// The number of states expanded between two checks of the time, memory and cancellation limits.
 const POLL_INTERVAL: usize = 256;
+/// The time to compute a local step with a handler in Rust, as a number of transitions.
+const NEW_STEP_COST: u64 = 4;
+/// The words of a state that take as long to copy and hash as one transition does otherwise. Where
+/// retransmissions pile up, states grow without end, and that is nearly all the work.
+const WORDS_PER_TRANSITION: usize = 16;
 /// The approximate overhead of a state in bytes: its fingerprint, id and offset.
 const STATE_BYTES: usize = 80;
 
@@ -73,12 +78,12 @@ impl StateGraph {
         let mut graph = Self::with_roots(expander, roots, normaliser.as_deref_mut());
         let mut at = 0;
         while at < graph.len() {
-            if at % POLL_INTERVAL == 0
+            if (at % POLL_INTERVAL == 0 || limits.is_work_spent())
                 && let Some(stop) = limits.stop_reason(graph.bytes() + expander.bytes())
             {
                 return Some((graph, Some(stop)));
             }
-            graph.expand_state(expander, normaliser.as_deref_mut(), at as u32)?;
+            graph.expand_state(expander, normaliser.as_deref_mut(), at as u32, limits)?;
             if expander.stopped.is_some() {
                 return Some((graph, expander.stopped));
             }
@@ -94,8 +99,9 @@ impl StateGraph {
         expander: &mut SuccessorGenerator<'_>,
         mut normaliser: Option<&mut RoundNormaliser>,
         at: u32,
+        limits: &GraphSearchLimits<'_>,
     ) -> Option<Vec<Step>> {
-        let here = self.words(at).to_vec();
+        let (here, known_steps) = (self.words(at).to_vec(), expander.tables.transitions.len());
         let mut next = SuccessorList::of(&here);
         let expanded = expander.expand(&here, self.fingerprints[at as usize], &mut next);
         let mut targets = Vec::with_capacity(next.all.len());
@@ -116,6 +122,10 @@ impl StateGraph {
             self.terminal.push((at, observations, status));
         }
         self.transitions += targets.len() as u64;
+        let new_steps = (expander.tables.transitions.len() - known_steps) as u64;
+        let words: usize = next.all.iter().map(|(_, words)| words.len()).sum();
+        let copies = (1 + targets.len() + words / WORDS_PER_TRANSITION) as u64;
+        limits.spend(copies + NEW_STEP_COST * expander.scope.step_cost * new_steps);
         self.targets[at as usize] = targets.into();
         Some(next.all.into_iter().map(|(step, _)| step).collect())
     }

@@ -22,6 +22,10 @@ pub(crate) trait TransitionSystem: Send {
     fn roots(&mut self) -> Vec<InitialState>;
     /// Returns the possible transitions of an event in a local state.
     fn transitions(&mut self, local_state: u32, event: u32) -> &[CachedTransition];
+    /// Returns the number of distinct local transitions that have been computed so far.
+    fn transition_count(&self) -> usize {
+        0
+    }
     /// Returns the interned effects of transitions with this id, if there are any.
     fn effects(&self, id: usize) -> Option<&TransitionEffects>;
     /// Returns true if messages that can no longer affect their receiver are removed from the

@@ -46,6 +46,11 @@ pub(crate) struct TransitionTable {
 }
 
 impl TransitionTable {
+    /// Returns the number of stored transitions, of all local states and events together.
+    pub(crate) fn transition_count(&self) -> usize {
+        self.transitions.len()
+    }
+
     /// Returns the range of the transitions of an event in a local state, if they are known.
     pub(crate) fn range(&self, local_state: u32, event: u32) -> Option<(u32, u32)> {
         self.ranges.get(local_state as usize)?.get(event)

@@ -19,7 +19,7 @@ use rustc_hash::FxHashMap;
 
 use super::fractions::RoundDecisionProbability;
 use super::mdp::{Mdp, MdpDecisionStatus, TOO_MANY_OUTCOMES};
-use crate::inputs_and_results::{SearchBudget, SearchProgress, StopReason};
+use crate::inputs_and_results::{SearchProgress, StopReason};
 use crate::network::global_state_encoding::{CommonCoinResults, EncodedGlobalState, members};
 use crate::network::graph_search_limits::GraphSearchLimits;
 use crate::network::model::fingerprint::{Fingerprint, collision_probability};
@@ -73,12 +73,11 @@ pub fn compute_probabilities<P: Protocol>(
     last: u32,
     progress: &SearchProgress,
 ) -> Result<DecisionProbabilities, &'static str> {
-    let SearchBudget { deadline, memory_bytes, .. } = question.budget;
-    let limits = GraphSearchLimits { deadline, memory_bytes, progress };
+    let limits = GraphSearchLimits::new(&question.budget, None, progress);
     let scope = &question.scope;
     if scope.crashes > 0 || scope.flips > 0 || scope.has_gst {
         return Err("probabilities require a model without restarts, bit flips or GST: use \
-             --max-restarts 0 and --timing asynchronous, and omit --max-flips");
+             `max-restarts = 0` and `timing = asynchronous`, and omit `max-flips`");
     }
     let mut interner = ProtocolInterner::new(question);
     if !interner.requires_termination() {

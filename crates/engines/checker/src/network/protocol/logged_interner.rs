@@ -293,6 +293,10 @@ impl<P: Protocol> TransitionSystem for LoggedInterner<'_, P> {
         stored(&self.interner.table, local_state, event)
     }
 
+    fn transition_count(&self) -> usize {
+        self.interner.transition_count()
+    }
+
     fn effects(&self, id: usize) -> Option<&TransitionEffects> {
         self.interner.effects(id)
     }

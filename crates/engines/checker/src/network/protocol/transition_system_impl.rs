@@ -68,6 +68,10 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
         self.table.get(range)
     }
 
+    fn transition_count(&self) -> usize {
+        self.table.transition_count()
+    }
+
     fn effects(&self, id: usize) -> Option<&TransitionEffects> {
         self.table.effects.get_index(id)
     }

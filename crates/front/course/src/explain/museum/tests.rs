@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use quorate::engine::NetworkRunner;
+use quorate::internal::NetworkRunner;
 use quorate::question::Keyword;
 use quorate::{Experiment, Method, Outcome, Verdict};
 use quorate_protocols::descriptors;

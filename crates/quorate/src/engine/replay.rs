@@ -7,20 +7,21 @@ use quorate_simulator::{RunPlan, ScheduledRequest};
 use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{EventKind, Header, TimingAssumptions, Trace};
 
-use crate::engine::{NetworkRunner, run_once};
+use crate::engine::NetworkRunner;
+use crate::engine::network_run::run_once;
 use crate::error::{Error, Result, refuse};
 use crate::experiment::{Experiment, find_protocol};
+use crate::note::Note;
 use crate::question::{Method, Model, Question, Values};
 use crate::run::Run;
 use crate::script::{Event, Script, read_event, read_id};
-use crate::verdict::Note;
 
 /// Repeats a trace. The error says why it does not fit.
 pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
     if trace.header.build.ends_with(crate::engine::OBSERVED) {
         refuse!(
             "it is a run of real processes, which cannot be repeated: save a simulated one with \
-             `quorate run --trace`"
+             `method = run`"
         );
     }
     let question = question_of(trace).map_err(Error::question)?;
@@ -49,7 +50,7 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
             (now.class, now.asks_if_reachable) = (None, false);
         }
     }
-    if run.experiment.is_user_defined && trace.header.time.is_some() {
+    if !run.experiment.capabilities.trusts_declarations() && trace.header.time.is_some() {
         // In a search, such a protocol may report the bound in place of a later round.
         footer.rounds = trace.footer.rounds;
     }
@@ -57,7 +58,7 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
         || (trace.footer != footer).then(|| "the verdict or the cost is not what it was".into());
     if let Some(what) = difference(trace, again).or_else(other_end) {
         // A library may have been repaired since.
-        if run.experiment.is_library() {
+        if run.experiment.capabilities.has_opaque_states() {
             if let Err(why) = validate(trace, CounterexampleKind::Prefix) {
                 refuse!("it is damaged: {why}");
             }
@@ -67,7 +68,7 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
             let mut run = Run { notes, ..runner.record(&plan) };
             run.trace
                 .iter_mut()
-                .for_each(|it| it.header.reproduce.clone_from(&trace.header.reproduce));
+                .for_each(|again| again.header.reproduce.clone_from(&trace.header.reproduce));
             return Ok(run);
         }
         refuse!("it does not fit this program (written by version {}): {what}", trace.header.build);
@@ -92,7 +93,7 @@ fn question_of(Trace { header, footer, .. }: &Trace) -> Result<Question, String>
         mutant: header.mutant.clone(),
         commander: header.special.as_ref().map(|special| Process(special.process)),
         rounds: (header.rounds > 0 || header.time.is_none()).then_some(header.rounds),
-        require: footer.requirements.iter().map(|it| it.name.clone()).collect(),
+        require: footer.requirements.iter().map(|requirement| requirement.name.clone()).collect(),
         seed: Some(header.seed),
         ..question.subject
     };

@@ -17,7 +17,7 @@ const PROCESSES_MAX: u16 = 16;
 /// that is set. The protocol may still refuse its combination of parameters.
 ///
 /// The group is varied with a probability of `eighths` / 8, and the model and inputs less often.
-pub(crate) fn draw_variation(
+pub(super) fn draw_variation(
     experiment: &Experiment,
     eighths: u8,
     random: &mut Random,
@@ -35,14 +35,15 @@ pub(crate) fn draw_variation(
         drawn.subject.set = claim.settings().into_iter().chain(drawn.subject.set).collect();
         bound = claim.within;
     }
-    // A user's protocol may rely on two values and on its usual processes without saying so.
-    let fewest = if experiment.is_user_defined { experiment.group.n } else { 2 };
+    // A protocol may rely on two values and on its usual processes without declaring that.
+    let is_trusted = experiment.capabilities.trusts_declarations();
+    let fewest = if is_trusted { 2 } else { experiment.group.n };
     let groups = groups(fewest, experiment.group).filter(|group| (bound.admits)(*group));
     let groups: Vec<Group> = groups.collect();
     if !groups.is_empty() && (has_other_model || random.chance(eighths)) {
         drawn = drawn.group(random.pick(&groups));
     }
-    if random.chance(4) && !experiment.is_user_defined {
+    if random.chance(4) && is_trusted {
         drawn.subject.values = Some(Values::Count(3));
     }
     if !descriptor.one_input && !descriptor.has_own_problem && random.chance(eighths / 3) {
@@ -59,16 +60,35 @@ pub(crate) fn draw_variation(
     drawn
 }
 
+/// Sometimes makes crashes permanent, if the protocol claims a requirement only for that case.
+pub(super) fn without_unclaimed_restarts(
+    drawn: Experiment,
+    random: &mut Random,
+) -> Option<Experiment> {
+    let has_claim =
+        drawn.descriptor.claims.iter().any(|claim| claim.is_promise() && !claim.restarts);
+    let mut question = drawn.question.clone();
+    question.model.crash_stop = has_claim && random.chance(3) && drawn.model()?.restarts;
+    drawn.with(question).ok()
+}
+
 /// Returns one claim for each model, bound and setting other than those of the protocol itself.
 fn claims_in_other_models(experiment: &Experiment) -> Vec<&Claim> {
-    let terms = |it: &Claim| (it.timing, it.links, it.faults, it.within.text, it.only);
+    let terms =
+        |claim: &Claim| (claim.timing, claim.links, claim.faults, claim.within.text, claim.only);
     let mut known = vec![terms(&experiment.descriptor.claim(""))];
     let mut is_new = |claim: &&Claim| {
         let is_new = !known.contains(&terms(claim));
         known.push(terms(claim));
         is_new
     };
-    experiment.descriptor.claims.iter().filter(|it| it.is_promise()).filter(&mut is_new).collect()
+    experiment
+        .descriptor
+        .claims
+        .iter()
+        .filter(|claim| claim.is_promise())
+        .filter(&mut is_new)
+        .collect()
 }
 
 /// Returns the smallest groups that tolerate the usual number of faults, and one fault more. A

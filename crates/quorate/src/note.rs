@@ -4,25 +4,24 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use derive_more::Display;
 use quorate_adapter::Coverage;
 use quorate_all_sizes::Sizes;
 use quorate_kernel::{Faults, Group, Process, Timing};
+use quorate_trace::Trace;
 use quorate_trace::text::{grouped, ms_text, plural};
 
-use crate::engine::SEARCHED_MAX;
 use crate::experiment::{Experiment, NEVER};
-use crate::question::{Keyword, Question};
-use crate::run::Run;
+use crate::phrase::{count, each};
+use crate::question::{Keyword, Question, SEARCHED_MAX};
 use crate::script::{Message, Strategy};
 
 /// A fact about a verdict. It displays as a sentence for people; code matches on the variant.
 #[derive(Clone, Debug, Display)]
 #[non_exhaustive]
 pub enum Note {
-    // A library.
+    // These notes are about a library.
     #[display("Seen in {} of the library: {}.", count(_0.steps, "distinct step"), seen(_0))]
     Coverage(Coverage),
     #[display("Assumed: the adapter is deterministic{} ({} audited), and a step is on the disk \
@@ -48,7 +47,7 @@ pub enum Note {
         })]
     Followed { events: usize, skipped: Vec<usize> },
 
-    // The question.
+    // These notes are about the question.
     #[display("The error: it {_0}.")]
     Mutant(String),
     #[display("{name} needs {bound}{}.", each(fewest, "",
@@ -83,7 +82,7 @@ pub enum Note {
     )]
     Unoptimised,
 
-    // One run.
+    // These notes are about one run.
     #[display("Replayed: every event is as it was.")]
     Replayed,
     #[display("The run is too long to be drawn or saved.")]
@@ -135,7 +134,7 @@ pub enum Note {
     #[display("{} has no opportunity to lie.", and(_0))]
     CannotLie(Vec<Process>),
 
-    // A search.
+    // These notes are about an exhaustive search.
     #[display("This is a shortest run within the bounds: {}.", count(*_0 as u64, "step"))]
     Shortest(usize),
     #[display(
@@ -152,7 +151,7 @@ pub enum Note {
         and every running timer fires.", count(*prefix as u64, "step"), count(*steps as u64,
             "step"),
         each((*shift > 0).then_some(shift), "",
-            |it| format!(", with rounds higher by {it} each time")))]
+            |step| format!(", with rounds higher by {step} each time")))]
     Cycle { prefix: usize, steps: usize, shift: u32 },
     #[display("With {}, the last decision comes in round {round} at the latest (promised: \
         {promised}).", count(*failures, "failure"))]
@@ -212,7 +211,7 @@ pub enum Note {
     )]
     Bivalent { steps: usize, wait: usize },
     #[display("From the {} of the run: {}.", if *after > 0 { "end" } else { "beginning" },
-        each(results, ", or ", |it| format!("{} in {} steps", it.0, it.1)))]
+        each(results, ", or ", |result| format!("{} in {} steps", result.0, result.1)))]
     Reachable { after: usize, results: Vec<(String, usize)> },
 
     #[display(
@@ -230,9 +229,9 @@ pub enum Note {
     #[display("Before GST a clock can have any speed, so a timer set then may fire early.")]
     EarlyTimers,
 
-    // Follow-up questions.
+    // These notes answer follow-up questions.
     #[display("reached: {}, {how}. To see the run: --require '{name}'", &name[NEVER.len()..])]
-    Reached { name: &'static str, how: String, run: Arc<Run> },
+    Reached { name: &'static str, how: String, trace: Option<Box<Trace>> },
     #[display("{}: {}. What holds may hold only because of that.",
         if *is_proved { "no run reaches" } else { "not reached" }, &name[NEVER.len()..])]
     Unreached { name: &'static str, is_proved: bool },
@@ -247,11 +246,11 @@ pub enum Note {
     #[display("Also proved: {_0}")]
     VariationProved(Box<Question>),
 
-    // Random runs.
+    // These notes are about random runs.
     #[display("The failing run of seed {seed} was minimised: from {} faults and {} requests to {} \
         and {}.", before.0, before.1, after.0, after.1)]
     Minimised { seed: u64, before: (usize, usize), after: (usize, usize) },
-    #[display("The time was up after {done} of {all} runs.")]
+    #[display("Only {done} of {all} runs were made.")]
     RunsMade { done: u64, all: u64 },
     #[display("Liveness was not judged in {} that had to be cut off.", count(*_0, "run"))]
     Unsettled(u64),
@@ -261,7 +260,8 @@ pub enum Note {
     #[display("{} and {} have the same seeds: they count once.", _0.display(), _1.display())]
     SameSeeds(PathBuf, PathBuf),
     #[display("The protocol terminates only with probability 1. Share of the random runs in which \
-        all had decided, by round: {}.", each(_0, ", ", |it| format!("{}: {:.1} %", it.0, it.1)))]
+        all had decided, by round: {}.",
+        each(_0, ", ", |(round, share)| format!("{round}: {share:.1} %")))]
     DecidedByRound(Vec<(u64, f64)>),
     #[display("The random runs include {} of the question, with n = {}, f = {}{}{}.",
         plural(*count as u128, "variation"), span(n), span(f),
@@ -276,7 +276,7 @@ pub enum Note {
     )]
     CoinGame,
 
-    // All sizes.
+    // These notes are about a proof for every n and f.
     #[display("It is also proved for {sizes}{}: {}", except_for(except), question.command())]
     AlsoProved { sizes: Sizes, except: Vec<&'static str>, question: Box<Question> },
     #[display("Another size may break: there is no proof for {_0}. See {}", _1.command())]
@@ -308,7 +308,7 @@ pub enum Note {
     #[display("Neither a proof nor a run was found for {}.", groups(_0))]
     OpenSizes(Vec<Group>),
     #[display("This is the smallest size that breaks{}.", each(_0, "",
-        |it| format!(": it is proved for {it}")))]
+        |sizes| format!(": it is proved for {sizes}")))]
     SmallestSize(Option<Sizes>),
     #[display("A proof that fails is no violation: the method is not complete.")]
     Incomplete,
@@ -381,19 +381,7 @@ impl Note {
     }
 }
 
-pub(super) fn count(count: impl Into<u128>, noun: &str) -> String {
-    plural(count.into(), noun).replace("crashs", "crashes")
-}
-
-pub(super) fn each<T>(
-    items: impl IntoIterator<Item = T>,
-    separator: &str,
-    text: impl Fn(T) -> String,
-) -> String {
-    items.into_iter().map(text).collect::<Vec<_>>().join(separator)
-}
-
-pub(super) fn except_for(names: &[&str]) -> String {
+pub(crate) fn except_for(names: &[&str]) -> String {
     if names.is_empty() { String::new() } else { format!(", except for {}", names.join(", ")) }
 }
 
@@ -418,7 +406,7 @@ fn and(processes: &[Process]) -> String {
 
 fn groups(all: &[Group]) -> String {
     let more = if all.len() > 4 { format!("; and {} more", all.len() - 4) } else { String::new() };
-    each(all.iter().take(4), "; ", |it| format!("n = {}, f = {}", it.n, it.f)) + &more
+    each(all.iter().take(4), "; ", |group| format!("n = {}, f = {}", group.n, group.f)) + &more
 }
 
 fn span(all: &BTreeSet<u16>) -> String {

@@ -1,7 +1,5 @@
 //! One run of a protocol, as the simulator has made it.
 
-mod replay;
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_kernel::any::AnyProblem;
@@ -10,8 +8,8 @@ use quorate_kernel::{
     substitute_names, substitute_times,
 };
 use quorate_problems::ReplicatedLog;
-use quorate_simulator::semantics::{FaultEvent, SynchronousRunCost, header_rules};
-use quorate_simulator::{MessageOutcome, Probability, RunPlan};
+use quorate_simulator::RunPlan;
+use quorate_simulator::semantics::{SynchronousRunCost, header_rules};
 pub use quorate_trace::Fault;
 use quorate_trace::text::ms_text;
 use quorate_trace::{
@@ -19,29 +17,25 @@ use quorate_trace::{
     Trace,
 };
 
-pub(crate) use self::replay::{difference, repeat};
-use crate::engine::{NetworkRunner, run_once};
-use crate::error::{Result, refuse};
 use crate::experiment::{Experiment, Required};
-use crate::question::{Method, Question};
-use crate::script::{Event, Moment, NEVER, Script};
-use crate::verdict::Note;
+use crate::note::Note;
+use crate::script::Moment;
 
 /// A run, with what its processes did.
 #[derive(Clone, Debug)]
 pub struct Run {
     /// The protocol, the group and the model of which it is a run.
     pub experiment: Experiment,
-    /// Its events, unless they are too many to record.
+    /// The run's events, unless they are too many to record.
     pub trace: Option<Trace>,
     /// What each process did.
     pub processes: Vec<ProcessSummary>,
-    /// Its rounds, messages and bits.
+    /// The run's rounds, messages and bits.
     pub cost: SynchronousRunCost,
-    /// What the protocol says that it costs, if it has no faults.
+    /// What the protocol says that the run costs, if the run has no faults.
     pub formula: Option<Cost>,
     pub(crate) inputs: Vec<Option<Value>>,
-    /// The simulator's plan of it, if it is on a network.
+    /// The simulator's plan of the run, if that is on a network.
     pub(crate) plan: Option<RunPlan>,
     pub(crate) requirements: Vec<(Required, Status)>,
     pub(crate) fired_rules: u64,
@@ -64,24 +58,24 @@ pub(crate) enum Status {
 /// Why a requirement does not hold in a run.
 #[derive(Clone, Debug, Default)]
 pub struct Witness {
-    /// The processes at which that shows.
+    /// The processes at which the violation shows.
     pub processes: Vec<u16>,
-    /// What they did, as a sentence without its full stop.
+    /// What those processes did, as a sentence without its full stop.
     pub because: String,
 }
 
 /// What one process did in a run.
 #[derive(Clone, Debug)]
 pub struct ProcessSummary {
-    /// Its input.
+    /// The process's input.
     pub input: Option<String>,
-    /// Its first output, and when it came.
+    /// The process's first output, and when that came.
     pub output: Option<(String, Moment)>,
-    /// The number of its further outputs.
+    /// The number of the process's further outputs.
     pub further_outputs: usize,
-    /// How it failed.
+    /// How the process failed, if it did.
     pub fault: Option<Fault>,
-    /// If it is the leader at the end: its announcement, and the time of that.
+    /// The process's announcement that it leads, with its time, if it is the leader at the end.
     pub leads: Option<String>,
 }
 
@@ -113,8 +107,8 @@ impl Witness {
     /// best, or else its input. A sentence that `is_verbatim` quotes outputs whole.
     fn events(&self, events: &[quorate_trace::Event], is_verbatim: bool) -> Vec<u32> {
         let words = |text| {
-            str::split(text, |it: char| !it.is_alphanumeric())
-                .filter(|it| !it.is_empty())
+            str::split(text, |letter: char| !letter.is_alphanumeric())
+                .filter(|word| !word.is_empty())
                 .collect::<BTreeSet<_>>()
         };
         let quoted = words(&self.because);
@@ -130,8 +124,9 @@ impl Witness {
                 EventKind::Decide { .. } => Some((0, event.i)),
                 _ => None,
             });
-            let input = own
-                .find(|it| matches!(it.kind, EventKind::Request { .. } | EventKind::Input { .. }));
+            let input = own.find(|event| {
+                matches!(event.kind, EventKind::Request { .. } | EventKind::Input { .. })
+            });
             outputs.max().map(|(_, index)| index).or(input.map(|event| event.i))
         };
         self.processes.iter().filter_map(marked).collect()
@@ -152,28 +147,28 @@ impl ProcessSummary {
 }
 
 impl Run {
-    /// Returns true if it violates the requirement with this name.
+    /// Returns true if the run violates the requirement with this name.
     pub fn violates(&self, name: &str) -> bool {
-        self.requirements
-            .iter()
-            .any(|(it, status)| it.name == name && matches!(status, Status::Violated(_)))
+        self.requirements.iter().any(|(required, status)| {
+            required.name == name && matches!(status, Status::Violated(_))
+        })
     }
 
     /// Returns why the requirement with this name does not hold, unless it does.
     pub fn witness(&self, name: &str) -> Option<&Witness> {
-        match &self.requirements.iter().find(|(it, _)| it.name == name)?.1 {
+        match &self.requirements.iter().find(|(required, _)| required.name == name)?.1 {
             Status::Violated(witness) | Status::Pending(witness) => Some(witness),
             Status::Holds => None,
         }
     }
 
-    /// Returns the header of its trace, without what only a network has.
+    /// Returns the header of the run's trace, without what only a network has.
     pub(crate) fn header(&self, rounds: u16) -> Header {
         let (experiment, descriptor) = (&self.experiment, &self.experiment.descriptor);
-        let protection = experiment.question.model.protect.filter(|it| !it.is_none());
+        let protection = experiment.question.model.protect.filter(|code| !code.is_none());
         let faulty = (0..)
             .zip(&self.processes)
-            .filter_map(|(process, it)| Some(FaultyProcess { process, kind: it.fault? }));
+            .filter_map(|(process, summary)| Some(FaultyProcess { process, kind: summary.fault? }));
         Header {
             schema: quorate_trace::SCHEMA.into(),
             version: quorate_trace::VERSION,
@@ -188,7 +183,7 @@ impl Run {
                     None => experiment.fault_model().fault_kinds(),
                 }),
                 signed: descriptor.signed,
-                protection: protection.map(|it| it.name()).unwrap_or_default(),
+                protection: protection.map(|code| code.name()).unwrap_or_default(),
             },
             seed: self.plan.as_ref().map_or(experiment.seed(), |plan| plan.seed),
             build: env!("CARGO_PKG_VERSION").into(),
@@ -207,7 +202,7 @@ impl Run {
         }
     }
 
-    /// Adds its events if they were recorded, and what only they show.
+    /// Adds the run's events if they were recorded, and what only they show.
     pub(crate) fn with_trace(
         mut self,
         header: Header,
@@ -238,7 +233,8 @@ impl Run {
                     name: required.name.into(),
                     text: required.text.into(),
                     verdict: outcome,
-                    events: witness.events(&events, self.experiment.is_library()),
+                    events: witness
+                        .events(&events, self.experiment.capabilities.has_opaque_states()),
                     witnesses: witness.processes,
                     because: witness.because,
                     class: Some(required.class),
@@ -283,7 +279,7 @@ impl Run {
                         (leader, crashed) = (Some((who, term, at)), None);
                     }
                 }
-                EventKind::Crash { .. } if leader.is_some_and(|it| it.0 == who) => {
+                EventKind::Crash { .. } if leader.is_some_and(|last| last.0 == who) => {
                     crashed = crashed.or(Some(at))
                 }
                 EventKind::Expose { liar, evidence } => {
@@ -307,91 +303,5 @@ impl Run {
             by: by.iter().collect(),
             evidence,
         }));
-    }
-
-    /// Returns the question whose script gives this run, with nothing left to a search.
-    ///
-    /// # Errors
-    /// If a run in rounds was found that is too long to record.
-    pub fn question(&self) -> Result<Question> {
-        let (experiment, own) = (&self.experiment, &self.experiment.descriptor);
-        let mut question = experiment
-            .explicit()
-            .method(Method::Run)
-            .group(experiment.group)
-            .inputs(experiment.input_names(&self.inputs));
-        // A single run judges what a protocol never claims only if that is named.
-        let violated =
-            self.requirements.iter().map(|(it, _)| it).filter(|it| self.violates(it.name));
-        if question.subject.require.is_empty()
-            && violated.clone().all(|it| !it.is_claimed && !it.promised)
-        {
-            question.subject.require = violated.map(|it| it.name.into()).collect();
-        }
-        question.model.max_flips = None;
-        question.model.requests_first = false;
-        question.model.faults = question
-            .model
-            .faults
-            .or((experiment.faults != own.faults).then_some(experiment.faults));
-        match (&self.plan, &self.trace) {
-            (Some(plan), _) => self.on_network(question, plan),
-            (None, Some(trace)) => {
-                question.subject.seed = None;
-                let by_label = question.clone().script(Script::of_rounds(trace, false));
-                let again = experiment.with(by_label.clone()).and_then(|it| run_once(&it));
-                let is_same = again
-                    .is_ok_and(|it| it.trace.is_some_and(|it| difference(trace, &it).is_none()));
-                Ok(if is_same { by_label } else { question.script(Script::of_rounds(trace, true)) })
-            }
-            _ if experiment.question.method == Method::Run => Ok(question),
-            _ => refuse!("{}", Note::TooLong),
-        }
-    }
-
-    fn on_network(&self, question: Question, plan: &RunPlan) -> Result<Question> {
-        let (experiment, model, mut plan) = (&self.experiment, &plan.model, plan.clone());
-        let mut question =
-            question.timing(model.timing).links(model.links).faults(model.faults).seed(plan.seed);
-        question.model.no_duplicates = !model.duplicates;
-        question.model.fifo |= model.fifo && experiment.is_library();
-        question.subject.rounds =
-            question.subject.rounds.filter(|_| experiment.descriptor.in_rounds);
-        let mut sent = NetworkRunner::new(experiment)?.simulator().message_outcomes(&plan);
-        // A scripted loss comes at once, and one by a crash later. So those are left to the seed.
-        let is_drawn = |id: &_, outcome: &_| {
-            *outcome == MessageOutcome::Lost && !plan.message_outcomes.contains_key(id)
-        };
-        if plan.link_model.orphaned > Probability::NEVER
-            && sent.iter().any(|(id, it)| is_drawn(id, it))
-        {
-            sent.retain(|id, it| !is_drawn(id, it));
-        } else {
-            plan.link_model.orphaned = Probability::NEVER;
-        }
-        let given = |(id, drawn)| (id, *plan.message_outcomes.get(&id).unwrap_or(&drawn));
-        plan.message_outcomes = sent.into_iter().map(given).collect();
-        let ended = self.trace.as_ref().and_then(|trace| trace.header.time.as_ref());
-        plan.end_time = plan.end_time.max(ended.map_or(0, |time| time.end_time));
-        // More than f may be down when a run ends early. They are not faulty if they come back.
-        // And a FIFO link skips a message only where processes restart, which a script must show.
-        let may_skip = model.fifo
-            && model.restarts
-            && !experiment.descriptor.restarts
-            && plan.end_time < NEVER
-            && plan.cycle_start.is_none();
-        if may_skip || plan.failing().len() > model.faulty_max.into() {
-            let (down, at) = (plan.failing(), ended.map_or(plan.end_time, |time| time.end_time));
-            plan.end_time = at;
-            plan.fault_events
-                .extend(down.iter().map(|process| (at + 1, FaultEvent::Restart { process })));
-        }
-        // Requests and lies are kept as they were given, since a label depends on earlier lies.
-        question.script.events.retain(|event| match event {
-            Event::Lie { message, .. } => message.id().map(|id| plan.lies.remove(&id)).is_some(),
-            _ => matches!(event, Event::Request { .. }),
-        });
-        question.script.extend(Script::of_plan(&plan, &experiment.names).events);
-        Ok(question)
     }
 }

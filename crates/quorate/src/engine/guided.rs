@@ -1,0 +1,212 @@
+//! One guided search of the fuzzer, of the question or of a variation of it (decision 0047).
+
+use std::cell::Cell;
+use std::fmt;
+
+use quorate_adapter::Config;
+use quorate_checker::StopReason;
+use quorate_fuzzer::{FoundBy, Job, Method, Random};
+use quorate_kernel::Claim;
+use quorate_kernel::any::is_no_panic;
+use quorate_protocols::claim_applies;
+
+use crate::engine::NetworkRunner;
+use crate::engine::variation::{draw_variation, without_unclaimed_restarts};
+use crate::error::Result;
+use crate::evidence::{Evidence, Finding, Source, Stop};
+use crate::experiment::{Experiment, Required};
+use crate::note::Note;
+use crate::work::Work;
+
+/// The work of a step that is new to the adapter of a library.
+pub(crate) const ADAPTER_STEP: Work = Work::STEP.times(400);
+
+/// How often a variation is drawn again if the protocol refuses it.
+const DRAWS_MAX: u32 = 8;
+
+/// How often the fuzzer asks whether to stop, between two looks at the memory.
+const POLLS_PER_LOOK: u64 = 1_024;
+
+/// The options of a guided search.
+#[derive(Clone, Debug)]
+pub(crate) struct GuidedSearch {
+    pub(crate) method: Method,
+    /// The source of the variation and of the fuzzer's seed.
+    pub(crate) random: Random,
+    pub(crate) target: Target,
+    /// The requirements that no run so far could have violated. The first run of this search is
+    /// examined for them, which takes longer than many whole searches.
+    pub(crate) vacuous: Vec<&'static str>,
+}
+
+/// Which question a guided search is about.
+#[derive(Clone, Debug)]
+pub(crate) enum Target {
+    /// The search is about the question itself.
+    Question,
+    /// The search is about this variation of the question.
+    Variation(Box<Experiment>),
+    /// The search draws a variation, which may turn out to be the question itself.
+    Drawn {
+        /// The probabilities, in eighths, from which that of varying the group is drawn.
+        group_eighths: &'static [u8],
+        /// Whether the question itself is proved, so that the draw is repeated if it gives that.
+        must_differ: bool,
+    },
+}
+
+impl fmt::Display for GuidedSearch {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(match self.method {
+            Method::RandomRuns => "random runs",
+            Method::Walks => "random walks",
+            Method::SplitBrain => "walks with a split group",
+            Method::Scenes => "scenes",
+            Method::NarrowScenes => "scenes with one client",
+            Method::MixedFaults => "views with mixed faults",
+            Method::FewFaults => "views with few faults",
+            Method::RepeatedPolicies => "views with one policy",
+            Method::FairRuns => "views of fair runs",
+            Method::CoinGame => "game against the coin",
+        })
+    }
+}
+
+/// Makes a guided search. `own` is the runner of the question itself. The evidence says nothing if
+/// the protocol refuses every variation that is drawn, or claims nothing for any.
+pub(super) fn search(
+    own: &NetworkRunner<'_>,
+    options: &GuidedSearch,
+    work: Work,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Evidence> {
+    let (asked, mut random) = (own.experiment, options.random.clone());
+    let search_of = |experiment: &Experiment, random: &mut Random| {
+        if experiment.question == asked.question {
+            return Some(own.fuzz(options, u64::MAX, random, work, is_cancelled));
+        }
+        let runner = NetworkRunner::new(experiment).ok()?;
+        let mut evidence = runner.fuzz(options, claimed(&runner)?, random, work, is_cancelled);
+        evidence.notes.push(Note::Variation(Box::new(experiment.question.bare())));
+        Some(evidence)
+    };
+    let evidence = match options.target {
+        Target::Question => search_of(asked, &mut random),
+        Target::Variation(ref experiment) => search_of(experiment, &mut random),
+        Target::Drawn { group_eighths, must_differ } => (0..DRAWS_MAX).find_map(|_| {
+            let drawn = draw_variation(asked, random.pick(group_eighths), &mut random);
+            if drawn == asked.question {
+                return (!must_differ).then(|| search_of(asked, &mut random))?;
+            }
+            let experiment = without_unclaimed_restarts(asked.with(drawn).ok()?, &mut random)?;
+            search_of(&experiment, &mut random)
+        }),
+    };
+    Ok(evidence.unwrap_or_else(|| Evidence::new(asked)))
+}
+
+impl NetworkRunner<'_> {
+    /// Calls `run` with a job of the fuzzer that judges every requirement, and has no work yet.
+    pub(super) fn with_job<T>(&self, run: impl FnOnce(Job<'_>) -> T) -> T {
+        let capabilities = self.experiment.capabilities;
+        let adapter =
+            capabilities.has_opaque_states().then(|| self.instance.config.get::<Config>());
+        let new_steps = || adapter.map_or(0, |config| config.session.take_new_steps());
+        run(Job {
+            instance: &self.instance.as_dyn(),
+            runner: &*self.simulator(),
+            judged: u64::MAX,
+            seed: self.experiment.seed(),
+            work: 0,
+            handler_cost: capabilities.handler_cost,
+            external_work: &|| ADAPTER_STEP.count_of(Work::STEP) * new_steps(),
+            is_stopped: &|| false,
+        })
+    }
+
+    /// Runs the fuzzer on the requirements whose bits are set in `judged`.
+    fn fuzz(
+        &self,
+        options: &GuidedSearch,
+        judged: u64,
+        random: &mut Random,
+        work: Work,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Evidence {
+        let (experiment, mut evidence) = (self.experiment, Evidence::new(self.experiment));
+        let (polls, stopped) = (Cell::new(0u64), Cell::new(None));
+        let is_stopped = || {
+            let looks = polls.replace(polls.get() + 1).is_multiple_of(POLLS_PER_LOOK);
+            if experiment.is_time_up() {
+                stopped.set(Some(Stop::TIME));
+            } else if looks && experiment.is_memory_full() {
+                stopped.set(Some(Stop::Engine(StopReason::Memory)));
+            }
+            stopped.get().is_some() || is_cancelled()
+        };
+        let (seed, work) = (random.bits() >> 32, work.count_of(Work::STEP));
+        let wanted = judged & self.mask(|required| options.vacuous.contains(&required.name));
+        let (tested, result) = self.with_job(|job| {
+            let tested =
+                if wanted == 0 { 0 } else { job.runner.tested(&job.runner.plan(seed), wanted) };
+            (tested, Job { judged, seed, work, is_stopped: &is_stopped, ..job }.run(options.method))
+        });
+        evidence.work = Work::STEP.times(result.work);
+        // Minimising takes a second or two, which is wasted if an earlier job has a violation.
+        if let Some(found) = result.finding.filter(|found| !is_cancelled() && self.is_timely(found))
+        {
+            let (plan, source) = match found.found_by {
+                FoundBy::RandomRun => {
+                    (self.minimised(&found.plan, found.requirement), Source::Random)
+                }
+                FoundBy::Walk => (found.plan, Source::Random),
+                FoundBy::Scenes => (found.plan, Source::Scenes),
+                FoundBy::Views => (found.plan, Source::Views),
+                FoundBy::CoinGame => (found.plan, Source::CoinGame),
+            };
+            evidence.notes.extend(matches!(source, Source::CoinGame).then_some(Note::CoinGame));
+            evidence.findings.push(self.violation(&plan, found.requirement, source));
+            return evidence;
+        }
+        let tested = (0..).zip(&self.required).filter(|(index, _)| tested >> index & 1 == 1);
+        evidence.findings.extend(tested.map(|(_, required)| (*required, Finding::Sampled)));
+        evidence.stopped = stopped.get();
+        evidence.statistics.runs = result.runs;
+        evidence.statistics.views = result.views;
+        evidence.statistics.scenes = result.scenes;
+        evidence.statistics.fired_rules = result.cited;
+        evidence
+    }
+
+    /// Returns false for a run that ignores durations which count. Of the fuzzer's methods, only
+    /// the random runs know durations.
+    fn is_timely(&self, found: &quorate_fuzzer::Finding) -> bool {
+        let may_ignore = self.experiment.is_timed() && found.found_by != FoundBy::RandomRun;
+        let run = may_ignore.then(|| self.record(&found.plan));
+        !run.is_some_and(|run| run.misorders_timers || run.is_untimely)
+    }
+
+    /// Returns a set of requirements as the engines take it: bit k stands for requirement k.
+    pub(crate) fn mask(&self, is_in: impl Fn(&Required) -> bool) -> u64 {
+        let members = (0..).zip(&self.required).filter(|(_, required)| is_in(required));
+        members.map(|(index, _)| 1 << index).sum()
+    }
+}
+
+/// Returns the requirements that count in a variation, or `None` if it can break no claim.
+fn claimed(runner: &NetworkRunner<'_>) -> Option<u64> {
+    let (experiment, settings) = (runner.experiment, runner.experiment.settings());
+    let applies = |claim: &&Claim| {
+        claim_applies(claim, experiment.assumptions()) && claim.applies_with(&settings)
+    };
+    let claims = experiment.descriptor.claims.iter().filter(applies);
+    let claimed =
+        runner.mask(|required| claims.clone().any(|claim| claim.requirement == required.name));
+    let judged = (claimed != 0).then(|| claimed | runner.mask(|own| is_no_panic(own.name)))?;
+    if experiment.inputs.is_none() {
+        return Some(judged);
+    }
+    // A process without an input is one whose request has not come yet, so nothing is due to it.
+    let safety = runner.mask(|required| !required.class.is_progress());
+    runner.instance.plan_generator.late_requests.then_some(judged & safety)
+}

@@ -1,0 +1,113 @@
+//! A job gives one experiment to one engine, with a limit on its work.
+
+use std::cell::OnceCell;
+
+use quorate_kernel::Timing;
+
+use crate::engine::guided::{self, GuidedSearch};
+use crate::engine::network::NetworkRunner;
+use crate::engine::network_run::run_once;
+use crate::engine::network_search::Search;
+use crate::engine::rounds::RoundsRunner;
+use crate::engine::saturation::Saturation;
+use crate::error::Result;
+use crate::evidence::{Evidence, Source};
+use crate::experiment::Experiment;
+use crate::work::Work;
+
+/// The work of one engine. The same job always gives the same evidence, unless it is stopped.
+#[derive(Clone, Debug)]
+pub(crate) struct Job {
+    /// What the engine is asked. It may be narrower than the question, or a variation of it.
+    pub(crate) experiment: Experiment,
+    pub(crate) engine: Engine,
+    /// The work after which the engine gives up. Without it, only the budget limits the job.
+    pub(crate) work: Option<Work>,
+}
+
+/// An engine, with its options.
+#[derive(Clone, Debug, derive_more::Display)]
+pub(crate) enum Engine {
+    /// The simulator makes the one run of the script.
+    #[display("one run")]
+    Run,
+    /// The simulator makes the random runs that a sweep asks for.
+    #[display("random runs")]
+    Sweep,
+    /// The simulator makes a hundred random runs, and does not minimise a violation.
+    #[display("random runs")]
+    Probe,
+    /// The simulator makes as many random runs as the work allows.
+    #[display("random runs")]
+    Sample,
+    /// The checker searches every run in synchronous rounds.
+    #[display("search in rounds")]
+    Rounds,
+    /// The checker searches every run on a network, within the bounds of the experiment.
+    #[display("breadth-first search")]
+    Search(Search),
+    /// The checker searches every run for the monotone requirements, on sets of local states.
+    #[display("saturated search")]
+    Saturate(Saturation),
+    /// The fuzzer searches by one of its methods.
+    #[display("{_0}")]
+    Guided(GuidedSearch),
+    /// The checker looks for a run that stays bivalent for so many steps.
+    #[display("search for bivalence")]
+    Bivalence(u16),
+}
+
+impl Engine {
+    /// Returns the name of the engine that has given some evidence. Under synchrony the fuzzer
+    /// makes random runs, whatever method it is asked for.
+    pub(crate) fn name(&self, evidence: &Evidence) -> String {
+        let is_synchronous = evidence.experiment.timing() == Timing::Synchronous;
+        match self {
+            Self::Guided(_) if is_synchronous => Self::Sample.to_string(),
+            _ => self.to_string(),
+        }
+    }
+}
+
+/// What one thread keeps from job to job, as long as they are all about the same experiment.
+pub(crate) struct Worker<'e> {
+    /// The jobs share one runner, and with it the steps that an interpreter has memoised.
+    runner: OnceCell<Option<NetworkRunner<'e>>>,
+    experiment: &'e Experiment,
+}
+
+impl<'e> Worker<'e> {
+    pub(crate) fn new(experiment: &'e Experiment) -> Self {
+        Self { runner: OnceCell::new(), experiment }
+    }
+
+    /// Runs a job. A guided search ends early once `is_cancelled` returns true. The other engines
+    /// report their progress themselves, and learn of an interruption that way.
+    ///
+    /// # Errors
+    /// If the engine cannot honour the question, or if two engines disagree.
+    pub(crate) fn run(&self, job: &Job, is_cancelled: &dyn Fn() -> bool) -> Result<Evidence> {
+        let Job { experiment, engine, work } = job;
+        let (rounds, network) =
+            (|| RoundsRunner::new(experiment), || NetworkRunner::new(experiment));
+        match engine {
+            Engine::Run => Ok(Evidence::of_run(run_once(experiment)?, &Source::Script)),
+            Engine::Sweep => network()?.sweep(),
+            Engine::Probe => Ok(network()?.probe(work.unwrap_or_default())),
+            Engine::Sample if experiment.network.is_none() => rounds()?.sample(*work),
+            Engine::Sample => network()?.sample(work.unwrap_or_default()),
+            Engine::Rounds => rounds()?.search(),
+            Engine::Search(search) => network()?.search(*search, *work),
+            Engine::Saturate(saturation) => network()?.saturate(*saturation, *work),
+            Engine::Guided(search) => {
+                let own = self.runner.get_or_init(|| NetworkRunner::new(self.experiment).ok());
+                let work = work.unwrap_or_default();
+                own.as_ref().map_or_else(
+                    || Ok(Evidence::new(experiment)),
+                    |own| guided::search(own, search, work, is_cancelled),
+                )
+            }
+            Engine::Bivalence(steps) => network()?.bivalent_run((*steps).into()),
+        }
+    }
+}

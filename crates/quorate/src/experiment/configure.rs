@@ -1,0 +1,49 @@
+//! Configures the protocol of an experiment, for a network or for synchronous rounds.
+
+use std::sync::Arc;
+
+use quorate_catalogue::{ConfiguredProtocol, ConfiguredRounds};
+use quorate_kernel::any::{AnyProtocol, AnyRounds, NO_SUCH_PROCESS};
+use quorate_kernel::{Protocol as _, Rounds as _};
+
+use crate::error::{Result, refuse};
+use crate::experiment::{Experiment, Selection};
+
+impl Experiment {
+    /// Returns the requirements that are judged, and the names of the claimed ones that are not.
+    pub(crate) fn requirements(&self) -> Result<Selection> {
+        match self.network {
+            Some(_) => Ok(self.configure_for_network()?.1),
+            None => Ok(self.configure_for_rounds()?.1),
+        }
+    }
+
+    /// Returns the protocol as it runs on a network, with the requirements that are judged.
+    pub(crate) fn configure_for_network(&self) -> Result<(Arc<dyn ConfiguredProtocol>, Selection)> {
+        let setup = self.setup();
+        let protocol = self.set_up(|| {
+            let protocol = (self.code.configure)(&setup)?;
+            let requests = protocol.requests(&setup, &self.run_inputs());
+            match requests.iter().find(|request| request.process.0 >= self.everyone().n) {
+                Some(request) => {
+                    Err(format!("a request is for {}, {NO_SUCH_PROCESS}", request.process))
+                }
+                None => Ok(protocol),
+            }
+        })?;
+        let has_deadline = protocol.deadline_ticks(setup.group).is_some();
+        let selection = self.select(AnyProtocol::requirements(protocol.config()), has_deadline)?;
+        Ok((protocol.into(), selection))
+    }
+
+    /// Returns the protocol as it runs in rounds, with the requirements that are judged.
+    pub(crate) fn configure_for_rounds(&self) -> Result<(Box<dyn ConfiguredRounds>, Selection)> {
+        let Some(configure) = &self.code.in_rounds else {
+            refuse!("{} does not run in synchronous rounds", self.descriptor.name)
+        };
+        let protocol = self.set_up(|| configure(&self.setup()))?;
+        let has_deadline = self.question.subject.rounds.is_none();
+        let selection = self.select(AnyRounds::requirements(protocol.config()), has_deadline)?;
+        Ok((protocol, selection))
+    }
+}

@@ -1,0 +1,37 @@
+//! The words and numbers that both questions and scripts are written with.
+
+use std::fmt::Display;
+use std::str::FromStr;
+
+use quorate_trace::text::hint;
+
+/// An enum whose variants are written as words.
+pub trait Keyword: Copy + PartialEq + 'static {
+    /// What an error calls it, such as `timing`.
+    const NOUN: &str;
+    /// Each variant with its word.
+    const WORDS: &[(Self, &str)];
+
+    /// Returns its word.
+    fn word(self) -> &'static str {
+        Self::WORDS.iter().find(|(variant, _)| *variant == self).map_or("", |(_, word)| word)
+    }
+
+    /// Reads a word.
+    ///
+    /// # Errors
+    /// If it is none of the words. The error lists them, and suggests the closest.
+    fn from_word(given: &str) -> Result<Self, String> {
+        let known = Self::WORDS.iter().find(|(_, word)| *word == given);
+        known.map(|(variant, _)| *variant).ok_or_else(|| {
+            let words = Vec::from_iter(Self::WORDS.iter().map(|(_, word)| *word));
+            let (all, near) = (words.join(", "), hint(given, words));
+            format!("there is no {} {given:?}; there are {all}{near}", Self::NOUN)
+        })
+    }
+}
+
+/// Reads a whole number of a type whose largest is `max`.
+pub(crate) fn read_number<T: FromStr + Display>(text: &str, max: T) -> Result<T, String> {
+    text.trim().parse().map_err(|_| format!("{text:?} is not a whole number from 0 to {max}"))
+}

@@ -1,0 +1,101 @@
+//! The breadth-first searches that several strategies use, and their amounts of work.
+
+use quorate_kernel::DefaultSearch;
+
+use super::bounds::{completed, first_timing, narrowed};
+use super::ledger::Ledger;
+use super::scheduler::Scheduler;
+use crate::engine::{Engine, Search};
+use crate::error::Result;
+use crate::evidence::{Evidence, Source};
+use crate::experiment::Experiment;
+use crate::question::Question;
+use crate::work::Work;
+
+/// The work of a search for a shorter run, a deeper bound or an unclaimed requirement.
+pub(super) const BRIEF: Work = Work::STATE.times(200_000);
+/// The work after which a search first gives way to the other engines.
+pub(super) const USUAL: Work = Work::STATE.times(1_000_000);
+/// The work for infinite runs, if the question names bounds or liveness and has no budget.
+pub(super) const LIVENESS: Work = Work::seconds(60.0);
+/// The work for infinite runs, if the question names neither.
+pub(super) const SHORT_LIVENESS: Work = Work::seconds(3.0);
+/// The bounds on timeouts to which a search is raised while it stays small.
+const DEEPER_TIMEOUTS: [u8; 5] = [1, 2, 4, 8, 16];
+
+/// Returns so much work for each twenty seconds of the budget, and at least once.
+pub(super) fn scaled(asked: &Experiment, work: Work) -> Work {
+    work.times(asked.question.budget.budget.map_or(1, |time| time.as_secs().div_ceil(20).max(1)))
+}
+
+/// Returns the options of a search that the question itself asks for.
+pub(super) fn as_asked(asked: &Experiment) -> Search {
+    Search { liveness: asked.deadline().is_none().then_some(LIVENESS), ..Search::WHOLE }
+}
+
+/// Searches every run within the bounds of the experiment, until the budget is spent.
+pub(super) fn whole(scheduler: &mut Scheduler, experiment: &Experiment) -> Result<()> {
+    scheduler.run("search", experiment, Engine::Search(as_asked(experiment)), None)
+}
+
+/// Returns true if the protocol leaves the bounds of its search to the plan.
+pub(super) fn may_deepen(asked: &Experiment) -> bool {
+    let own = &asked.descriptor;
+    own.search == DefaultSearch::WHOLE || own.default_search.is_none() && asked.is_timed()
+}
+
+/// Returns true if a search may still improve the answer: something is not proved, or the best
+/// violation is a probe's, which is not the simplest.
+pub(super) fn is_unanswered(ledger: &Ledger) -> bool {
+    matches!(ledger.violation(), Some(Source::Probe)) || ledger.is_unproved()
+}
+
+/// Returns true if the last search was finished, and its bound on timeouts has cut off a run.
+pub(super) fn is_cut_off(ledger: &Ledger) -> bool {
+    let found = ledger.last_search().and_then(Evidence::search_findings);
+    found.is_some_and(|found| found.stopped.is_none() && found.cut_off.timers)
+        && is_unanswered(ledger)
+}
+
+/// Returns true if the last job was a search that timeouts have cut off, and so small that a deeper
+/// one may end.
+pub(super) fn is_shallow(ledger: &Ledger) -> bool {
+    let states_max = scaled(&ledger.asked, BRIEF.divided_by(10)).count_of(Work::STATE);
+    let last = ledger.evidence.last().and_then(|evidence| evidence.statistics.search.as_ref());
+    last.is_some_and(|search| search.states < states_max) && is_cut_off(ledger)
+}
+
+/// Raises the bound on timeouts while the searches stay small. The first search has had the
+/// infinite runs without that bound, so these have only the finite ones.
+pub(super) fn deepen(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    for timeouts in DEEPER_TIMEOUTS {
+        if !is_shallow(&scheduler.ledger) {
+            break;
+        }
+        let narrow = narrowed(asked, first_timing(asked), timeouts)?;
+        let work = Some(scaled(asked, BRIEF));
+        scheduler.run("more timeouts", &narrow, Engine::Search(Search::FINITE), work)?;
+    }
+    Ok(())
+}
+
+/// Makes the few small searches that a follow-up question gets.
+pub(super) fn briefly(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    with_work(scheduler, asked, BRIEF)
+}
+
+/// Makes the small searches of a follow-up question, with so much work for the first.
+pub(super) fn with_work(scheduler: &mut Scheduler, asked: &Experiment, work: Work) -> Result<()> {
+    let Question { subject, bounds, .. } = &asked.question;
+    let liveness = Some(SHORT_LIVENESS.divided_by(3));
+    let engine = Engine::Search(Search { liveness, ..Search::OPTIONAL });
+    let work = Some(scaled(asked, work));
+    if asked.network.is_none() {
+        scheduler.run("search", asked, Engine::Rounds, None)
+    } else if bounds.max_timeouts.is_some() || subject.rounds.is_some() {
+        scheduler.run("search", &completed(asked)?, engine, work)
+    } else {
+        scheduler.run("search", &narrowed(asked, first_timing(asked), 0)?, engine, work)?;
+        deepen(scheduler, asked)
+    }
+}

@@ -1,0 +1,180 @@
+//! The work behind a verdict.
+
+use std::collections::BTreeMap;
+
+use quorate_all_sizes::{Lemma, Sizes};
+use quorate_checker::network::{DecisionProbabilities, SearchFindings};
+use quorate_simulator::SweepStats;
+use quorate_simulator::semantics::SynchronousRunCost;
+
+use crate::question::Question;
+use crate::work::Work;
+
+/// For each kind of fault, how often it hit a process after each rule, by the rule's index. The
+/// index is `u8::MAX` before the first rule.
+pub type FaultsByRule = BTreeMap<String, BTreeMap<u8, u64>>;
+
+/// The work behind a verdict.
+#[derive(Clone, Debug, Default)]
+pub struct Statistics {
+    /// The time since the question was asked.
+    pub seconds: f64,
+    /// The number of random runs, without those that cross-check a search.
+    pub runs: u64,
+    /// The number of views of the coverage-guided searches.
+    pub views: u64,
+    /// The number of scenes of the searches by scenes.
+    pub scenes: u64,
+    /// The rules that fired in some run: bit k stands for rule k.
+    pub fired_rules: u64,
+    /// The cost of a run in rounds without faults.
+    pub usual_cost: Option<SynchronousRunCost>,
+    /// The exhaustive search.
+    pub search: Option<SearchStatistics>,
+    /// The runs of a sweep.
+    pub sweep: Option<SweepStatistics>,
+    /// The least and greatest probability of a decision by each round.
+    pub probabilities: Option<DecisionProbabilities>,
+    /// The proof for all sizes.
+    pub all_sizes: Option<AllSizes>,
+}
+
+/// The work of an exhaustive search.
+#[derive(Clone, Debug, Default)]
+pub struct SearchStatistics {
+    /// The number of runs. They are counted only in rounds.
+    pub runs: Option<u128>,
+    /// The number of distinct states.
+    pub states: u64,
+    /// The number of transitions.
+    pub transitions: u64,
+    /// The number of steps or rounds of the longest run.
+    pub depth: u32,
+    /// The time that the search took, in seconds.
+    pub seconds: f64,
+    /// The resident memory of the process at its peak, in bytes; 0 where that is unknown.
+    pub memory_bytes: u64,
+    /// Whether the search visited every state within its bounds.
+    pub is_complete: bool,
+    /// Whether some run goes beyond those bounds.
+    pub is_cut_off: bool,
+    /// The bounds and assumptions that limit what the search shows, each as a phrase.
+    pub scope: Vec<String>,
+    /// All bounds of the search, also those that no run has reached.
+    pub bounds: Vec<String>,
+    /// The inputs, links and parameters that the search had.
+    pub premises: Vec<String>,
+    /// The checker's own account, on a network.
+    pub network: Option<SearchFindings>,
+}
+
+/// The runs of a sweep.
+#[derive(Clone, Debug)]
+pub struct SweepStatistics {
+    /// The counts and distributions of the runs.
+    pub tally: SweepStats,
+    /// The seeds of the runs.
+    pub seeds: std::ops::Range<u64>,
+    /// The time that the runs took, in seconds.
+    pub seconds: f64,
+    /// The probability, in theory, that some process is undecided after each round.
+    pub expected: Vec<(u32, f64)>,
+    /// Whether the probabilities in `expected` are exact, and not upper bounds.
+    pub is_exact: bool,
+    /// The seed of the run that is shown.
+    pub first_failure: Option<u64>,
+}
+
+/// What is known of all sizes.
+#[derive(Clone, Debug)]
+pub struct AllSizes {
+    /// The sizes for which a proof was tried.
+    pub sizes: Sizes,
+    /// The sizes for which all requirements are proved that the method covers.
+    pub proved: Option<Sizes>,
+    /// The requirements that the method does not cover.
+    pub uncovered: Vec<&'static str>,
+    /// Whether only the quorums of the protocol are known.
+    pub is_of_quorums: bool,
+    /// The threshold that was left open, and the formulas for it that are proved.
+    pub threshold: Option<(String, Vec<String>)>,
+    /// The proof in words.
+    pub lemmas: Vec<Lemma>,
+    /// The number of queries to the solver.
+    pub queries: u64,
+    /// What is known of each small (n, f), if a plot was asked for.
+    pub grid: BTreeMap<(u16, u16), SizeStatus>,
+}
+
+/// What is known of one size.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum SizeStatus {
+    /// The proof covers this size.
+    Proved,
+    /// A run of the real code violates a requirement.
+    Violated,
+    /// There is neither a proof nor a run.
+    Open,
+}
+
+/// A line of the ledger: one job, its work and its outcome.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct JobRecord {
+    /// Why the plan has chosen the job, such as `first search` or `proof`.
+    pub purpose: &'static str,
+    /// The engine that has done the job, such as `saturated search`.
+    pub engine: String,
+    /// The question that the engine was given, if it differs from the one that was asked.
+    pub question: Option<Box<Question>>,
+    /// The work that the job has done, which is the same on any machine.
+    pub work: Work,
+    /// How the job has ended.
+    pub outcome: JobOutcome,
+}
+
+/// How a job has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, derive_more::Display)]
+pub enum JobOutcome {
+    /// The job has found a run that violates the requirement with this name.
+    #[display("violates {_0}")]
+    Violated(&'static str),
+    /// The job is a search that has covered its bounds, and some requirement holds within them.
+    #[display("holds within its bounds")]
+    Finished,
+    /// The job has neither found a violation nor shown that there is none.
+    #[display("no violation")]
+    NoViolation,
+    /// The job is a search that has reached a limit of the plan, or that has given up.
+    #[display("unfinished")]
+    Unfinished,
+    /// The time or the memory was spent, or the user has interrupted the job.
+    #[display("stopped")]
+    Stopped,
+}
+
+impl Statistics {
+    pub(crate) fn add(&mut self, other: &Self) {
+        let Self {
+            seconds: _,
+            runs,
+            views,
+            scenes,
+            fired_rules,
+            usual_cost,
+            search,
+            sweep,
+            probabilities,
+            all_sizes,
+        } = other.clone();
+        self.runs += runs;
+        self.views += views;
+        self.scenes += scenes;
+        self.fired_rules |= fired_rules;
+        self.usual_cost = usual_cost.or(self.usual_cost);
+        self.search = search.or(self.search.take());
+        self.sweep = sweep.or(self.sweep.take());
+        self.probabilities = probabilities.or(self.probabilities.take());
+        self.all_sizes = all_sizes.or(self.all_sizes.take());
+    }
+}
