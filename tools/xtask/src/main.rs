@@ -1,6 +1,7 @@
 //! The project's development tasks: the rules that no other tool checks, soak runs, and the lab.
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
+mod cycles;
 mod lab;
 mod soak;
 mod tidy;

@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use crate::cycles::ImportGraph;
+
 /// The maximum width of a line of Rust, in characters. rustfmt leaves comments and macros wider.
 const COLUMNS_MAX: usize = 100;
 
@@ -23,11 +25,14 @@ pub(crate) fn check_project(root: &Path) -> Result<String, String> {
     let listed = git.current_dir(root).output().ok().filter(|listed| listed.status.success());
     let paths = listed.ok_or("git cannot list the files of the project")?.stdout;
     let paths = String::from_utf8_lossy(&paths);
-    let mut found = Vec::new();
+    let (mut found, mut imports) = (Vec::new(), ImportGraph::default());
     for path in paths.lines().filter(|path| root.join(path).exists()) {
         let text = std::fs::read_to_string(root.join(path));
-        found.extend(check(path, &text.map_err(|error| format!("{path}: {error}"))?));
+        let text = text.map_err(|error| format!("{path}: {error}"))?;
+        found.extend(check(path, &text));
+        imports.add_file(path, &text).map_err(|error| format!("{path}: {error}"))?;
     }
+    found.extend(imports.cycles());
     if found.is_empty() { Ok("tidy: nothing to object to".into()) } else { Err(found.join("\n")) }
 }
 
