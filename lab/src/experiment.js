@@ -88,7 +88,8 @@ export async function showExperiment(page, words, given, go) {
   fill($("title"), "Experiment");
   const written = await program.call("read", [words]);
   const names = written.question.names ?? given;
-  const [status, head] = [new Status(names), element("div")];
+  // The program writes the names that a question gives into its verdict.
+  const [status, head] = [new Status(written.question.names ? [] : names), element("div")];
   const link = (/** @type {string[]} */ all) => toHash(all, { names: names.join() });
   const write = (/** @type {{ asked: Q.Written, check?: Q.Question }} */ { asked, check }) =>
     fill(

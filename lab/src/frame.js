@@ -166,9 +166,14 @@ export class Frame {
     return moment > 0 ? `round ${Math.ceil(moment)}` : "start";
   }
 
+  /** Gives the processes in a text of the run their names, unless the program has. @param {string} words */
+  named(words) {
+    return this.run.has_names ? words : named(words, this.names);
+  }
+
   /** Returns a label as plain text. @param {Q.Span[]} label */
   words(label) {
-    return label.map((it) => (typeof it === "string" ? named(it, this.names) : (this.run.values[it] ?? it))).join("");
+    return label.map((it) => (typeof it === "string" ? this.named(it) : (this.run.values[it] ?? it))).join("");
   }
 
   /** Draws a value in its colour and shape. If it is brief, it has only its initial. @param {number} value @returns {Box} */

@@ -1,6 +1,6 @@
 // The one picture of a run: for scenes, exercises, slides and the book.
 /** @import { Box } from "./svg.js" */
-import { Frame, TICKS_PER_MS, moments, named } from "./frame.js";
+import { Frame, TICKS_PER_MS, moments } from "./frame.js";
 import { ring } from "./ring.js";
 import { row } from "./row.js";
 import { columns, spaceTime } from "./space-time.js";
@@ -31,7 +31,7 @@ function verdict(frame, width) {
     const words = frame.isReached
       ? `It has happened: ${first.name.slice("never ".length)}.`
       : `✗ ${first.name} is violated: ${first.because}.${also}`;
-    const box = paragraph(named(words, frame.names), width - 28, frame.isReached ? "bold" : "ground bold");
+    const box = paragraph(frame.named(words), width - 28, frame.isReached ? "bold" : "ground bold");
     return framed({ ...box, width: width - 24 }, frame.isReached ? "lit reached" : "bad violation", 12, 4);
   }
   const [holding, open] = [true, false].map((holds) =>

@@ -100,7 +100,8 @@ class _Registry:
             raise Unfreezable(example)
         if isinstance(example, enum.Enum):
             # The members of a Flag can be combined, so no list has them all.
-            members = [] if isinstance(example, enum.Flag) else [member.name for member in cls]
+            listed = [] if isinstance(example, enum.Flag) else list(cls)
+            members = [f"{cls.__name__}.{member.name}" for member in listed]
             return lambda member: self.constant(member, member.name or str(member.value), members)
         if isinstance(example, type):
             return lambda named: self.constant(named, f"{named.__name__}#class")

@@ -92,7 +92,8 @@ impl Class {
         question.budget.threads.get_or_insert(1);
         let mut catalogue = catalogue.clone();
         // The number of a lie may stand for any order of a dict.
-        let is_numbered = |it: &Event| matches!(it, Event::Lie { content: Lie::Index(_), .. });
+        let is_numbered =
+            |event: &Event| matches!(event, Event::Lie { content: Lie::Index(_), .. });
         if question.script.iter().any(is_numbered) {
             self.keep_order(&mut catalogue, vec![MESSAGES.into()])?;
         }
@@ -140,7 +141,8 @@ impl Class {
                 }
                 Ok((verdict, notes))
             });
-            let Some(holders) = answer.as_ref().err().and_then(|it| self.needing_order(it)) else {
+            let Some(holders) = answer.as_ref().err().and_then(|error| self.needing_order(error))
+            else {
                 return answer;
             };
             if !self.keep_order(&mut catalogue, holders)? {
@@ -197,8 +199,9 @@ impl Class {
 
     /// Checks what a verdict rests on, and returns the notes that only a class has.
     fn conclude(&self, verdict: &Verdict) -> PyResult<Vec<String>> {
-        let raised = verdict.requirements.iter().find(|it| it.required.name == "no-exception");
-        let because = raised.and_then(|it| Some(&it.witness.as_ref()?.because));
+        let raised =
+            verdict.requirements.iter().find(|judged| judged.required.name == "no-exception");
+        let because = raised.and_then(|judged| Some(&judged.witness.as_ref()?.because));
         let facts = (verdict.outcome.word(), self.session.largest_counter(), because);
         let own: Vec<String> =
             Python::attach(|py| self.subject.call_method1(py, "conclude", facts)?.extract(py))?;

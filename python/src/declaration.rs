@@ -77,14 +77,15 @@ impl Declaration {
     }
 
     pub(crate) fn role_of(&self, who: Process, members: Group) -> &Role {
-        let mut others = self.roles.iter().flat_map(|it| std::iter::repeat_n(it, it.count.into()));
+        let mut others =
+            self.roles.iter().flat_map(|role| std::iter::repeat_n(role, role.count.into()));
         who.0.checked_sub(members.n).and_then(|at| others.nth(at.into())).unwrap_or(&self.members)
     }
 
     pub(crate) fn parameters(&self) -> &'static [Parameter] {
         let own = self.parameter_texts.iter().map(|(key, values)| Parameter {
             key: leak(key),
-            values: Vec::from_iter(values.iter().map(|it| leak(it))).leak(),
+            values: Vec::from_iter(values.iter().map(|value| leak(value))).leak(),
             text: "a parameter of the class",
         });
         Vec::from_iter(own.chain(self.has_many_inputs.then_some(EACH))).leak()
@@ -95,8 +96,8 @@ impl Declaration {
         let bound = match k {
             _ if self.faults == Faults::None.name() => Resilience::NO_FAULT,
             1 => Resilience::ANY,
-            k => Resilience::new(format!("n > {k}f"), move |it| {
-                u32::from(it.n) > k * u32::from(it.f)
+            k => Resilience::new(format!("n > {k}f"), move |group| {
+                u32::from(group.n) > k * u32::from(group.f)
             }),
         };
         let promises = self.promises.iter().map(|name| leak(name)).collect::<Vec<_>>().leak();
@@ -105,15 +106,16 @@ impl Declaration {
             claim.timed(Timing::Asynchronous).over(Links::Lossy).with_restarts()
         };
         let parameters = self.parameters();
-        let ranges =
-            parameters.iter().map(|it| match it.key == EACH.key && !self.has_own_problem {
-                true => (it.key, &["2", "3"][..]),
-                false => (it.key, &it.values[1..]),
-            });
-        let roles = self.roles.iter().map(|it| quorate::kernel::Role {
-            name: leak(&it.name),
-            count: it.count,
-            inputs: it.inputs(),
+        let ranges = parameters.iter().map(|parameter| {
+            match parameter.key == EACH.key && !self.has_own_problem {
+                true => (parameter.key, &["2", "3"][..]),
+                false => (parameter.key, &parameter.values[1..]),
+            }
+        });
+        let roles = self.roles.iter().map(|role| quorate::kernel::Role {
+            name: leak(&role.name),
+            count: role.count,
+            inputs: role.inputs(),
         });
         Description {
             claims: promises.iter().filter(|_| self.is_graded).map(in_every_model).collect(),
@@ -123,7 +125,7 @@ impl Declaration {
             links: Links::from_word(&self.links).unwrap_or(usual.links),
             duplicates: self.links != "tcp",
             fifo: self.fifo,
-            ranges: Vec::from_iter(ranges.filter(|it| !it.1.is_empty())).leak(),
+            ranges: Vec::from_iter(ranges.filter(|range| !range.1.is_empty())).leak(),
             roles: Vec::from_iter(roles).leak(),
             inputs: if self.has_own_problem && !self.in_rounds {
                 self.members.inputs()

@@ -42,7 +42,8 @@ fn configure<C: Send + Sync + 'static>(
         let (session, declaration) = &subject;
         setup.check_known(parameters)?;
         setup.number(EACH.key, 1, 1, 100)?;
-        let own = Vec::from_iter(setup.settings.iter().filter(|it| it.0 != EACH.key).cloned());
+        let own =
+            Vec::from_iter(setup.settings.iter().filter(|setting| setting.0 != EACH.key).cloned());
         let key = (setup.group.n, setup.group.f, setup.domain.size, setup.rounds, own);
         if let Some((_, config)) = lock(&known).iter().find(|(other, _)| *other == key) {
             return Ok(ByAddress::clone(config));

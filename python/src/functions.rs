@@ -166,7 +166,8 @@ fn read(
     for (given, value) in keywords {
         let key = given.replace('_', "-");
         if key == "protocol" || key != "script" && Key::find(&key).is_err() {
-            let known: Vec<String> = KEYS.iter().map(keyword).filter(|it| *it != given).collect();
+            let known: Vec<String> =
+                KEYS.iter().map(keyword).filter(|name| *name != given).collect();
             let near = hint(&given, known.iter().map(String::as_str));
             return Err(Error::question(format!("{method} has no keyword {given:?}{near}")));
         }

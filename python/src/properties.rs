@@ -82,7 +82,8 @@ impl Property {
     }
 
     fn truth(&self, session: &Session, (group, settings, who, view): &Key) -> Truth {
-        let arguments = (group.n, group.f, settings, who.map(|it| it.0), Frozen(view.clone()));
+        let arguments =
+            (group.n, group.f, settings, who.map(|process| process.0), Frozen(view.clone()));
         match session
             .call::<(Option<bool>, String)>(|py| self.evaluate.bind(py).call1(arguments)?.extract())
         {
@@ -102,8 +103,8 @@ impl Property {
             self.reads.as_ref().is_none_or(|all| all.iter().any(|one| one == name.text()))
         };
         let processes = state.group().processes().map(|p| {
-            let up = state.process(p).map(|it| &it.0);
-            let disk = state.stable(p).filter(|_| p.0 < members.n).map(|it| &it.0);
+            let up = state.process(p).map(|local| &local.0);
+            let disk = state.stable(p).filter(|_| p.0 < members.n).map(|stable| &stable.0);
             let is_there = up.is_some() || self.sees_disks && disk.is_some();
             let entries = up.into_iter().chain(disk).flat_map(Tree::entries);
             match is_there && (self.sees_others || who == Some(p)) {
@@ -115,7 +116,8 @@ impl Property {
             Tree::tuple([Tree::Process(one.from), Tree::Process(one.to), one.message.clone()])
         });
         let outputs = state.outputs::<Q>().filter(|_| self.sees_outputs);
-        let outputs = outputs.map(|(who, it)| Tree::tuple([Tree::Process(who), it.to_tree()]));
+        let outputs =
+            outputs.map(|(who, output)| Tree::tuple([Tree::Process(who), output.to_tree()]));
         Tree::tuple([Tree::tuple(processes), Tree::tuple(messages), Tree::tuple(outputs)])
     }
 }

@@ -51,7 +51,7 @@ pub(crate) struct Call {
     pub(crate) arguments: Vec<Tree>,
     /// The message of each sender, in `receive`.
     pub(crate) inbox: Vec<Option<Tree>>,
-    /// The results of the first random choices.
+    /// The results that the first random choices of this call must have, in their order.
     pub(crate) choices: Vec<u32>,
 }
 
@@ -272,7 +272,11 @@ impl StepTable {
                 (call.me.0 < self.group.n && self.declaration.is_durable(name)) == is_durable
             };
             Tree::dict(
-                state.entries().iter().filter(is_in).map(|it| self.still_a_value(it, &before)),
+                state
+                    .entries()
+                    .iter()
+                    .filter(is_in)
+                    .map(|entry| self.still_a_value(entry, &before)),
             )
         };
         let (state, reads) = ([part(false), part(true)], Reads::normalised(reads));

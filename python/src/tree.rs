@@ -38,7 +38,7 @@ pub(crate) struct Class {
     pub(crate) key: &'static str,
     /// The names of the fields of a dataclass or a named tuple.
     pub(crate) fields: &'static [&'static str],
-    /// The names of all members of the `Enum`, if this is one of them.
+    /// All members of the `Enum`, written as `Role.LEADER`, if this is one of them.
     pub(crate) members: &'static [&'static str],
 }
 
@@ -272,7 +272,7 @@ impl Tree {
                 Some((at, joined.collect::<Option<Vec<_>>>()?))
             });
             let first = matches.next()?;
-            let exact = (first.1 != ours).then(|| matches.find(|(_, it)| it == ours));
+            let exact = (first.1 != ours).then(|| matches.find(|(_, other)| other == ours));
             let (at, joined) = exact.flatten().unwrap_or(first);
             if at > 0 || other.kind() != Some(kind) {
                 kind = kind.unordered();
@@ -287,7 +287,7 @@ impl Tree {
     pub(crate) fn with_plain_dicts(&self, node: fn(Kind, Vec<Self>) -> Self) -> Self {
         let Some(kind) = self.kind() else { return self.clone() };
         let kind = if kind == Kind::OrderedDict { Kind::Dict } else { kind };
-        node(kind, self.children().iter().map(|it| it.with_plain_dicts(node)).collect())
+        node(kind, self.children().iter().map(|child| child.with_plain_dicts(node)).collect())
     }
 
     pub(crate) fn renamed(&self, by: &Renaming) -> Self {

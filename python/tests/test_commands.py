@@ -39,6 +39,23 @@ def test_a_saved_run_is_repeated_under_another_hash_seed(file, tmp_path, monkeyp
     assert "violated: agreement" in repeated.stdout, repeated.stderr
 
 
+def test_a_process_gets_its_name_and_a_string_that_looks_like_its_id_does_not(write):
+    source = """
+import quorate as q
+
+class Greeting(q.Protocol):
+    faults = "none"
+
+    def on_input(self, value):
+        self.broadcast(("p1", 'say "p1"', (self.me,)))
+
+    def on_message(self, sender, message):
+        self.decide(0)
+"""
+    result = quorate("run", write(source), "-n", "2", "-f", "0", "--names", "Ann,Bob", "-v")
+    assert '"p1"("say \\"p1\\"", (Bob,))' in result.stdout, result.stdout + result.stderr
+
+
 def test_a_changed_protocol_does_not_replay():
     verdict = q.check(solution("phase-king/wrong/one-king"), n=5, f=1)
     with pytest.raises(q.FileError, match="does not fit"):

@@ -124,6 +124,7 @@ def test_an_object_is_tested_by_its_class_and_its_fields(content, condition, out
     ("content", "condition", "reason"),
     [
         (lambda: Role.FOLLOWER, "x = LEADR", "did you mean LEADER?"),
+        (lambda: Role.LEADER, "x = Rule.LEADER", "did you mean Role.LEADER?"),
         (lambda: Role.FOLLOWER, "x = 1", "its Enum has no member"),
         (lambda: Vote(3, 1), "x.trem > 2", "did you mean term?"),
         (lambda: Vote(3, 1), "x = Vote(3)", "Vote { term: 3, voter: 1 }"),

@@ -25,23 +25,25 @@ use crate::plan::{Ledger, gather};
 use crate::question::{Budget, LIBRARY_PREFIX, Method, Question, Section};
 use crate::run::Run;
 
-/// The largest group.
+/// The largest number of nodes that a question about a library can have.
 const NODES_MAX: u16 = 16;
 
-/// The range of an audit's steps. Before a proof it has 100 for each distinct step, and otherwise
-/// one for ten.
+/// The most and the fewest steps of an audit. Within that range, an audit has 100 steps for each
+/// distinct step before a proof, and otherwise one for every ten.
 const AUDIT_STEPS_MAX: u64 = 20_000;
 const AUDIT_STEPS_MIN: u64 = 2_000;
 
-/// The time after a budget, and a tenth of it, in which a run may still be minimised.
-/// The audit of a proof gets as much.
+/// The time for which a run may still be minimised after the budget and a further tenth of it have
+/// passed. The audit of a proof gets as much.
 const GRACE: Duration = Duration::from_secs(5);
 
 /// The runs of a sweep, unless another number or a budget is given. Nearly all their steps are new.
 const SWEEP_RUNS: u64 = 200;
 
-/// The keys that need to look into states or messages, or to know the problem.
-const REFUSED: [&str; 15] = [
+/// The keys that are refused for a library, because they need to look into states or messages, or
+/// to know the problem.
+const REFUSED: [&str; 16] = [
+    "names",
     "values",
     "mutant",
     "commander",
@@ -81,16 +83,18 @@ impl std::fmt::Debug for Adapter {
 }
 
 impl Adapter {
-    /// A program with its arguments. It is killed if it does not answer for ten seconds.
+    /// Creates an adapter that runs a program with its arguments. The program is killed if it does
+    /// not answer for ten seconds.
     pub fn command(words: impl IntoIterator<Item: Into<String>>) -> Self {
         let words = Vec::from_iter(words.into_iter().map(Into::into));
         let command = Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ");
         Self { source: Source::command(words), command: Some(command) }
     }
 
-    /// Nodes in this process, as for a `#[test]` in the library's own crate.
+    /// Creates an adapter whose nodes run in this process, as for a `#[test]` in the library's own
+    /// crate.
     pub fn of<N: Node<Message: Send, Disk: Send> + Send + 'static>() -> Self {
-        // This installs our panic hook, which would hide the kit's if it came later.
+        // This call installs our panic hook, which would hide the kit's if it came later.
         let _ = crate::contain(|| ());
         Self { source: Source::of::<N>(), command: None }
     }
@@ -146,7 +150,8 @@ impl Adapter {
         })
     }
 
-    /// A process that hangs is killed. A node in this process can only be given up.
+    /// Does `work`, and gives it up if a node in this process hangs. An adapter in a process of its
+    /// own needs no such watch, since it is killed if it hangs.
     fn watched(
         &self,
         work: impl FnOnce(&Self) -> Result<Verdict> + Send + 'static,
@@ -249,7 +254,8 @@ fn catalogue(session: &Arc<Session>, required: &[String]) -> (Catalogue, &'stati
     (catalogue, name)
 }
 
-/// Takes three nodes of which a minority may fail, and one thread, since there is one adapter.
+/// Fills in the defaults for a library: three nodes of which a minority may fail, and one thread,
+/// since there is one adapter.
 fn with_defaults(mut question: Question) -> Question {
     let Question { method, group, subject, sweep, budget, .. } = &mut question;
     let fewest = group.f.unwrap_or(1).max(1).saturating_mul(2).saturating_add(1);
@@ -296,7 +302,8 @@ fn check_model(asked: &Experiment) -> Result<()> {
     Ok(())
 }
 
-/// Says what a verdict rests on. Without a violation, that is an audit of so many steps.
+/// Returns the notes that say what a verdict rests on. A verdict without a violation rests on an
+/// audit, whose number of steps is `audited`.
 fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<Note> {
     let (own, has_states) = (&asked.descriptor, coverage.has_states);
     let has_worse_links = asked.model().is_some_and(|model| {

@@ -1,4 +1,4 @@
-//! From a question to its verdict: plan, run, judge.
+//! Answers a question: plans the jobs, runs them, and lets the judge give the verdict.
 
 use quorate_catalogue::Catalogue;
 use quorate_kernel::any::AnyProtocol;
@@ -29,8 +29,8 @@ pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
     watched(&question.budget.clone(), move || ask_unwatched(&catalogue, &question))
 }
 
-/// Answers as [`ask`] does, but on this thread. It is for an interpreter, which prepares the thread
-/// and watches its handlers itself.
+/// Answers as [`ask`] does, but on this thread. This function is for an interpreter, which prepares
+/// the thread and watches its handlers itself.
 ///
 /// # Errors
 /// If the question is invalid.
@@ -55,7 +55,8 @@ pub(crate) fn watched(
         .map_err(|stuck| Error::Unfinished(stuck.to_string()))?
 }
 
-/// Returns the protocol's example, for a single run of which nothing is said.
+/// Returns the experiment with the protocol's example, if it asks for a single run and says nothing
+/// about that run.
 pub(crate) fn with_example(asked: Experiment) -> Result<(Experiment, Option<Note>)> {
     let Question { method, subject, budget, labels, origin, .. } = asked.question.clone();
     let is_unsaid = method == Method::Run

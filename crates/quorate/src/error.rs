@@ -1,4 +1,4 @@
-//! Why a question gets no verdict.
+//! The errors that keep a question from getting a verdict.
 
 use std::fmt::Display;
 use std::io;
@@ -28,7 +28,7 @@ pub enum Error {
     /// A file cannot be read.
     #[error("{} cannot be read: {source}", path.display())]
     Read {
-        /// The file.
+        /// The path of the file that cannot be read.
         path: PathBuf,
         /// The error of the operating system.
         source: Arc<io::Error>,
@@ -36,7 +36,7 @@ pub enum Error {
     /// A file cannot be written.
     #[error("{} cannot be written: {source}", path.display())]
     Write {
-        /// The file.
+        /// The path of the file that cannot be written.
         path: PathBuf,
         /// The error of the operating system.
         source: Arc<io::Error>,

@@ -20,7 +20,7 @@ use crate::work::Work;
 /// The result of one job. Only an engine makes it, and only the judge draws a conclusion from it.
 #[derive(Clone, Debug)]
 pub(crate) struct Evidence {
-    /// What the engine was given, which need not be what was asked.
+    /// The experiment that the engine was given, which need not be the one that was asked.
     pub(crate) experiment: Experiment,
     pub(crate) scope: Scope,
     pub(crate) findings: Vec<(Required, Finding)>,
@@ -28,7 +28,7 @@ pub(crate) struct Evidence {
     pub(crate) stopped: Option<Stop>,
     /// The work that the engine has done.
     pub(crate) work: Work,
-    /// What a saturated search tells the plan. It is there even if the search has no findings.
+    /// The result that a saturated search gives to the plan, even if it has no findings.
     pub(crate) saturation: Option<SaturationResult>,
     /// A run to show if none violates a requirement.
     pub(crate) example: Option<Arc<Run>>,
@@ -73,11 +73,11 @@ pub(crate) struct SaturationResult {
 pub(crate) enum Scope {
     /// The engine has made only some runs.
     Samples,
-    /// The runs in rounds with these faults.
+    /// The engine has searched the runs in rounds with these faults.
     Rounds(FaultModel),
-    /// The runs on a network within these bounds.
+    /// The engine has searched the runs on a network within these bounds.
     Network(SearchScope, RunBounds),
-    /// The runs of all these sizes.
+    /// The engine has covered the runs of all these sizes.
     Sizes(Sizes),
 }
 
@@ -101,7 +101,7 @@ pub(crate) enum Finding {
 pub(crate) enum Limit {
     Timeouts,
     Rounds,
-    /// The retries of requests that a crash has cut short.
+    /// The search has bounded the retries of requests that a crash has cut short.
     Retries,
     /// The protocol declares no lies, so that only some were tried.
     SampledLies,
@@ -321,7 +321,7 @@ impl Evidence {
         let found = search.network.unwrap_or_default();
         match (
             search.runs,
-            found.liveness.filter(|it| it.is_complete() && required.class.is_liveness()),
+            found.liveness.filter(|search| search.is_complete() && required.class.is_liveness()),
         ) {
             (Some(runs), _) => format!("in all {}", count(runs, "run")),
             (None, None) => format!("in all {}", count(search.states, "state")),

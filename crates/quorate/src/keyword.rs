@@ -7,12 +7,12 @@ use quorate_trace::text::hint;
 
 /// An enum whose variants are written as words.
 pub trait Keyword: Copy + PartialEq + 'static {
-    /// What an error calls it, such as `timing`.
+    /// The noun by which an error calls the enum, such as `timing`.
     const NOUN: &str;
     /// Each variant with its word.
     const WORDS: &[(Self, &str)];
 
-    /// Returns its word.
+    /// Returns the word of this variant.
     fn word(self) -> &'static str {
         Self::WORDS.iter().find(|(variant, _)| *variant == self).map_or("", |(_, word)| word)
     }

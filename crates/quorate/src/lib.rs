@@ -73,12 +73,12 @@ mod subject;
 pub mod verdict;
 mod work;
 
-/// What Quorate's own programs need of the engines. It is no part of the interface, and may change
-/// in any release.
+/// The parts of the engines that Quorate's own programs need. This module is no part of the
+/// interface, and may change in any release.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::ask::{ask_unwatched, judge_observed};
-    pub use crate::engine::{NetworkRunner, OBSERVED, RoundsRunner, erase_inputs};
+    pub use crate::engine::{NetworkRunner, RoundsRunner, erase_inputs};
     pub use crate::resources::Resources;
 }
 

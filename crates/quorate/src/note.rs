@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use derive_more::Display;
 use quorate_adapter::Coverage;
 use quorate_all_sizes::Sizes;
-use quorate_kernel::{Faults, Group, Process, Timing};
+use quorate_kernel::{Faults, Group, Timing};
 use quorate_trace::Trace;
 use quorate_trace::text::{grouped, ms_text, plural};
 
@@ -59,8 +59,8 @@ pub enum Note {
     WeakerTiming { name: &'static str, assumed: Timing },
     #[display("A scripted delay, partition, pause or clock breaks the bounds of synchrony.")]
     BreaksSynchrony,
-    #[display("No input was given to {}.", and(_0))]
-    NoInput(Vec<Process>),
+    #[display("No input was given to {_0}.")]
+    NoInput(String),
     #[display("This holds if no process fails. To let one crash, add -f 1.")]
     NothingFails,
     #[display(
@@ -108,22 +108,21 @@ pub enum Note {
     #[display("All requests were done by {}. To show who serves requests after the last failure, \
         {who} gets a request for {value} at {} (--request chooses another request).",
             ms_text(*done), ms_text(*at))]
-    LateRequest { done: u64, who: Process, value: String, at: u64 },
+    LateRequest { done: u64, who: String, value: String, at: u64 },
     #[display("Nobody leads at the end: {who} led term {term} and crashed at {}.", ms_text(*at))]
-    Leaderless { who: Process, term: String, at: u64 },
-    #[display("p{liar} is caught by {}: it {evidence}.", and(by))]
-    Caught { liar: u16, by: Vec<Process>, evidence: String },
+    Leaderless { who: String, term: String, at: u64 },
+    #[display("{liar} is caught by {by}: it {evidence}.")]
+    Caught { liar: String, by: String, evidence: String },
     #[display("{survival}: {}.", requirements.join(", "))]
     Flip { survival: Survival, requirements: Vec<&'static str> },
     #[display("No bit flipped: the process had crashed, or had no bit to flip in that round.")]
     NoFlip,
-    #[display("The worst that {} can do was searched for, and this is it.", and(_0))]
-    WorstFound(Vec<Process>),
-    #[display("No lie of {} that breaks a requirement was found in time.", and(_0))]
-    WorstNotFound(Vec<Process>),
-    #[display("No lie of {} breaks a requirement (all {} were tried).", and(traitors),
-        grouped(*runs))]
-    HarmlessLies { traitors: Vec<Process>, runs: u128 },
+    #[display("The worst that {_0} can do was searched for, and this is it.")]
+    WorstFound(String),
+    #[display("No lie of {_0} that breaks a requirement was found in time.")]
+    WorstNotFound(String),
+    #[display("No lie of {traitors} breaks a requirement (all {} were tried).", grouped(*runs))]
+    HarmlessLies { traitors: String, runs: u128 },
     #[display(
         "The worst lie is searched for only if no other fault is given and n is at most {}.",
         SEARCHED_MAX
@@ -131,8 +130,8 @@ pub enum Note {
     WorstNotSearched,
     #[display("The run shown is an example, with the strategy {}.", _0.word())]
     ExampleOfLies(Strategy),
-    #[display("{} has no opportunity to lie.", and(_0))]
-    CannotLie(Vec<Process>),
+    #[display("{_0} has no opportunity to lie.")]
+    CannotLie(String),
 
     // These notes are about an exhaustive search.
     #[display("This is a shortest run within the bounds: {}.", count(*_0 as u64, "step"))]
@@ -226,6 +225,11 @@ pub enum Note {
     NeverMatched(&'static str, BTreeSet<String>),
     #[display("{_0} was {_1}, which the condition may or may not mean. Write {_0} = {_1}.")]
     Ambiguous(&'static str, String),
+    #[display(
+        "Two rules of \"{_0}\" fire in one step, which includes the messages of a process to \
+        itself, so their order is not known. Write \"and\" in place of \"then\"."
+    )]
+    SameStep(&'static str),
     #[display("Before GST a clock can have any speed, so a timer set then may fire early.")]
     EarlyTimers,
 
@@ -321,16 +325,16 @@ pub enum Note {
 /// Where a requirement survives the flipped bits of some processes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Display)]
 pub enum Survival {
-    #[display("Survives the flipped bit, even at {}, which was hit", and(_0))]
-    Everywhere(Vec<Process>),
-    #[display("Survives only if {}, which was hit, counts as faulty", and(_0))]
-    Elsewhere(Vec<Process>),
+    #[display("Survives the flipped bit, even at {_0}, which was hit")]
+    Everywhere(String),
+    #[display("Survives only if {_0}, which was hit, counts as faulty")]
+    Elsewhere(String),
     #[display("Does not survive the flipped bit")]
     Nowhere,
 }
 
 impl Note {
-    /// Returns true if it tells how the engines worked, and not what the answer means.
+    /// Returns true if the note tells how the engines worked, and not what the answer means.
     pub fn is_detail(&self) -> bool {
         matches!(
             self,
@@ -344,7 +348,7 @@ impl Note {
         )
     }
 
-    /// Returns true if it says why the protocol may break, and so belongs beside the outcome.
+    /// Returns true if the note says why the protocol may break, and so belongs beside the outcome.
     pub fn is_cause(&self) -> bool {
         matches!(
             self,
@@ -362,6 +366,7 @@ impl Note {
                 | Self::Reached { .. }
                 | Self::Unreached { .. }
                 | Self::Ambiguous(..)
+                | Self::SameStep(_)
         )
     }
 
@@ -398,10 +403,6 @@ fn seen(Coverage { last_round, timers, keys, has_reads, panics, .. }: &Coverage)
         panics.is_none().then(|| "no panic".into()),
     ];
     each(parts.into_iter().flatten(), "; ", |part| part)
-}
-
-fn and(processes: &[Process]) -> String {
-    each(processes, " and ", Process::to_string)
 }
 
 fn groups(all: &[Group]) -> String {

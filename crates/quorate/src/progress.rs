@@ -26,7 +26,7 @@ pub enum Progress {
     /// The verdict so far has changed, and more work follows. The text is its first line.
     #[display("so far: {_0}")]
     Verdict(String),
-    /// This host, counted from 1, waits for the others. That is reported once.
+    /// This host, counted from 1, waits for the others. The wait is reported once.
     #[display("host {host} of {hosts}: waiting for the others")]
     Waiting { host: usize, hosts: usize },
 }

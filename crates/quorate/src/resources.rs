@@ -24,7 +24,7 @@ fn resident_bytes() -> u64 {
 }
 
 impl Resources {
-    /// Begins to measure.
+    /// Begins to measure the time and the memory.
     pub fn start() -> Self {
         Self { started: Instant::now(), bytes_before: resident_bytes(), bytes_peak: 0.into() }
     }

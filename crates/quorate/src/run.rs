@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_kernel::any::AnyProblem;
 use quorate_kernel::{
-    Cost, Node, Problem as _, Process, ProcessSet, RunEnd, Term, Value, Violation,
-    substitute_names, substitute_times,
+    Cost, Node, Problem as _, Process, ProcessSet, RunEnd, Term, Value, Violation, substitute_times,
 };
 use quorate_problems::ReplicatedLog;
 use quorate_simulator::RunPlan;
@@ -24,7 +23,7 @@ use crate::script::Moment;
 /// A run, with what its processes did.
 #[derive(Clone, Debug)]
 pub struct Run {
-    /// The protocol, the group and the model of which it is a run.
+    /// The protocol, the group and the model of the run.
     pub experiment: Experiment,
     /// The run's events, unless they are too many to record.
     pub trace: Option<Trace>,
@@ -60,7 +59,7 @@ pub(crate) enum Status {
 pub struct Witness {
     /// The processes at which the violation shows.
     pub processes: Vec<u16>,
-    /// What those processes did, as a sentence without its full stop.
+    /// What the processes did, as a sentence without its full stop.
     pub because: String,
 }
 
@@ -99,7 +98,7 @@ pub(crate) fn fault_of(
 impl Witness {
     pub(crate) fn new(experiment: &Experiment, violation: &Violation) -> Self {
         let text = substitute_times(&violation.text, &ms_text);
-        let because = substitute_names(&text, &|value| experiment.names.of(value));
+        let because = experiment.names.text(&text);
         Self { processes: violation.witnesses.iter().map(|who| who.0).collect(), because }
     }
 
@@ -140,9 +139,16 @@ impl ProcessSummary {
         output: Option<(<AnyProblem as quorate_kernel::Problem>::Output, Moment)>,
         fault: Option<Fault>,
     ) -> Self {
-        let name = |value| experiment.names.of(value);
-        let output = output.map(|(output, at)| (AnyProblem::show(&output, &name), at));
-        Self { input: input.map(name), output, further_outputs: 0, fault, leads: None }
+        let names = &experiment.names;
+        let show = |output| names.text(&AnyProblem::show(&output, &Value::marked));
+        let output = output.map(|(output, at)| (show(output), at));
+        Self {
+            input: input.map(|value| names.of(value)),
+            output,
+            further_outputs: 0,
+            fault,
+            leads: None,
+        }
     }
 }
 
@@ -187,8 +193,10 @@ impl Run {
             },
             seed: self.plan.as_ref().map_or(experiment.seed(), |plan| plan.seed),
             build: env!("CARGO_PKG_VERSION").into(),
+            observed: false,
             rounds,
-            values: experiment.names.0.clone(),
+            values: experiment.names.values.clone(),
+            names: experiment.names.processes.clone(),
             settings: experiment.question.subject.set.clone(),
             mutant: experiment.question.subject.mutant.clone(),
             special: descriptor.special.map(|part| DistinguishedProcess {
@@ -288,9 +296,10 @@ impl Run {
                 _ => {}
             }
         }
+        let name = |who| self.experiment.names.process(who);
         match (leader, crashed) {
             (Some((who, term, _)), Some(at)) => {
-                self.notes.push(Note::Leaderless { who, term: term.to_string(), at })
+                self.notes.push(Note::Leaderless { who: name(who), term: term.to_string(), at })
             }
             (Some((who, term, at)), None) => {
                 self.processes[who.index()].leads =
@@ -299,8 +308,8 @@ impl Run {
             _ => {}
         }
         self.notes.extend(caught.into_iter().map(|((liar, evidence), by)| Note::Caught {
-            liar,
-            by: by.iter().collect(),
+            liar: name(Process(liar)),
+            by: self.experiment.names.list(by.iter()),
             evidence,
         }));
     }

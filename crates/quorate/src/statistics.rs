@@ -29,7 +29,7 @@ pub struct Statistics {
     pub fired_rules: u64,
     /// The cost of a run in rounds without faults.
     pub usual_cost: Option<SynchronousRunCost>,
-    /// The exhaustive search.
+    /// The statistics of the exhaustive search, if there was one.
     pub search: Option<SearchStatistics>,
     /// The runs of a sweep.
     pub sweep: Option<SweepStatistics>,
@@ -56,7 +56,7 @@ pub struct SearchStatistics {
     pub memory_bytes: u64,
     /// Whether the search visited every state within its bounds.
     pub is_complete: bool,
-    /// Whether some run goes beyond those bounds.
+    /// Whether some run goes beyond the bounds of the search.
     pub is_cut_off: bool,
     /// The bounds and assumptions that limit what the search shows, each as a phrase.
     pub scope: Vec<String>,
@@ -64,7 +64,7 @@ pub struct SearchStatistics {
     pub bounds: Vec<String>,
     /// The inputs, links and parameters that the search had.
     pub premises: Vec<String>,
-    /// The checker's own account, on a network.
+    /// The checker's own account of the search, if the search was on a network.
     pub network: Option<SearchFindings>,
 }
 
@@ -90,7 +90,7 @@ pub struct SweepStatistics {
 pub struct AllSizes {
     /// The sizes for which a proof was tried.
     pub sizes: Sizes,
-    /// The sizes for which all requirements are proved that the method covers.
+    /// The sizes for which every requirement that the method covers is proved.
     pub proved: Option<Sizes>,
     /// The requirements that the method does not cover.
     pub uncovered: Vec<&'static str>,

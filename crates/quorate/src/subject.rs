@@ -74,8 +74,8 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         name: &'static str,
         holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.with(property(name, Modality::Always, move |it, _| {
-            Truth::of(holds(it), "it is false")
+        self.with(property(name, Modality::Always, move |state, _| {
+            Truth::of(holds(state), "it is false")
         }))
     }
 
@@ -97,13 +97,14 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     /// SPIN do. Any other such state violates `no-deadlock`.
     #[must_use]
     pub fn is_final(self, is_final: impl Fn(&P) -> bool + Send + Sync + 'static) -> Self {
-        self.with(of_each(NO_DEADLOCK, Modality::Final, move |it| {
-            Truth::of(is_final(it), "the state is not final")
+        self.with(of_each(NO_DEADLOCK, Modality::Final, move |process| {
+            Truth::of(is_final(process), "the state is not final")
         }))
     }
 
-    /// Says that some run reaches such a state. A check is inconclusive unless one does. The
-    /// requirement `never NAME` gives the shortest such run, or the proof that there is none.
+    /// Declares that some run reaches a state in which a predicate holds. A check is inconclusive
+    /// unless one does. The requirement `never NAME` gives the shortest such run, or the proof that
+    /// there is none.
     #[must_use]
     pub fn reachable(
         self,
@@ -111,7 +112,9 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
     ) -> Self {
         let name = format!("{NEVER}{name}").leak();
-        self.with(property(name, Modality::Never, move |it, _| Truth::of(!holds(it), "it is true")))
+        self.with(property(name, Modality::Never, move |state, _| {
+            Truth::of(!holds(state), "it is true")
+        }))
     }
 
     /// Requires that in every fair run, a predicate holds from some time on: `<>[]` in TLA+.
@@ -121,7 +124,9 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         name: &'static str,
         holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.with(property(name, Modality::EventuallyAlways, move |it, _| Truth::of(holds(it), "")))
+        self.with(property(name, Modality::EventuallyAlways, move |state, _| {
+            Truth::of(holds(state), "")
+        }))
     }
 
     /// Requires [`leads_to`](Self::leads_to) of each process on its own, such as that it does not
@@ -133,8 +138,8 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         trigger: impl Fn(&P) -> bool + Send + Sync + 'static,
         response: impl Fn(&P) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.with(of_each(name, Modality::LeadsTo, move |it| {
-            Truth::leads_to(trigger(it), response(it))
+        self.with(of_each(name, Modality::LeadsTo, move |process| {
+            Truth::leads_to(trigger(process), response(process))
         }))
     }
 
@@ -153,8 +158,8 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         trigger: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
         response: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.with(property(name, Modality::LeadsTo, move |it, _| {
-            Truth::leads_to(trigger(it), response(it))
+        self.with(property(name, Modality::LeadsTo, move |state, _| {
+            Truth::leads_to(trigger(state), response(state))
         }))
     }
 

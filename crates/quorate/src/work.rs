@@ -22,7 +22,7 @@ impl Work {
     /// The work of one known step in a guided search, or of one step in synchronous rounds.
     pub(crate) const STEP: Self = Self(10);
 
-    /// Returns the work that a usual machine does in so many seconds.
+    /// Returns the work that a usual machine does in this many seconds.
     pub(crate) const fn seconds(seconds: f64) -> Self {
         Self((seconds * Self::SECOND.0 as f64) as u64)
     }

@@ -39,7 +39,9 @@ impl Source {
     pub fn of<N: Node<Message: Send, Disk: Send> + Send + 'static>() -> Self {
         Self(Arc::new(|| {
             let mut server = Server::<N>::default();
-            Ok(Box::new(move |lines| Ok(lines.lines().flat_map(|it| server.answer(it)).collect())))
+            Ok(Box::new(move |lines| {
+                Ok(lines.lines().flat_map(|line| server.answer(line)).collect())
+            }))
         }))
     }
 }

@@ -203,8 +203,8 @@ impl Member {
         }
         before
             .into_iter()
-            .filter(|it| !self.timers.contains(it))
-            .for_each(|it| cx.cancel_timer(it));
+            .filter(|timer| !self.timers.contains(timer))
+            .for_each(|timer| cx.cancel_timer(timer));
     }
 
     /// Drops the step, and ignores all events until a restart.
@@ -259,9 +259,12 @@ impl Protocol for Member {
     fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
         let once = |number: u64| {
             let ids = (number as u32 - 1) * inputs.len() as u32 + 1..;
-            let requests =
-                Request::at_start(inputs.iter().zip(ids).map(|(it, id)| it.map(|_| Call(id))));
-            requests.into_iter().map(move |it| Request { at_ticks: number * CALL_TICKS, ..it })
+            let requests = Request::at_start(
+                inputs.iter().zip(ids).map(|(input, id)| input.map(|_| Call(id))),
+            );
+            requests
+                .into_iter()
+                .map(move |request| Request { at_ticks: number * CALL_TICKS, ..request })
         };
         (1..=config.calls_each).filter(|_| !config.calls.is_empty()).flat_map(once).collect()
     }

@@ -150,8 +150,8 @@ impl Session {
         let taken = || table.steps.values().filter(|step| round(step.to) <= last_round);
         let effects = BTreeSet::from_iter(taken().map(|step| step.effects as usize));
         let facts = || effects.iter().flat_map(|at| &table.effects[*at].facts);
-        let named =
-            facts().filter_map(|it| if let Fact::Agree(key, _) = it { Some(key) } else { None });
+        let named = facts()
+            .filter_map(|fact| if let Fact::Agree(key, _) = fact { Some(key) } else { None });
         let mut keys = BTreeMap::new();
         for key in BTreeSet::from_iter(named) {
             *keys.entry(key.text.split('/').next().unwrap_or_default().into()).or_default() += 1;
@@ -169,7 +169,7 @@ impl Session {
             panics: table
                 .effects
                 .iter()
-                .find_map(|it| Some((panics, it.panic.clone()?.to_string()))),
+                .find_map(|effect| Some((panics, effect.panic.clone()?.to_string()))),
         }
     }
 }

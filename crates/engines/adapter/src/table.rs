@@ -194,7 +194,7 @@ impl Table {
     /// Writes each event on a new, indented line.
     pub(crate) fn listed(&self, history: &[Id]) -> String {
         let skipped = history.len().saturating_sub(SHOWN_MAX);
-        let lines = history[skipped..].iter().map(|it| self.events[*it as usize].to_string());
+        let lines = history[skipped..].iter().map(|event| self.events[*event as usize].to_string());
         let gap = (skipped > 0).then(|| format!("({skipped} earlier events)"));
         gap.into_iter().chain(lines).map(|line| format!("\n    {}", excerpt(&line))).collect()
     }

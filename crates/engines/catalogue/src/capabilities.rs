@@ -19,6 +19,9 @@ pub struct Capabilities {
     /// The time that a handler takes, as a multiple of that of a handler in Rust. A job with a
     /// fixed amount of work makes that many fewer calls.
     pub handler_cost: u64,
+    /// Whether FIFO order is declared as a part of the links, as in an adapter's `links tcp`. Links
+    /// that a question gives then replace that order too.
+    pub links_include_order: bool,
 }
 
 /// Where a protocol comes from.
@@ -83,6 +86,7 @@ impl Capabilities {
         durations: Durations::Matter,
         states: States::Typed,
         handler_cost: 1,
+        links_include_order: false,
     };
 
     /// The capabilities of a built-in protocol.
@@ -100,6 +104,7 @@ impl Capabilities {
         on_panic: OnPanic::StopsNode,
         durations: Durations::Any,
         states: States::Opaque,
+        links_include_order: true,
         ..Self::USER
     };
 

@@ -82,7 +82,7 @@ impl CatalogueEntry {
         let code = ProtocolFactories {
             configure: Arc::new(configure),
             in_rounds: None,
-            runner: |it| it.runner(),
+            runner: |instance| instance.runner(),
             no_panic: Requirement::no_panic,
             symbolic: None,
         };
@@ -100,7 +100,7 @@ impl CatalogueEntry {
         let code = ProtocolFactories {
             configure: timer_driven(Arc::clone(&in_rounds)),
             in_rounds: Some(in_rounds),
-            runner: |it| it.runner(),
+            runner: |instance| instance.runner(),
             no_panic: Requirement::no_panic,
             symbolic: None,
         };
@@ -171,11 +171,11 @@ pub struct Catalogue {
 /// The protocols that are simulated for millions of seeds, each with a runner compiled for its
 /// concrete types. Such a runner takes two thirds of the time of the type-erased one.
 const MONOMORPHISED: [(&[&str], RunnerFactory); 3] = [
-    (&["paxos"], |it| Box::new(it.typed::<Paxos>())),
-    (&["raft", "raft-plain", "raft-no-prevote", "raft-single-server"], |it| {
-        Box::new(it.typed::<Raft>())
+    (&["paxos"], |instance| Box::new(instance.typed::<Paxos>())),
+    (&["raft", "raft-plain", "raft-no-prevote", "raft-single-server"], |instance| {
+        Box::new(instance.typed::<Raft>())
     }),
-    (&["mmr"], |it| Box::new(it.typed::<MmrConsensus>())),
+    (&["mmr"], |instance| Box::new(instance.typed::<MmrConsensus>())),
 ];
 
 /// The catalogue of built-in protocols.

@@ -233,7 +233,9 @@ impl Campaign<'_> {
         if (0..start.state.nodes.len() as u8).any(|at| start.state.next_request(at).is_some()) {
             return None;
         }
-        let goes_on = |it: &Execution<'_>| it.transitions.work < job.work && !(job.is_stopped)();
+        let goes_on = |execution: &Execution<'_>| {
+            execution.transitions.work < job.work && !(job.is_stopped)()
+        };
         let game = CoinGame::solve(&mut self.execution, &start.state, &mut self.random, goes_on)?;
         self.execution.log = self.boots.pop();
         let cycle = game.lasso(&mut self.execution, &mut self.random);

@@ -214,17 +214,17 @@ impl Search<'_> {
             ];
         }
 
-        let stored = state.nodes.iter().map(|it| {
-            mix(self.player.execution.transitions.stored(it.local).into(), it.round.into())
+        let stored = state.nodes.iter().map(|node| {
+            mix(self.player.execution.transitions.stored(node.local).into(), node.round.into())
         });
         let stored = Vec::from_iter(stored);
         let old = state
             .network
             .iter()
-            .filter(|it| it.round <= *first_round && self.player.is_lasting(it));
+            .filter(|message| message.round <= *first_round && self.player.is_lasting(message));
         let old = old.map(|one| {
             let own = stored[usize::from(one.to)];
-            let copies = stored.iter().filter(|it| **it == own).count() as u64;
+            let copies = stored.iter().filter(|other| **other == own).count() as u64;
             (Feature::OldMessage, mix(mix(own, one.message.into()), copies))
         });
         old.chain([(Feature::Disks, stored.iter().copied().fold(0, u64::wrapping_add))]).collect()

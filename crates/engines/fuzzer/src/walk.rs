@@ -202,8 +202,9 @@ impl Walker<'_> {
 
     fn keep_if_new(&mut self, walk: &Walk, local: Id) {
         let known = self.seen.len();
-        self.seen
-            .extend(walk.state.nodes.iter().map(|it| (local.min(it.local), local.max(it.local))));
+        self.seen.extend(
+            walk.state.nodes.iter().map(|node| (local.min(node.local), local.max(node.local))),
+        );
         if self.seen.len() > known {
             self.execution.transitions.work += WALK_WORK;
             self.kept.push(walk.clone());
@@ -213,7 +214,8 @@ impl Walker<'_> {
         }
     }
 
-    /// Returns true for a timeout that is no spontaneous action.
+    /// Returns true if the event counts against the bound on timeouts. An action, which a process
+    /// may take at any time, is modelled as a timer too, but does not count.
     fn is_bounded(&self, event: &Pending) -> bool {
         let Action::Timeout(id) = event.action else { return false };
         AnyProtocol::as_action(&self.execution.transitions.data[id as usize]).is_none()
@@ -227,10 +229,10 @@ impl Walker<'_> {
     /// Takes the event with the highest priority, or the message that must arrive before it.
     fn next(&self, walk: &mut Walk, timeouts_max: usize) -> Option<Pending> {
         let (mut at, chosen) = (walk.pending.iter().enumerate())
-            .filter(|(_, it)| walk.timeouts < timeouts_max || !self.is_bounded(it))
-            .max_by_key(|(_, it)| (!it.is_last, it.priority))?;
+            .filter(|(_, step)| walk.timeouts < timeouts_max || !self.is_bounded(step))
+            .max_by_key(|(_, step)| (!step.is_last, step.priority))?;
         if chosen.link().is_some() && !self.execution.adversary.may_reorder {
-            at = walk.pending.iter().position(|it| it.link() == chosen.link())?;
+            at = walk.pending.iter().position(|step| step.link() == chosen.link())?;
         }
         walk.timeouts += usize::from(self.is_bounded(chosen));
         Some(walk.pending.remove(at))
@@ -240,11 +242,11 @@ impl Walker<'_> {
         let Walk { state, steps, pending, side, .. } = walk;
         let transition = self.execution.step(state, node, action, &mut self.random);
         if action == Action::Restart {
-            pending.retain(|it| it.node != node || !it.is_timeout());
+            pending.retain(|step| step.node != node || !step.is_timeout());
         }
         for command in &transition.timers {
             let (TimerCommand::Set(id, _) | TimerCommand::Cancel(id)) = *command;
-            pending.retain(|it| (it.node, it.action) != (node, Action::Timeout(id)));
+            pending.retain(|step| (step.node, step.action) != (node, Action::Timeout(id)));
             if matches!(command, TimerCommand::Set(..)) {
                 // Each side of a split is left in peace, so that it can decide.
                 pending.push(self.event(node, Action::Timeout(id), *side != 0));

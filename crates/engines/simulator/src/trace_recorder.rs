@@ -1,12 +1,12 @@
 //! Records a message-passing run as trace events.
 
 use crate::semantics::{
-    TEXT_BYTES_MAX, ValueNames, changed_field, drawing, fields_of, flip_events,
-    intermediate_results, text_bytes,
+    Names, TEXT_BYTES_MAX, changed_field, drawing, fields_of, flip_events, intermediate_results,
+    text_bytes,
 };
 use quorate_kernel::{
     Annotations, Fields, InputOf, Message, OutputOf, Problem, Process, ProcessSet, Protocol,
-    Reflect, Rule, Stable, Term, Value, humanise, substitute_names,
+    Reflect, Rule, Stable, Term, Value, humanise,
 };
 use quorate_trace::drawing::Figure;
 use quorate_trace::{CrashPoint, Event, EventKind, LossCause, MessageFlip, UnsentCause};
@@ -21,7 +21,7 @@ const EVENTS_MAX: usize = 400_000;
 /// Collects the trace events of a message-passing run.
 #[derive(Debug)]
 pub struct TraceRecorder {
-    names: ValueNames,
+    names: Names,
     rules: Vec<&'static str>,
     /// Whether outputs are recorded as decisions, of which each process makes one.
     decisions: bool,
@@ -48,7 +48,7 @@ pub struct TraceRecorder {
 impl TraceRecorder {
     /// Creates a trace recorder for a run of `n` processes. If `decisions` is true, their outputs
     /// are recorded as decisions.
-    pub fn new(n: u16, names: ValueNames, rules: &[Rule], decisions: bool) -> Self {
+    pub fn new(n: u16, names: Names, rules: &[Rule], decisions: bool) -> Self {
         let rules = rules.iter().map(|rule| rule.id).collect();
         let last_state = vec![Vec::new(); usize::from(n)];
         let (events, choices, computed, figures, twins) = Default::default();
@@ -115,10 +115,11 @@ impl TraceRecorder {
         i
     }
 
-    /// Gives the last event its label, from a text with marked values.
-    fn set_label(&mut self, marked: &str) {
+    /// Gives the last event the kind of its `data`, and its label from a text with marked values.
+    fn set_label(&mut self, data: &dyn Reflect, marked: &str) {
         if let Some(event) = self.events.last_mut() {
-            event.drawing.label = drawing::label(marked);
+            event.drawing.kind = Term::exact(data).kind();
+            event.drawing.label = drawing::label(marked, &self.names);
         }
     }
 
@@ -148,12 +149,12 @@ impl TraceRecorder {
 
     /// Formats a record, timer or request for display.
     pub fn text(&self, item: &dyn Reflect) -> String {
-        humanise(item, &|value| self.names.of(value))
+        self.names.text(&humanise(item, &Value::marked))
     }
 
     /// Formats a message for display.
     pub fn label<M: Message>(&self, message: &M) -> String {
-        message.label(&|value| self.names.of(value))
+        self.names.text(&message.label(&Value::marked))
     }
 
     /// Records that `who` received a message, or a duplicate of one.
@@ -187,22 +188,22 @@ impl TraceRecorder {
     /// Records that a timer fired.
     pub fn timer<T: Reflect>(&mut self, at: u64, who: Process, timer: &T) {
         self.draw_timer(timer, None);
-        let timer = self.text(timer);
-        self.note(at, who, EventKind::Timer { timer, spontaneous: false });
+        self.note(at, who, EventKind::Timer { timer: self.text(timer), spontaneous: false });
+        self.set_label(timer, "");
     }
 
     /// Records that `who` took a spontaneous step.
     pub fn action<T: Reflect>(&mut self, at: u64, who: Process, action: &T) {
         self.draw_timer(action, None);
-        let timer = self.text(action);
-        self.note(at, who, EventKind::Timer { timer, spontaneous: true });
+        self.note(at, who, EventKind::Timer { timer: self.text(action), spontaneous: true });
+        self.set_label(action, "");
     }
 
     /// Records that `who` received a request.
     pub fn request<P: Protocol>(&mut self, at: u64, who: Process, number: u32, input: &InputOf<P>) {
         let request = self.text(input);
         self.note(at, who, EventKind::Request { request, number });
-        self.set_label(&humanise(input, &Value::marked));
+        self.set_label(input, &humanise(input, &Value::marked));
     }
 
     /// Begins recording a step in the trace, with the rules that fired, its random choices, and any
@@ -216,11 +217,11 @@ impl TraceRecorder {
             self.push(at, who, EventKind::Broken { assumption });
         }
         for note in annotations.take_accusations() {
-            let evidence = substitute_names(&note.evidence, &|value| self.names.of(value));
+            let evidence = self.names.text(&note.evidence);
             self.push(at, who, EventKind::Expose { liar: note.liar.0, evidence });
         }
-        self.figures.extend(drawing::figures(annotations));
-        self.computed = intermediate_results(annotations, &|value| self.names.of(value));
+        self.figures.extend(drawing::figures(annotations, &self.names));
+        self.computed = intermediate_results(annotations, &self.names);
     }
 
     /// Records the records that the step wrote to stable storage.
@@ -233,12 +234,13 @@ impl TraceRecorder {
 
     /// Records an output of the step.
     pub fn output<P: Protocol>(&mut self, at: u64, who: Process, output: &OutputOf<P>) {
-        let value = P::Problem::show(output, &|value| self.names.of(value));
+        let marked = P::Problem::show(output, &Value::marked);
+        let value = self.names.text(&marked);
         let is_decision = self.decisions && !P::Problem::is_panic(output);
         let kind =
             if is_decision { EventKind::Decide { value } } else { EventKind::Output { value } };
         self.push(at, who, kind);
-        self.set_label(&P::Problem::show(output, &Value::marked));
+        self.set_label(output, &marked);
         if let Some(event) = self.events.last_mut() {
             event.drawing.output = Some(Term::exact(output));
         }
@@ -266,18 +268,17 @@ impl TraceRecorder {
         let lie_index = lie.and_then(|lie| lie.index);
         let to = self.identity(to).0;
         let marked = message.label(&Value::marked);
-        let (count, message) = (message.messages(to), self.label(message));
         let kind = EventKind::Send {
             to: to.0,
-            message,
+            message: self.names.text(&marked),
             honest: honest_label,
             lie_index,
             flipped,
-            count,
+            count: message.messages(to),
             spontaneous,
         };
         let sent = self.push(at, from, kind);
-        self.set_label(&marked);
+        self.set_label(message, &marked);
         sent
     }
 
@@ -291,9 +292,9 @@ impl TraceRecorder {
         cause: UnsentCause,
     ) {
         let marked = message.label(&Value::marked);
-        let (message, to) = (self.label(message), self.identity(to).0.0);
-        self.push(at, from, EventKind::Unsent { to, message, cause });
-        self.set_label(&marked);
+        let (text, to) = (self.names.text(&marked), self.identity(to).0.0);
+        self.push(at, from, EventKind::Unsent { to, message: text, cause });
+        self.set_label(message, &marked);
     }
 
     /// Records the state at the end of a step, if it changed.
@@ -301,9 +302,9 @@ impl TraceRecorder {
         if self.is_full() {
             return;
         }
-        let name = |value| self.names.of(value);
-        let mut fields = fields_of(stable, &name);
-        let volatile = fields_of(state, &name);
+        let names = &self.names;
+        let mut fields = fields_of(stable, names);
+        let volatile = fields_of(state, names);
         for (field, _) in &mut fields {
             // A field can have the same name in volatile and stable state, so prefix the stable
             // one.
@@ -314,9 +315,9 @@ impl TraceRecorder {
         fields.extend(volatile);
         let (last_state, mut figures) = (&mut self.last_state[who.index()], Vec::new());
         if *last_state != fields {
-            let all = fields
-                .iter()
-                .zip(drawing::fields(stable).into_iter().chain(drawing::fields(state)));
+            let all = fields.iter().zip(
+                drawing::fields(stable, names).into_iter().chain(drawing::fields(state, names)),
+            );
             let changed = all.filter(|(field, _)| !last_state.contains(field));
             figures.extend(changed.map(|((name, _), (_, figure))| (name.clone(), figure)));
             last_state.clone_from(&fields);
@@ -326,8 +327,9 @@ impl TraceRecorder {
         figures.append(&mut self.figures);
         let (Process(process), copy) = self.identity(who);
         let is_full = self.is_full();
-        let mut own = self.events.iter_mut().rev().take_while(|it| !is_full && it.at == Some(at));
-        if let Some(last) = own.find(|it| (it.process, it.copy) == (process, copy)) {
+        let mut own =
+            self.events.iter_mut().rev().take_while(|event| !is_full && event.at == Some(at));
+        if let Some(last) = own.find(|event| (event.process, event.copy) == (process, copy)) {
             last.drawing.figures.append(&mut figures);
         }
     }
@@ -356,7 +358,7 @@ impl TraceRecorder {
         before: &S,
         after: &S,
     ) {
-        let changed = changed_field(before, after, &|v| self.names.of(v));
+        let changed = changed_field(before, after, &self.names);
         for kind in flip_events(flipped, changed) {
             self.note(at, who, kind);
         }

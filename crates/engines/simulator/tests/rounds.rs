@@ -6,8 +6,8 @@ use quorate_protocols::consensus::flood_set::{self, FloodSet};
 use quorate_protocols::generals::dolev_strong::DolevStrong;
 use quorate_protocols::generals::sm::SignedMessages;
 use quorate_simulator::semantics::{
-    ByzantineStrategy, FaultModel, FaultScript, FinishedSynchronousRun, RoundFault, RoundSetup,
-    RoundTraceRecorder, StrategyAdversary, ValueNames, run,
+    ByzantineStrategy, FaultModel, FaultScript, FinishedSynchronousRun, Names, RoundFault,
+    RoundSetup, RoundTraceRecorder, StrategyAdversary, run,
 };
 
 const P0: Process = Process(0);
@@ -29,7 +29,7 @@ fn flood(
         .expect("it has no settings");
     let round_setup = RoundSetup::new(Group { n: 4, f: 2 }, &config);
     let inputs = [0, 1, 1, 1].map(|v| Some(Value(v)));
-    let recorder = RoundTraceRecorder::new(4, ValueNames::default(), &[]);
+    let recorder = RoundTraceRecorder::new(4, Names::default(), &[]);
     run(round_setup, model, &inputs, set(faulty), &mut FaultScript { faults }, Some(recorder))
 }
 
@@ -126,7 +126,7 @@ fn traitors_cannot_forge_signatures() {
             let mut adversary = StrategyAdversary::<R::Message>::new(seed);
             adversary.strategies.push((Process(3), ByzantineStrategy::Random));
             let inputs = [Some(Value(1)), None, None, None];
-            let recorder = RoundTraceRecorder::new(4, ValueNames::default(), &R::describe().rules);
+            let recorder = RoundTraceRecorder::new(4, Names::default(), &R::describe().rules);
             let faulty = adversary.traitors();
             let round_setup = RoundSetup::<R>::new(group, &config);
             let model = FaultModel::of(group, Faults::Byzantine);

@@ -67,8 +67,9 @@ fn keys() -> impl Iterator<Item = &'static Key> {
 
 fn option(key: &'static Key) -> Arg {
     let help = Key::as_options(key.help);
-    let paragraphs =
-        help.split("\n\n").map(|it| it.split_whitespace().collect::<Vec<_>>().join(" "));
+    let paragraphs = help
+        .split("\n\n")
+        .map(|paragraph| paragraph.split_whitespace().collect::<Vec<_>>().join(" "));
     let paragraphs: Vec<String> = paragraphs.collect();
     let heading = match key.section {
         _ if key.name == "traitor" => "Model",
@@ -109,7 +110,10 @@ fn option(key: &'static Key) -> Arg {
 impl Args for QuestionArgs {
     fn augment_args(command: Command) -> Command {
         let shorthands = SHORTHANDS.map(|(name, key, value)| {
-            let rivals = SHORTHANDS.iter().filter(|it| it.1 == key && it.2 != value).map(|it| it.0);
+            let rivals = SHORTHANDS
+                .iter()
+                .filter(|shorthand| shorthand.1 == key && shorthand.2 != value)
+                .map(|shorthand| shorthand.0);
             let arg = Arg::new(name).long(name).action(ArgAction::SetTrue).help_heading("Model");
             arg.conflicts_with_all(rivals.chain([key])).help(format!("The same as --{key} {value}"))
         });
@@ -138,7 +142,7 @@ impl FromArgMatches for QuestionArgs {
         entries.extend(
             SHORTHANDS
                 .iter()
-                .filter(|it| is_given(it.0))
+                .filter(|shorthand| is_given(shorthand.0))
                 .map(|&(_, key, value)| (0, key, value.into())),
         );
         entries.sort_by_key(|(at, ..)| *at);

@@ -104,20 +104,30 @@ pub struct Challenge {
 }
 
 impl Scene {
-    /// Returns the one or two runs up to the scene's moment.
+    /// Returns the one or two runs up to the scene's moment, with these names for the processes.
+    ///
+    /// # Errors
+    /// If a run is invalid.
+    pub fn named_traces(&self, catalogue: &Catalogue, names: &[String]) -> Result<Vec<Trace>> {
+        let trace = |question: &Question| {
+            let mut question = question.clone();
+            question.labels.names = names.into();
+            Ok(truncate(Recorded::new(catalogue, &question)?.trace, self.at))
+        };
+        self.run.iter().chain(&self.beside).map(trace).collect()
+    }
+
+    /// Returns the scene's runs as its facts speak of them, in which processes have their ids.
     ///
     /// # Errors
     /// If a run is invalid, a fact is false, or the runs differ for the process `same-for`.
     pub fn traces(&self, catalogue: &Catalogue) -> Result<Vec<Trace>> {
-        let mut traces = Vec::new();
-        for question in self.run.iter().chain(&self.beside) {
-            traces.push(truncate(Recorded::new(catalogue, question)?.trace, self.at));
-        }
+        let traces = self.named_traces(catalogue, &[])?;
         let wrong = |what: String| Error::File(format!("{what}, in the scene {:?}", self.text));
         let pictures = [self.run.is_some(), self.graph.is_some(), !self.table.is_empty()];
-        if pictures.into_iter().filter(|it| *it).count() != 1 {
+        if pictures.into_iter().filter(|is_given| *is_given).count() != 1 {
             return Err(wrong("there must be either a run, a graph or a table".into()));
-        } else if self.graph.as_ref().is_some_and(|it| !it.is_valid()) {
+        } else if self.graph.as_ref().is_some_and(|graph| !graph.is_valid()) {
             return Err(wrong("the graph lacks a node".into()));
         }
         for fact in &self.facts {
@@ -181,18 +191,24 @@ fn view(trace: &Trace, process: u16) -> Vec<(u16, Option<u64>, String)> {
 fn is_true(fact: &str, trace: &Trace) -> Option<bool> {
     let decides = |kind: &EventKind| matches!(kind, EventKind::Decide { .. });
     let (subject, rest) = fact.split_once(' ')?;
-    let verdict = || trace.footer.requirements.iter().find(|it| it.name == subject);
+    let verdict = || trace.footer.requirements.iter().find(|required| required.name == subject);
     match (subject, rest) {
-        ("not", _) => return is_true(rest, trace).map(|it| !it),
-        ("nobody", "decides") => return Some(!trace.events.iter().any(|it| decides(&it.kind))),
+        ("not", _) => return is_true(rest, trace).map(|holds| !holds),
+        ("nobody", "decides") => {
+            return Some(!trace.events.iter().any(|event| decides(&event.kind)));
+        }
         (_, "messages") => return Some(subject.parse() == Ok(trace.footer.messages)),
         (_, "holds") => return Some(verdict()?.verdict == Outcome::Holds),
         (_, "is violated") => return Some(verdict()?.verdict == Outcome::Violated),
         _ => {}
     }
-    let process =
-        subject.strip_prefix('p')?.parse::<u16>().ok().filter(|it| *it < trace.header.n)?;
-    let mut kinds = trace.events.iter().filter(|it| it.process == process).map(|it| &it.kind);
+    let process = subject
+        .strip_prefix('p')?
+        .parse::<u16>()
+        .ok()
+        .filter(|process| *process < trace.header.n)?;
+    let mut kinds =
+        trace.events.iter().filter(|event| event.process == process).map(|event| &event.kind);
     let (verb, object) = rest.split_once(' ').unwrap_or((rest, ""));
     match (verb, object) {
         ("is", "undecided") => Some(!kinds.any(decides)),
@@ -245,10 +261,14 @@ mod tests {
         assert_eq!(error("facts = ['p1 decides retreat', 'p2 lies', 'not p0 lies']"), None);
         let wrong = ["p1 decides attack", "p0 lies", "ic2 holds", "nobody decides", "3 messages"];
         for fact in wrong.into_iter().chain(["p2 sends attack to p1", "p1 is undecided"]) {
-            assert!(error(&format!("facts = ['{fact}']")).is_some_and(|it| it.contains("false")));
+            assert!(
+                error(&format!("facts = ['{fact}']")).is_some_and(|text| text.contains("false"))
+            );
         }
         for fact in ["not p1 decided attack", "not p7 lies", "not ic3 holds", "beside: p2 lies"] {
-            assert!(error(&format!("facts = ['{fact}']")).is_some_and(|it| it.contains("read")));
+            assert!(
+                error(&format!("facts = ['{fact}']")).is_some_and(|text| text.contains("read"))
+            );
         }
     }
 

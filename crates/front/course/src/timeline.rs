@@ -18,6 +18,8 @@ pub(crate) struct Timeline {
     n: u16,
     /// The names of the values.
     values: Vec<String>,
+    /// Whether the question names the processes, so that the texts of the run have those names.
+    has_names: bool,
     /// False in synchronous rounds.
     timed: bool,
     /// Whether the run goes on beyond what is here. The requirements are judged on all of it.
@@ -137,27 +139,28 @@ impl Timeline {
             header
                 .faulty
                 .iter()
-                .filter(|it| kinds.contains(&it.kind))
-                .map(|it| it.process)
+                .filter(|faulty| kinds.contains(&faulty.kind))
+                .map(|faulty| faulty.process)
                 .collect()
         };
-        let requirements = footer.requirements.iter().cloned().map(|it| Requirement {
-            name: it.name,
-            verdict: it.verdict.word().into(),
-            asks_if_reachable: it.asks_if_reachable,
-            because: it.because,
-            witnesses: it.witnesses,
+        let requirements = footer.requirements.iter().cloned().map(|required| Requirement {
+            name: required.name,
+            verdict: required.verdict.word().into(),
+            asks_if_reachable: required.asks_if_reachable,
+            because: required.because,
+            witnesses: required.witnesses,
         });
         Self {
             n: header.n,
             values: header.values.clone(),
+            has_names: !header.names.is_empty(),
             timed: header.time.is_some(),
             truncated,
             traitors: faulty(&[Fault::Traitor]),
             faulty: faulty(&[Fault::Crash, Fault::Omission]),
             protection: header.model.protection.clone(),
             transfers: transfers(events),
-            changes: events.iter().filter(|it| it.copy == 0).flat_map(changes).collect(),
+            changes: events.iter().filter(|event| event.copy == 0).flat_map(changes).collect(),
             requirements: requirements.collect(),
         }
     }
@@ -165,9 +168,9 @@ impl Timeline {
     /// Leaves only what some processes have received, with no sign of who has lied.
     pub(crate) fn seen_by(mut self, observers: &[u16]) -> Self {
         (self.traitors, self.faulty, self.changes, self.requirements) = Default::default();
-        self.transfers.retain_mut(|it| {
-            (it.lie, it.flipped) = (false, false);
-            observers.contains(&it.message.to) && matches!(it.fate, Fate::Received)
+        self.transfers.retain_mut(|transfer| {
+            (transfer.lie, transfer.flipped) = (false, false);
+            observers.contains(&transfer.message.to) && matches!(transfer.fate, Fate::Received)
         });
         self
     }
@@ -175,7 +178,7 @@ impl Timeline {
     /// Leaves what a picture without any text shows.
     #[cfg(feature = "lab")]
     pub(crate) fn outline(mut self) -> Self {
-        self.changes.retain(|it| match &it.what {
+        self.changes.retain(|change| match &change.what {
             What::Draw { figure, .. } => matches!(figure, Figure::Role { .. } | Figure::None),
             what => !matches!(what, What::Rules { .. } | What::Output { .. }),
         });
@@ -223,21 +226,29 @@ fn transfers(events: &[Event]) -> Vec<Transfer> {
                 );
             }
             EventKind::Receive { sent, .. } => {
-                all.entry(*sent).and_modify(|it| (it.ended, it.fate) = (Some(at), Fate::Received));
+                all.entry(*sent).and_modify(|transfer| {
+                    (transfer.ended, transfer.fate) = (Some(at), Fate::Received)
+                });
             }
             EventKind::Lost { sent, .. } | EventKind::Missed { sent, .. } => {
-                all.entry(*sent).and_modify(|it| it.ended = it.ended.or(Some(at)));
+                all.entry(*sent)
+                    .and_modify(|transfer| transfer.ended = transfer.ended.or(Some(at)));
             }
-            EventKind::Duplicate { sent, .. } => repeats.extend(all.get(sent).map(|it| Transfer {
-                label: it.label.clone(),
-                ended: Some(at),
-                fate: Fate::Repeated,
-                ..*it
-            })),
+            EventKind::Duplicate { sent, .. } => {
+                repeats.extend(all.get(sent).map(|original| Transfer {
+                    label: original.label.clone(),
+                    ended: Some(at),
+                    fate: Fate::Repeated,
+                    ..*original
+                }))
+            }
             _ => {}
         }
     }
-    all.into_values().chain(repeats).filter(|it| it.message.from != it.message.to).collect()
+    all.into_values()
+        .chain(repeats)
+        .filter(|transfer| transfer.message.from != transfer.message.to)
+        .collect()
 }
 
 fn changes(event: &Event) -> impl Iterator<Item = Change> {

@@ -21,9 +21,13 @@ const CHOICES_MAX: usize = 8;
 /// Reduces a name to what matters of it: `The King's algorithm` and `king` are equal.
 fn key(name: &str) -> String {
     let name = name.to_lowercase().replace("'s", "");
-    let words = name.split(|it: char| !it.is_alphanumeric() && !"+<>=/'".contains(it));
-    let is_filler = |it: &&str| ["the", "algorithm", "problem", "protocol", "theorem"].contains(it);
-    words.filter(|it| !is_filler(it)).map(|it| it.strip_suffix('s').unwrap_or(it)).collect()
+    let words = name.split(|symbol: char| !symbol.is_alphanumeric() && !"+<>=/'".contains(symbol));
+    let is_filler =
+        |word: &&str| ["the", "algorithm", "problem", "protocol", "theorem"].contains(word);
+    words
+        .filter(|word| !is_filler(word))
+        .map(|word| word.strip_suffix('s').unwrap_or(word))
+        .collect()
 }
 
 /// Returns true if `wanted` is the key of a name. The first letter rules out most names at once.
@@ -55,33 +59,35 @@ impl<'c> Name<'c> {
         let wanted = key(given);
         let is_it = |known: &str| has_key(known, &wanted);
         // A protocol may be followed by its problem, as in `reliable multicast`.
-        let is_named = |it: &&ProtocolDescriptor| {
-            is_it(it.name)
-                || it.aliases.iter().any(|it| is_it(it))
-                || is_it(&format!("{} {}", it.name, it.problem))
+        let is_named = |protocol: &&ProtocolDescriptor| {
+            is_it(protocol.name)
+                || protocol.aliases.iter().any(|alias| is_it(alias))
+                || is_it(&format!("{} {}", protocol.name, protocol.problem))
         };
-        let exact = catalogue.find(given).map(|it| &it.descriptor);
-        let protocol = exact.or_else(|| catalogue.descriptors().find(is_named)).map(|it| it.name);
-        let mut clauses = catalogue
-            .descriptors()
-            .flat_map(|it| it.requirements.iter().map(|it| it.name).chain([it.problem]));
-        let term =
-            glossary::find(given).or_else(|| glossary::terms().find(|it| it.names().any(is_it)));
-        let term = term.map(|it| &*it.word).or_else(|| clauses.find(|it| is_it(it)));
+        let exact = catalogue.find(given).map(|entry| &entry.descriptor);
+        let protocol =
+            exact.or_else(|| catalogue.descriptors().find(is_named)).map(|found| found.name);
+        let mut clauses = catalogue.descriptors().flat_map(|protocol| {
+            protocol.requirements.iter().map(|clause| clause.name).chain([protocol.problem])
+        });
+        let term = glossary::find(given)
+            .or_else(|| glossary::terms().find(|term| term.names().any(is_it)));
+        let term = term.map(|term| &*term.word).or_else(|| clauses.find(|clause| is_it(clause)));
         let chapters = || Chapter::all().iter();
         let with = |word: &str| {
             let wanted = key(word);
-            chapters().find(|it| it.words().any(|own| has_key(own, &wanted)))
+            chapters().find(|chapter| chapter.words().any(|own| has_key(own, &wanted)))
         };
-        let chapter = chapters()
-            .find(|it| given.parse() == Ok(it.number) || it.words().any(|own| own == given));
+        let chapter = chapters().find(|chapter| {
+            given.parse() == Ok(chapter.number) || chapter.words().any(|own| own == given)
+        });
         Self {
             catalogue,
             given: given.into(),
             protocol,
-            scenario: scenarios::names().find(|it| is_it(it)),
+            scenario: scenarios::names().find(|name| is_it(name)),
             term,
-            exercise: exercise::names().find(|it| is_it(it)),
+            exercise: exercise::names().find(|name| is_it(name)),
             chapter: chapter
                 .or_else(|| [Some(given), protocol, term].into_iter().flatten().find_map(with)),
         }
@@ -89,9 +95,12 @@ impl<'c> Name<'c> {
 
     /// Returns the word to explain: a protocol by its own name, else a term, else anything.
     pub(crate) fn for_explain(&self) -> &str {
-        let own = self.protocol.filter(|it| key(it) == key(&self.given));
-        let problem =
-            self.catalogue.descriptors().map(|it| it.problem).find(|it| *it == self.given);
+        let own = self.protocol.filter(|name| key(name) == key(&self.given));
+        let problem = self
+            .catalogue
+            .descriptors()
+            .map(|protocol| protocol.problem)
+            .find(|problem| *problem == self.given);
         own.or(problem).or(self.term).or(self.protocol).or(self.scenario).unwrap_or(&self.given)
     }
 
@@ -121,16 +130,19 @@ impl<'c> Name<'c> {
 
     /// Returns the chapter that the lab opens, unless it names an exercise and no chapter.
     pub fn for_lab(&self) -> Option<&'static Chapter> {
-        self.chapter.filter(|it| it.name == self.given || self.exercise.is_none())
+        self.chapter.filter(|chapter| chapter.name == self.given || self.exercise.is_none())
     }
 
     /// Returns the error of `prove` for a name that is no theorem.
     pub fn for_prove(&self) -> Error {
-        let evidence =
-            self.chapter.iter().flat_map(|it| &it.proof.evidence).map(|it| it.command.clone());
+        let evidence = self
+            .chapter
+            .iter()
+            .flat_map(|chapter| &chapter.proof.evidence)
+            .map(|evidence| evidence.command.clone());
         self.refusal("prove", evidence.collect()).unwrap_or_else(|| {
             let (word, known) =
-                (&self.given, Chapter::all().iter().flat_map(|it| it.prove.as_deref()));
+                (&self.given, Chapter::all().iter().flat_map(|chapter| chapter.prove.as_deref()));
             let near = hint(word, known.chain(["verify"]));
             Error::question(format!("no theorem is {word:?}{near} (`quorate prove -h` lists all)"))
         })
@@ -143,13 +155,17 @@ impl<'c> Name<'c> {
             true => format!("{command} has nothing for {given:?}. Try"),
             false => format!("{given:?} is a topic, and not one question. Choose"),
         };
-        choices
-            .extend(self.chapter.iter().flat_map(|it| &it.prove).map(|it| format!("prove {it}")));
-        choices.extend(self.protocol.map(|it| format!("check {it}")));
-        choices.extend(self.scenario.map(|it| format!("run {it}")));
-        choices.extend(self.protocol.or(self.term).map(|it| format!("explain {it}")));
-        choices.extend(self.chapter.map(|it| format!("course {}", it.name)));
-        text.extend(choices.iter().map(|it| format!("\n  quorate {it}")));
+        choices.extend(
+            self.chapter
+                .iter()
+                .flat_map(|chapter| &chapter.prove)
+                .map(|name| format!("prove {name}")),
+        );
+        choices.extend(self.protocol.map(|name| format!("check {name}")));
+        choices.extend(self.scenario.map(|name| format!("run {name}")));
+        choices.extend(self.protocol.or(self.term).map(|name| format!("explain {name}")));
+        choices.extend(self.chapter.map(|chapter| format!("course {}", chapter.name)));
+        text.extend(choices.iter().map(|choice| format!("\n  quorate {choice}")));
         (!choices.is_empty()).then(|| Error::question(text))
     }
 
@@ -158,24 +174,30 @@ impl<'c> Name<'c> {
     fn choices(&self, asked: &Question) -> Vec<String> {
         let wanted = key(&self.given);
         let is_it = |word: &str| has_key(word, &wanted) || Some(word) == self.term;
-        let is_about = |it: &&ProtocolDescriptor| {
-            let promises = it.claims.iter().filter(|it| it.is_promise()).map(|it| it.requirement);
-            let models = [it.faults.name(), it.timing.name()];
-            promises.chain(models).chain([it.problem]).any(is_it)
-                || models.iter().any(|model| is_it(&format!("{model} {}", it.problem)))
+        let is_about = |protocol: &&ProtocolDescriptor| {
+            let promises = protocol
+                .claims
+                .iter()
+                .filter(|claim| claim.is_promise())
+                .map(|claim| claim.requirement);
+            let models = [protocol.faults.name(), protocol.timing.name()];
+            promises.chain(models).chain([protocol.problem]).any(is_it)
+                || models.iter().any(|model| is_it(&format!("{model} {}", protocol.problem)))
         };
-        let suits = |it: &&ProtocolDescriptor| {
-            asked.model.timing <= Some(it.timing) && asked.model.faults <= Some(it.faults)
+        let suits = |protocol: &&ProtocolDescriptor| {
+            asked.model.timing <= Some(protocol.timing)
+                && asked.model.faults <= Some(protocol.faults)
         };
         let protocols = self.catalogue.descriptors().filter(is_about).filter(suits);
-        let mut all =
-            Vec::from_iter(protocols.take(CHOICES_MAX).map(|it| asked.clone().protocol(it.name)));
+        let mut all = Vec::from_iter(
+            protocols.take(CHOICES_MAX).map(|protocol| asked.clone().protocol(protocol.name)),
+        );
         if let (Some(chapter), []) = (self.chapter, &*all) {
             let own = input::brief(&chapter.question_for(asked)).bare();
             let name = own.subject.protocol.clone().unwrap_or_default();
             all.push(if is_plain(asked) { own } else { asked.clone().protocol(&name) });
         }
-        all.iter().map(|it| format!("{} {it}", it.method.word())).collect()
+        all.iter().map(|question| format!("{} {question}", question.method.word())).collect()
     }
 }
 
@@ -216,14 +238,18 @@ pub fn question(
     words: &[String],
     mut entries: Vec<(String, Json)>,
 ) -> Result<(Question, Option<&'static Chapter>)> {
-    let first = words.first().and_then(|it| catalogue.find(it));
-    let is_requirement =
-        |word| first.iter().flat_map(|it| &it.descriptor.requirements).any(|it| it.name == word);
+    let first = words.first().and_then(|word| catalogue.find(word));
+    let is_requirement = |word| {
+        first
+            .iter()
+            .flat_map(|entry| &entry.descriptor.requirements)
+            .any(|clause| clause.name == word)
+    };
     let (mut name, mut required) = (Vec::new(), Vec::new());
     for word in words.iter().map(String::as_str) {
         match word.split_once('=') {
             _ if name.is_empty() => name.push(word),
-            Some((size @ ("n" | "f"), _)) if entries.iter().any(|it| it.0 == size) => {
+            Some((size @ ("n" | "f"), _)) if entries.iter().any(|entry| entry.0 == size) => {
                 return Err(Error::question(format!("{size} is given twice: leave out {word}")));
             }
             Some((size @ ("n" | "f"), number)) => entries.push((size.into(), number.into())),
@@ -244,7 +270,9 @@ pub fn question(
     });
     if !is_own && base.origin.is_none() {
         let name = Name::new(catalogue, &given);
-        chapter = name.chapter.filter(|it| it.about.iter().any(|word| key(word) == key(&given)));
+        chapter = name
+            .chapter
+            .filter(|chapter| chapter.about.iter().any(|word| key(word) == key(&given)));
         // With options, a protocol's alias is no more than that.
         let has_options = !is_plain(&complete(base.clone())?);
         chapter.take_if(|_| has_options && name.protocol.is_some());
@@ -266,13 +294,13 @@ pub fn question(
 pub fn with_values(catalogue: &Catalogue, mut question: Question) -> Question {
     let subject = &question.subject;
     let mut values =
-        Vec::from_iter(subject.inputs.iter().map(String::as_str).filter(|it| *it != "-"));
-    let is_new = |it: &&str| {
-        it.len() > 1
-            && it.chars().all(char::is_alphanumeric)
-            && it.chars().any(char::is_alphabetic)
-            && !DEFAULT_VALUES.contains(it)
-            && closest_match(it, DEFAULT_VALUES).is_none()
+        Vec::from_iter(subject.inputs.iter().map(String::as_str).filter(|input| *input != "-"));
+    let is_new = |value: &&str| {
+        value.len() > 1
+            && value.chars().all(char::is_alphanumeric)
+            && value.chars().any(char::is_alphabetic)
+            && !DEFAULT_VALUES.contains(value)
+            && closest_match(value, DEFAULT_VALUES).is_none()
     };
     if subject.values.is_some()
         || question.origin.is_some()
@@ -290,7 +318,7 @@ pub fn with_values(catalogue: &Catalogue, mut question: Question) -> Question {
     values.sort_unstable_by_key(|value| (digits(value), *value));
     values.dedup();
     let entry = subject.protocol.as_ref().and_then(|name| catalogue.find(name));
-    if values.len() == 1 || entry.is_some_and(|it| it.descriptor.one_input) {
+    if values.len() == 1 || entry.is_some_and(|entry| entry.descriptor.one_input) {
         values.insert(0, DEFAULT_VALUES[0]);
     }
     question.subject.values = Some(Values::Names(values.into_iter().map(String::from).collect()));
@@ -320,7 +348,7 @@ mod tests {
     ];
 
     fn words() -> BTreeSet<&'static str> {
-        let terms = glossary::terms().flat_map(|it| it.names());
+        let terms = glossary::terms().flat_map(|term| term.names());
         Chapter::all().iter().flat_map(Chapter::words).chain(terms).collect()
     }
 
@@ -334,19 +362,23 @@ mod tests {
                         &known.find(&asked.subject.protocol.expect(word)).expect(word).descriptor;
                     let synonyms = SYNONYMS
                         .iter()
-                        .filter(|it| it.0 == own.name)
-                        .flat_map(|it| it.1.split(' '));
+                        .filter(|synonym| synonym.0 == own.name)
+                        .flat_map(|synonym| synonym.1.split(' '));
                     let mut names = synonyms
                         .chain(own.aliases.iter().copied())
                         .chain([own.name])
-                        .chain(asked.origin.iter().map(|it| &*it.name));
-                    assert!(names.any(|it| key(it) == key(word)), "{word} asks about {}", own.name);
+                        .chain(asked.origin.iter().map(|origin| &*origin.name));
+                    assert!(
+                        names.any(|name| key(name) == key(word)),
+                        "{word} asks about {}",
+                        own.name
+                    );
                 }
                 Err(error) => {
                     let (text, start) =
                         (error.to_string(), format!("  quorate {} ", method.word()));
                     assert!(text.contains("\n  quorate "), "{word}: {text}");
-                    for line in text.lines().filter(|it| it.starts_with(&start)) {
+                    for line in text.lines().filter(|line| line.starts_with(&start)) {
                         let choice = input::read(&line.into(), &Question::default()).expect(line);
                         Experiment::new(known, &choice).expect(line);
                     }

@@ -32,8 +32,8 @@ impl<'a> AtomicStep<'a> {
     }
 
     /// Returns the display name of the process.
-    pub(crate) fn name(&self) -> String {
-        self.events.first().map_or_else(String::new, |(_, event)| describe::name(event))
+    pub(crate) fn name(&self, scene: &TraceIndex<'a>) -> String {
+        self.events.first().map_or_else(String::new, |(_, event)| describe::name(scene, event))
     }
 
     /// Returns whether the step belongs to an additional copy (twin) of a Byzantine process.
@@ -46,8 +46,10 @@ impl<'a> AtomicStep<'a> {
         let Some((_, event)) = self.trigger() else { return String::new() };
         let all = || self.events.iter().map(|(_, event)| *event).collect::<Vec<&Event>>();
         match event.kind {
-            EventKind::Cut { .. } => format!("links are cut {}", describe::links(&all())),
-            EventKind::Heal { .. } => format!("links are restored {}", describe::links(&all())),
+            EventKind::Cut { .. } => format!("links are cut {}", describe::links(scene, &all())),
+            EventKind::Heal { .. } => {
+                format!("links are restored {}", describe::links(scene, &all()))
+            }
             _ => describe::predicate(scene, event),
         }
     }
@@ -62,7 +64,7 @@ impl<'a> AtomicStep<'a> {
     pub(crate) fn describe_actions(&self, scene: &TraceIndex<'a>) -> Vec<(TextStyle, String)> {
         let mut actions = Vec::new();
         if self.is_twin() {
-            actions.push((TextStyle::Plain, format!("this is {}", self.name())));
+            actions.push((TextStyle::Plain, format!("this is {}", self.name(scene))));
         }
         let mut stored: Vec<String> = Vec::new();
         for &(_, event) in self.events.iter().skip(usize::from(self.trigger().is_some())) {
@@ -89,8 +91,7 @@ impl<'a> AtomicStep<'a> {
         if !stored.is_empty() {
             actions.push((TextStyle::Plain, format!("stores {}", stored.join(", "))));
         }
-        let others = usize::from(scene.trace.header.n.saturating_sub(1));
-        actions.extend(self.sends(scene).iter().map(|group| describe_send(group, others)));
+        actions.extend(self.sends(scene).iter().map(|group| describe_send(scene, group)));
         actions
     }
 
@@ -98,7 +99,7 @@ impl<'a> AtomicStep<'a> {
     pub(crate) fn describe_losses(&self, scene: &TraceIndex<'a>) -> Vec<(TextStyle, String)> {
         let mut lost: Vec<(&str, LossCause, Vec<u16>)> = Vec::new();
         for (message, cause) in
-            self.events.iter().skip(1).filter_map(|it| lost_message(scene, it.1))
+            self.events.iter().skip(1).filter_map(|event| lost_message(scene, event.1))
         {
             match lost.iter_mut().find(|one| one.0 == message.label && one.1 == cause) {
                 Some((.., to)) => to.push(message.to),
@@ -106,7 +107,7 @@ impl<'a> AtomicStep<'a> {
             }
         }
         let text = lost.into_iter().map(|(label, cause, to)| {
-            let (payload, to) = (describe::payload(label), describe::names(to));
+            let (payload, to) = (describe::payload(label), describe::names(scene, to));
             match cause {
                 LossCause::Link => format!("✗ {payload} to {to} is lost"),
                 _ => format!("✗ {payload} to {to}: {}", describe::loss_reason(cause, "it")),
@@ -144,12 +145,13 @@ impl<'a> AtomicStep<'a> {
     }
 }
 
-/// Describes a multicast. `others` is the number of other processes in the group.
-fn describe_send(group: &[TracedMessage<'_>], others: usize) -> (TextStyle, String) {
+/// Describes a multicast.
+fn describe_send(scene: &TraceIndex<'_>, group: &[TracedMessage<'_>]) -> (TextStyle, String) {
+    let others = usize::from(scene.trace.header.n.saturating_sub(1));
     let first = &group[0];
     let to = match group.len() {
         all if all == others && all > 1 => "all".to_string(),
-        _ => describe::names(group.iter().map(|one| one.to)),
+        _ => describe::names(scene, group.iter().map(|one| one.to)),
     };
     let anomaly = describe::anomaly(first);
     let payload = describe::payload(first.label);

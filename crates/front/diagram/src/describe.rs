@@ -67,7 +67,7 @@ pub(crate) fn counted(count: u64, noun: &str) -> String {
 }
 
 /// Lists processes by name, abbreviating three or more consecutive ones as a range.
-pub(crate) fn names(processes: impl IntoIterator<Item = u16>) -> String {
+pub(crate) fn names(scene: &TraceIndex<'_>, processes: impl IntoIterator<Item = u16>) -> String {
     let mut runs: Vec<(u16, u16)> = Vec::new();
     for process in processes {
         match runs.last_mut() {
@@ -76,9 +76,9 @@ pub(crate) fn names(processes: impl IntoIterator<Item = u16>) -> String {
         }
     }
     let name = |(first, last): (u16, u16)| match last - first {
-        0 => format!("p{first}"),
-        1 => format!("p{first}, p{last}"),
-        _ => format!("p{first}–p{last}"),
+        0 => scene.name(first),
+        1 => format!("{}, {}", scene.name(first), scene.name(last)),
+        _ => format!("{}–{}", scene.name(first), scene.name(last)),
     };
     runs.into_iter().map(name).collect::<Vec<String>>().join(", ")
 }
@@ -148,28 +148,28 @@ pub(crate) fn append_remark(remarks: &mut String, more: &str) {
 }
 
 /// Describes why a sent message was not delivered. Empty if it was delivered or never sent.
-pub(crate) fn outcome(message: &TracedMessage<'_>) -> String {
-    let to = message.to;
+pub(crate) fn outcome(scene: &TraceIndex<'_>, message: &TracedMessage<'_>) -> String {
+    let to = scene.name(message.to);
     match message.delivery {
         DeliveryOutcome::Received(_) | DeliveryOutcome::Unsent => String::new(),
         DeliveryOutcome::Dropped(_, LossCause::Link) => "the link loses it".to_string(),
         DeliveryOutcome::Dropped(_, LossCause::Cut) => "the link is cut".to_string(),
-        DeliveryOutcome::Dropped(_, LossCause::Down) => format!("p{to} is down"),
+        DeliveryOutcome::Dropped(_, LossCause::Down) => format!("{to} is down"),
         DeliveryOutcome::Dropped(_, LossCause::Damage) => {
-            format!("p{to} detects the error and drops it")
+            format!("{to} detects the error and drops it")
         }
         DeliveryOutcome::InFlight => "it is still on its way at the end".to_string(),
-        DeliveryOutcome::Missed(_) => format!("p{to} omits to receive it"),
-        DeliveryOutcome::Down => format!("p{to} has crashed"),
-        DeliveryOutcome::Lost => format!("p{to} does not receive it"),
+        DeliveryOutcome::Missed(_) => format!("{to} omits to receive it"),
+        DeliveryOutcome::Down => format!("{to} has crashed"),
+        DeliveryOutcome::Lost => format!("{to} does not receive it"),
     }
 }
 
 /// Returns the name of an event's process, with one prime per additional copy (twin) of a Byzantine
 /// process.
-pub(crate) fn name(event: &Event) -> String {
+pub(crate) fn name(scene: &TraceIndex<'_>, event: &Event) -> String {
     let primes = "'".repeat(event.copy.into());
-    format!("p{}{primes}", event.process)
+    scene.name(event.process) + &primes
 }
 
 /// Describes an event in one sentence.
@@ -177,38 +177,41 @@ pub(crate) fn event(scene: &TraceIndex<'_>, at: usize, event: &Event) -> String 
     if scene.time.is_some() {
         return timed::event(scene, at, event);
     }
-    let me = event.process;
+    let me = scene.name(event.process);
     match &event.kind {
         EventKind::Receive { from, sent } => {
-            format!("p{me} receives {} from p{from}", content(scene, *sent))
+            format!("{me} receives {} from {}", content(scene, *sent), scene.name(*from))
         }
         EventKind::Missed { from, sent } => {
-            format!("p{me} omits to receive {} from p{from}", content(scene, *sent))
+            format!("{me} omits to receive {} from {}", content(scene, *sent), scene.name(*from))
         }
         EventKind::Crash { reached, .. } if reached.is_empty() => {
-            format!("p{me} crashes; its last messages reach nobody")
+            format!("{me} crashes; its last messages reach nobody")
         }
         EventKind::Crash { reached, .. } => {
-            format!("p{me} crashes; its last messages reach {}", names(reached.iter().copied()))
+            format!(
+                "{me} crashes; its last messages reach {}",
+                names(scene, reached.iter().copied())
+            )
         }
         EventKind::Flip { bit, before, after } => {
-            flipped(&format!("bit {bit} of p{me}"), before, after)
+            flipped(&format!("bit {bit} of {me}"), before, after)
         }
         EventKind::State { fields, computed, .. } => {
-            format!("p{me} ends the round with {}", state(computed, fields))
+            format!("{me} ends the round with {}", state(computed, fields))
         }
         _ => timed::event(scene, at, event),
     }
 }
 
-fn send_sentence(me: &str, to: u16, message: &TracedMessage<'_>) -> String {
+fn send_sentence(me: &str, to: &str, message: &TracedMessage<'_>) -> String {
     let label = payload(message.label);
     let odd = anomaly(message);
     match message.cause {
-        Some(_) if !message.is_lie() => format!("{me} {odd} to p{to}"),
-        None if odd.is_empty() => format!("{me} sends {label} to p{to}"),
-        _ if message.is_lie() => format!("{me} to p{to}: {odd}"),
-        _ => format!("{me} sends {label} to p{to} ({odd})"),
+        Some(_) if !message.is_lie() => format!("{me} {odd} to {to}"),
+        None if odd.is_empty() => format!("{me} sends {label} to {to}"),
+        _ if message.is_lie() => format!("{me} to {to}: {odd}"),
+        _ => format!("{me} sends {label} to {to} ({odd})"),
     }
 }
 

@@ -56,7 +56,7 @@ impl Row {
 }
 
 fn rows(trace: &Trace) -> Vec<Row> {
-    let witnesses = Vec::from_iter(trace.footer.requirements.iter().flat_map(|it| &it.events));
+    let witnesses = Vec::from_iter(trace.footer.requirements.iter().flat_map(|one| &one.events));
     // For each message, the number of the event in which it was sent.
     let (mut rows, mut number, mut causes) = (Vec::<Row>::new(), 0, BTreeMap::new());
     let mut is_unnamed_call = false;
@@ -156,9 +156,9 @@ fn lifelines(n: usize, from: usize, to: usize, symbol: char) -> String {
 /// Draws a library's run as a standalone SVG image.
 pub fn listing_svg(trace: &Trace) -> String {
     let (Trace { header, footer, .. }, rows, mut pen) = (trace, rows(trace), SvgWriter::default());
-    let violated = footer.requirements.iter().find(|it| !it.because.is_empty());
-    let outcome = violated.map_or("one run".into(), |it| format!("{} is violated", it.name));
-    let explanation = wrap(violated.map_or("", |it| &it.because), CHARACTERS);
+    let violated = footer.requirements.iter().find(|one| !one.because.is_empty());
+    let outcome = violated.map_or("one run".into(), |one| format!("{} is violated", one.name));
+    let explanation = wrap(violated.map_or("", |one| &one.because), CHARACTERS);
     let texts = Vec::from_iter(rows.iter().map(|row| wrap(&row.text, CHARACTERS)));
     let height = |lines: &Vec<String>| ROW + LINE * (lines.len() as i32 - 1);
     let (x, mut y) = (|process: u16| 76 + LANE * i32::from(process), 96 + height(&explanation));

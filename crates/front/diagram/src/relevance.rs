@@ -1,13 +1,13 @@
 //! Decides which parts of a run an abridged diagram shows.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::String;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
+use core::mem::{Discriminant, discriminant};
 
+use quorate_trace::drawing::DataKind;
 use quorate_trace::{Event, EventKind, LossCause, RequirementClass, RequirementVerdict};
 
 use crate::atomic_steps::AtomicStep;
-use crate::describe;
 use crate::trace_index::TraceIndex;
 
 /// How often a process takes the same kind of step before further ones count as retries.
@@ -61,11 +61,6 @@ pub(crate) fn is_output(event: &Event) -> bool {
     matches!(event.kind, EventKind::Decide { .. } | EventKind::Output { .. })
 }
 
-/// Returns a label without its numbers, which all messages or outputs of one kind share.
-fn kind_of(label: &str) -> String {
-    label.chars().filter(|mark| mark.is_alphabetic()).collect()
-}
-
 /// A violation, with the events that lead to it.
 pub(crate) struct Violation<'a> {
     pub(crate) verdict: &'a RequirementVerdict,
@@ -117,7 +112,7 @@ impl<'a> Violation<'a> {
         let last_of = |who: &u16| steps.iter().rposition(|step| step.process == *who);
         let waiting = self.verdict.witnesses.iter().filter(|_| self.is_of_progress);
         let last_steps: Vec<usize> = waiting.filter_map(last_of).collect();
-        let (mut repeats, mut ranked) = (BTreeMap::new(), Vec::new());
+        let (mut repeats, mut ranked) = (Vec::new(), Vec::new());
         for (index, step) in steps.iter().enumerate() {
             let (at, mut rank) = (step.events[0].0, step_rank(scene, step));
             let is_in_cycle = scene.cycle_start().is_some_and(|start| step.time >= start);
@@ -130,11 +125,11 @@ impl<'a> Violation<'a> {
             } else if is_in_cycle {
                 rank = Rank::MessageFault;
             } else if self.is_of_progress && shown_at.is_none_or(|shown| at > *shown) {
-                let count: &mut usize = repeats.entry(step_kind(scene, step)).or_default();
-                *count += 1;
-                if *count > REPEATS_MAX {
+                let kind = step_kind(scene, step);
+                if repeats.iter().filter(|earlier| **earlier == kind).count() == REPEATS_MAX {
                     continue;
                 }
+                repeats.push(kind);
                 // A step without effect may be why a process waits.
                 rank = rank.min(Rank::Effect);
             }
@@ -156,11 +151,19 @@ impl<'a> Violation<'a> {
     }
 }
 
+/// The variant of an event, with the kind of its message, timer or output.
+type EventClass<'a> = (Discriminant<EventKind>, &'a DataKind);
+
 /// Returns what a step has in common with its retries: process, sender and kind of event.
-fn step_kind(scene: &TraceIndex<'_>, step: &AtomicStep<'_>) -> (u16, Option<u16>, String) {
+fn step_kind<'a>(
+    scene: &TraceIndex<'a>,
+    step: &AtomicStep<'a>,
+) -> (u16, Option<u16>, EventClass<'a>) {
     let first = step.events[0].1;
-    let from = scene.arriving(first).map(|message| message.from);
-    (step.process, from, kind_of(&describe::predicate(scene, first)))
+    let message = scene.arriving(first);
+    let data = message.as_ref().map_or(first, |message| message.event);
+    let kind = (discriminant(&first.kind), &data.drawing.kind);
+    (step.process, message.map(|message| message.from), kind)
 }
 
 /// Cuts the milestones, faults of messages and outputs out of the steps. Returns them, and their
@@ -172,23 +175,26 @@ pub(crate) fn milestones<'a>(
     let mut parts = Vec::new();
     for step in steps {
         let part = |events| AtomicStep { events, ..*step };
-        if let Some(first) = step.trigger().filter(|it| rank(scene, *it) <= Rank::MessageFault) {
+        if let Some(first) =
+            step.trigger().filter(|event| rank(scene, *event) <= Rank::MessageFault)
+        {
             // A partition is one event for each direction.
-            let is_like = |one: &(usize, &Event)| {
-                core::mem::discriminant(&one.1.kind) == core::mem::discriminant(&first.1.kind)
-            };
+            let is_like =
+                |one: &(usize, &Event)| discriminant(&one.1.kind) == discriminant(&first.1.kind);
             parts.push(part(step.events.iter().copied().filter(is_like).collect()));
         }
         parts.extend(step.outputs().map(|output| part(alloc::vec![output])));
     }
-    let (mut ranked, mut kinds) = (Vec::new(), BTreeMap::<String, Vec<usize>>::new());
+    let (mut ranked, mut kinds) = (Vec::new(), Vec::<(EventClass<'a>, Vec<usize>)>::new());
     for (index, part) in parts.iter().enumerate() {
-        match step_rank(scene, part) {
-            Rank::Witness | Rank::Milestone => ranked.push(alloc::vec![index]),
-            _ => kinds.entry(step_kind(scene, part).2).or_default().push(index),
+        let (.., class) = step_kind(scene, part);
+        match (step_rank(scene, part), kinds.iter_mut().find(|(known, _)| *known == class)) {
+            (Rank::Witness | Rank::Milestone, _) => ranked.push(alloc::vec![index]),
+            (_, Some((_, alike))) => alike.push(index),
+            (_, None) => kinds.push((class, alloc::vec![index])),
         }
     }
-    ranked.extend(kinds.into_values());
+    ranked.extend(kinds.into_iter().map(|(_, alike)| alike));
     ranked.sort_by_key(Vec::len);
     (parts, ranked)
 }

@@ -40,7 +40,7 @@ impl RoundTableColumns {
 }
 
 fn name(scene: &TraceIndex<'_>, process: u16) -> String {
-    let mut name = format!("p{process}");
+    let mut name = scene.name(process);
     for word in [scene.role(process), scene.fault(process)] {
         if !word.is_empty() {
             name.push(' ');
@@ -72,8 +72,10 @@ pub(crate) fn lines(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
 }
 
 fn inputs(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
-    let given: Vec<String> =
-        scene.inputs().map(|(_, event, value)| format!("p{} {value}", event.process)).collect();
+    let given: Vec<String> = scene
+        .inputs()
+        .map(|(_, event, value)| format!("{} {value}", scene.name(event.process)))
+        .collect();
     if given.is_empty() {
         return Vec::new();
     }
@@ -99,7 +101,7 @@ fn one_round(scene: &TraceIndex<'_>, round: u16, columns: &RoundTableColumns) ->
         lines.extend(one_process(scene, process, round, &cells, columns));
     }
     if n > PROCESSES_MAX {
-        let what = format!("p{PROCESSES_MAX} to p{} are left out.", n - 1);
+        let what = format!("{} to {} are left out.", scene.name(PROCESSES_MAX), scene.name(n - 1));
         lines.push(StyledLine::from_text(&what, TextStyle::Faint));
     }
     lines
@@ -120,7 +122,8 @@ fn one_process(
         state.push("has crashed".to_string());
     }
     let has_lie = received.iter().any(|(_, arrival)| arrival.is_lie);
-    let received = if received.is_empty() { "-".to_string() } else { group_by_message(received) };
+    let received =
+        if received.is_empty() { "-".to_string() } else { group_by_message(scene, received) };
     let left = cell(&received, columns.state - columns.received - 2);
     let right = cell(&state.join("; "), columns.end - columns.state);
     let ink = if has_lie { TextStyle::Lie } else { TextStyle::Plain };
@@ -181,7 +184,7 @@ impl<'a> RoundCells<'a> {
                 }
                 EventKind::Crash { .. } => cells.note(event.process, "crashes".to_string()),
                 EventKind::Expose { liar, .. } => {
-                    cells.note(event.process, format!("proves that p{liar} lied"));
+                    cells.note(event.process, format!("proves that {} lied", scene.name(*liar)));
                 }
                 _ => {}
             }
@@ -236,7 +239,7 @@ impl Arrival {
 }
 
 /// Lists received messages, merging the senders of equal ones: `1 from p0, p2; 0 from p3`.
-fn group_by_message(received: &[(u16, Arrival)]) -> String {
+fn group_by_message(scene: &TraceIndex<'_>, received: &[(u16, Arrival)]) -> String {
     let mut groups: Vec<(&Arrival, Vec<u16>)> = Vec::new();
     for (from, arrival) in received {
         match groups.iter_mut().find(|(known, _)| *known == arrival) {
@@ -245,7 +248,7 @@ fn group_by_message(received: &[(u16, Arrival)]) -> String {
         }
     }
     let each = groups.into_iter().map(|(Arrival { message, remarks, .. }, senders)| {
-        format!("{message} from {}{remarks}", describe::names(senders))
+        format!("{message} from {}{remarks}", describe::names(scene, senders))
     });
     Vec::from_iter(each).join("; ")
 }

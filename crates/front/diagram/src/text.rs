@@ -98,7 +98,8 @@ impl LifelineColumns {
             EventKind::Decide { value } => value.chars().count() + if n > 3 { 4 } else { 11 },
             _ => 0,
         });
-        let parts = (0..n).map(|process| scene.role(process).chars().count() + 2);
+        let parts = (0..n).flat_map(|process| [scene.name(process), scene.role(process).into()]);
+        let parts = parts.map(|part| part.chars().count() + 2);
         let wanted = labels.chain(parts).max().unwrap_or(0).max(10);
         let gap = wanted.min(room).clamp(LANE_COLUMNS.0, LANE_COLUMNS.1);
         Some(Self { n, gap, margins: gap, left })
@@ -177,7 +178,7 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
             }
         }
         let input = |process| inputs.get(&process).copied().unwrap_or("");
-        self.name_row("", TextStyle::Strong, |process| format!("p{process}"));
+        self.name_row("", TextStyle::Strong, |process| scene.name(process));
         self.name_row("", TextStyle::Plain, |process| scene.role(process).to_string());
         self.name_row("", TextStyle::Fault, |process| scene.fault(process).to_string());
         self.name_row("input", TextStyle::Decision, |process| input(process).to_string());
@@ -272,7 +273,8 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
 
     fn crash(&mut self, process: u16) {
         self.legend_entries.insert(4, (symbols::CRASH.to_string(), "crashes"));
-        self.mark_row(process, symbols::CRASH, TextStyle::Fault, &format!("p{process} crashes"));
+        let note = format!("{} crashes", self.scene.name(process));
+        self.mark_row(process, symbols::CRASH, TextStyle::Fault, &note);
     }
 
     /// Appends a row with one symbol on one lifeline.
@@ -308,8 +310,8 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
             let shown = self.violations_witnessed(&events);
             let ink = if shown.is_empty() { TextStyle::Plain } else { TextStyle::Bad };
             let hidden = hidden.into_iter().map(|(value, who)| match who.len() {
-                1 => format!("{} decides {value}", describe::names(who)),
-                _ => format!("{} decide {value}", describe::names(who)),
+                1 => format!("{} decides {value}", describe::names(self.scene, who)),
+                _ => format!("{} decide {value}", describe::names(self.scene, who)),
             });
             let note: Vec<String> = hidden.chain(shown).collect();
             self.push(boxes, &note.join(", "), ink);
@@ -336,8 +338,9 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
                 .filter(shows)
                 .map(|event| event.process)
                 .collect();
-            (!who.is_empty())
-                .then(|| format!("{} violated at {}", result.name, describe::names(who)))
+            (!who.is_empty()).then(|| {
+                format!("{} violated at {}", result.name, describe::names(self.scene, who))
+            })
         };
         let violated = self.scene.trace.footer.requirements.iter().filter(|one| is_violated(one));
         violated.filter(|_| self.marks_outputs).filter_map(|result| deciding(&result)).collect()

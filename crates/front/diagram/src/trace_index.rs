@@ -2,6 +2,7 @@
 //! events.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_trace::{
@@ -329,15 +330,21 @@ impl<'a> TraceIndex<'a> {
         self.deliveries.get(&at).copied().unwrap_or(otherwise)
     }
 
+    /// Returns the name of a process.
+    pub(crate) fn name(&self, process: u16) -> String {
+        self.trace.header.name(process)
+    }
+
     /// Returns the special role of a process, such as commander, or an empty string.
     pub(crate) fn role(&self, process: u16) -> &'a str {
-        let special = self.trace.header.special.as_ref().filter(|it| it.process == process);
-        special.map_or("", |it| it.part.as_str())
+        let special =
+            self.trace.header.special.as_ref().filter(|special| special.process == process);
+        special.map_or("", |special| special.part.as_str())
     }
 
     /// Returns the kind of fault of a process, or an empty string if it is correct.
     pub(crate) fn fault(&self, process: u16) -> &'a str {
-        let faulty = self.trace.header.faulty.iter().find(|it| it.process == process);
+        let faulty = self.trace.header.faulty.iter().find(|faulty| faulty.process == process);
         faulty.map_or("", |faulty| faulty.kind.name())
     }
 }

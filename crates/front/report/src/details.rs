@@ -28,11 +28,12 @@ const LEGEND: &str = "\"All\" are the processes that follow the protocol, and t 
     protocol treats them alike.";
 
 pub(super) fn requirements(verdict: &Verdict, colour: bool) -> String {
-    let width = verdict.requirements.iter().map(|it| it.required.name.len()).max().unwrap_or(0);
+    let width =
+        verdict.requirements.iter().map(|judged| judged.required.name.len()).max().unwrap_or(0);
     let line = |Judgment { required, outcome, witness, remark, .. }: &Judgment| {
         let word = coloured(&format!("{:<12}", outcome.word()), *outcome, colour);
         let is_single = verdict.asked.question.method == Method::Run;
-        let why = witness.as_ref().filter(|_| is_single).map_or(remark, |it| &it.because);
+        let why = witness.as_ref().filter(|_| is_single).map_or(remark, |witness| &witness.because);
         let here = if required.promised { "" } else { "(not promised here) " };
         format!("  {:<width$}  {word}  {here}{why}", required.name).trim_end().to_owned() + "\n"
     };
@@ -41,8 +42,8 @@ pub(super) fn requirements(verdict: &Verdict, colour: bool) -> String {
 
 pub(super) fn cost(cost: SynchronousRunCost, formula: Option<Cost>) -> String {
     let formula = match formula {
-        Some(it) if it.messages == cost.messages => " (as the formula says)".into(),
-        Some(it) => format!(" (the formula says {})", grouped(it.messages.into())),
+        Some(formula) if formula.messages == cost.messages => " (as the formula says)".into(),
+        Some(formula) => format!(" (the formula says {})", grouped(formula.messages.into())),
         None => String::new(),
     };
     // A run on a network has no count of rounds if its protocol has none, or if it decides nothing.
@@ -77,7 +78,7 @@ pub(super) fn work(verdict: &Verdict) -> String {
     {
         let all = if *is_complete { " all" } else { "" };
         let runs = runs.map(|runs| plural(runs, "run") + " in ").unwrap_or_default();
-        let [states, transitions] = [*states, *transitions].map(|it| grouped(it.into()));
+        let [states, transitions] = [*states, *transitions].map(|count| grouped(count.into()));
         let _ = writeln!(
             out,
             "searched{all} {runs}{states} distinct states, {transitions} transitions, \
@@ -101,7 +102,7 @@ pub(super) fn work(verdict: &Verdict) -> String {
     }
     let rules = verdict.asked.descriptor.rules.iter().enumerate();
     let idle: Vec<&str> =
-        rules.filter(|(at, _)| fired_rules >> at & 1 == 0).map(|(_, it)| it.id).collect();
+        rules.filter(|(at, _)| fired_rules >> at & 1 == 0).map(|(_, rule)| rule.id).collect();
     if !idle.is_empty() && *fired_rules != 0 {
         let _ = writeln!(
             out,
@@ -111,8 +112,11 @@ pub(super) fn work(verdict: &Verdict) -> String {
         );
     }
     let found = search.as_ref().and_then(|search| search.network.as_ref());
-    let faults = found.map(|it| &it.fault_coverage).or(sweep.as_ref().map(|it| &it.tally.met));
-    out.extend(faults.filter(|it| !it.is_empty()).map(|it| faults_by_rule(verdict, it)));
+    let faults =
+        found.map(|found| &found.fault_coverage).or(sweep.as_ref().map(|sweep| &sweep.tally.met));
+    out.extend(
+        faults.filter(|faults| !faults.is_empty()).map(|faults| faults_by_rule(verdict, faults)),
+    );
     out.extend(match usual_cost {
         Some(usual) => Some(format!("cost of a run without faults: {}\n", cost(*usual, None))),
         None => verdict
@@ -151,7 +155,7 @@ pub(super) fn ledger(verdict: &Verdict) -> String {
     lines.first().map(|_| head.to_owned()).into_iter().chain(lines.iter().map(line)).collect()
 }
 
-/// Returns those options among `words`, with their values, that `asked` does not have.
+/// Returns the options among `words`, with their values, that `asked` does not have.
 fn options_beyond(words: &[String], asked: &[String]) -> String {
     let is_value = |word: &String| !word.starts_with("--") && !["-n", "-f"].contains(&&**word);
     let options = |words| <[String]>::chunk_by(words, |_, next| is_value(next));
@@ -169,10 +173,11 @@ fn states(verdict: &Verdict, found: &SearchFindings) -> String {
             grouped(explored.spilled.into())
         );
     }
-    let bytes = verdict.statistics.search.as_ref().map_or(0, |it| it.memory_bytes);
-    // With few states, the program itself takes most of it.
+    let bytes = verdict.statistics.search.as_ref().map_or(0, |search| search.memory_bytes);
+    // With few states, the program itself takes most of the memory.
     if explored.states >= 1_000 && bytes > 0 {
-        let [all, each] = [bytes / 1_000_000, bytes / explored.states].map(|it| grouped(it.into()));
+        let [all, each] =
+            [bytes / 1_000_000, bytes / explored.states].map(|size| grouped(size.into()));
         let _ = writeln!(out, "The process had {all} MB: {each} bytes per state.");
     }
     let _ = match found.saturation {
@@ -188,11 +193,10 @@ fn states(verdict: &Verdict, found: &SearchFindings) -> String {
         .processes
         .iter()
         .map(|set| ("processes", Vec::from_iter(set.iter().map(ToString::to_string))));
-    let values = found
-        .symmetry
-        .values
-        .iter()
-        .map(|set| ("values", set.iter().map(|it| verdict.asked.names.of(*it)).collect()));
+    let values =
+        found.symmetry.values.iter().map(|set| {
+            ("values", set.iter().map(|value| verdict.asked.names.of(*value)).collect())
+        });
     let sets: Vec<String> = processes
         .chain(values)
         .map(|(kind, names)| format!("{kind} {}", names.join(", ")))
@@ -243,7 +247,7 @@ pub(super) fn proof(lemmas: &[Lemma], is_verbose: bool) -> String {
             let _ = writeln!(out, "        {source:<9} {inequality}");
         }
     }
-    if lemmas.iter().flat_map(|it| &it.steps).any(|(_, it)| it.contains('[')) {
+    if lemmas.iter().flat_map(|lemma| &lemma.steps).any(|(_, step)| step.contains('[')) {
         let _ = writeln!(out, "\n{}", wrapped(LEGEND, "").trim_end());
     }
     out

@@ -2,7 +2,6 @@
 
 mod details;
 pub mod failure;
-mod names;
 mod sizes_plot;
 mod sweep;
 pub mod trace_files;
@@ -10,16 +9,15 @@ pub mod trace_files;
 use std::collections::BTreeMap;
 
 use quorate::capabilities::Origin;
-use quorate::question::{Expect, Keyword as _, Labels};
+use quorate::question::{Expect, Keyword as _};
 use quorate::verdict::Note;
 use quorate::{Fault, Method, Outcome, ProcessSummary, Question, Run, Verdict};
 use quorate_diagram::TextOptions;
-use quorate_kernel::RequirementClass;
+use quorate_kernel::{Process, RequirementClass};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::output::{OutputArgs, OutputFormat, colour, coloured, print};
 use serde_json::{Value as Json, json};
 
-pub use self::names::ProcessNames;
 use crate::failure::Failure;
 use crate::trace_files::write_outputs;
 
@@ -35,18 +33,18 @@ const LISTED_MAX: usize = 30;
 #[derive(Clone, Debug)]
 pub struct Answer<'v> {
     verdict: &'v Verdict,
-    /// The name of the command that has asked.
+    /// The name of the command that has asked the question.
     pub command: &'static str,
-    /// The command that gives it again.
+    /// The command that gives the verdict again.
     pub reproduce: String,
     /// Further paragraphs, which are printed as they are.
     pub notes: Vec<String>,
-    /// Writes a question, if that is not to be a command line.
+    /// The function that writes a question, if questions are not shown as command lines.
     spell: Option<fn(&Question) -> String>,
 }
 
 impl<'v> Answer<'v> {
-    /// Takes a verdict as it is.
+    /// Creates an answer that adds nothing to the verdict.
     pub fn new(verdict: &'v Verdict) -> Self {
         Self {
             verdict,
@@ -102,11 +100,11 @@ impl<'v> Answer<'v> {
         json
     }
 
-    /// Returns the text that is printed.
+    /// Returns the answer as the text that is printed.
     pub fn text(&self, output: &OutputArgs, colour: bool) -> String {
         let (verdict, statistics, is_verbose) =
             (self.verdict, &self.verdict.statistics, output.verbose);
-        let Labels { title, names, .. } = &verdict.asked.question.labels;
+        let title = &verdict.asked.question.labels.title;
         let mut head = vec![
             coloured(verdict.leading_outcome().word(), verdict.leading_outcome(), colour)
                 + &verdict.headline(),
@@ -122,7 +120,7 @@ impl<'v> Answer<'v> {
             }
             head.extend(lines.concat().iter().map(|line| format!("  {line}")));
             let notes: Vec<String> =
-                notes.iter().map(|it| it.to_string()).chain(self.notes.clone()).collect();
+                notes.iter().map(|note| note.to_string()).chain(self.notes.clone()).collect();
             let options = TextOptions { colour, framed: false, ..TextOptions::default() };
             paragraphs.extend(picture(verdict, &options, is_verbose));
             paragraphs.extend(reached(verdict, &options, is_verbose));
@@ -142,10 +140,13 @@ impl<'v> Answer<'v> {
             // A library never finishes, so its runs have no duration.
             let kept = if is_of_library(verdict) { 1 } else { usize::MAX };
             paragraphs.extend(
-                sweep.flat_map(|it| sweep::paragraphs(it, &options, is_verbose)).take(kept),
+                sweep.flat_map(|swept| sweep::paragraphs(swept, &options, is_verbose)).take(kept),
             );
             paragraphs.extend(
-                statistics.all_sizes.iter().map(|it| details::proof(&it.lemmas, is_verbose)),
+                statistics
+                    .all_sizes
+                    .iter()
+                    .map(|proved| details::proof(&proved.lemmas, is_verbose)),
             );
             paragraphs.extend(statistics.probabilities.iter().map(details::probabilities));
             paragraphs.extend(is_verbose.then(|| details::work(verdict)));
@@ -154,9 +155,12 @@ impl<'v> Answer<'v> {
             paragraphs.extend((!verdict.is_clean()).then(|| self.commands(is_verbose)));
         }
         paragraphs.insert(0, head.join("\n"));
-        let paragraphs: Vec<&str> =
-            paragraphs.iter().map(|it| it.trim_matches('\n')).filter(|it| !it.is_empty()).collect();
-        ProcessNames(names.clone()).in_text(&(paragraphs.join("\n\n") + "\n"))
+        let paragraphs: Vec<&str> = paragraphs
+            .iter()
+            .map(|text| text.trim_matches('\n'))
+            .filter(|text| !text.is_empty())
+            .collect();
+        paragraphs.join("\n\n") + "\n"
     }
 
     /// Says how to get at the run, and ends with the line that reproduces the verdict.
@@ -186,7 +190,10 @@ fn is_of_library(verdict: &Verdict) -> bool {
 
 /// Returns the exit code of a verdict, given what its question expects.
 pub fn exit_code(verdict: &Verdict) -> u8 {
-    match (verdict.asked.question.labels.expect, verdict.violation().map(|it| it.required.class)) {
+    match (
+        verdict.asked.question.labels.expect,
+        verdict.violation().map(|judged| judged.required.class),
+    ) {
         _ if verdict.outcome == Outcome::Inconclusive => exit::INCONCLUSIVE,
         (None | Some(Expect::Holds), None) | (Some(Expect::Violated), Some(_)) => exit::AS_EXPECTED,
         (Some(_), _) => exit::NOT_AS_EXPECTED,
@@ -242,7 +249,7 @@ pub(crate) fn plot(verdict: &Verdict) -> Option<String> {
     })
 }
 
-/// Says who proposed and decided what and when, and what that has cost.
+/// Says what each process proposed and decided, and when, and what the run has cost.
 fn processes(run: &Run) -> String {
     let (proposed, decided, silent) = match run.experiment.descriptor.problem {
         "multicast" => ("multicast", "", "delivered nothing"),
@@ -258,11 +265,14 @@ fn processes(run: &Run) -> String {
         _ => silent.into(),
     };
     let input = |one: &ProcessSummary| {
-        one.input.as_ref().map(|it| format!("{proposed} {it}")).unwrap_or_default()
+        one.input.as_ref().map(|input| format!("{proposed} {input}")).unwrap_or_default()
     };
     let width = run.processes.iter().map(|one| input(one).len()).max().unwrap_or(0).clamp(14, 24);
     let (mut out, mut rest) = (String::new(), BTreeMap::<String, usize>::new());
-    for (id, one) in run.processes.iter().enumerate().take(PROCESSES_MAX) {
+    let ids = (0..run.processes.len().min(PROCESSES_MAX) as u16).map(Process);
+    let names = Vec::from_iter(ids.map(|who| run.experiment.names.process(who)));
+    let name_width = names.iter().map(|name| name.chars().count()).fold(5, usize::max);
+    for (name, one) in names.iter().zip(&run.processes) {
         let fault = match one.fault {
             Some(Fault::Crash) => "  (crashed)",
             Some(Fault::Omission) => "  (loses messages)",
@@ -270,7 +280,8 @@ fn processes(run: &Run) -> String {
             _ => "",
         };
         let leads = one.leads.as_ref().map(|text| format!("  ({text})")).unwrap_or_default();
-        out += &format!("  p{id:<4} {:<width$} {}{fault}{leads}\n", input(one), output(one));
+        out +=
+            &format!("  {name:name_width$} {:<width$} {}{fault}{leads}\n", input(one), output(one));
     }
     run.processes
         .iter()

@@ -11,7 +11,7 @@ use quorate_terminal::output::OutputArgs;
 use quorate_trace::{Event, EventKind, Footer, Header, SCHEMA, Trace, VERSION};
 
 use crate::failure::Failure;
-use crate::{ProcessNames, is_of_library, plot};
+use crate::{is_of_library, plot};
 
 /// Checks that the answer to a question can be shown, and overwrites no input.
 ///
@@ -28,18 +28,16 @@ pub fn check_files(question: &Question, output: &OutputArgs) -> Result<(), Failu
         taken.push(path);
     }
     check_outputs(output, &taken)?;
-    ProcessNames::new(&question.labels.names)?;
     Ok(())
 }
 
-/// Blames a trace for the reason why it cannot be replayed.
+/// Turns the reason why a trace cannot be replayed into an error that names its file.
 pub fn unfit(path: &Path, why: Failure) -> Failure {
     Failure::file(format!("{}: {}", path.display(), why.0))
 }
 
 /// Writes the pictures, the trace and the plot that are asked for, and returns their names. A
-/// verdict
-/// without a violation may have no run to write, and a run may be too long to have a trace.
+/// verdict without a violation may have no run to write, and a run may be too long to have a trace.
 ///
 /// # Errors
 /// If a file cannot be written, or would be too large.
@@ -50,13 +48,12 @@ pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<Strin
     );
     if let Some(run) = &verdict.run {
         if let (Some(path), Some(trace)) = (&output.svg, &run.trace) {
-            let names = ProcessNames(question.labels.names.clone());
             let draw = if is_of_library(verdict) {
                 quorate_diagram::listing_svg
             } else {
                 quorate_diagram::svg
             };
-            files.push((path, names.in_svg(&draw(trace)).into_bytes()));
+            files.push((path, draw(trace).into_bytes()));
         }
         if let (Some(path), Some(trace)) = (&output.html, &run.trace) {
             files.push((path, quorate_diagram::html(trace).into_bytes()));
@@ -64,7 +61,7 @@ pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<Strin
         if let Some(path) = &output.trace {
             if path.extension().is_some_and(|end| end == "toml") {
                 let mut question = run.question()?;
-                question.labels.names.clone_from(&run.experiment.question.labels.names);
+                question.labels.names.clone_from(&run.experiment.names.processes);
                 files.push((path, question.to_toml().into_bytes()));
             } else if let Some(trace) = &run.trace {
                 files.push((path, encoded(path, trace)?));

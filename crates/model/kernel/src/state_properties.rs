@@ -182,12 +182,14 @@ pub(crate) fn project(
     // A step that a crash has cut short has fired no rule.
     let rules = if state.is_some() { rules } else { 0 };
     let mut facts = Vec::new();
-    if properties.iter().any(|it| it.facts().is_some()) {
+    if properties.iter().any(|property| property.facts().is_some()) {
         facts.extend(
-            properties.iter().map(|it| it.facts().map_or(0, |it| it.of(who, rules, &field))),
+            properties
+                .iter()
+                .map(|property| property.facts().map_or(0, |facts| facts.of(who, rules, &field))),
         );
     }
-    let fields = || properties.iter().filter_map(|it| Some(&it.reads()?.fields));
+    let fields = || properties.iter().filter_map(|property| Some(&property.reads()?.fields));
     if fields().next().is_none() {
         (*state, *stable) = (None, None);
     } else if fields().all(Option::is_some) {

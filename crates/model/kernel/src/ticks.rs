@@ -17,7 +17,10 @@ pub fn read_ticks(text: &str) -> Result<u64, String> {
     let time = nanoseconds(text.trim()).filter(|time| *time <= DAY).ok_or_else(|| {
         format!("{text:?} is not a valid time; write it as 200us, 150ms or 1.5s, at most a day")
     })?;
-    Ok(((time + NANOSECONDS_PER_TICK / 2) / NANOSECONDS_PER_TICK) as u64)
+    match (time + NANOSECONDS_PER_TICK / 2) / NANOSECONDS_PER_TICK {
+        0 if time > 0 => Err(format!("{text:?} is too short a time: write 0, or at least 1us")),
+        ticks => Ok(ticks as u64),
+    }
 }
 
 fn nanoseconds(mut text: &str) -> Option<u128> {

@@ -125,8 +125,9 @@ fn successive_decisions(
     last: &mut History<LatticeAgreement>,
     step: &[LocalEvent<LatticeAgreement>],
 ) -> Vec<History<LatticeAgreement>> {
-    let all =
-        History::from_iter(last.iter().chain(step).filter(|it| it.output().is_some()).cloned());
+    let all = History::from_iter(
+        last.iter().chain(step).filter(|event| event.output().is_some()).cloned(),
+    );
     *last = all.last().cloned().into_iter().collect();
     vec![all]
 }

@@ -79,7 +79,8 @@ impl<S: Sequential> Linearizations<S> {
             if self.possible.contains(&one) {
                 continue;
             }
-            for (who, operation) in self.pending.iter().filter(|it| !one.results.contains_key(it.0))
+            for (who, operation) in
+                self.pending.iter().filter(|call| !one.results.contains_key(call.0))
             {
                 let mut next = one.clone();
                 next.results.insert(*who, next.object.apply(operation));
@@ -97,7 +98,9 @@ impl<S: Sequential> Linearizations<S> {
     fn end(&mut self, who: Process, result: Option<&S::Response>) {
         let fitting = self.possible.iter().cloned();
         let fitting: BTreeSet<_> = fitting
-            .filter_map(|mut it| (it.results.remove(&who).as_ref() == result).then_some(it))
+            .filter_map(|mut order| {
+                (order.results.remove(&who).as_ref() == result).then_some(order)
+            })
             .collect();
         match !fitting.is_empty() && self.pending.remove(&who).is_some() {
             true => self.possible = fitting,
@@ -108,9 +111,9 @@ impl<S: Sequential> Linearizations<S> {
     fn check(&self, _: &RunEnd) -> Result<(), Violation> {
         let Some((who, result)) = &self.misfit else { return Ok(()) };
         let allowed =
-            BTreeSet::from_iter(self.possible.iter().filter_map(|it| it.results.get(who)));
-        let allowed = Vec::from_iter(allowed.iter().map(|it| marked_text(it))).join(" or ");
-        let text = match (self.pending.get(who).map(|it| marked_text(it)), result) {
+            BTreeSet::from_iter(self.possible.iter().filter_map(|order| order.results.get(who)));
+        let allowed = Vec::from_iter(allowed.iter().map(|result| marked_text(result))).join(" or ");
+        let text = match (self.pending.get(who).map(|call| marked_text(call)), result) {
             (None, _) => format!("{who} ends an operation, and has none pending"),
             (Some(operation), None) => format!("{operation} of {who} fails, but has taken effect"),
             (Some(operation), Some(result)) => {
@@ -158,8 +161,8 @@ impl<S: Sequential> Problem for Linearizable<S> {
 
     fn show(event: &Self::Output, name: &dyn Fn(Value) -> String) -> String {
         let text = match event {
-            OperationEvent::Invoke(it) => format!("invokes {}", marked_text(it)),
-            OperationEvent::Respond(it) => format!("returns {}", marked_text(it)),
+            OperationEvent::Invoke(operation) => format!("invokes {}", marked_text(operation)),
+            OperationEvent::Respond(result) => format!("returns {}", marked_text(result)),
             OperationEvent::Fail => "fails".into(),
         };
         substitute_names(&text, name)

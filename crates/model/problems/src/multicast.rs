@@ -181,7 +181,8 @@ const REQUIREMENTS: &[Requirement<Multicast>] = &[
     Requirement {
         name: "integrity",
         aliases: &["no-creation"],
-        text: "what is delivered as a process's message was multicast by it, unless it is Byzantine",
+        text: "what is delivered as a process's message was multicast by it, unless it is \
+            Byzantine",
         source: "Coulouris et al. 2012, 15.4.2; Cachin, Guerraoui, Rodrigues 2011, 3.2",
         class: RequirementClass::Validity,
         monitor: Monitor::Monotone(Witnesses::OneWithCountedInputs, each_output, integrity),
@@ -209,7 +210,8 @@ const REQUIREMENTS: &[Requirement<Multicast>] = &[
     Requirement {
         name: "totality",
         aliases: &[],
-        text: "if a correct process delivers some message of a sender under a number, all correct processes deliver some message of that sender under that number",
+        text: "if a correct process delivers some message of a sender under a number, all correct \
+            processes deliver some message of that sender under that number",
         source: "Bracha 1987; Cachin, Guerraoui, Rodrigues 2011, 3.10",
         class: RequirementClass::Liveness,
         monitor: Monitor::Plain(totality),
@@ -233,7 +235,8 @@ const REQUIREMENTS: &[Requirement<Multicast>] = &[
     Requirement {
         name: "causal",
         aliases: &["causal-order"],
-        text: "a correct process delivers no message before all that its sender had multicast or delivered when it multicast it",
+        text: "a correct process delivers no message before all that its sender had multicast or \
+            delivered when it multicast it",
         source: "Lamport 1978; Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.3",
         class: RequirementClass::Safety,
         monitor: Monitor::Monotone(Witnesses::Two, multicasts_and_deliveries, causal_order),
@@ -241,8 +244,10 @@ const REQUIREMENTS: &[Requirement<Multicast>] = &[
     Requirement {
         name: "total-order",
         aliases: &[],
-        text: "if a correct process delivers m before m', every correct process that delivers m' has delivered m before",
-        source: "Coulouris et al. 2012, 15.4.3; Hadzilacos, Toueg 1993 ask it of common messages only",
+        text: "if a correct process delivers m before m', every correct process that delivers m' \
+            has delivered m before",
+        source: "Coulouris et al. 2012, 15.4.3; Hadzilacos, Toueg 1993 ask it of common messages \
+            only",
         class: RequirementClass::Safety,
         monitor: Monitor::Monotone(Witnesses::Two, deliveries, |observations, end| {
             total_order(observations, end, |p| end.correct(p))
@@ -251,7 +256,8 @@ const REQUIREMENTS: &[Requirement<Multicast>] = &[
     Requirement {
         name: "uniform-total-order",
         aliases: &[],
-        text: "if any process delivers m before m', every process that delivers m' has delivered m before, even if they fail later",
+        text: "if any process delivers m before m', every process that delivers m' has delivered \
+            m before, even if they fail later",
         source: "Hadzilacos, Toueg 1993; Défago, Schiper, Urbán 2004, 2.4",
         class: RequirementClass::Safety,
         monitor: Monitor::Monotone(Witnesses::Two, deliveries, |observations, end| {
@@ -264,7 +270,7 @@ type Event = LocalEvent<Multicast>;
 
 /// After each delivery, all deliveries so far are a fact.
 fn deliveries(all: &mut History<Multicast>, step: &[Event]) -> Vec<History<Multicast>> {
-    prefixes(all, step.iter().filter(|it| matches!(it, Event::Output(_))))
+    prefixes(all, step.iter().filter(|event| matches!(event, Event::Output(_))))
 }
 
 /// The same with the multicasts between them.
@@ -272,7 +278,7 @@ fn multicasts_and_deliveries(
     all: &mut History<Multicast>,
     step: &[Event],
 ) -> Vec<History<Multicast>> {
-    prefixes(all, step.iter().filter(|it| matches!(it, Event::Input(_) | Event::Output(_))))
+    prefixes(all, step.iter().filter(|event| matches!(event, Event::Input(_) | Event::Output(_))))
 }
 
 fn prefixes<'e>(

@@ -130,7 +130,7 @@ impl<T: AsynchronousRounds> Asynchronous<T> {
     /// Returns its result.
     fn count(&mut self, step: u16, cx: &mut Cx<'_, T>) -> Option<Option<Value>> {
         let (me, group) = (cx.me, cx.group);
-        let votes = self.votes.get(&(self.round, step)).filter(|it| it.contains_key(&me))?;
+        let votes = self.votes.get(&(self.round, step)).filter(|votes| votes.contains_key(&me))?;
         with_scope(cx, |scope| {
             let absent = self.announced.iter().filter(|(sender, _)| !votes.contains_key(sender));
             let implied: Vec<T::Message> =
@@ -231,7 +231,8 @@ impl<T: AsynchronousRounds> Protocol for Asynchronous<T> {
                 if *self.announced.entry(from).or_insert(value) != value {
                     return;
                 }
-                let announcers = self.announced.values().filter(|it| **it == value).count();
+                let announcers =
+                    self.announced.values().filter(|announced| **announced == value).count();
                 if with_scope(cx, |scope| T::believes(Count::of(announcers as u32), scope)) {
                     self.decide(value, cx);
                 }
@@ -278,8 +279,9 @@ impl<T: AsynchronousRounds> Protocol for Asynchronous<T> {
         };
         let mut messages: Vec<_> = domain.values().map(RoundMessage::Decided).collect();
         for step in steps {
-            messages
-                .extend(T::messages(step, domain).lies().map(|it| RoundMessage::Vote(round, it)));
+            messages.extend(
+                T::messages(step, domain).lies().map(|vote| RoundMessage::Vote(round, vote)),
+            );
         }
         LieSpace::one_of(messages)
     }

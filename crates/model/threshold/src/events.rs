@@ -181,7 +181,8 @@ impl<T: ThresholdHandlers> Fields for Instance<T> {
 impl<T: ThresholdHandlers> Instance<T> {
     fn has_counted(&self, from: Process, message: &T::Message) -> bool {
         let is_like = |known: &T::Message| discriminant(known) == discriminant(message);
-        self.state.counts(message) && self.received.iter().any(|it| it.0 == from && is_like(&it.1))
+        self.state.counts(message)
+            && self.received.iter().any(|received| received.0 == from && is_like(&received.1))
     }
 
     /// Returns true if the message has no effect now or later.

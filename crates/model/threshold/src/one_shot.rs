@@ -104,7 +104,8 @@ impl<T: OneShotHandlers> Protocol for OneShot<T> {
         _: Option<&T::Message>,
     ) -> LieSpace<'a, T::Message> {
         let mut messages = T::messages(traitor.config.domain);
-        messages.retain(|it| traitor.me == traitor.config.leader || !T::is_leader_only(it));
+        messages
+            .retain(|message| traitor.me == traitor.config.leader || !T::is_leader_only(message));
         LieSpace::one_of(messages)
     }
 

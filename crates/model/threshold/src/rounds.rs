@@ -186,7 +186,9 @@ impl<'a, M: Ord> RoundView<'a, M> {
         I: IntoIterator<Item = K>,
     {
         let votes = self.received.entries().iter();
-        Tally::new(votes.flat_map(|(it, count)| keys(it).into_iter().map(|key| (key, *count))))
+        Tally::new(
+            votes.flat_map(|(message, count)| keys(message).into_iter().map(|key| (key, *count))),
+        )
     }
 
     /// Returns true at the king in the king's round.

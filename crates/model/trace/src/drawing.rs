@@ -13,6 +13,8 @@ use serde::Serialize;
 pub struct Drawing {
     /// The message, input or output.
     pub label: Label,
+    /// The kind of the message, timer or output.
+    pub kind: DataKind,
     /// The exact term of an output.
     pub output: Option<Term>,
     /// The figures of the process that have changed, by name.
@@ -24,6 +26,9 @@ impl PartialEq for Drawing {
         true
     }
 }
+
+/// The [kind](Term::kind) of some data, which a message has in common with its retries.
+pub type DataKind = Vec<Term>;
 
 /// A text in which values are told apart from other words and numbers.
 pub type Label = Vec<Span>;

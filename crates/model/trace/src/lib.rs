@@ -14,7 +14,7 @@ pub mod text;
 pub mod validator;
 
 use alloc::collections::BTreeMap;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 pub use keywords::{Fault, FaultKinds, LossCause, UnsentCause};
@@ -66,11 +66,18 @@ pub struct Header {
     pub seed: u64,
     /// The version of the program that wrote the trace.
     pub build: String,
+    /// Whether real processes made the run, so that the simulator cannot repeat it.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub observed: bool,
     /// The round after which a run in synchronous rounds ends. In a message-passing run it is 0,
     /// unless a synchronous protocol runs in timed rounds and their number was specified.
     pub rounds: u16,
     /// The names of the values that may be proposed, in order.
     pub values: Vec<String>,
+    /// The names of the first processes, if the question gave any. The texts of the events use
+    /// them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub names: Vec<String>,
     /// The protocol-specific parameters of the run, as given by `--set KEY=VALUE`.
     pub settings: BTreeMap<String, String>,
     /// The name of the mutant (a variant of the protocol with a deliberate bug) that was run, if
@@ -88,6 +95,14 @@ pub struct Header {
     /// The timing and link assumptions of a message-passing run; `None` for synchronous rounds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<TimingAssumptions>,
+}
+
+impl Header {
+    /// Returns the name of a process, or its id, such as `p1`, if it has none.
+    pub fn name(&self, process: u16) -> String {
+        let name = self.names.get(usize::from(process)).cloned();
+        name.unwrap_or_else(|| quorate_kernel::Process(process).to_string())
+    }
 }
 
 /// The timing and link assumptions of a message-passing run. Times are in ticks from the start of

@@ -60,9 +60,10 @@ fn depth(text: &str) -> i32 {
 /// A certificate that the verifier has accepted.
 #[derive(Clone, Debug)]
 pub struct Verified {
-    /// What it proves.
+    /// The theorem that the certificate proves.
     pub theorem: Theorem,
-    /// The protocol whose code has its automaton, or `None` if the catalogue has none of its name.
+    /// The protocol whose code has the certificate's automaton, or `None` if the catalogue has no
+    /// protocol of that name.
     pub code: Option<Question>,
     /// The number of refutations that were checked.
     pub refutations: usize,

@@ -21,13 +21,14 @@ const WITNESS_STEPS: u64 = 60_000_000;
 /// The number of sizes at which a message-passing protocol is checked, each for some seconds.
 const CHECKS_MAX: u32 = 3;
 
-/// The random runs, and then the time without a budget, for a large group on a network.
+/// The number of random runs for a large group on a network, and the time that the group gets after
+/// them if there is no budget.
 const LARGE_RUNS: u64 = 500;
 const LARGE_TIME: Duration = Duration::from_secs(10);
 /// The delay of every message in a scripted run of asynchronous rounds, in ticks.
 const DELAY: u64 = 5_000;
 
-/// The violations at one size, with the one first that is to be shown.
+/// The violations at one size. The one that is to be shown comes first.
 pub(crate) type Violations = Vec<(Required, Counterexample)>;
 
 /// A function that returns the violations which the judge accepts for a question about one size.

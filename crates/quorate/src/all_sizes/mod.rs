@@ -127,7 +127,7 @@ fn open_threshold(
     })
 }
 
-/// Returns `None` if the budget is spent.
+/// Returns the prover's result, or `None` if the budget is spent.
 fn within_budget<T>(result: Result<T, Stopped>) -> Result<Option<T>> {
     match result {
         Ok(result) => Ok(Some(result)),

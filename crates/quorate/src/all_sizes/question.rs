@@ -41,7 +41,7 @@ const QUORUM_REQUIREMENTS: [(&str, &str); 2] = [
 pub(super) struct AllSizesQuestion {
     pub(super) experiment: Experiment,
     pub(super) automaton: Automaton,
-    /// It has those of the requirements that the method covers.
+    /// The theorem to prove, which has only the requirements that the method covers.
     pub(super) theorem: Theorem,
     pub(super) required: Vec<Required>,
 }
@@ -67,7 +67,7 @@ pub(crate) fn extract(
         )));
     };
     let (setup, has_traitors) = (experiment.setup(), faults == FaultKind::Byzantine);
-    let (mutation, values) = (experiment.mutation(), &experiment.names.0[..]);
+    let (mutation, values) = (experiment.mutation(), &experiment.names.values[..]);
     let read = || {
         (code.automaton)(&Extraction {
             setup: &setup,

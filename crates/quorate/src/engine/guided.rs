@@ -50,7 +50,7 @@ pub(crate) enum Target {
     Drawn {
         /// The probabilities, in eighths, from which that of varying the group is drawn.
         group_eighths: &'static [u8],
-        /// Whether the question itself is proved, so that the draw is repeated if it gives that.
+        /// Whether the question itself is proved, so that a draw that gives it is repeated.
         must_differ: bool,
     },
 }

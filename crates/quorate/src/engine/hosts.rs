@@ -10,7 +10,8 @@ use crate::error::{Error, Result};
 use crate::experiment::Experiment;
 use crate::progress::{Progress, report};
 
-/// Connects a search to the other hosts, if the question has any. All must ask the same.
+/// Connects a search to the other hosts, if the question has any. All hosts must ask the same
+/// question.
 pub(super) fn connect(
     experiment: &Experiment,
     options: &mut NetworkSearchOptions,

@@ -18,7 +18,8 @@ use crate::work::Work;
 /// The work of one engine. The same job always gives the same evidence, unless it is stopped.
 #[derive(Clone, Debug)]
 pub(crate) struct Job {
-    /// What the engine is asked. It may be narrower than the question, or a variation of it.
+    /// The experiment that the engine gets, which may be narrower than the question, or a variation
+    /// of it.
     pub(crate) experiment: Experiment,
     pub(crate) engine: Engine,
     /// The work after which the engine gives up. Without it, only the budget limits the job.

@@ -40,6 +40,7 @@ impl NetworkRunner<'_> {
         let value = experiment.names.of(Value(experiment.domain.size - 1));
         let mut more = experiment.question.clone().inputs(experiment.input_names(&plan.inputs));
         more.script.push(Event::Request { process: who.0, at, value: value.clone() });
+        let who = experiment.names.process(who);
         Ok((experiment.with(more)?, Some(Note::LateRequest { done, who, value, at })))
     }
 

@@ -42,14 +42,11 @@ use crate::experiment::Experiment;
 use crate::question::SEARCHED_MAX;
 use crate::script::{Event, Strategy};
 
-/// Ends the `build` in the header of a trace of real processes.
-pub const OBSERVED: &str = "+sockets";
-
 /// The budget of a search, if the question has none. No search runs without a limit.
 const USUAL_TIME: Duration = Duration::from_secs(600);
 
-/// Returns the limits of a search that starts now. After a violation it goes on for so many
-/// of its own steps.
+/// Returns the limits of a search that starts now. After a violation, the search goes on for
+/// `after_violation` of its own steps.
 fn search_budget(experiment: &Experiment, after_violation: u64) -> SearchBudget {
     SearchBudget {
         deadline: experiment.deadline().or_else(|| Some(Instant::now() + USUAL_TIME)),

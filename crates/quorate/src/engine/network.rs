@@ -30,16 +30,17 @@ const MINIMISE_EVENTS: u64 = 2_000_000;
 
 /// Simulates and searches the protocol of an experiment on its network.
 pub struct NetworkRunner<'e> {
-    /// What is asked.
+    /// The experiment that is simulated or searched.
     pub experiment: &'e Experiment,
     /// The protocol with its configuration.
     pub protocol: Arc<dyn ConfiguredProtocol>,
-    /// The same with its requirements, its workload and its generator of faults.
+    /// The protocol with its requirements, its workload and its generator of faults.
     pub instance: ProtocolInstance<AnyProtocol, ProposalWorkload>,
     /// The requirements, in the order by which the engines number them.
     pub required: Vec<Required>,
     pub(super) network: &'e Network,
-    /// False if there are traitors, and the protocol does not say what they can send.
+    /// Whether the lies are known. They are not if there are traitors, and the protocol does not
+    /// say what they can send.
     pub(super) declares_lies: bool,
 }
 
@@ -173,7 +174,7 @@ impl<'e> NetworkRunner<'e> {
     /// If more processes are scripted to fail than may.
     pub(crate) fn observed(&self, ran: SimulatedRun<AnyProtocol>) -> Result<Evidence> {
         let mut run = self.conclude(&self.plan()?, ran);
-        run.trace.iter_mut().for_each(|trace| trace.header.build += super::OBSERVED);
+        run.trace.iter_mut().for_each(|trace| trace.header.observed = true);
         let mut evidence = Evidence::of_run(run, &Source::Observed);
         for (required, finding) in &mut evidence.findings {
             if self.experiment.properties.iter().any(|property| property.name == required.name) {

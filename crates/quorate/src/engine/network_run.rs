@@ -183,8 +183,8 @@ impl NetworkRunner<'_> {
         Ok(())
     }
 
-    /// Returns the time by which liveness is due. It is not while a delayed message may be on its
-    /// way. One such message may cause the next, so their delays add up.
+    /// Returns the time by which liveness is due. Liveness is not due while a delayed message may
+    /// be on its way. One such message may cause the next, so their delays add up.
     fn liveness_due(&self, plan: &RunPlan) -> u64 {
         let stretch =
             if plan.model.timing == Timing::Asynchronous { plan.link_model.slow_factor } else { 1 };
@@ -216,7 +216,7 @@ impl NetworkRunner<'_> {
         Ok((plan, notes))
     }
 
-    /// Returns the lie with a label. If there is none, `labels` gets those that there are.
+    /// Returns the lie with a label. If no lie has it, `labels` gets the labels that exist.
     fn find_lie(
         &self,
         plan: &RunPlan,

@@ -53,9 +53,11 @@ const RUN_COST: u64 = 20;
 /// The steps of a run at which an extra search stops, since a counter or a queue may grow for ever.
 const SHORT_DEPTH: u32 = 200;
 
-/// The time for a state with a zone, as a multiple of that for another.
+/// The time for a state with a zone, as a multiple of the time for a state without one.
 const ZONE_COST: u64 = 4;
 
+/// The least bound on delays with which the steps of a timed run can be put in order within it.
+const DELAY_TICKS_MIN: u64 = 100;
 /// The work after which a search with durations first gives way to one without.
 const TIMED_WORK: Work = Work::STATE.times(400_000);
 /// The work for infinite runs in that first search with durations.
@@ -67,7 +69,7 @@ const COPIES: u8 = 2;
 /// The options of a breadth-first search.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Search {
-    /// The work for infinite runs, beside that for the finite ones; `None` for no limit.
+    /// The work for infinite runs, beside that for the finite ones, or `None` for no limit.
     pub(crate) liveness: Option<Work>,
     /// Whether an unfinished search says nothing, because the verdict can do without it.
     pub(crate) is_optional: bool,
@@ -94,6 +96,11 @@ impl NetworkRunner<'_> {
                 "this search cannot follow the durations that synchrony needs: take `timing = \
                 partial` or asynchronous, or sample runs with `method = sweep`, which keeps every \
                 bound on time");
+        }
+        let has_zones = model.timing == Timing::Synchronous && experiment.is_timed();
+        if has_zones && model.delay_ticks < DELAY_TICKS_MIN {
+            refuse!("delay" => "a search puts simultaneous steps some microseconds apart, so it \
+                needs a `delay` of at least 100us: make all times longer by one factor");
         }
         if matches!(model.faults, Faults::Omission | Faults::GeneralOmission) {
             refuse!("faults" =>
@@ -308,7 +315,8 @@ impl NetworkRunner<'_> {
         checkpoint::check_accepted(files, &result.findings).map(|()| result)
     }
 
-    /// Searches with as much of the durations as the answer needs. They cost states.
+    /// Searches with only as much of the timers' durations as the answer needs, since durations add
+    /// states.
     pub(super) fn search(&self, search: Search, work: Option<Work>) -> Result<Evidence> {
         let has_liveness = self.required.iter().any(|required| required.class.is_liveness());
         let with = |durations| self.search_with(search, work, durations);
@@ -325,8 +333,9 @@ impl NetworkRunner<'_> {
         }
     }
 
-    /// If the zones are too many, messages are assumed to be faster than timers. The verdict then
-    /// says so. A violation counts only with the real durations.
+    /// Searches for liveness after GST. If the zones are too many, messages are assumed to be
+    /// faster than timers, and the verdict says so. A violation counts only with the real
+    /// durations.
     fn search_after_gst(&self, search: Search, work: Option<Work>) -> Result<Evidence> {
         let liveness = Some(search.liveness.map_or(TIMED_LIVENESS, |own| own.min(TIMED_LIVENESS)));
         let first = Search { liveness, ..search };
@@ -361,8 +370,8 @@ impl NetworkRunner<'_> {
         self.evidence_of_search(search, work.is_some(), &options, result, started)
     }
 
-    /// Says what a search that has `started` then has found, and verifies that. It `has_limit` if
-    /// the plan has limited its work.
+    /// Turns the result of a search into evidence, and verifies it. `has_limit` says whether the
+    /// plan has limited the search's work.
     pub(super) fn evidence_of_search(
         &self,
         search: Search,
@@ -508,10 +517,10 @@ impl NetworkRunner<'_> {
         let is_in = |set: u64| set >> index & 1 == 1;
         // The search for infinite runs has no bound on timeouts, except for those before GST.
         let is_live = is_in(found.liveness_requirements);
-        // It is complete only if it has met no panic.
+        // The search for infinite runs is complete only if it has met no panic.
         let has_cycles = (is_live || is_no_panic(self.required[index].name))
             && found.liveness.is_some_and(|liveness| liveness.is_complete());
-        // The search ends once all others are violated, so it may miss a later panic.
+        // The search ends once all other requirements are violated, so it may miss a later panic.
         let is_last = is_no_panic(self.required[index].name)
             && index > 0
             && found.counterexamples.len() == index;

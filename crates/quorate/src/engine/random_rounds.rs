@@ -16,7 +16,7 @@ use crate::work::Work;
 /// the protocol declares none.
 const LIE_SAMPLE_RUNS: u64 = 32;
 
-/// The most runs that are made to minimise one.
+/// The most runs that are made to minimise one counterexample.
 const MINIMISE_RUNS: usize = 500;
 
 /// The most lies of the usual group for which those of larger groups are listed.

@@ -18,7 +18,7 @@ use crate::script::{Event, Script, read_event, read_id};
 
 /// Repeats a trace. The error says why it does not fit.
 pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
-    if trace.header.build.ends_with(crate::engine::OBSERVED) {
+    if trace.header.observed {
         refuse!(
             "it is a run of real processes, which cannot be repeated: save a simulated one with \
              `method = run`"
@@ -57,7 +57,7 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
     let other_end =
         || (trace.footer != footer).then(|| "the verdict or the cost is not what it was".into());
     if let Some(what) = difference(trace, again).or_else(other_end) {
-        // A library may have been repaired since.
+        // A library may have been repaired since the trace was written.
         if run.experiment.capabilities.has_opaque_states() {
             if let Err(why) = validate(trace, CounterexampleKind::Prefix) {
                 refuse!("it is damaged: {why}");
@@ -74,7 +74,11 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
         refuse!("it does not fit this program (written by version {}): {what}", trace.header.build);
     }
     let header = Header { reproduce: trace.header.reproduce.clone(), ..again.header.clone() };
-    run.trace = Some(Trace { header, ..trace.clone() });
+    let mut saved = Trace { header, ..trace.clone() };
+    for (saved, repeated) in saved.events.iter_mut().zip(&again.events) {
+        saved.drawing.clone_from(&repeated.drawing);
+    }
+    run.trace = Some(saved);
     run.notes.insert(0, Note::Replayed);
     Ok(run)
 }
@@ -97,6 +101,7 @@ fn question_of(Trace { header, footer, .. }: &Trace) -> Result<Question, String>
         seed: Some(header.seed),
         ..question.subject
     };
+    question.labels.names.clone_from(&header.names);
     let protection = Some(&header.model.protection).filter(|name| !name.is_empty());
     question.model.protect = protection.map(|name| name.parse()).transpose()?;
     question.model.max_flips = (header.time.is_some() && faults.flips).then_some(1.into());

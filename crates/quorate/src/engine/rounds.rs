@@ -29,21 +29,22 @@ const RECORDED_MESSAGES_MAX: u64 = 400_000;
 
 /// Runs and searches the protocol of an experiment in synchronous rounds.
 pub struct RoundsRunner<'e> {
-    /// What is asked.
+    /// The experiment that is run or searched.
     pub experiment: &'e Experiment,
     /// The protocol with its configuration.
     pub protocol: Box<dyn ConfiguredRounds>,
-    /// What may fail.
+    /// The faults that a run may have.
     pub model: FaultModel,
     /// The number of rounds of a run.
     pub last_round: u16,
     /// The requirements, in the order by which the engines number them.
     pub required: Vec<Required>,
-    /// The monitors of those requirements.
+    /// The monitors of the requirements in `required`.
     pub monitors: Vec<Requirement<AnyProblem>>,
     /// The configuration, with what the engines add to it.
     config: AnyRoundsConfig,
-    /// False if there are traitors, and the protocol does not say what they can send.
+    /// Whether the lies are known. They are not if there are traitors, and the protocol does not
+    /// say what they can send.
     pub(super) declares_lies: bool,
 }
 
@@ -98,7 +99,7 @@ impl<'e> RoundsRunner<'e> {
         Ok(new)
     }
 
-    /// Returns what all of its runs share.
+    /// Returns the setup that all runs of the experiment share.
     pub fn arena(&self) -> RoundSetup<'_, AnyRounds> {
         let (group, mutation) = (self.experiment.group, self.experiment.mutation());
         RoundSetup { group, config: &self.config, last: self.last_round, mutation }
@@ -172,7 +173,8 @@ impl<'e> RoundsRunner<'e> {
         })
     }
 
-    /// Returns the labels that there are for the first lie of the script that has none of them.
+    /// Returns the labels of the possible lies, for the first lie of the script whose label is not
+    /// among them.
     pub(super) fn offered_lies(&self) -> Result<Vec<String>> {
         let (given, mut adversary) = (self.experiment, ScriptedAdversary::new(self.experiment));
         let scripted = given.question.script.faulty(self.model.is_lossy());
@@ -264,7 +266,8 @@ impl<'e> RoundsRunner<'e> {
             ..done.end.clone()
         };
         let others = check_requirements(&self.monitors, &done.observations, &spared);
-        let (hit, mut names) = (Vec::from_iter(done.hit.iter()), BTreeMap::<_, Vec<_>>::new());
+        let hit = self.experiment.names.list(done.hit.iter());
+        let mut names = BTreeMap::<_, Vec<_>>::new();
         for (all, rest) in done.check(&self.monitors).iter().zip(&others) {
             let survival = match (&all.violation, &rest.violation) {
                 (None, _) => Survival::Everywhere(hit.clone()),

@@ -1,6 +1,5 @@
 //! Writes a run as the question whose script gives it.
 
-use quorate_catalogue::capabilities::Origin;
 use quorate_simulator::semantics::FaultEvent;
 use quorate_simulator::{MessageOutcome, Probability, RunPlan};
 
@@ -64,11 +63,12 @@ impl Run {
         let mut question =
             question.timing(model.timing).links(model.links).faults(model.faults).seed(plan.seed);
         question.model.no_duplicates = !model.duplicates;
-        question.model.fifo |= model.fifo && experiment.capabilities.origin == Origin::Library;
+        question.model.fifo |= model.fifo && experiment.capabilities.links_include_order;
         question.subject.rounds =
             question.subject.rounds.filter(|_| experiment.descriptor.in_rounds);
         let mut sent = NetworkRunner::new(experiment)?.simulator().message_outcomes(&plan);
-        // A scripted loss comes at once, and one by a crash later. So those are left to the seed.
+        // A scripted loss comes at once, but a loss by a crash comes later. So losses by a crash
+        // are left to the seed.
         let is_drawn = |id: &_, outcome: &_| {
             *outcome == MessageOutcome::Lost && !plan.message_outcomes.contains_key(id)
         };

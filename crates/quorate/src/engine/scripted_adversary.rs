@@ -18,7 +18,7 @@ const LIES_MAX: usize = 1 << 20;
 pub(super) struct ScriptedAdversary<'e> {
     experiment: &'e Experiment,
     strategist: StrategyAdversary<AnyMessage>,
-    /// The labels that there are, once a lie has had none of them.
+    /// The labels of the possible lies. They are set once a scripted lie matches none of them.
     pub(super) offered: OnceCell<Vec<String>>,
 }
 

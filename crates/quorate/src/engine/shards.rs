@@ -37,7 +37,7 @@ pub(super) struct SweepShardResults {
 pub(super) struct Swept {
     pub(super) results: SweepShardResults,
     pub(super) stopped: Option<Stop>,
-    /// True if runs are missing that were asked for.
+    /// Whether some of the runs that were asked for are missing.
     pub(super) is_incomplete: bool,
     pub(super) notes: Vec<Note>,
 }

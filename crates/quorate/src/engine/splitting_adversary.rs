@@ -17,9 +17,10 @@ const ECHOES_MAX: usize = 64;
 enum Story {
     Truth,
     Silence,
-    /// The lie whose index has this number in each digit, modulo its radix.
+    /// The traitors tell the lie whose index has this number in each digit, modulo its radix.
     Lie(u32),
-    /// What the receiver sends itself, and that lie if they cannot.
+    /// The traitors send each receiver the message that the receiver itself sends in this round. If
+    /// that is not among their possible lies, they act as `Lie` does with this number.
     Echo(u32),
 }
 
@@ -31,7 +32,7 @@ pub(super) struct SplittingAdversary {
     side: ProcessSet,
     /// The probability, in eighths, that a round has other sides, or a side another story.
     changes: u8,
-    /// The lies so far.
+    /// The lies that the traitors have told so far.
     pub(super) script: FaultScript<AnyMessage>,
 }
 

@@ -21,7 +21,7 @@ use crate::script::Strategy;
 /// The most random runs, and their most events, in which a harmful lie is looked for.
 const WORST_RUNS: u64 = 20_000;
 const WORST_EVENTS: u64 = 5_000_000;
-/// The steps of that search in rounds: a few seconds.
+/// The most steps of the search for a harmful lie in rounds, which take a few seconds.
 const WORST_STEPS: u64 = 4_000_000;
 /// The number of seeds with which random lies are tried for an example.
 const RANDOM_LIE_SEEDS: u64 = 32;
@@ -69,7 +69,7 @@ fn clearest_lie(events: &[quorate_trace::Event], traitors: &[Process]) -> Decept
 /// Returns the strategy and the seed with which the traitors lie most clearly, and a note on them.
 fn clearest_strategy(
     seed: u64,
-    traitors: &[Process],
+    (traitors, names): (&[Process], &str),
     trace_of: impl Fn(Strategy, u64) -> Option<Trace>,
 ) -> (Strategy, u64, Note) {
     let random = (seed..seed.saturating_add(RANDOM_LIE_SEEDS)).map(|seed| (Strategy::Random, seed));
@@ -88,7 +88,7 @@ fn clearest_strategy(
         }
     }
     let note = if clearest == Deception::None {
-        Note::CannotLie(traitors.into())
+        Note::CannotLie(names.into())
     } else {
         Note::ExampleOfLies(best.0)
     };
@@ -107,11 +107,12 @@ fn worst_traitors(experiment: &Experiment) -> Vec<Process> {
 impl NetworkRunner<'_> {
     pub(super) fn with_worst_traitors(&self, plan: RunPlan) -> (RunPlan, Vec<Note>) {
         let traitors = worst_traitors(self.experiment);
+        let names = self.experiment.names.list(traitors.iter().copied());
         if traitors.is_empty() {
             return (plan, Vec::new());
         }
         if let Some((drawn, requirement)) = self.harmful_run() {
-            return (self.minimised(&drawn, requirement), vec![Note::WorstFound(traitors)]);
+            return (self.minimised(&drawn, requirement), vec![Note::WorstFound(names)]);
         }
         let lying = |strategy: Strategy, seed| {
             let mut lying = RunPlan { seed, ..plan.clone() };
@@ -122,10 +123,11 @@ impl NetworkRunner<'_> {
                 .for_each(|traitor| traitor.1 = strategy.into());
             lying
         };
-        let (strategy, seed, note) = clearest_strategy(plan.seed, &traitors, |how, seed| {
-            self.record(&lying(how, seed)).trace
-        });
-        (lying(strategy, seed), vec![Note::WorstNotFound(traitors), note])
+        let (strategy, seed, note) =
+            clearest_strategy(plan.seed, (&traitors, &names), |how, seed| {
+                self.record(&lying(how, seed)).trace
+            });
+        (lying(strategy, seed), vec![Note::WorstNotFound(names), note])
     }
 
     /// Returns the first random run that violates a requirement. A promised one is preferred.
@@ -152,6 +154,7 @@ impl RoundsRunner<'_> {
     /// Makes the scripted run. Traitors without a strategy tell the fewest lies that do harm.
     pub(super) fn run_with_worst_traitors(&self) -> Result<Run> {
         let (experiment, traitors) = (self.experiment, worst_traitors(self.experiment));
+        let names = self.experiment.names.list(traitors.iter().copied());
         if traitors.is_empty() {
             return self.follow(experiment);
         }
@@ -164,7 +167,7 @@ impl RoundsRunner<'_> {
             findings.min_by_key(|found| (found.faults, found.lost, found.requirement))
         {
             let mut run = self.replay(&finding.run)?;
-            run.notes.insert(0, Note::WorstFound(traitors));
+            run.notes.insert(0, Note::WorstFound(names));
             return Ok(run);
         }
         let lying = |strategy, seed| {
@@ -179,11 +182,12 @@ impl RoundsRunner<'_> {
         };
         let trace_of =
             |strategy, seed| self.is_recordable().then(|| lying(strategy, seed).ok()?.trace)?;
-        let (strategy, seed, note) = clearest_strategy(experiment.seed(), &traitors, trace_of);
+        let (strategy, seed, note) =
+            clearest_strategy(experiment.seed(), (&traitors, &names), trace_of);
         let why = match answer {
             None => Note::WorstNotSearched,
-            Some(answer) if answer.stopped.is_some() => Note::WorstNotFound(traitors),
-            Some(answer) => Note::HarmlessLies { traitors, runs: answer.work.runs },
+            Some(answer) if answer.stopped.is_some() => Note::WorstNotFound(names),
+            Some(answer) => Note::HarmlessLies { traitors: names, runs: answer.work.runs },
         };
         let mut run = lying(strategy, seed)?;
         run.notes.splice(..0, [why, note]);

@@ -20,8 +20,9 @@ use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::any::{Instrumentation, Modality, StateProperty};
 use quorate_kernel::{Domain, Faults, Group, Links, Mutation, Process, Setup, Timing, Value};
 use quorate_protocols::MutantInfo;
-use quorate_simulator::semantics::{FaultModel, SystemModel, UNBOUNDED, ValueNames};
+use quorate_simulator::semantics::{FaultModel, Names, SystemModel, UNBOUNDED};
 
+pub(crate) use self::condition::Ambiguity;
 use self::condition::Condition;
 pub use self::condition::NEVER;
 pub use self::network::Network;
@@ -51,8 +52,8 @@ pub struct Experiment {
     pub group: Group,
     /// The values that can be proposed.
     pub domain: Domain,
-    /// The names of those values.
-    pub names: ValueNames,
+    /// The names of the values and of the processes.
+    pub names: Names,
     /// The input of each process, if they are given. A process with `None` proposes nothing.
     pub inputs: Option<Vec<Option<Value>>>,
     /// The commander, the first king or the first leader.
@@ -110,7 +111,11 @@ impl Experiment {
         let (descriptor, script) = (&entry.descriptor, &question.script);
         let group = subject::group(descriptor, &question.group)?;
         check_script(script, group, descriptor.nonmembers())?;
-        let names = subject::value_names(descriptor, question.subject.values.as_ref())?;
+        let mut names = subject::names(descriptor, &question)?;
+        // A question that is derived from another has no labels, but its runs are shown with them.
+        if let Some(parent) = parent.filter(|_| names.processes.is_empty()) {
+            names.processes.clone_from(&parent.names.processes);
+        }
         let traitors = script.iter().filter_map(|event| match event {
             Event::Traitor { process, strategy } => Some((Process(*process), *strategy)),
             _ => None,
@@ -122,7 +127,7 @@ impl Experiment {
         }
         let mut new = Self {
             group,
-            domain: Domain { size: names.0.len() as u16 },
+            domain: Domain { size: names.values.len() as u16 },
             names,
             inputs: None,
             distinguished: subject::commander(descriptor, question.subject.commander, group)?,

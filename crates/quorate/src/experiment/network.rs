@@ -1,6 +1,5 @@
 //! The network of an experiment: its model, and its script in the simulator's terms.
 
-use quorate_catalogue::capabilities::Origin;
 use quorate_kernel::{Links, Process, Setup, Timing, Value};
 use quorate_simulator::semantics::{FaultEvent, SystemModel};
 use quorate_simulator::{ByzantineTwin, MessageOutcome, Probability, ScriptedFaults};
@@ -16,7 +15,7 @@ const PROCESSES_MAX: u16 = 2_000;
 /// The model of a network, and the events that are given.
 #[derive(Clone, Debug)]
 pub struct Network {
-    /// What may fail. Every engine takes it whole.
+    /// The model of what may fail, which every engine takes whole.
     pub model: SystemModel,
     /// The events that every run has, besides its random ones.
     pub(crate) scripted: ScriptedFaults,
@@ -220,10 +219,9 @@ fn model(experiment: &Experiment) -> SystemModel {
     // A search can tell that a message is lost only if it has no copies.
     let counts_losses =
         bounds.max_losses.is_some() || descriptor.counts_losses && *method == Method::Check;
-    let is_library = experiment.capabilities.origin == Origin::Library;
+    let replaces_order = experiment.capabilities.links_include_order && model.links.is_some();
     SystemModel {
-        // An adapter names its links in one phrase, so other links replace all of it.
-        fifo: fifo || descriptor.fifo && !(is_library && model.links.is_some()),
+        fifo: fifo || descriptor.fifo && !replaces_order,
         duplicates: !no_duplicates && !counts_losses && (descriptor.duplicates || given.is_some()),
         restarts: experiment.has_restarts(experiment.faults),
         lossy_disks: lossy_disks

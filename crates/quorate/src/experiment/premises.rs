@@ -1,14 +1,14 @@
 //! Says in words what an experiment assumes.
 
-use quorate_kernel::{Inputs, Links};
+use quorate_kernel::{Inputs, Links, Process};
 
 use crate::experiment::Experiment;
-use crate::phrase::{count, each};
+use crate::phrase::count;
 use crate::question::{Fairness, Max, Question};
 
 impl Experiment {
-    /// Returns what a verdict assumes besides group, faults and timing. One about a single run
-    /// needs no inputs, and no parameters that were not set.
+    /// Returns what a verdict assumes besides group, faults and timing. A verdict about a single
+    /// run needs no inputs, and no parameters that were not set.
     pub(crate) fn premises(&self, is_of_one_run: bool) -> Vec<String> {
         let Question { subject, model, bounds, search, script, .. } = &self.question;
         let links = self
@@ -46,30 +46,18 @@ impl Experiment {
         ];
         let mut parameters = subject.set.clone();
         if !is_of_one_run {
-            all.extend(self.traitors.iter().map(|(who, _)| Some(format!("traitor {who}"))));
+            all.extend(
+                self.traitors
+                    .iter()
+                    .map(|(who, _)| Some(format!("traitor {}", self.names.process(*who)))),
+            );
             all.push(has(
-                script.iter().any(|event| !matches!(event.kind(), "traitor" | "request")),
+                script.iter().any(|event| !matches!(event.kind(), "traitor" | "request" | "delay")),
                 "the events given",
             ));
+            all.push(has(script.iter().any(|event| event.kind() == "delay"), "the delays given"));
             all.push(has(self.has_requests(), "the requests given"));
-            let kinds = self.input_kinds();
-            let who = match kinds.contains(&Inputs::None) {
-                true => each(
-                    (0..).zip(&kinds).filter(|kind| *kind.1 != Inputs::None),
-                    " and ",
-                    |kind| format!("p{}", kind.0),
-                ),
-                false => "every process".into(),
-            };
-            let values =
-                has(kinds.contains(&Inputs::Values), &format!("{} values, ", self.domain.size));
-            all.push(match &self.inputs {
-                Some(inputs) => Some(format!("inputs {}", self.input_names(inputs).join(","))),
-                None => has(
-                    !self.has_requests() && !who.is_empty(),
-                    &format!("{}input at {who}", values.unwrap_or_default()),
-                ),
-            });
+            all.push(self.input_premise());
             all.push(has(model.requests_first && self.network.is_some(), "requests first"));
             for parameter in self.descriptor.parameters {
                 parameters.entry(parameter.key.into()).or_insert(parameter.values[0].into());
@@ -79,5 +67,22 @@ impl Experiment {
             .flatten()
             .chain(parameters.iter().map(|(key, value)| format!("{key}={value}")))
             .collect()
+    }
+
+    /// Returns which inputs a verdict covers, unless the script gives the requests.
+    fn input_premise(&self) -> Option<String> {
+        if let Some(inputs) = &self.inputs {
+            return Some(format!("inputs {}", self.input_names(inputs).join(",")));
+        }
+        let kinds = self.input_kinds();
+        let with_input = (0..).zip(&kinds).filter(|(_, kind)| **kind != Inputs::None);
+        let who = match kinds.contains(&Inputs::None) {
+            true => self.names.list(with_input.map(|(id, _)| Process(id))),
+            false => "every process".into(),
+        };
+        let values =
+            kinds.contains(&Inputs::Values).then(|| format!("{} values, ", self.domain.size));
+        (!self.has_requests() && !who.is_empty())
+            .then(|| format!("{}input at {who}", values.unwrap_or_default()))
     }
 }

@@ -57,7 +57,7 @@ impl Experiment {
         if let Some(known) = self.conditions.iter().find(|known| known.name == name) {
             return Ok(Arc::clone(known));
         }
-        let names = (self.everyone().n, &self.names.0[..]);
+        let names = (self.everyone().n, &self.names.values[..]);
         let new = Arc::new(Condition::read(name, self, names, &self.initial_fields()?)?);
         self.conditions.push(Arc::clone(&new));
         Ok(new)

@@ -17,7 +17,7 @@ const REQUIREMENTS_MAX: usize = 62;
 /// Which requirements are judged besides those that the protocol claims in the model that is asked.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Unclaimed {
-    /// No others are judged, since this is the model that the protocol is made for.
+    /// No other requirements are judged, since this is the model that the protocol is made for.
     Nothing,
     /// The safety that the protocol claims in other models is judged. Infinite runs would usually
     /// break its liveness.
@@ -58,9 +58,9 @@ impl Required {
 #[derive(Clone)]
 pub(crate) struct Selection {
     pub(crate) monitors: Vec<Requirement<AnyProblem>>,
-    /// The same requirements, in the same order.
+    /// The requirements that `monitors` check, in the same order.
     pub(crate) required: Vec<Required>,
-    /// The names of those that are claimed only in other models, and are not judged.
+    /// The names of the requirements that are claimed only in other models, and are not judged.
     pub(crate) left_out: Vec<&'static str>,
 }
 

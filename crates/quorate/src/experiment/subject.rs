@@ -4,13 +4,14 @@ use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::{Group, Inputs, Problem as _, Process, Timing, Value};
 use quorate_problems::{AtomicCommitment, CoordinatedAttack};
 use quorate_protocols::{MutantInfo, ProtocolDescriptor};
-use quorate_simulator::semantics::ValueNames;
+use quorate_simulator::semantics::Names;
 use quorate_trace::text::hint;
 
 use crate::catch_panics;
 use crate::error::{Error, Result, refuse};
 use crate::experiment::Experiment;
 use crate::question::{LIBRARY_PREFIX, Question, SCENARIOS, Size, Values};
+use crate::script::read_id;
 
 /// The largest number of processes.
 const N_MAX: u16 = 60_000;
@@ -111,10 +112,24 @@ pub(super) fn commander(
     }
 }
 
-pub(super) fn value_names(
-    descriptor: &ProtocolDescriptor,
-    values: Option<&Values>,
-) -> Result<ValueNames> {
+/// Returns the names of the values and processes of a question.
+pub(super) fn names(descriptor: &ProtocolDescriptor, question: &Question) -> Result<Names> {
+    let processes = question.labels.names.clone();
+    for (id, name) in processes.iter().enumerate() {
+        let is_word =
+            name.starts_with(char::is_alphabetic) && name.chars().all(char::is_alphanumeric);
+        let is_other_id = read_id(name).is_ok_and(|other| usize::from(other) != id);
+        if !is_word || is_other_id || processes[..id].contains(name) {
+            refuse!(
+                "{name:?} cannot name a process: take different words of letters and digits that \
+                    are no other's id, as in `names = C,L1,L2`"
+            );
+        }
+    }
+    Ok(Names { values: value_names(descriptor, question.subject.values.as_ref())?, processes })
+}
+
+fn value_names(descriptor: &ProtocolDescriptor, values: Option<&Values>) -> Result<Vec<String>> {
     let size = match values {
         None => 2,
         Some(Values::Count(count)) => *count,
@@ -144,13 +159,13 @@ pub(super) fn value_names(
             refuse!("values" => "two values have the name {name:?}");
         }
     }
-    Ok(ValueNames(names))
+    Ok(names)
 }
 
 impl Experiment {
     /// Reads a value by its name or its number. An error blames `key`.
     pub(super) fn value(&self, key: &'static str, text: &str) -> Result<Value> {
-        let names = &self.names.0;
+        let names = &self.names.values;
         match names.iter().position(|name| name == text).or_else(|| text.parse().ok()) {
             Some(number) if number < names.len() => Ok(Value(number as u16)),
             _ => {

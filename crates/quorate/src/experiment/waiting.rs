@@ -144,7 +144,7 @@ pub(super) struct Waiting {
 }
 
 impl Waiting {
-    /// Returns `None` if no process shows its requests.
+    /// Creates the predicate, or returns `None` if no process shows its requests.
     pub(super) fn new(
         experiment: &Experiment,
         protocol: &dyn ConfiguredProtocol,

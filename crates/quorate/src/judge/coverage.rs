@@ -85,7 +85,7 @@ pub(super) fn proves_within_bounds(
     asked.with(narrow).is_ok_and(|narrow| proves(&narrow, evidence, finding))
 }
 
-/// Returns true if both have the same configuration, inputs and traitors.
+/// Returns true if both experiments have the same configuration, inputs and traitors.
 fn has_same_start(asked: &Experiment, given: &Experiment) -> bool {
     // The other fields are compared as the experiment has resolved them, or select no runs.
     let crate::question::Subject {

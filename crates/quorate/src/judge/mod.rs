@@ -103,7 +103,7 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
     Ok(Verdict(report))
 }
 
-/// Returns the violations that answer the question, with the one first that is to be shown.
+/// Returns the violations that answer the question. The one that is to be shown comes first.
 pub(crate) fn violations<'e>(asked: &Experiment, evidence: &'e [Evidence]) -> Vec<Found<'e>> {
     let all = evidence
         .iter()
@@ -149,8 +149,8 @@ pub(crate) fn are_proved(asked: &Experiment, evidence: &[Evidence], names: &[&st
     })
 }
 
-/// Returns the search that a verdict without a violation describes: the last, unless only a
-/// saturated one has proved something. Then it is that, with true.
+/// Returns the search that a verdict without a violation describes, which is usually the last. If
+/// some proof rests on a saturated search alone, returns the last saturated one, and true.
 fn main_search<'e>(
     asked: &Experiment,
     evidence: &[&'e Evidence],
@@ -180,7 +180,7 @@ fn weakest(asked: &Experiment, all: &[Judgment]) -> Outcome {
         Outcome::Inconclusive if judgment.witness.is_some() => {
             judgment.required.promised && asked.question.search.undecided.is_none()
         }
-        // That nothing panics does not make up for requirements that were not tested.
+        // The absence of panics does not make up for requirements that were not tested.
         Outcome::Proved | Outcome::Holds => !is_no_panic(judgment.required.name) || all.len() == 1,
         _ => true,
     };
@@ -271,7 +271,7 @@ impl Grounds<'_> {
         let searched = searched.map(|(one, _)| one.extent(required) + &self.bounds_of(one));
         let is_sampled = samples.iter().any(|(_, finding)| matches!(finding, Finding::Sampled));
         let Question { method, search, .. } = &self.asked.question;
-        // That a requirement is not monotone matters only if no other engine has looked at it.
+        // The gap "not monotone" matters only if no other engine has looked at the requirement.
         let gap = all.iter().filter(|(one, _)| !one.is_saturated() || all.len() == 1).find_map(
             |(_, finding)| if let Finding::Open(gap) = finding { Some(*gap) } else { None },
         );

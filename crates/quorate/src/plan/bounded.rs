@@ -42,8 +42,8 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     Ok(Some(searched))
 }
 
-/// Decides the monotone requirements of `bounded`, and all requirements of `searched`. It
-/// `has_others` if some are not monotone.
+/// Decides the monotone requirements of `bounded`, and all requirements of `searched`. `has_others`
+/// says whether some requirements are not monotone.
 fn take_turns(
     scheduler: &mut Scheduler,
     bounded: &Experiment,
@@ -108,8 +108,8 @@ fn is_open(ledger: &Ledger) -> bool {
     ledger.is_clean() && !ledger.evidence.iter().any(|one| settles(one) || one.stopped.is_some())
 }
 
-/// No process is correct in a cycle of crashes, so liveness gets one restart in place of any.
-/// Returns the experiment for that, and then one for the other requirements as they were asked.
+/// Returns an experiment for liveness, and one for the other requirements as they were asked. No
+/// process is correct in a cycle of crashes, so liveness gets one restart in place of any.
 fn split_by_restarts(
     asked: &Experiment,
     required: &[&Required],

@@ -16,6 +16,7 @@ const USUAL_ROUNDS: u16 = 2;
 pub(super) fn completed(asked: &Experiment) -> Result<Experiment> {
     let Question { bounds, search, files, .. } = &asked.question;
     let has_counts = bounds.max_timeouts.or(bounds.max_crashes).or(bounds.max_restarts).is_some();
+    let is_timed_synchrony = asked.timing() == Timing::Synchronous && !asked.waits_for_messages();
     let bounds = match asked.model().map(|model| SearchScope::for_model(model, false)) {
         // A search that can be continued may be wide.
         Some(widest) if files.has_checkpoint() && !has_counts => Bounds {
@@ -24,8 +25,9 @@ pub(super) fn completed(asked: &Experiment) -> Result<Experiment> {
             max_restarts: Some(widest.restarts.into()),
             ..bounds.clone()
         },
-        // Rounds that are simulated with timers end by themselves.
-        _ if has_counts || asked.descriptor.in_rounds => bounds.clone(),
+        // Rounds that are simulated with timers end by themselves. Under synchrony a timeout is an
+        // ordinary step, so a search without any would hardly begin.
+        _ if has_counts || asked.descriptor.in_rounds || is_timed_synchrony => bounds.clone(),
         _ if search.undecided.is_some() => {
             Bounds { max_timeouts: None, max_lies: bounds.max_lies, ..declared(asked) }
         }
@@ -126,7 +128,11 @@ pub(super) fn within(asked: &Experiment, bounds: ProofBounds) -> Option<Experime
         // A process without an input is one whose request has not come yet.
         let is_late = NetworkRunner::new(asked).ok()?.instance.plan_generator.late_requests;
         let input = |who: u16| {
-            if who < count || !is_late { asked.names.0[usize::from(who % 2)].as_str() } else { "-" }
+            if who < count || !is_late {
+                asked.names.values[usize::from(who % 2)].as_str()
+            } else {
+                "-"
+            }
         };
         let declared =
             declared_inputs(asked).filter(|all| count >= asked.group.n && !all.contains(&"-"));

@@ -23,7 +23,7 @@ pub(super) const SHORT_LIVENESS: Work = Work::seconds(3.0);
 /// The bounds on timeouts to which a search is raised while it stays small.
 const DEEPER_TIMEOUTS: [u8; 5] = [1, 2, 4, 8, 16];
 
-/// Returns so much work for each twenty seconds of the budget, and at least once.
+/// Returns `work` once for each twenty seconds of the budget, and at least once.
 pub(super) fn scaled(asked: &Experiment, work: Work) -> Work {
     work.times(asked.question.budget.budget.map_or(1, |time| time.as_secs().div_ceil(20).max(1)))
 }

@@ -32,7 +32,7 @@ const SIDE_WORK: Work = Work::seconds(0.4);
 /// Raises one bound of a proof, or returns `None` if that bound has ended no run.
 type Raise = fn(ProofBounds, &SaturationResult) -> Option<ProofBounds>;
 
-/// The raises take turns, each until it has failed once.
+/// The ways to raise a bound. They take turns, each until it has failed once.
 const RAISES: [Raise; 11] = [
     |old, _| Some(ProofBounds { restarts: None, ..old }),
     |old, _| Some(ProofBounds { lies: None, ..old }),
@@ -230,7 +230,7 @@ impl Deepening<'_> {
         let Ok(runner) = NetworkRunner::new(&experiment) else { return Ok(false) };
         let mut evidence =
             self.saturator.attempt(scheduler, purpose, (&experiment, bounds.retries), work)?;
-        // That note warns of a bound that the user has given in vain.
+        // The note `RoundsUnreached` is meant for a bound that the user has given in vain.
         evidence.notes.retain(|note| !matches!(note, Note::RoundsUnreached));
         self.work_left = self.work_left.without(evidence.work.max(LEAST_WORK));
         let Some(result) = evidence.saturation else { return Ok(false) };

@@ -10,7 +10,7 @@ use quorate_kernel::any::is_no_panic;
 
 use super::ledger::Ledger;
 use super::scheduler::{Batch, Scheduler};
-use crate::engine::{ADAPTER_STEP, Engine, GuidedSearch, Job, Target, tight_groups};
+use crate::engine::{ADAPTER_STEP, Engine, GuidedSearch, Job, NetworkRunner, Target, tight_groups};
 use crate::error::Result;
 use crate::evidence::{Evidence, Finding, Stop};
 use crate::experiment::Experiment;
@@ -147,7 +147,7 @@ fn random(asked: &Experiment, job: u64) -> Random {
     Random::new(Random::new(asked.seed()).bits() ^ job)
 }
 
-/// Runs those of `count` jobs that belong to the question's shard, after the strategy `first`.
+/// Runs the strategy `first`, and then the share of `count` jobs that the question's shard has.
 fn run_shard(
     scheduler: &mut Scheduler,
     purpose: &'static str,
@@ -312,6 +312,8 @@ impl<'p> Portfolio<'p> {
 /// of times as long as any other, so the work is mostly counted in those. The order of the jobs is
 /// fixed, so a budget decides only how far they get.
 pub(super) fn in_passes(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    // A job says nothing about a question that its runner refuses, so the passes would never end.
+    NetworkRunner::new(asked)?;
     let is_endless = asked.deadline().is_some() && asked.question.search.guided.is_none();
     let shard = asked.question.sweep.shard.unwrap_or(Shard::WHOLE);
     // One job is too large a part of the work, so each shard has all jobs, with seeds of its own.

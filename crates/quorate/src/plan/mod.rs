@@ -33,7 +33,10 @@ use crate::question::{self, Bounds, Max, Method, Question};
 /// # Errors
 /// If no engine can answer the question as it is asked, or two engines disagree.
 pub(crate) fn gather(asked: &Experiment) -> Result<Ledger> {
-    let mut scheduler = Scheduler::new(asked, asked.question.method == Method::Check);
+    // A report can learn of an interruption before the search has begun. A search that is to be
+    // saved must begin all the same, so its question gets no interim verdicts.
+    let reports = asked.question.method == Method::Check && !asked.question.files.has_checkpoint();
+    let mut scheduler = Scheduler::new(asked, reports);
     answer(&mut scheduler, asked).map(|()| scheduler.ledger)
 }
 

@@ -48,8 +48,8 @@ struct BatchState {
 type Finished = (u64, Job, Result<Evidence>);
 
 impl Scheduler {
-    /// Creates the scheduler of a question. If it `reports`, each change of the verdict goes to the
-    /// progress handler.
+    /// Creates the scheduler of a question. If `reports` is set, each change of the verdict goes to
+    /// the progress handler.
     pub(super) fn new(asked: &Experiment, reports: bool) -> Self {
         Self { ledger: Ledger::new(asked), interim: reports.then(|| (String::new(), 1)) }
     }
@@ -106,7 +106,7 @@ impl Scheduler {
         self.accept(Evidence { stopped: Some(why), ..Evidence::new(&self.ledger.asked) });
     }
 
-    /// Lets a strategy answer another question, and returns the ledger of that. Its jobs are
+    /// Lets a strategy answer another question, and returns that question's ledger. Its jobs are
     /// recorded here too, with this `purpose`.
     pub(super) fn ask(
         &mut self,

@@ -25,7 +25,7 @@ use crate::work::Work;
 pub(super) const SEARCHED_UNASKED: u16 = 6;
 /// The work of the random runs that tell early whether anything breaks.
 const PROBE: Work = Work::EVENT.times(20_000);
-/// The work of the last search for a question that names its group, and has no other proof.
+/// The work of the last search for a question that has no other proof.
 const LAST_SEARCH: Work = Work::STATE.times(10_000_000);
 
 /// Combines the engines. Returns the experiment of the first search, if the question gets one.
@@ -84,14 +84,15 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
         let engine = Engine::Search(first_search(asked, has_proof));
         if asked.deadline().is_some() {
             scheduler.run("last search", narrow, engine, None)?;
-        } else if !asked.is_open() && !has_proof && has_too_many_states(&scheduler.ledger, narrow) {
+        } else if !has_proof && has_too_many_states(&scheduler.ledger, narrow) {
             scheduler.run("last search", narrow, engine, Some(LAST_SEARCH))?;
         }
     }
     Ok(narrow)
 }
 
-/// Who names the group of a problem of their own wants a proof for it, and waits longer.
+/// Returns true if the question names the group of a protocol with a problem of its own. Such a
+/// user wants a proof for that group, and will wait longer for it.
 fn wants_proof(asked: &Experiment) -> bool {
     asked.descriptor.has_own_problem && !asked.is_open()
 }

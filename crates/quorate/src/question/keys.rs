@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::sync::LazyLock;
 
 use quorate_kernel::Process;
-use quorate_trace::text::{hint, quoted};
+use quorate_trace::text::{hint, quoted, split_outside};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value as Json;
@@ -36,18 +36,18 @@ pub enum Section {
 /// A key of a question.
 #[derive(Debug)]
 pub struct Key {
-    /// Its name in kebab case.
+    /// The key's name in kebab case.
     pub name: &'static str,
-    /// What stands for its value in the help.
+    /// The word that stands for the key's value in the help.
     pub placeholder: &'static str,
-    /// Its description: a summary, and perhaps more paragraphs after empty lines. It names other
-    /// keys in backticks.
+    /// The key's description: a summary, and perhaps more paragraphs after empty lines. It names
+    /// other keys in backticks.
     pub help: &'static str,
-    /// The part of the question that it sets.
+    /// The part of the question that the key sets.
     pub section: Section,
-    /// How many values it takes.
+    /// How many values the key takes.
     pub arity: Arity,
-    /// Returns the words that it takes, or none if it takes other text.
+    /// Returns the words that the key takes, or none if it takes other text.
     pub choices: fn() -> Vec<&'static str>,
     pub(super) read: fn(&mut Question, &str, &str) -> Result<(), String>,
     pub(super) write: fn(&Question) -> Option<Json>,
@@ -60,7 +60,7 @@ pub static KEYS: LazyLock<Vec<Key>> = LazyLock::new(|| {
         placeholder,
         help,
         section: Section::Script,
-        // What is about the whole run is only a time or a percentage.
+        // An event that is about the whole run takes only a time or a percentage.
         arity: if placeholder.starts_with("TIME") || placeholder == "PERCENT" {
             Arity::One
         } else {
@@ -91,7 +91,7 @@ impl Key {
         }
     }
 
-    /// Returns its other name, if it has one.
+    /// Returns the key's other name, if it has one.
     pub fn alias(&self) -> Option<&'static str> {
         match self.name {
             "inputs" => Some("order"),
@@ -112,7 +112,7 @@ impl Key {
         }
     }
 
-    /// Returns its name as an option, such as `-n` or `--inputs`.
+    /// Returns the key's name as an option, such as `-n` or `--inputs`.
     pub fn option(&self) -> String {
         format!("{}{}", if self.name.len() == 1 { "-" } else { "--" }, self.name)
     }
@@ -150,7 +150,9 @@ impl Key {
         match (self.arity, value) {
             (Arity::Flag, _) => Some(vec![value.as_bool()?.to_string()]),
             (Arity::List, Json::Array(items)) => {
-                let items = each(items).filter(|all| all.iter().all(|item| !item.contains(',')))?;
+                // A comma within brackets or quotes, as in a condition, does not end an item.
+                let is_one_item = |item: &String| split_outside(item, ",").len() == 1;
+                let items = each(items).filter(|all| all.iter().all(is_one_item))?;
                 Some(vec![items.join(",")])
             }
             (Arity::Many, Json::Array(items)) => each(items),
@@ -162,7 +164,7 @@ impl Key {
     }
 }
 
-/// Orders keys so that those come first on which others depend.
+/// Returns the rank of a key. A key on which others depend comes before them.
 pub(super) fn precedence(key: &str) -> usize {
     ["names", "commander", "links"].iter().position(|first| *first == key).unwrap_or(usize::MAX)
 }
@@ -219,6 +221,10 @@ impl Question {
             match (key.name, &*text) {
                 ("links", "tcp") => *self = std::mem::take(self).tcp(),
                 ("commander", _) => {
+                    if self.labels.names.is_empty() && text.trim().starts_with('L') {
+                        refuse!("commander" => "{text} is a lieutenant: name the commander by its \
+                            id, such as p1, and C then stands for it");
+                    }
                     let commander = self.process(&text).map_err(|why| Error::key(key.name, why))?;
                     self.subject.commander = Some(Process(commander));
                 }
@@ -261,7 +267,7 @@ impl Question {
         names.find(|name| *name != "protocol" && !allowed.contains(name))
     }
 
-    /// Returns its protocol and its options as a user types them, without quotes.
+    /// Returns the question's protocol and options as a user types them, without quotes.
     pub fn words(&self) -> Vec<String> {
         let mut words = Vec::from_iter(self.subject.protocol.clone());
         if let Some(command) = &self.node {
@@ -276,8 +282,9 @@ impl Question {
                 words.extend((key.arity != Arity::Flag).then_some(text));
             }
         }
-        words
-            .extend(self.script.iter().flat_map(|it| [format!("--{}", it.kind()), it.to_string()]));
+        words.extend(
+            self.script.iter().flat_map(|event| [format!("--{}", event.kind()), event.to_string()]),
+        );
         words
     }
 
@@ -290,7 +297,7 @@ impl Question {
 /// Writes the options of the program, quoted for a shell.
 impl Display for Question {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&Vec::from_iter(self.words().iter().map(|it| quoted(it))).join(" "))
+        out.write_str(&Vec::from_iter(self.words().iter().map(|word| quoted(word))).join(" "))
     }
 }
 
@@ -308,7 +315,7 @@ impl<'d> Deserialize<'d> for Question {
         let mut entries = serde_json::Map::deserialize(from)?;
         let scenario = entries.get("protocol").and_then(Json::as_str).and_then(Self::scenario);
         entries.retain(|key, _| key != "protocol" || scenario.is_none());
-        let method = entries.get("method").and_then(|it| Method::from_word(it.as_str()?).ok());
+        let method = entries.get("method").and_then(|word| Method::from_word(word.as_str()?).ok());
         scenario
             .unwrap_or_default()
             .method(method.unwrap_or_default())

@@ -428,7 +428,7 @@ impl Question {
         Self { budget, files, labels, origin: None, ..self.clone() }
     }
 
-    /// Returns true if it asks for a proof for all sizes, or for the weakest bound.
+    /// Returns true if the question asks for a proof for all sizes, or for the weakest bound.
     pub fn is_about_all_sizes(&self) -> bool {
         self.search.all_sizes || self.search.weakest_bound
     }

@@ -16,7 +16,8 @@ use crate::question::{Files, Question, Section};
 /// The built-in scenarios, as pairs of a name and a TOML text.
 pub const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
 
-/// The scenario from which a question was read.
+/// The TOML file, called a scenario, that holds the options of a question. It lets an error point
+/// to the line of the option that causes it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Origin {
     /// The path of the file, or the name of a built-in scenario.
@@ -48,7 +49,8 @@ fn place(text: &str, offset: usize) -> (usize, usize) {
 
 /// Returns what a key takes in a file, if that is not text. Only options write everything as text.
 fn shape(key: &Key, question: &Question) -> Option<&'static str> {
-    let is_number = key.name != "memory" && (key.write)(question).is_some_and(|it| it.is_number());
+    let is_number =
+        key.name != "memory" && (key.write)(question).is_some_and(|value| value.is_number());
     is_number.then_some("a number").or((key.arity == Arity::Many).then_some("a list"))
 }
 
@@ -90,7 +92,7 @@ impl Question {
         }
     }
 
-    /// Reads the text of a scenario. Errors call it `name`.
+    /// Reads the text of a scenario. Errors refer to the scenario as `name`.
     ///
     /// # Errors
     /// If it is no TOML, or has an unknown key or an invalid value. The error shows the place.
@@ -102,7 +104,7 @@ impl Question {
             Error::File(format!("{name}:{line}:{column}: {what}\n  {source}\n  {indent}^"))
         };
         let table: BTreeMap<Spanned<String>, Json> = toml::from_str(text)
-            .map_err(|error| wrong(error.span().map_or(0, |it| it.start), error.message()))?;
+            .map_err(|error| wrong(error.span().map_or(0, |span| span.start), error.message()))?;
         let mut entries: Vec<_> = table.into_iter().collect();
         entries.sort_by_key(|(key, _)| (precedence(key.get_ref()), key.span().start));
         let (mut question, mut places) = (Self::default(), BTreeMap::new());
@@ -114,7 +116,7 @@ impl Question {
                 (known.map_or(span.start, |_| text.len() - rest.len()), key.into_inner());
             question.read_entry(&key, &value).map_err(|error| wrong(offset, &error.to_string()))?;
             if let Some(shape) =
-                known.filter(|_| value.is_string()).and_then(|it| shape(it, &question))
+                known.filter(|_| value.is_string()).and_then(|key| shape(key, &question))
             {
                 return Err(wrong(
                     offset,
@@ -130,9 +132,9 @@ impl Question {
             let inner = value
                 .as_object()
                 .filter(|_| key == "search")
-                .map(|it| it.keys().cloned().collect());
+                .map(|table| table.keys().cloned().collect());
             for key in inner.unwrap_or_else(|| vec![key]) {
-                let name = Key::find(&key).map_or(&*key, |it| it.name);
+                let name = Key::find(&key).map_or(&*key, |known| known.name);
                 if places.insert(name.to_owned(), place(text, offset)).is_some() {
                     return Err(wrong(offset, &format!("{name} is given twice")));
                 }

@@ -18,13 +18,13 @@ use serde_json::json;
 /// How many values a key takes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Arity {
-    /// It is true or false.
+    /// The key is true or false.
     Flag,
-    /// It has one value.
+    /// The key has one value.
     One,
-    /// It has one list, which an option writes with commas.
+    /// The key has one list, which an option writes with commas.
     List,
-    /// It can be given any number of times.
+    /// The key can be given any number of times.
     Many,
 }
 
@@ -32,13 +32,13 @@ pub enum Arity {
 pub(super) trait Field {
     const ARITY: Arity = Arity::One;
 
-    /// Takes one value. It replaces the old one, unless the arity is `Many`.
+    /// Reads one value, which replaces the old one unless the arity is `Many`.
     fn read(&mut self, text: &str) -> Result<(), String>;
 
     /// Returns the value, if one is set.
     fn write(&self) -> Option<Json>;
 
-    /// Returns the words that it takes, if it takes nothing else.
+    /// Returns the words that the field takes, if it takes nothing else.
     fn choices() -> Vec<&'static str> {
         Vec::new()
     }
@@ -61,24 +61,25 @@ macro_rules! optional {
 }
 
 optional! {
-    u8: |text| read_number(text, u8::MAX), |it| json!(it);
-    u16: |text| read_number(text, u16::MAX), |it| json!(it);
+    u8: |text| read_number(text, u8::MAX), |number| json!(number);
+    u16: |text| read_number(text, u16::MAX), |number| json!(number);
     // The numbers of TOML and JavaScript have fewer than 64 bits.
     u64: |text| read_number(text, u64::MAX),
-        |it| if *it < 1 << 53 { json!(it) } else { json!(it.to_string()) };
-    Max<u8>: |text| Max::read(text, u8::MAX - 1), |it| it.count().map_or(json!("any"), Json::from);
+        |number| if *number < 1 << 53 { json!(number) } else { json!(number.to_string()) };
+    Max<u8>: |text| Max::read(text, u8::MAX - 1),
+        |max| max.count().map_or(json!("any"), Json::from);
     Max<u16>: |text| Max::read(text, u16::MAX - 1),
-        |it| it.count().map_or(json!("any"), Json::from);
-    String: |text| Ok(text.into()), |it| json!(it);
-    PathBuf: |text| Ok(text.into()), |it| json!(it.to_string_lossy());
-    Process: |text| read_id(text).map(Process), |it| json!(it.to_string());
-    Duration: read_time, |it| json!(format!("{}s", it.as_secs_f64()));
-    Bytes: |text| read_bytes(text).map(Bytes), |it| json!(it.0);
-    Shard: str::parse, |it| json!(format!("{}/{}", it.number, it.count));
-    BitFlipProtection: str::parse, |it| json!(it.name());
+        |max| max.count().map_or(json!("any"), Json::from);
+    String: |text| Ok(text.into()), |text| json!(text);
+    PathBuf: |text| Ok(text.into()), |path| json!(path.to_string_lossy());
+    Process: |text| read_id(text).map(Process), |process| json!(process.to_string());
+    Duration: read_time, |time| json!(format!("{}s", time.as_secs_f64()));
+    Bytes: |text| read_bytes(text).map(Bytes), |bytes| json!(bytes.0);
+    Shard: str::parse, |shard| json!(format!("{}/{}", shard.number, shard.count));
+    BitFlipProtection: str::parse, |protection| json!(protection.name());
 }
 
-/// Splits at the commas that are outside brackets.
+/// Splits a text at the commas that are outside brackets.
 fn read_list(text: &str) -> Vec<String> {
     split_outside(text, ",").into_iter().map(|item| item.trim().into()).collect()
 }
@@ -140,9 +141,10 @@ impl Field for BTreeMap<String, String> {
 /// The values that processes can propose.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Values {
-    /// This many, from 2 to 1,000. They have the protocol's default names, usually 0, 1, ...
+    /// There are this many values, from 2 to 1,000. They have the protocol's default names, usually
+    /// 0, 1, ...
     Count(u64),
-    /// Values with these names.
+    /// The values have these names.
     Names(Vec<String>),
 }
 
@@ -166,9 +168,9 @@ impl Field for Option<Values> {
 /// How often something may happen in a run. A number converts into it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Max<T> {
-    /// At most so often.
+    /// The event happens at most this many times.
     Count(T),
-    /// Any number of times. It is written `any`.
+    /// The event happens any number of times, which is written `any`.
     Any,
 }
 
@@ -179,7 +181,7 @@ impl<T> From<T> for Max<T> {
 }
 
 impl<T: FromStr + Display + Ord> Max<T> {
-    /// Returns the number, unless it is any.
+    /// Returns the limit, or `None` if there is none.
     pub fn count(self) -> Option<T> {
         if let Self::Count(count) = self { Some(count) } else { None }
     }
@@ -262,11 +264,11 @@ keywords! {
 /// Which runs a question is about.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Method {
-    /// The one run that its script and its seed give.
+    /// The question is about the one run that its script and its seed give.
     Run,
-    /// Many random runs in virtual time.
+    /// The question is about many random runs in virtual time.
     Sweep,
-    /// Every run within its bounds.
+    /// The question is about every run within its bounds.
     #[default]
     Check,
 }
@@ -285,9 +287,9 @@ pub enum Expect {
 /// How a search models a Byzantine process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Adversary {
-    /// It sends any message that the receiver can distinguish.
+    /// A Byzantine process sends any message that the receiver can distinguish.
     Messages,
-    /// It is two correct copies with one identity (Bano et al. 2021).
+    /// A Byzantine process is two correct copies with one identity (Bano et al. 2021).
     Twins,
 }
 

@@ -35,7 +35,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Script {
-    /// The events. Those of the same time happen in this order.
+    /// The events of the script. Events with the same time happen in this order.
     pub events: Vec<Event>,
 }
 
@@ -112,9 +112,9 @@ pub enum Event {
 #[cfg_attr(feature = "typescript", derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case")]
 pub enum Moment {
-    /// In this round, from 1.
+    /// The event happens in this round, counted from 1.
     Round(u16),
-    /// At this time.
+    /// The event happens at this time.
     Time(u64),
 }
 
@@ -123,11 +123,11 @@ pub enum Moment {
 #[cfg_attr(feature = "typescript", derive(ts_rs::TS))]
 #[serde(default, deny_unknown_fields)]
 pub struct Step {
-    /// The number of steps that store or send something, and are completed before it.
+    /// The number of steps that store or send something, and are completed before this step.
     pub skip: u32,
-    /// The number of its records that reach the disk, if not all do.
+    /// The number of the step's records that reach the disk, if not all do.
     pub stored: Option<u32>,
-    /// The processes that get its messages, if all records reach the disk.
+    /// The processes that get the step's messages, if all records reach the disk.
     pub reached: Vec<u16>,
 }
 
@@ -146,11 +146,11 @@ pub struct Message {
 #[cfg_attr(feature = "typescript", derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case")]
 pub enum Which {
-    /// That of this round.
+    /// The message is the one that is sent in this round.
     Round(u16),
-    /// That with this number, from 0.
+    /// The message has this number on its link, counted from 0.
     Number(u32),
-    /// One that a traitor adds at this time.
+    /// The message is one that a traitor adds at this time.
     Added(u64),
 }
 
@@ -159,11 +159,11 @@ pub enum Which {
 #[cfg_attr(feature = "typescript", derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Target {
-    /// In the state.
+    /// The bit flips in the state of the process.
     State,
-    /// In a message, after `skip` others have passed on its link.
+    /// The bit flips in a message, after `skip` others have passed on its link.
     Message { to: u16, skip: u32 },
-    /// In the stored record with this number.
+    /// The bit flips in the stored record with this number.
     Record(u32),
 }
 
@@ -172,17 +172,17 @@ pub enum Target {
 #[cfg_attr(feature = "typescript", derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case")]
 pub enum Lie {
-    /// Nothing.
+    /// The traitor sends nothing.
     Silence,
-    /// The message with this label.
+    /// The traitor sends the message with this label.
     Label(String),
-    /// The message with this index among the protocol's lies.
+    /// The traitor sends the message with this index among the protocol's lies.
     Index(Vec<u32>),
-    /// The one of those lies that this seed chooses.
+    /// The traitor sends the lie that this seed chooses among the protocol's lies.
     Random(u64),
-    /// The honest message, with the bit flipped that this seed chooses.
+    /// The traitor sends the honest message, with the bit flipped that this seed chooses.
     Flip(u64),
-    /// The first lie for one half of the group, and the last for the other.
+    /// The traitor sends the first lie to one half of the group, and the last to the other.
     Equivocate,
 }
 
@@ -191,20 +191,20 @@ pub enum Lie {
 #[cfg_attr(feature = "typescript", derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case")]
 pub enum Strategy {
-    /// As badly as a search can find.
+    /// The traitor behaves as badly as a search can find.
     Worst,
-    /// It sends nothing.
+    /// The traitor sends nothing.
     Silent,
-    /// It lies at random.
+    /// The traitor lies at random.
     Random,
-    /// It tells the two halves of the group different things.
+    /// The traitor tells the two halves of the group different things.
     Equivocate,
-    /// It flips a bit in each message.
+    /// The traitor flips a bit in each message.
     Flip,
 }
 
 impl From<Strategy> for ByzantineStrategy {
-    /// The worst is searched for among random lies.
+    /// Maps `Worst` to random lies, since the worst behaviour is searched for among those.
     fn from(strategy: Strategy) -> Self {
         match strategy {
             Strategy::Worst | Strategy::Random => Self::Random,
@@ -238,7 +238,7 @@ impl Script {
         self.events.iter()
     }
 
-    /// Adds an event. One that is about the whole run replaces an earlier one of its kind.
+    /// Adds an event. An event that is about the whole run replaces an earlier one of its kind.
     pub fn push(&mut self, event: Event) {
         if event.processes().is_empty()
             && !matches!(event, Event::Coin { .. } | Event::Partition { .. })
@@ -268,7 +268,7 @@ impl Event {
         Self::Crash { process, at: Moment::Round(round), within, lost_records: 0 }
     }
 
-    /// Returns the message that it is about.
+    /// Returns the message that the event is about.
     pub fn message(&self) -> Option<Message> {
         match self {
             Self::Lie { message, .. }
@@ -279,7 +279,7 @@ impl Event {
         }
     }
 
-    /// Returns when it begins, if it says so.
+    /// Returns when the event begins, if it has a time or a round.
     pub fn moment(&self) -> Option<Moment> {
         match self {
             Self::Crash { at, .. } | Self::Flip { at, .. } => Some(*at),
@@ -301,8 +301,8 @@ impl Event {
         }
     }
 
-    /// Returns the processes that it names. The one at which it happens, or the sender, is the
-    /// first.
+    /// Returns the processes that the event names. The one at which it happens, or the sender, is
+    /// the first.
     pub fn processes(&self) -> Vec<u16> {
         match self {
             Self::Crash { process, within: Some(step), .. } => {
@@ -327,7 +327,7 @@ impl Event {
         }
     }
 
-    /// Returns true if it can happen only on a network, and not in synchronous rounds.
+    /// Returns true if the event can happen only on a network, and not in synchronous rounds.
     pub(crate) fn needs_network(&self) -> bool {
         !matches!(self, Self::Traitor { .. } | Self::Faulty { .. })
             && !matches!(self.moment(), Some(Moment::Round(_)))
@@ -349,7 +349,7 @@ impl Event {
                     && (*lost_records > 0
                         || within
                             .as_ref()
-                            .is_some_and(|it| it.skip > 0 || it.stored.is_some())) =>
+                            .is_some_and(|step| step.skip > 0 || step.stored.is_some())) =>
             {
                 "needs a time, and not a round"
             }

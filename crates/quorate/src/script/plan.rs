@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_kernel::{Links, Process, ProcessSet, Timing};
 use quorate_simulator::semantics::SystemModel;
-use quorate_simulator::semantics::{FaultEvent, LieChoice, MidStepCrash, ValueNames};
+use quorate_simulator::semantics::{FaultEvent, LieChoice, MidStepCrash, Names};
 use quorate_simulator::{MessageId, MessageOutcome, Probability, RandomLinkModel, RunPlan};
 use quorate_trace::{EventKind, Fault, Faults, Trace, UnsentCause};
 
@@ -24,7 +24,7 @@ fn ids(set: &ProcessSet) -> Vec<u16> {
 }
 
 impl Message {
-    /// Returns its name in the simulator, if it has a number.
+    /// Returns the message's name in the simulator, if it has a number.
     pub(crate) fn id(self) -> Option<MessageId> {
         let Which::Number(number) = self.which else { return None };
         Some(MessageId { from: Process(self.from), to: Process(self.to), number })
@@ -32,7 +32,7 @@ impl Message {
 }
 
 impl Lie {
-    /// Returns the simulator's form of it, or else the label that must be looked up in a run.
+    /// Returns the simulator's form of the lie, or else the label that must be looked up in a run.
     pub(crate) fn choice(&self) -> Result<LieChoice, &str> {
         Ok(match self {
             Self::Label(label) => return Err(label),
@@ -56,7 +56,8 @@ impl Lie {
 }
 
 impl Event {
-    /// Returns the faults that it schedules, each with its time. A round lasts `round_ticks`.
+    /// Returns the faults that the event schedules, each with its time. A round lasts
+    /// `round_ticks`.
     pub(crate) fn faults(&self, round_ticks: u64) -> Vec<(u64, FaultEvent)> {
         let Some(moment) = self.moment() else { return Vec::new() };
         let process = Process(self.processes().first().copied().unwrap_or(0));
@@ -151,7 +152,7 @@ impl Event {
 impl Script {
     /// Returns the script of a plan that has an outcome for each of its messages. The question has
     /// the plan's seed, model and inputs.
-    pub(crate) fn of_plan(plan: &RunPlan, names: &ValueNames) -> Self {
+    pub(crate) fn of_plan(plan: &RunPlan, names: &Names) -> Self {
         let RunPlan {
             seed: _,
             model,
@@ -181,18 +182,17 @@ impl Script {
                 .iter()
                 .map(|&(who, how)| Event::Traitor { process: who.0, strategy: how.into() }),
         );
-        all.extend(
-            twins
-                .iter()
-                .map(|it| Event::Twin { process: it.of.0, input: it.input.map(|it| names.of(it)) }),
-        );
-        let faulty = faulty.iter().chain(omitting.iter().map(|it| &it.process));
+        all.extend(twins.iter().map(|twin| Event::Twin {
+            process: twin.of.0,
+            input: twin.input.map(|value| names.of(value)),
+        }));
+        let faulty = faulty.iter().chain(omitting.iter().map(|omitter| &omitter.process));
         all.extend(faulty.map(|who| Event::Faulty { process: who.0 }));
         all.extend(requests.is_empty().then_some(Event::NoInput));
-        all.extend(requests.iter().map(|it| Event::Input {
-            process: it.process.0,
-            at: it.at.min(NEVER),
-            number: it.number,
+        all.extend(requests.iter().map(|request| Event::Input {
+            process: request.process.0,
+            at: request.at.min(NEVER),
+            number: request.number,
         }));
         all.extend(faults(fault_events));
         all.extend(
@@ -243,7 +243,7 @@ impl Script {
                         .faults
                         .is_some_and(|faults| faults.process == Faults::Crash) =>
                 {
-                    let reached = reached.iter().copied().filter(|it| *it != process);
+                    let reached = reached.iter().copied().filter(|receiver| *receiver != process);
                     all.push(Event::crash_in_round(process, round, reached.collect()));
                 }
                 EventKind::Send { to, message, honest, lie_index, flipped, .. } => {
@@ -254,7 +254,7 @@ impl Script {
                             .as_ref()
                             .map(|_| Event::Lie { message: link(process, *to), content }),
                     );
-                    let bits = flipped.iter().flat_map(|it| it.also.iter().chain([&it.bit]));
+                    let bits = flipped.iter().flat_map(|flip| flip.also.iter().chain([&flip.bit]));
                     all.extend(bits.map(|bit| flip(Target::Message { to: *to, skip: 0 }, *bit)));
                 }
                 EventKind::Unsent { to, cause: UnsentCause::Silence, .. } => {
@@ -276,8 +276,10 @@ impl Script {
             .header
             .faulty
             .iter()
-            .filter(|it| matches!(it.kind, Fault::Traitor | Fault::Omission));
-        let others = faulty.map(|it| it.process).filter(|it| !blamed.contains(Process(*it)));
+            .filter(|faulty| matches!(faulty.kind, Fault::Traitor | Fault::Omission));
+        let others = faulty
+            .map(|faulty| faulty.process)
+            .filter(|process| !blamed.contains(Process(*process)));
         all.extend(others.map(|process| Event::Faulty { process }));
         all
     }
@@ -329,7 +331,7 @@ fn links(model: &SystemModel, links: &RandomLinkModel) -> Vec<Event> {
             (model.timing == Timing::Asynchronous).then_some(Event::Slow { permille: 0, factor });
         return [Event::Delay { min: bound, max: bound }].into_iter().chain(slow).collect();
     }
-    let permille = |it: Probability| (u32::from(it.0) * 1_000).div_ceil(1 << 16);
+    let permille = |odds: Probability| (u32::from(odds.0) * 1_000).div_ceil(1 << 16);
     let mut all = vec![
         Event::CrashLoss(permille(orphaned)),
         Event::Delay { min, max },

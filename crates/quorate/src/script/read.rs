@@ -181,7 +181,7 @@ pub(crate) fn read_event(kind: &str, text: &str, names: Names<'_>) -> Result<Eve
     let Some((_, form, help)) = KINDS.iter().find(|(known, ..)| *known == kind) else {
         return Err(format!(
             "{kind:?} is no kind of event{}",
-            hint(kind, KINDS.iter().map(|it| it.0))
+            hint(kind, KINDS.iter().map(|known| known.0))
         ));
     };
     let mut reader = Reader { text, form, help, names };
@@ -266,11 +266,12 @@ impl<'t> Reader<'t, '_> {
                 Event::Delay { min: read_ticks(min)?, max: read_ticks(max)? }
             }
             "slow" => {
-                let (share, factor) =
-                    suffix(text, 'x', |it| it.parse::<NonZeroU8>().map_err(|_| self.malformed()))?;
+                let (share, factor) = suffix(text, 'x', |digits| {
+                    digits.parse::<NonZeroU8>().map_err(|_| self.malformed())
+                })?;
                 Event::Slow {
                     permille: permille(share)?,
-                    factor: factor.map_or(10, |it| it.get().into()),
+                    factor: factor.map_or(10, |factor| factor.get().into()),
                 }
             }
             "delay-bound" => Event::DelayBound(read_ticks(text)?),

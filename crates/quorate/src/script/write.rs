@@ -37,7 +37,7 @@ fn count(mark: &str, count: u32) -> String {
 }
 
 impl Event {
-    /// Returns the name of its option, which is also the first word of its line.
+    /// Returns the name of the event's option, which is also the first word of its line.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Traitor { .. } => "traitor",
@@ -70,10 +70,11 @@ impl Event {
     }
 }
 
-/// Writes what follows its kind.
+/// Writes the part of an event's line that follows its kind.
 impl Display for Event {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (time, percent) = (|at: &u64| ticks_text(*at), |it: &u32| f64::from(*it) / 10.0);
+        let (time, percent) =
+            (|at: &u64| ticks_text(*at), |permille: &u32| f64::from(*permille) / 10.0);
         let who = suffix("p", self.processes().first());
         let when = who.clone() + &suffix("@", self.moment());
         out.write_str(&match self {
@@ -85,8 +86,10 @@ impl Display for Event {
             }
             Self::Restart { .. } => when,
             Self::Partition { sides, one_way, from, until } => {
-                let sides =
-                    joined(sides.iter().map(|it| processes(it)), if *one_way { ">" } else { "|" });
+                let sides = joined(
+                    sides.iter().map(|side| processes(side)),
+                    if *one_way { ">" } else { "|" },
+                );
                 let [from, until] = [from, until].map(|end| suffix("", end.map(ticks_text)));
                 format!("{sides}@{from}..{until}")
             }
@@ -121,7 +124,9 @@ impl Display for Event {
             Self::Delay { min, max } => time(min) + &suffix("..", (min != max).then(|| time(max))),
             Self::Slow { permille, factor: 10 } => percent(permille).to_string(),
             Self::Slow { permille, factor } => format!("{}x{factor}", percent(permille)),
-            Self::Loss(it) | Self::Duplicate(it) | Self::CrashLoss(it) => percent(it).to_string(),
+            Self::Loss(permille) | Self::Duplicate(permille) | Self::CrashLoss(permille) => {
+                percent(permille).to_string()
+            }
             Self::Gst(at) | Self::Cycle(at) | Self::Until(at) | Self::DelayBound(at) => time(at),
         })
     }
@@ -134,7 +139,7 @@ impl Display for Script {
 }
 
 impl Moment {
-    /// Returns it as a sentence has it: `in round 2`, or `at 1.5 ms`.
+    /// Returns the moment as a phrase for a sentence: `in round 2`, or `at 1.5 ms`.
     pub fn phrase(self) -> String {
         match self {
             Self::Round(round) => format!("in round {round}"),

@@ -12,7 +12,7 @@ use quorate_trace::{Outcome, Trace};
 
 pub use self::json::runs_json;
 use crate::evidence::{Evidence, Scope, Stop};
-use crate::experiment::{Experiment, Required};
+use crate::experiment::{Ambiguity, Experiment, Required};
 pub use crate::note::{Note, Survival};
 use crate::question::{Bounds, Method, Question, SWEEP_RUNS, Sweep};
 use crate::run::{Run, Witness};
@@ -36,7 +36,7 @@ pub struct Report {
     pub(crate) shown: Option<usize>,
     /// The simplest violation that was found, or the run that was asked for, or an example.
     pub run: Option<Arc<Run>>,
-    /// Why the plan was not carried out whole. The rest of it might have found a violation.
+    /// Why the plan was not carried out whole. The rest of the plan might have found a violation.
     pub cut_short: Option<Stop>,
     /// The bounds of the search, if the question has any: those that are given, and the defaults.
     pub(crate) bounds: Bounds,
@@ -54,7 +54,7 @@ pub struct Report {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Judgment {
-    /// The requirement.
+    /// The requirement that is judged.
     pub required: Required,
     /// The requirement's outcome.
     pub outcome: Outcome,
@@ -188,8 +188,12 @@ impl Report {
         for condition in &self.asked.conditions {
             let unmatched = condition.unmatched();
             self.notes.extend(unmatched.map(|(field, others)| Note::NeverMatched(field, others)));
-            let ambiguous = condition.ambiguous.get().cloned();
-            self.notes.extend(ambiguous.map(|(field, content)| Note::Ambiguous(field, content)));
+            let is_violated = self.names(Outcome::Violated).contains(&condition.name);
+            self.notes.extend(match condition.ambiguous.get().cloned() {
+                Some(Ambiguity::Content(field, content)) => Some(Note::Ambiguous(field, content)),
+                Some(Ambiguity::Order(clause)) if !is_violated => Some(Note::SameStep(clause)),
+                _ => None,
+            });
         }
         let reproduce = self.reproduce();
         if let Some(trace) = self.run.as_mut().and_then(|run| Arc::make_mut(run).trace.as_mut()) {
@@ -231,7 +235,7 @@ impl Report {
         let notes = [
             (subject.assumptions().timing != subject.timing() || self.is_untimely())
                 .then_some(Note::BreaksSynchrony),
-            (!idle.is_empty()).then_some(Note::NoInput(idle)),
+            (!idle.is_empty()).then(|| Note::NoInput(subject.names.list(idle))),
             subject.mutant.as_ref().map(|mutant| Note::Mutant(mutant.text.to_string())),
             (is_one_size && subject.is_outside_bound()).then_some(match fewest == Some(group.n) {
                 true => Note::WorseFaults { name, tolerated: own.faults },

@@ -12,18 +12,20 @@ use crate::phrase::{count, each};
 use crate::question::{Max, Method};
 use crate::verdict::{AllSizes, Judgment, Note, Report, SearchStatistics, Statistics};
 
-/// Up to so many requirements that hold are given with their definitions.
+/// The most requirements that hold for which the answer also gives their definitions.
 const DEFINED_MAX: usize = 3;
 
 impl Report {
-    /// Returns the search whose bounds its first line states, since no random run goes beyond them.
+    /// Returns the search whose bounds the verdict's first line states, since no random run goes
+    /// beyond them.
     pub(super) fn stated_search(&self) -> Option<&SearchStatistics> {
         let is_stated = self.shown.is_none()
             && (self.leading_outcome() == Outcome::Proved || self.asked.is_bounded());
         self.statistics.search.as_ref().filter(|_| is_stated)
     }
 
-    /// Returns the name of the faults of its first line. It has none that the bounds leave out.
+    /// Returns the name of the faults in the verdict's first line, without the faults that the
+    /// bounds leave out.
     pub(super) fn faults(&self) -> String {
         let Some(mut model) = self.subject().model().cloned() else {
             return FaultModel { losses_max: 0, ..self.subject().fault_model() }
@@ -44,7 +46,8 @@ impl Report {
         if is_silent { format!("fail-silent{}", kinds.suffixes()) } else { kinds.to_string() }
     }
 
-    /// Returns the timing of its first line. A finite asynchronous run is also one before GST.
+    /// Returns the timing in the verdict's first line. A finite asynchronous run is also one before
+    /// GST.
     pub(super) fn timing(&self) -> Timing {
         let is_variation = self.notes.iter().any(|note| matches!(note, Note::Variation(_)));
         if is_variation { self.subject().timing() } else { self.asked.timing() }

@@ -88,8 +88,8 @@ pub(crate) struct RunningProcessState<P: Protocol> {
 impl<P: Protocol> RunningProcessState<P> {
     /// Returns true if a shorter timer must fire before this one.
     fn is_behind(&self, timer: &P::Timer) -> bool {
-        let at = self.durations.iter().position(|(_, it)| it == timer);
-        at.is_some_and(|at| self.durations[..at].iter().any(|it| it.0 < self.durations[at].0))
+        let at = self.durations.iter().position(|(_, running)| running == timer);
+        at.is_some_and(|at| self.durations[..at].iter().any(|other| other.0 < self.durations[at].0))
     }
 }
 
@@ -191,6 +191,8 @@ pub(crate) struct ProtocolInterner<'q, P: Protocol> {
     /// The interned run histories (recorded inputs, outputs and faults), each with the logical time
     /// of the latest step that it has timestamped.
     pub(crate) observation_table: InternTable<(ObservationsOf<P>, u64)>,
+    /// How many of those histories have been measured, and their size in bytes.
+    counted_histories: Cell<(usize, u64)>,
     /// The transitions computed so far. Workers and the checks of reductions share them.
     pub(crate) table: TransitionTable,
     /// True if a step had more outcomes, or a Byzantine process more possible messages, than the
@@ -234,6 +236,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             event_infos: Vec::new(),
             entries,
             observation_table: InternTable::default(),
+            counted_histories: Cell::default(),
             table: TransitionTable::default(),
             is_truncated: Cell::new(false),
             annotations: Annotations::new(false).with_mutation(question.scope.mutation),
@@ -375,12 +378,20 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
     ) {
         let mut event =
             |timer: &P::Timer| self.intern_event(ProcessEvent::Timer { who, timer: timer.clone() });
-        info.timers =
-            up.timers.iter().filter(|it| P::as_action(it).is_none()).map(&mut event).collect();
-        let action = |it| Some(Action { is_fair: P::as_action(it)?.is_fair, id: event(it) });
+        info.timers = up
+            .timers
+            .iter()
+            .filter(|timer| P::as_action(timer).is_none())
+            .map(&mut event)
+            .collect();
+        let action =
+            |timer| Some(Action { is_fair: P::as_action(timer)?.is_fair, id: event(timer) });
         info.actions = up.timers.iter().filter_map(action).collect();
-        info.durations =
-            up.durations.iter().map(|(ticks, it)| (event(it), NEVER.min(*ticks) as i64)).collect();
+        info.durations = up
+            .durations
+            .iter()
+            .map(|(ticks, timer)| (event(timer), NEVER.min(*ticks) as i64))
+            .collect();
     }
 
     fn has_durations(&self) -> bool {

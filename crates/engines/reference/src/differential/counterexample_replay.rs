@@ -3,7 +3,7 @@
 
 use quorate_kernel::Requirement;
 use quorate_kernel::any::AnyProblem;
-use quorate_simulator::semantics::ValueNames;
+use quorate_simulator::semantics::Names;
 use quorate_simulator::{ProtocolInstance, RunOutcome, RunPlan, SimulationRunner, TraceRecorder};
 use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{
@@ -38,7 +38,7 @@ pub(super) fn validate_run(
     plan: &RunPlan,
     complete: bool,
 ) -> Result<(), String> {
-    let names = ValueNames((0..3).map(|value| value.to_string()).collect());
+    let names = Names::default();
     let unchecked = ProtocolInstance { requirements: Vec::new(), ..setup.as_dyn() };
     let ran = unchecked.recorded(plan, TraceRecorder::new(setup.group.n, names, &[], false));
     let ending = plan
@@ -83,6 +83,8 @@ fn trace(plan: &RunPlan, outcome: &RunOutcome, events: Vec<Event>) -> Trace {
         settings: Default::default(),
         mutant: None,
         special: None,
+        names: Vec::new(),
+        observed: false,
         rules: Vec::new(),
         faulty: end.faulty.iter().map(|p| FaultyProcess { process: p.0, kind: kind(p) }).collect(),
         reproduce: String::new(),

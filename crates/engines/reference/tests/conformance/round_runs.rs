@@ -6,8 +6,8 @@ use quorate_kernel::{Bits, Domain, Faults, Group, Observations, Process, Process
 use quorate_protocols::ProtocolDescriptor;
 use quorate_seeds::{seeds, size};
 use quorate_simulator::semantics::{
-    ByzantineStrategy, FaultModel, FaultScript, FinishedSynchronousRun, RandomAdversary,
-    RoundEngine, RoundFault, RoundTraceRecorder, StrategyAdversary, ValueNames, run,
+    ByzantineStrategy, FaultModel, FaultScript, FinishedSynchronousRun, Names, RandomAdversary,
+    RoundEngine, RoundFault, RoundTraceRecorder, StrategyAdversary, run,
 };
 
 use crate::round_claims::claimed_requirements;
@@ -83,8 +83,7 @@ fn random_run(fixture: &RoundsFixture, seed: u64) -> Result<Run, String> {
     model.flips_max = 1;
     strategist.flips.push((Process(0), 1));
     let inputs = alternating(fixture, seed as usize);
-    let recorder =
-        RoundTraceRecorder::new(group.n, ValueNames::default(), &fixture.descriptor.rules);
+    let recorder = RoundTraceRecorder::new(group.n, Names::default(), &fixture.descriptor.rules);
     let traitors = strategist.traitors();
     run(
         fixture.round_setup(),
@@ -114,7 +113,7 @@ pub(crate) fn recording_a_trace_changes_no_outcome(descriptor: &ProtocolDescript
         let inputs: Vec<Option<Value>> = fixture.inputs().iter().map(|o| o[o.len() - 1]).collect();
         let plain = |recorder| failure_free(&fixture, &inputs, recorder);
         let with =
-            plain(Some(RoundTraceRecorder::new(group.n, ValueNames::default(), &descriptor.rules)));
+            plain(Some(RoundTraceRecorder::new(group.n, Names::default(), &descriptor.rules)));
         let without = plain(None);
         assert_eq!(with.cost, without.cost, "{}: a record changes no cost", descriptor.name);
         assert_eq!(

@@ -27,6 +27,7 @@ mod adversary;
 mod bit_flip_protection;
 pub(crate) mod drawing;
 mod message_faults;
+mod names;
 mod process_host;
 mod random_adversary;
 mod round_engine;
@@ -41,6 +42,7 @@ pub use adversary::{
 };
 pub use bit_flip_protection::{BitFlipProtection, read_flipped, with_flipped};
 pub use drawing::fields_of;
+pub use names::Names;
 pub use process_host::{MidStepCrash, ProcessHost, StepEnvironment};
 pub use quorate_kernel::ecc::{CorruptionOutcome, ErrorControlCode, ErrorPatternClass, patterns};
 pub use quorate_kernel::engine::HandlerEvent;
@@ -48,7 +50,7 @@ pub use random_adversary::RandomAdversary;
 pub use round_engine::{RoundEngine, RoundSetup, SynchronousRunCost};
 pub use round_faults::{FaultModel, RoundFault, UNBOUNDED};
 pub use round_recorder::{
-    RoundTraceRecorder, ValueNames, changed_field, flip_events, header_rules, intermediate_results,
+    RoundTraceRecorder, changed_field, flip_events, header_rules, intermediate_results,
 };
 pub(crate) use round_recorder::{TEXT_BYTES_MAX, text_bytes};
 pub use run::{

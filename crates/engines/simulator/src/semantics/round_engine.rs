@@ -5,7 +5,7 @@ mod fault_validation;
 use quorate_kernel::{
     Annotations, Bits, ByzantineView, Faults, Group, Inbox, LieSpace, Message, Mutation,
     Observation, Observations, Outgoing, Problem, Process, ProcessSet, RoundInput, RoundOutput,
-    Rounds, SigningKey, View, engine,
+    Rounds, SigningKey, Value, View, engine,
 };
 
 use crate::semantics::message_faults::{IndexedRoundFaults, MessageFault, MessageInTransit};
@@ -433,9 +433,7 @@ impl<'a, R: Rounds> RoundEngine<'a, R> {
         self.recorder.take_if(|recorder| recorder.is_full());
         if let Some(recorder) = &mut self.recorder {
             let shown = output.as_ref().filter(|_| !lies);
-            let shown = shown.map(|it| {
-                (R::Problem::show(it, &|v| recorder.name(v)), R::Problem::show(it, &|v| v.marked()))
-            });
+            let shown = shown.map(|output| R::Problem::show(output, &Value::marked));
             recorder.received(
                 self.round,
                 to,

@@ -2,12 +2,13 @@
 
 use quorate_kernel::{
     Accusation, Annotations, Fields, Message, Process, ProcessSet, Reflect, Rule, Value,
-    marked_text, substitute_names,
+    marked_text,
 };
 use quorate_trace::{Event, EventKind, LossCause, MessageFlip, RuleText, UnsentCause};
 
 use crate::semantics::drawing::{self, fields_of};
 use crate::semantics::message_faults::{MessageFault, MessageInTransit};
+use crate::semantics::names::Names;
 
 /// The maximum number of bytes of text in the states and messages of a recorded trace. The number
 /// of events does not bound it: a state can grow in every round, and so can a message of EIG.
@@ -22,18 +23,6 @@ pub(crate) fn text_bytes(event: &EventKind) -> usize {
     }
 }
 
-/// The display names, such as `attack` and `retreat`, of the values that processes may propose,
-/// indexed by value.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct ValueNames(pub Vec<String>);
-
-impl ValueNames {
-    /// Returns the display name of a proposable value, or its number if it has no name.
-    pub fn of(&self, value: Value) -> String {
-        self.0.get(usize::from(value.0)).cloned().unwrap_or_else(|| value.to_string())
-    }
-}
-
 /// Converts the ids and texts of a protocol's pseudocode rules to the form used in a trace header.
 pub fn header_rules(rules: &[Rule]) -> Vec<RuleText> {
     rules.iter().map(|rule| RuleText { id: rule.id.into(), text: rule.text.into() }).collect()
@@ -42,7 +31,7 @@ pub fn header_rules(rules: &[Rule]) -> Vec<RuleText> {
 /// Collects the trace events of a run in synchronous rounds.
 #[derive(Debug)]
 pub struct RoundTraceRecorder {
-    names: ValueNames,
+    names: Names,
     rules: Vec<&'static str>,
     events: Vec<Event>,
     /// The sum of [`text_bytes`] over those events.
@@ -65,7 +54,7 @@ enum MessageArrival {
 
 impl RoundTraceRecorder {
     /// Creates a trace recorder for a synchronous run of `n` processes.
-    pub fn new(n: u16, names: ValueNames, rules: &[Rule]) -> Self {
+    pub fn new(n: u16, names: Names, rules: &[Rule]) -> Self {
         let rules = rules.iter().map(|rule| rule.id).collect();
         let arrivals = vec![Vec::new(); usize::from(n)];
         Self { names, rules, events: Vec::new(), text_bytes: 0, send_rules: Vec::new(), arrivals }
@@ -79,10 +68,6 @@ impl RoundTraceRecorder {
     /// Returns true if the run is too long to be recorded.
     pub(crate) fn is_full(&self) -> bool {
         self.text_bytes > TEXT_BYTES_MAX
-    }
-
-    pub(crate) fn name(&self, value: Value) -> String {
-        self.names.of(value)
     }
 
     fn ids(&self, cited: u64) -> Vec<String> {
@@ -110,13 +95,13 @@ impl RoundTraceRecorder {
     /// Gives the last event its label, from a text with marked values.
     fn set_label(&mut self, marked: &str) {
         if let Some(event) = self.events.last_mut() {
-            event.drawing.label = drawing::label(marked);
+            event.drawing.label = drawing::label(marked, &self.names);
         }
     }
 
     pub(crate) fn input(&mut self, who: Process, value: &dyn Reflect) {
         let marked = marked_text(value);
-        let value = substitute_names(&marked, &|value| self.names.of(value));
+        let value = self.names.text(&marked);
         self.push(0, who, 0, EventKind::Input { value });
         self.set_label(&marked);
     }
@@ -141,7 +126,7 @@ impl RoundTraceRecorder {
         before: &R,
         after: Option<&R>,
     ) {
-        let changed = after.and_then(|after| changed_field(before, after, &|v| self.names.of(v)));
+        let changed = after.and_then(|after| changed_field(before, after, &self.names));
         for kind in flip_events(flipped, changed) {
             self.push(round, who, 0, kind);
         }
@@ -158,8 +143,9 @@ impl RoundTraceRecorder {
         missed: bool,
     ) {
         let names = self.names.clone();
-        let name = |value| names.of(value);
-        let label = |m: Option<&M>| m.map(|m| m.label(&name)).unwrap_or_default();
+        let label = |message: Option<&M>| {
+            message.map(|message| names.text(&message.label(&Value::marked))).unwrap_or_default()
+        };
         let (from, to) = (transit.from, transit.to);
         let cited = self.send_rules.get(from.index()).copied().unwrap_or(0);
         let Some(message) = sent else {
@@ -188,7 +174,7 @@ impl RoundTraceRecorder {
             _ => {}
         }
         let marked = message.label(&Value::marked);
-        let (message, count) = (message.label(&name), message.messages(to));
+        let (message, count) = (names.text(&marked), message.messages(to));
         let rules = if honest_label.is_some() { 0 } else { cited };
         let kind = EventKind::Send {
             to: to.0,
@@ -209,13 +195,13 @@ impl RoundTraceRecorder {
         self.arrivals[to.index()].push((from, sent, arrival));
     }
 
-    /// Records the end of a round. A decision comes as plain text, and with marked values.
+    /// Records the end of a round. A decision comes as a text with marked values.
     pub(crate) fn received<R: Fields>(
         &mut self,
         round: u16,
         who: Process,
         cited: u64,
-        decided: Option<(String, String)>,
+        decided: Option<String>,
         annotations: &Annotations,
         state: &R,
     ) {
@@ -229,18 +215,19 @@ impl RoundTraceRecorder {
             self.push(round, who, 0, kind);
         }
         for Accusation { liar, evidence } in annotations.take_accusations() {
-            let evidence = substitute_names(&evidence, &|value| self.names.of(value));
+            let evidence = self.names.text(&evidence);
             self.push(round, who, cited, EventKind::Expose { liar: liar.0, evidence });
         }
-        if let Some((value, marked)) = decided {
-            self.push(round, who, cited, EventKind::Decide { value });
+        if let Some(marked) = decided {
+            self.push(round, who, cited, EventKind::Decide { value: self.names.text(&marked) });
             self.set_label(&marked);
         }
-        let fields = fields_of(state, &|value| self.names.of(value));
-        let computed = intermediate_results(annotations, &|value| self.names.of(value));
+        let fields = fields_of(state, &self.names);
+        let computed = intermediate_results(annotations, &self.names);
         let at = self.push(round, who, cited, EventKind::State { fields, computed });
         self.events[at as usize].drawing.figures =
-            [drawing::fields(state), drawing::figures(annotations)].concat();
+            [drawing::fields(state, &self.names), drawing::figures(annotations, &self.names)]
+                .concat();
     }
 }
 
@@ -259,22 +246,15 @@ pub fn flip_events(
 
 /// Returns the first field in which two states differ, formatted as `name = value` before and
 /// after.
-pub fn changed_field<S: Fields>(
-    before: &S,
-    after: &S,
-    name: &dyn Fn(Value) -> String,
-) -> Option<(String, String)> {
-    let (old, new) = (fields_of(before, name), fields_of(after, name));
+pub fn changed_field<S: Fields>(before: &S, after: &S, names: &Names) -> Option<(String, String)> {
+    let (old, new) = (fields_of(before, names), fields_of(after, names));
     let changed = old.iter().zip(&new).find(|(b, a)| b != a);
     changed.map(|((field, b), (_, a))| (format!("{field} = {b}"), format!("{field} = {a}")))
 }
 
 /// Takes the intermediate values that a handler noted for the trace during a step, as (name,
 /// display text).
-pub fn intermediate_results(
-    annotations: &Annotations,
-    name: &dyn Fn(Value) -> String,
-) -> Vec<(String, String)> {
+pub fn intermediate_results(annotations: &Annotations, names: &Names) -> Vec<(String, String)> {
     let all = annotations.take_computed().into_iter();
-    all.map(|(field, text)| (field.to_string(), substitute_names(&text, name))).collect()
+    all.map(|(field, text)| (field.to_string(), names.text(&text))).collect()
 }

@@ -194,7 +194,7 @@ impl<P: Protocol> Simulation<'_, P> {
         };
         let correct =
             || group.processes().filter(|who| is_correct(*who)).map(|who| &self.nodes[who.index()]);
-        self.setup.requirements.iter().any(|it| it.class == RequirementClass::Deadlock)
+        self.setup.requirements.iter().any(|required| required.class == RequirementClass::Deadlock)
             && self.faults_left == 0
             && group.size() - correct().count() <= self.plan.model.faulty_max.into()
             && correct().all(|node| node.timers.is_empty() && node.waiting.is_empty())

@@ -13,7 +13,6 @@ use quorate_trace::text::{hanging, wrapped};
 use serde_json::json;
 
 use crate::failure::Failure;
-use crate::report::ProcessNames;
 
 /// The options of the `course` command.
 #[derive(Args, Debug)]
@@ -29,7 +28,8 @@ pub(crate) struct CourseArgs {
 /// Lists the chapters, or prints one.
 pub(crate) fn course(catalogue: &Catalogue, args: &CourseArgs) -> Result<u8, Failure> {
     let all = Chapter::all();
-    let chapter = super::name(catalogue, &args.chapter).map(|it| it.for_course()).transpose()?;
+    let chapter =
+        super::name(catalogue, &args.chapter).map(|name| name.for_course()).transpose()?;
     print(&match (chapter, args.format) {
         (None, OutputFormat::Text) => contents(all),
         (None, OutputFormat::Json) => {
@@ -38,7 +38,7 @@ pub(crate) fn course(catalogue: &Catalogue, args: &CourseArgs) -> Result<u8, Fai
         (Some(chapter), OutputFormat::Json) => format!("{}\n", json!(chapter)),
         (Some(chapter), OutputFormat::Text) => {
             let next =
-                all.get(chapter.number).map(|it| format!("Next: quorate course {}\n", it.name));
+                all.get(chapter.number).map(|next| format!("Next: quorate course {}\n", next.name));
             let text = render(catalogue, chapter)?;
             format!("{text}\nIn motion: quorate lab {}\n{}", chapter.name, next.unwrap_or_default())
         }
@@ -47,8 +47,10 @@ pub(crate) fn course(catalogue: &Catalogue, args: &CourseArgs) -> Result<u8, Fai
 }
 
 fn contents(all: &[Chapter]) -> String {
-    let width = all.iter().map(|it| it.name.len()).max().unwrap_or(0);
-    let line = |it: &Chapter| format!("{:>3}  {:<width$}  {}\n", it.number, it.name, it.title);
+    let width = all.iter().map(|chapter| chapter.name.len()).max().unwrap_or(0);
+    let line = |chapter: &Chapter| {
+        format!("{:>3}  {:<width$}  {}\n", chapter.number, chapter.name, chapter.title)
+    };
     format!(
         "A first course on agreement\n\n{}\n`quorate course 1` prints a chapter. `quorate lab` \
          shows all in motion.\n",
@@ -65,7 +67,7 @@ fn table(scene: &Scene) -> String {
     let Some((head, rows)) = scene.table.split_first() else { return String::new() };
     let row = |row: &Vec<String>| {
         let cells =
-            head.iter().zip(row).skip(1).map(|(key, it)| hanging(&format!("    {key}: "), it));
+            head.iter().zip(row).skip(1).map(|(key, cell)| hanging(&format!("    {key}: "), cell));
         format!("\n  {}\n{}\n", row[0], Vec::from_iter(cells).join("\n"))
     };
     rows.iter().map(row).collect()
@@ -76,27 +78,29 @@ fn render(catalogue: &Catalogue, chapter: &Chapter) -> Result<String, Failure> {
     let paragraph = |text: &str| wrapped(text, "") + "\n";
     let title = format!("{}. {}", chapter.number, chapter.title);
     let mut parts = vec![heading(&title, "="), paragraph(&chapter.question)];
-    let (names, mut shown) = (ProcessNames(chapter.names.clone()), Vec::<Trace>::new());
+    let mut shown = Vec::<Trace>::new();
     let options = TextOptions { colour: colour(), framed: false, ..TextOptions::default() };
     for scene in &chapter.scenes {
         parts.push(paragraph(&scene.text) + &table(scene));
-        for (index, trace) in scene.traces(catalogue)?.into_iter().enumerate() {
+        for (index, trace) in scene.named_traces(catalogue, &chapter.names)?.into_iter().enumerate()
+        {
             // A page keeps the earlier pictures in sight, so none is drawn twice.
             if !shown.contains(&trace) {
-                parts.extend(scene.captions.get(index).map(|it| format!("Where {it}:\n")));
                 parts
-                    .push(names.in_text(quorate_diagram::text(&trace, &options).trim_end()) + "\n");
+                    .extend(scene.captions.get(index).map(|caption| format!("Where {caption}:\n")));
+                parts.push(format!("{}\n", quorate_diagram::text(&trace, &options).trim_end()));
                 shown.push(trace);
             }
         }
     }
     parts.push(heading("Why", "-"));
-    let step =
-        |(it, number): (&Scene, u32)| hanging(&format!("{number}. "), &it.text) + "\n" + &table(it);
+    let step = |(scene, number): (&Scene, u32)| {
+        hanging(&format!("{number}. "), &scene.text) + "\n" + &table(scene)
+    };
     parts.extend(chapter.proof.steps.iter().zip(1..).map(step));
-    for it in &chapter.proof.evidence {
-        let scope = it.scope.as_ref().map_or(String::new(), |scope| format!(", {scope}"));
-        parts.push(format!("  $ quorate {}\n  {}{scope}\n", it.command, it.verdict));
+    for evidence in &chapter.proof.evidence {
+        let scope = evidence.scope.as_ref().map_or(String::new(), |scope| format!(", {scope}"));
+        parts.push(format!("  $ quorate {}\n  {}{scope}\n", evidence.command, evidence.verdict));
     }
     let tasks = chapter.exercises.len() + chapter.experiments.len();
     parts.extend((tasks > 0).then(|| heading("Try it", "-")));
@@ -106,7 +110,9 @@ fn render(catalogue: &Catalogue, chapter: &Chapter) -> Result<String, Failure> {
     }
     for scene in &chapter.experiments {
         parts.push(paragraph(&scene.text));
-        parts.extend(scene.challenge.as_ref().map(|it| format!("  {}\n", it.check.command())));
+        parts.extend(
+            scene.challenge.as_ref().map(|challenge| format!("  {}\n", challenge.check.command())),
+        );
     }
     if let Some(homework) = &chapter.homework {
         parts.extend([heading("Homework", "-"), paragraph(homework)]);

@@ -84,7 +84,7 @@ fn list(format: OutputFormat) -> Result<u8, Failure> {
     for one @ Erratum { name, title, year, found, cases, .. } in errata() {
         let breaks = format!("breaks {} in {}", one.breaks().join(", "), cases[0].length);
         let found = format!("found by {}", found.trim_end_matches('.'));
-        let [breaks, found] = [breaks, found].map(|it| wrapped(&it, "    "));
+        let [breaks, found] = [breaks, found].map(|text| wrapped(&text, "    "));
         out += &format!("{name:<width$}  {title} ({year})\n{breaks}\n{found}\n");
     }
     out += "\n`quorate errata NAME` describes an error and shows its run.\n";
@@ -97,7 +97,7 @@ fn text(erratum: &Erratum, both: &Comparison, output: &OutputArgs) -> String {
     let Erratum { title, year, published, flaw, repair, found, note, .. } = erratum;
     let [mut out, repaired] = [&both.published, &both.repaired].map(|verdict| {
         let word = coloured(verdict.leading_outcome().word(), verdict.leading_outcome(), colour());
-        let lines = match verdict.violation().and_then(|it| it.witness.as_ref()) {
+        let lines = match verdict.violation().and_then(|violated| violated.witness.as_ref()) {
             Some(witness) if !output.verbose => vec![witness.because.clone()],
             _ => verdict.explanation(),
         };
@@ -135,7 +135,8 @@ fn text(erratum: &Erratum, both: &Comparison, output: &OutputArgs) -> String {
     let options = TextOptions { colour: colour(), framed: false, ..TextOptions::default() };
     let picture = picture(&both.published, &options, output.verbose).unwrap_or_default();
     out += &format!("\n{}\n\nas repaired, {repaired}", picture.trim_matches('\n'));
-    let others = erratum.cases.iter().map(|it| &*it.name).filter(|it| *it != both.case.name);
+    let others =
+        erratum.cases.iter().map(|case| &*case.name).filter(|name| *name != both.case.name);
     out += &part("--mutant", &Vec::from_iter(others).join(", "));
     format!("{out}reproduce: {command}\n")
 }
@@ -143,7 +144,7 @@ fn text(erratum: &Erratum, both: &Comparison, output: &OutputArgs) -> String {
 /// Says how many states or runs were examined, and in what time.
 fn effort(verdict: &Verdict) -> String {
     let statistics = &verdict.statistics;
-    let count = match statistics.search.as_ref().map(|it| (it.runs, it.states)) {
+    let count = match statistics.search.as_ref().map(|search| (search.runs, search.states)) {
         Some((Some(runs), _)) => plural(runs, "run"),
         Some((None, states)) => plural(states.into(), "state"),
         None => plural(statistics.runs.max(1).into(), "run"),

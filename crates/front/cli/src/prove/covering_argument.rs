@@ -253,17 +253,17 @@ impl Ring {
         let faulty: ProcessSet = traitors.iter().copied().collect();
         let run = runner.record(inputs.clone(), faulty, &mut script).map_err(Failure::internal)?;
         for p in of(false) {
-            if run.processes[p].output.as_ref().map(|it| &it.0) != self.decided[p][copy(p)].as_ref()
+            if run.processes[p].output.as_ref().map(|output| &output.0)
+                != self.decided[p][copy(p)].as_ref()
             {
                 return Err(Failure::internal(format!(
                     "p{p} decides otherwise in the ring than in the run that it is a part of"
                 )));
             }
         }
-        let violated = runner
-            .required
-            .iter()
-            .filter_map(|it| Some((it.name, run.witness(it.name)?.because.clone())));
+        let violated = runner.required.iter().filter_map(|required| {
+            Some((required.name, run.witness(required.name)?.because.clone()))
+        });
         Ok(Scenario {
             position: pair.position,
             traitors,

@@ -154,6 +154,9 @@ fn what_a_library_cannot_honour_is_refused() {
         "--require termination",
         "--set calls=get",
         "--set other=1",
+        // With a budget, the passes over such a question once had no end.
+        "--set other=1 --budget 1s",
+        "--names A,B,C",
         "--guided 1 --max-timeouts 1",
     ] {
         assert_rejected(&ask(&format!("check {options}"), "reads p0"), 2, options);

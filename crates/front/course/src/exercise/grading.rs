@@ -52,7 +52,7 @@ impl Task {
         let solution = self.solve(catalogue)?;
         let is_answer = |run: &Recorded| {
             self.undecided.is_some()
-                || self.check_run(catalogue, &run.question).is_ok_and(|it| it.solved)
+                || self.check_run(catalogue, &run.question).is_ok_and(|grade| grade.solved)
         };
         if solution.is_impossible {
             Ok(Grade::new(true, format!("there is no such run. {}", solution.headline)))
@@ -69,12 +69,14 @@ impl Task {
     /// The answer is run only after it is compared, so that it cannot start a run of any size.
     pub(super) fn check_run(&self, catalogue: &Catalogue, answer: &Question) -> Result<Grade> {
         let base = Recorded::new(catalogue, &self.run)?.question;
-        let allowed = Vec::from_iter(self.options.iter().map(|it| format!("--{it}"))).join(", ");
+        let allowed =
+            Vec::from_iter(self.options.iter().map(|option| format!("--{option}"))).join(", ");
         let mut added = answer.script.events.clone();
         let has_base = base.script.iter().all(|event| {
-            added.iter().position(|it| it == event).map(|at| added.remove(at)).is_some()
+            added.iter().position(|other| other == event).map(|at| added.remove(at)).is_some()
         });
-        let forbidden = added.iter().find(|it| !self.options.iter().any(|kind| kind == it.kind()));
+        let forbidden =
+            added.iter().find(|event| !self.options.iter().any(|kind| kind == event.kind()));
         let most = self.changes.unwrap_or(usize::MAX);
         let changed = base.script(answer.script.clone());
         let refusal = if let Some(event) = forbidden {
@@ -128,9 +130,9 @@ fn setting(catalogue: &Catalogue, question: &Question) -> Result<Question> {
     let asked = Experiment::new(catalogue, question)?;
     let mut question = asked.explicit().inputs(asked.input_names(&asked.run_inputs()));
     question.subject.require.clear();
-    question.subject.values = Some(Values::Names(asked.names.0.clone()));
+    question.subject.values = Some(Values::Names(asked.names.values.clone()));
     question.model.faults = None;
-    question.model.links = asked.model().map(|it| it.links).or(question.model.links);
+    question.model.links = asked.model().map(|model| model.links).or(question.model.links);
     Ok(question.seed(asked.seed()).timing(asked.timing()))
 }
 

@@ -37,10 +37,10 @@ pub fn grade(catalogue: &Catalogue, assignment: &str, files: &[String]) -> Resul
         };
         // Links come in UTF-16, in HTML, in Markdown and at the end of sentences.
         let text = text.replace('\0', "").replace("&amp;", "&");
-        let words = text.split(|it: char| it.is_whitespace() || "<>\"".contains(it));
-        let links = words.filter(|it| it.contains('#'));
+        let words = text.split(|symbol: char| symbol.is_whitespace() || "<>\"".contains(symbol));
+        let links = words.filter(|word| word.contains('#'));
         let mut links: Vec<&str> =
-            links.map(|it| it.trim_end_matches(['.', ',', ';', ')'])).collect();
+            links.map(|link| link.trim_end_matches(['.', ',', ';', ')'])).collect();
         links.extend(links.is_empty().then_some(""));
         for link in links {
             let student = field(link, "student");
@@ -73,9 +73,9 @@ fn check_link(
 /// Returns a field of a link's fragment, percent-decoded.
 fn field(link: &str, key: &str) -> Option<String> {
     let mut fields = link.split_once('#')?.1.split('&');
-    let value = fields.find_map(|it| it.strip_prefix(key)?.strip_prefix('='))?;
+    let value = fields.find_map(|field| field.strip_prefix(key)?.strip_prefix('='))?;
     let decoded = percent_encoding::percent_decode_str(value).decode_utf8_lossy();
-    Some(decoded.trim().to_owned()).filter(|it| !it.is_empty())
+    Some(decoded.trim().to_owned()).filter(|value| !value.is_empty())
 }
 
 /// Replaces control characters, so that a student's text cannot add a row to the table.
@@ -85,12 +85,12 @@ fn one_line(text: &str) -> String {
 
 /// Lays out the points, of which an answer can get `most`.
 pub fn table(rows: &[Row], most: u32) -> String {
-    let width = |of: fn(&Row) -> &String| rows.iter().map(|it| of(it).chars().count()).max();
+    let width = |of: fn(&Row) -> &String| rows.iter().map(|row| of(row).chars().count()).max();
     let files = width(|row| &row.file).unwrap_or(0).max("file".len());
     let students = width(|row| &row.student).unwrap_or(0).max("student".len());
     let mut out = format!("{:<files$}  {:<students$}  points\n", "file", "student");
     for Row { file, student, points, text } in rows {
-        let same = rows.iter().filter(|it| student_key(&it.student) == student_key(student));
+        let same = rows.iter().filter(|row| student_key(&row.student) == student_key(student));
         let twice = if student != "-" && same.count() > 1 { " (handed in twice)" } else { "" };
         let points = format!("{points} of {most}");
         let _ = writeln!(out, "{file:<files$}  {student:<students$}  {points:<6}  {text}{twice}");

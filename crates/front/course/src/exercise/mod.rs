@@ -106,7 +106,7 @@ impl Task {
             (Some(name), None, []) => Ok(Goal::Violate(name)),
             (None, Some(steps), []) => Ok(Goal::Undecided(steps)),
             (None, None, [_, ..]) => Ok(Goal::Traitor(
-                self.seen.iter().map(|it| input::process(it)).collect::<Result<_>>()?,
+                self.seen.iter().map(|name| input::process(name)).collect::<Result<_>>()?,
             )),
             _ => Err(Error::File(
                 "a task needs one of these keys, and not two: require = \"NAME\", undecided = \
@@ -156,7 +156,8 @@ impl Exercise {
 }
 
 fn parse<T: DeserializeOwned>(name: &str, text: &str) -> Result<T> {
-    toml::from_str(text).map_err(|it| Error::File(format!("{name}: {}", it.to_string().trim_end())))
+    toml::from_str(text)
+        .map_err(|error| Error::File(format!("{name}: {}", error.to_string().trim_end())))
 }
 
 /// Returns the TOML text of a built-in exercise or of an exercise file.
@@ -205,16 +206,16 @@ pub fn is_exercise(argument: &str) -> bool {
 /// Returns the built-in exercises with their names, sorted by lesson.
 pub fn all() -> Vec<(&'static str, Exercise)> {
     let mut all =
-        Vec::from_iter(names().filter_map(|it| Some((it, Exercise::open(it, None).ok()?))));
+        Vec::from_iter(names().filter_map(|name| Some((name, Exercise::open(name, None).ok()?))));
     all.sort_by_key(|(name, exercise)| (exercise.lesson, *name));
     all
 }
 
 /// Returns what `exercise --format json` prints.
 pub fn list_json() -> Json {
-    let entry = |(name, it): (&str, Exercise)| {
-        json!({"name": name, "title": it.title,
-        "scenes": it.story.len()})
+    let entry = |(name, exercise): (&str, Exercise)| {
+        json!({"name": name, "title": exercise.title,
+        "scenes": exercise.story.len()})
     };
     let entries = Json::from_iter(all().into_iter().map(entry));
     json!({"schema": "quorate/exercises", "version": 1, "exercises": entries})

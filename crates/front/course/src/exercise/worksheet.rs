@@ -65,7 +65,9 @@ impl Exercise {
             let solution = task.solve(catalogue)?;
             let _ = write!(out, "\n## Solution\n\n{}\n", fenced(&solution.headline));
             out.extend(solution.runs.iter().map(|run| format!("\n{}", diagram(&run.trace))));
-            out.extend(solution.question.map(|it| format!("\n`{}` shows it.\n", it.command())));
+            out.extend(
+                solution.question.map(|question| format!("\n`{}` shows it.\n", question.command())),
+            );
             let _ = write!(out, "\n{}\n", wrapped(&task.lesson, ""));
         }
         Ok(out)
@@ -89,7 +91,8 @@ impl Exercise {
             suspects: Vec::new(),
         };
         if let Goal::Traitor(observers) = own.goal()? {
-            task.suspects.extend((0..base.trace.header.n).filter(|it| !observers.contains(it)));
+            task.suspects
+                .extend((0..base.trace.header.n).filter(|process| !observers.contains(process)));
             task.seen = Some(Timeline::new(&base.trace).seen_by(&observers));
         } else {
             task.run = Some(Question { labels: own.run.labels.clone(), ..base.question });
@@ -103,11 +106,13 @@ fn table(all: &BTreeSet<Received>, observers: &[u16]) -> String {
     let mut out = String::from("| round | from |");
     out.extend(observers.iter().map(|who| format!(" p{who} receives |")));
     let _ = writeln!(out, "\n|{}", " - |".repeat(observers.len() + 2));
-    for (round, from) in BTreeSet::from_iter(all.iter().map(|it| (it.round, it.from))) {
+    for (round, from) in BTreeSet::from_iter(all.iter().map(|sent| (sent.round, sent.from))) {
         let _ = write!(out, "| {round} | p{from} |");
         for who in observers {
-            let one = all.iter().find(|it| (it.round, it.from, it.receiver) == (round, from, *who));
-            let _ = write!(out, " {} |", one.map_or("-", |it| &it.message));
+            let one = all
+                .iter()
+                .find(|sent| (sent.round, sent.from, sent.receiver) == (round, from, *who));
+            let _ = write!(out, " {} |", one.map_or("-", |sent| &sent.message));
         }
         out.push('\n');
     }

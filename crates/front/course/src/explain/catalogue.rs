@@ -40,10 +40,14 @@ fn latency_text(descriptor: &ProtocolDescriptor) -> String {
 /// Lists the protocols by problem, each on one line unless `is_verbose`.
 pub fn list_text(catalogue: &Catalogue, is_verbose: bool) -> String {
     let (mut out, mut seen) = (String::new(), BTreeSet::new());
-    let width = catalogue.descriptors().map(|it| it.name.len()).max().unwrap_or(0);
-    for problem in catalogue.descriptors().map(|it| it.problem).filter(|it| seen.insert(*it)) {
+    let width = catalogue.descriptors().map(|protocol| protocol.name.len()).max().unwrap_or(0);
+    for problem in catalogue
+        .descriptors()
+        .map(|protocol| protocol.problem)
+        .filter(|problem| seen.insert(*problem))
+    {
         let _ = writeln!(out, "{problem}");
-        for one in catalogue.descriptors().filter(|it| it.problem == problem) {
+        for one in catalogue.descriptors().filter(|protocol| protocol.problem == problem) {
             let (name, timing, faults) = (one.name, one.timing.name(), tolerated_faults(one));
             let line =
                 format!("  {name:<width$}  {timing:<12}  {faults:<17}  {:<7}", one.bound.text);
@@ -55,7 +59,9 @@ pub fn list_text(catalogue: &Catalogue, is_verbose: bool) -> String {
                 &format!("messages: {}", one.messages),
                 &format!("source: {}", one.source),
             ];
-            out.extend(more.iter().filter(|_| is_verbose).map(|it| wrapped(it, "      ") + "\n"));
+            out.extend(
+                more.iter().filter(|_| is_verbose).map(|text| wrapped(text, "      ") + "\n"),
+            );
         }
     }
     out + "\n`quorate explain NAME` explains one of them, and `quorate list -v` has costs and \
@@ -137,8 +143,9 @@ pub fn explain(catalogue: &Catalogue, topic: &str) -> Result<String> {
     let name = Name::new(catalogue, topic);
     let (wanted, mut out) = (name.for_explain(), String::new());
     // A term comes before a protocol that only borrows its name.
-    let protocol = name.protocol.and_then(|it| catalogue.find(it)).map(|it| &it.descriptor);
-    if let Some(descriptor) = protocol.filter(|it| it.name == wanted) {
+    let protocol =
+        name.protocol.and_then(|name| catalogue.find(name)).map(|entry| &entry.descriptor);
+    if let Some(descriptor) = protocol.filter(|protocol| protocol.name == wanted) {
         explain_descriptor(descriptor, wanted, &mut out);
         scenarios::explain(descriptor.name, &mut out);
     }
@@ -158,7 +165,7 @@ pub fn explain(catalogue: &Catalogue, topic: &str) -> Result<String> {
         explain_claimants(catalogue, clause.name, &mut out);
     }
     explain_problem(catalogue, wanted, &mut out);
-    if let Some((_, text)) = SCENARIOS.iter().find(|it| it.0 == wanted) {
+    if let Some((_, text)) = SCENARIOS.iter().find(|scenario| scenario.0 == wanted) {
         let _ = writeln!(out, "{wanted} is a scenario: `quorate run {wanted}`\n\n{text}");
     }
     if let Some(Chapter { name, number, title, question, .. }) = name.chapter {
@@ -205,9 +212,11 @@ fn sentence(clause: &str) -> String {
 fn explain_claimants(catalogue: &Catalogue, requirement: &str, out: &mut String) {
     let mut groups: Vec<((&str, &str), Vec<String>)> = Vec::new();
     for descriptor in catalogue.descriptors() {
-        let clause = descriptor.requirements.iter().find(|it| it.name == requirement);
-        let claim =
-            descriptor.claims.iter().find(|it| it.requirement == requirement && it.is_promise());
+        let clause = descriptor.requirements.iter().find(|clause| clause.name == requirement);
+        let claim = descriptor
+            .claims
+            .iter()
+            .find(|claim| claim.requirement == requirement && claim.is_promise());
         let (Some(clause), Some(claim)) = (clause, claim) else { continue };
         let (key, name) = (
             (descriptor.problem, clause.text),

@@ -282,7 +282,8 @@ mod tests {
 
     #[test]
     fn crash_needs_one_extra_process() {
-        let answer = |n, text| HybridFaultCounts::read(text).ok().flatten().map(|it| it.answer(n));
+        let answer =
+            |n, text| HybridFaultCounts::read(text).ok().flatten().map(|counts| counts.answer(n));
         assert_eq!(answer(4, "byzantine=1,crash=1"), Some(Solvability::Impossible));
         assert_eq!(answer(5, "byzantine=1,crash=1"), Some(Solvability::WithCrashes));
         assert_eq!(answer(7, "byzantine=1,crash=1"), Some(Solvability::Possible(3)));

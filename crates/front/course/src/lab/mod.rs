@@ -149,18 +149,18 @@ fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
         Call::Lies { question, message } => {
             let mut labels = Experiment::new(catalogue, &question)?.lies(message)?;
             // A label that reads as an index cannot be written in a script.
-            labels.retain(|it| {
+            labels.retain(|label| {
                 let script =
-                    Script::from_iter([Event::Lie { message, content: Lie::Label(it.clone()) }]);
+                    Script::from_iter([Event::Lie { message, content: Lie::Label(label.clone()) }]);
                 script.to_string().parse().is_ok_and(|read: Script| read == script)
             });
             json!(labels)
         }
-        Call::Pose(it) => json!(it.open()?.pose(catalogue, &it.name)?),
-        Call::Grade(it, answer) => json!(it.open()?.task.check(catalogue, &answer)?),
-        Call::Solve(it) => {
-            let solution = it.open()?.task.solve(catalogue)?;
-            let runs = solution.runs.iter().map(|it| Run::new(catalogue, it));
+        Call::Pose(exercise) => json!(exercise.open()?.pose(catalogue, &exercise.name)?),
+        Call::Grade(exercise, answer) => json!(exercise.open()?.task.check(catalogue, &answer)?),
+        Call::Solve(exercise) => {
+            let solution = exercise.open()?.task.solve(catalogue)?;
+            let runs = solution.runs.iter().map(|run| Run::new(catalogue, run));
             json!(Solution { runs: runs.collect::<Result<_>>()?, text: solution.headline })
         }
     })
@@ -177,12 +177,12 @@ impl Answer {
     fn new(catalogue: &Catalogue, verdict: &Verdict) -> Result<Self> {
         let mut details = [verdict.explanation(), verdict.outcomes()].concat();
         // Who is caught, and who leads, is said of one run. Its picture shows that.
-        let is_told = |it: &&Note| {
-            !it.is_detail() && !matches!(it, Note::Caught { .. } | Note::Leaderless { .. })
+        let is_told = |note: &&Note| {
+            !note.is_detail() && !matches!(note, Note::Caught { .. } | Note::Leaderless { .. })
         };
         details.extend(verdict.notes.iter().filter(is_told).map(Note::to_string));
-        let run =
-            Recorded::of(verdict).and_then(|it| it.map(|it| Run::new(catalogue, &it)).transpose());
+        let run = Recorded::of(verdict)
+            .and_then(|found| found.map(|run| Run::new(catalogue, &run)).transpose());
         // A search has its verdict even if its run cannot be drawn.
         let run = match run {
             Err(error) if verdict.asked.question.method != Method::Run => {
@@ -209,21 +209,21 @@ impl Run {
         }
         let experiment = Experiment::new(catalogue, question)?;
         let own = &experiment.descriptor;
-        let mutants = own.mutant_variants.iter().map(|it| Mutant {
-            id: it.id.clone(),
-            rules: it.breaks.clone(),
-            text: (!matches!(it.mutation, Mutation::OmitRule(_))).then(|| it.text.clone()),
+        let mutants = own.mutant_variants.iter().map(|mutant| Mutant {
+            id: mutant.id.clone(),
+            rules: mutant.breaks.clone(),
+            text: (!matches!(mutant.mutation, Mutation::OmitRule(_))).then(|| mutant.text.clone()),
         });
         let algorithm = Algorithm {
             name: own.name,
             source: own.source,
-            rules: own.rules.iter().map(|it| (it.id, it.text)).collect(),
+            rules: own.rules.iter().map(|rule| (rule.id, rule.text)).collect(),
             mutants: mutants.collect(),
             thresholds: experiment
                 .code
                 .symbolic
                 .iter()
-                .flat_map(|it| it.thresholds)
+                .flat_map(|code| code.thresholds)
                 .copied()
                 .collect(),
             fields: own.fields.into(),
@@ -241,11 +241,12 @@ impl Run {
 fn all_runs(run: &Experiment) -> Question {
     let (own, mut all) = (&run.descriptor, run.explicit().method(Method::Check));
     (all.script, all.subject.inputs, all.subject.seed) = Default::default();
-    all.model.faults = Some(run.faults).filter(|it| *it != own.faults).or(all.model.faults);
+    all.model.faults = Some(run.faults).filter(|faults| *faults != own.faults).or(all.model.faults);
     all.model.max_flips = (run.flips > 0).then_some(Max::Count(run.flips));
     if let Some(model) = run.model() {
-        all.model.timing = Some(model.timing).filter(|it| *it != own.timing).or(all.model.timing);
-        all.model.links = Some(model.links).filter(|it| *it != own.links).or(all.model.links);
+        all.model.timing =
+            Some(model.timing).filter(|timing| *timing != own.timing).or(all.model.timing);
+        all.model.links = Some(model.links).filter(|links| *links != own.links).or(all.model.links);
         all.model.lossy_disks = model.lossy_disks;
     }
     all
@@ -260,7 +261,11 @@ impl Written {
             link: [vec![question.method.word().into()], question.words()].concat(),
             answer: question.to_string(),
             options: rest.to_string(),
-            events: question.script.iter().map(|it| format!("{} {it}", it.kind())).collect(),
+            events: question
+                .script
+                .iter()
+                .map(|event| format!("{} {event}", event.kind()))
+                .collect(),
         }
     }
 }

@@ -124,16 +124,22 @@ impl Page<'_> {
             // Links that were handed in have this name.
             exercise: self.exercise.map(|_| "/exercise.toml"),
             slides: self.slides,
-            cards: Chapter::all().iter().map(|it| card(catalogue, it)).collect::<Result<_>>()?,
+            cards: Chapter::all()
+                .iter()
+                .map(|chapter| card(catalogue, chapter))
+                .collect::<Result<_>>()?,
         };
-        let for_students = |it: &Chapter| Chapter { answer: None, ..it.clone() };
+        let for_students = |chapter: &Chapter| Chapter { answer: None, ..chapter.clone() };
         let mut content = Content {
             audience,
             student: self.student.map(String::from),
             text: None,
             posed: None,
             chapters: Chapter::all().iter().map(for_students).collect(),
-            protocols: catalogue.descriptors().map(|it| (it.name, it.problem)).collect(),
+            protocols: catalogue
+                .descriptors()
+                .map(|protocol| (protocol.name, protocol.problem))
+                .collect(),
             examples: examples(),
         };
         if let Some(name) = self.exercise {
@@ -201,15 +207,17 @@ fn card(catalogue: &Catalogue, chapter: &Chapter) -> Result<Card> {
 }
 
 fn examples() -> Vec<Example> {
-    let words = |it: &Question| [vec![it.method.word().into()], input::brief(it).words()].concat();
-    let errors = errata().map(|it| {
-        let links = it.cases.iter().flat_map(|case| {
-            let [published, repaired] = case.trials().map(|it| words(&it));
+    let words = |question: &Question| {
+        [vec![question.method.word().into()], input::brief(question).words()].concat()
+    };
+    let errors = errata().map(|erratum| {
+        let links = erratum.cases.iter().flat_map(|case| {
+            let [published, repaired] = case.trials().map(|trial| words(&trial));
             [(format!("{} as published", case.name), published), ("as repaired".into(), repaired)]
         });
         Example {
-            title: format!("{} ({})", it.title, it.year),
-            story: [&it.published, &it.flaw, &it.repair].map(String::clone).into(),
+            title: format!("{} ({})", erratum.title, erratum.year),
+            story: [&erratum.published, &erratum.flaw, &erratum.repair].map(String::clone).into(),
             links: links.collect(),
         }
     });

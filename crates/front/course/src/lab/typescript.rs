@@ -69,7 +69,7 @@ enum Figure {
 /// A question is serialised by its keys.
 fn question() -> String {
     let entry = |key: &Key| {
-        let choices = Vec::from_iter((key.choices)().iter().map(|it| format!("{it:?}")));
+        let choices = Vec::from_iter((key.choices)().iter().map(|choice| format!("{choice:?}")));
         let kind = match (key.arity, key.name) {
             (_, "set") => "Record<string, string>",
             (_, "values") => "string[] | number",
@@ -80,7 +80,7 @@ fn question() -> String {
         };
         format!("  {:?}?: {kind},\n", key.name)
     };
-    let keys = KEYS.iter().filter(|it| !matches!(it.section, Section::Script | Section::Files));
+    let keys = KEYS.iter().filter(|key| !matches!(key.section, Section::Script | Section::Files));
     let keys: String = keys.map(entry).collect();
     format!(
         "type Question = {{\n  method: \"run\" | \"sweep\" | \"check\",\n  script?: \
@@ -110,12 +110,12 @@ fn the_lab_has_the_types_of_the_program() {
     text += &format!("export as namespace Q;\nexport {}\nexport {REPLIES}\n", question());
     for declaration in types {
         // The comments are in the sources.
-        let code = declaration.lines().filter(|it| !it.trim_start().starts_with(['/', '*']));
+        let code = declaration.lines().filter(|line| !line.trim_start().starts_with(['/', '*']));
         text += &format!("export {}\n", String::from_iter(code));
     }
     let path = concat!(env!("LAB"), "/types.d.ts");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(path, &text).expect(path);
     }
-    assert!(std::fs::read_to_string(path).is_ok_and(|it| it == text), "set UPDATE_GOLDEN=1");
+    assert!(std::fs::read_to_string(path).is_ok_and(|saved| saved == text), "set UPDATE_GOLDEN=1");
 }

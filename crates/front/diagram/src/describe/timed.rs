@@ -44,11 +44,12 @@ pub(super) fn cost(trace: &Trace) -> String {
 
 /// Describes an event of a timed run in one English sentence.
 pub(super) fn event(scene: &TraceIndex<'_>, at: usize, event: &Event) -> String {
-    let me = name(event);
+    let me = name(scene, event);
     match &event.kind {
         EventKind::Send { to, .. } | EventKind::Unsent { to, .. } => {
             let message = scene.message(at, event);
-            message.map_or_else(String::new, |message| send_sentence(&me, *to, &message))
+            message
+                .map_or_else(String::new, |message| send_sentence(&me, &scene.name(*to), &message))
         }
         EventKind::Cut { .. } | EventKind::Heal { .. } => predicate(scene, event),
         EventKind::Timer { .. }
@@ -66,25 +67,36 @@ pub(crate) fn predicate(scene: &TraceIndex<'_>, event: &Event) -> String {
     match &event.kind {
         EventKind::Input { value } => format!("is given {value}"),
         EventKind::Receive { from, .. } => {
-            format!("receives {} from p{from}", received_payload(scene, event))
+            format!("receives {} from {}", received_payload(scene, event), scene.name(*from))
         }
         EventKind::Duplicate { from, .. } => {
-            format!("receives a duplicate of {} from p{from}", received_payload(scene, event))
+            format!(
+                "receives a duplicate of {} from {}",
+                received_payload(scene, event),
+                scene.name(*from)
+            )
         }
         EventKind::Missed { from, .. } => {
-            format!("omits to receive {} from p{from}", received_payload(scene, event))
+            format!(
+                "omits to receive {} from {}",
+                received_payload(scene, event),
+                scene.name(*from)
+            )
         }
         EventKind::Lost { from, cause, .. } => {
             format!(
-                "does not get {} from p{from}: {}",
+                "does not get {} from {}: {}",
                 received_payload(scene, event),
+                scene.name(*from),
                 loss_reason(*cause, "it")
             )
         }
         EventKind::Request { request, .. } => format!("receives the request: {request}"),
         EventKind::Decide { value } => format!("decides {value}"),
         EventKind::Output { value } => value.clone(),
-        EventKind::Expose { liar, evidence } => format!("proves that p{liar} lied: {evidence}"),
+        EventKind::Expose { liar, evidence } => {
+            format!("proves that {} lied: {evidence}", scene.name(*liar))
+        }
         EventKind::State { fields, computed, .. } => {
             format!("has state {}", state(computed, fields))
         }
@@ -106,7 +118,7 @@ fn fault_event(scene: &TraceIndex<'_>, event: &Event) -> String {
     let clock = TimeFormat::from_header(&scene.trace.header);
     match &event.kind {
         EventKind::Crash { reached, within, forgotten } => {
-            crash(reached, within.as_ref(), *forgotten)
+            crash(scene, reached, within.as_ref(), *forgotten)
         }
         EventKind::Restart { records } => {
             format!("restarts with {}", counted(u64::from(*records), "record"))
@@ -133,13 +145,18 @@ fn fault_event(scene: &TraceIndex<'_>, event: &Event) -> String {
             let text = format!("record {record} has bit {bit} flipped");
             if before == after { text } else { format!("{text}: {before} → {after}") }
         }
-        EventKind::Cut { .. } => format!("links are cut {}", links(&[event])),
-        EventKind::Heal { .. } => format!("links are restored {}", links(&[event])),
+        EventKind::Cut { .. } => format!("links are cut {}", links(scene, &[event])),
+        EventKind::Heal { .. } => format!("links are restored {}", links(scene, &[event])),
         _ => String::new(),
     }
 }
 
-fn crash(reached: &[u16], within: Option<&CrashPoint>, forgotten: u32) -> String {
+fn crash(
+    scene: &TraceIndex<'_>,
+    reached: &[u16],
+    within: Option<&CrashPoint>,
+    forgotten: u32,
+) -> String {
     let mut parts = Vec::new();
     if let Some(within) = within {
         if within.records > 0 {
@@ -151,7 +168,10 @@ fn crash(reached: &[u16], within: Option<&CrashPoint>, forgotten: u32) -> String
         }
     }
     if !reached.is_empty() {
-        parts.push(format!("its last messages are sent to {}", names(reached.iter().copied())));
+        parts.push(format!(
+            "its last messages are sent to {}",
+            names(scene, reached.iter().copied())
+        ));
     }
     if forgotten > 0 {
         let records = counted(u64::from(forgotten), "record");
@@ -183,7 +203,7 @@ fn listed(texts: &[String]) -> String {
 }
 
 /// Describes the links that the events cut or heal, as a partition or as directed links.
-pub(crate) fn links(events: &[&Event]) -> String {
+pub(crate) fn links(scene: &TraceIndex<'_>, events: &[&Event]) -> String {
     let ends = events.iter().filter_map(|event| match &event.kind {
         EventKind::Cut { from, to } | EventKind::Heal { from, to } => Some((from, to)),
         _ => None,
@@ -199,12 +219,15 @@ pub(crate) fn links(events: &[&Event]) -> String {
             cut_links.entry(process).or_default().extend(to);
         }
     }
-    partition_sides(&cut_links)
+    partition_sides(scene, &cut_links)
 }
 
 /// Describes cut links as the sides of a partition if they form one, otherwise by sender and
 /// receiver.
-pub(crate) fn partition_sides(cut_links: &BTreeMap<u16, BTreeSet<u16>>) -> String {
+pub(crate) fn partition_sides(
+    scene: &TraceIndex<'_>,
+    cut_links: &BTreeMap<u16, BTreeSet<u16>>,
+) -> String {
     let mut partition_sides: Vec<(BTreeSet<u16>, &BTreeSet<u16>)> = Vec::new();
     for (&process, to) in cut_links {
         match partition_sides.iter_mut().find(|(_, others)| *others == to) {
@@ -214,7 +237,7 @@ pub(crate) fn partition_sides(cut_links: &BTreeMap<u16, BTreeSet<u16>>) -> Strin
             None => partition_sides.push((BTreeSet::from([process]), to)),
         }
     }
-    let name = |side: &BTreeSet<u16>| names(side.iter().copied());
+    let name = |side: &BTreeSet<u16>| names(scene, side.iter().copied());
     let all: BTreeSet<u16> = partition_sides.iter().flat_map(|(side, _)| side).copied().collect();
     let apart = |(side, others): &(BTreeSet<u16>, &BTreeSet<u16>)| {
         side.is_disjoint(others) && side.len() + others.len() == all.len() && others.is_subset(&all)

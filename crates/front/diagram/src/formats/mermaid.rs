@@ -82,9 +82,13 @@ impl<'a> MermaidWriter<'a, '_> {
             let roles = [self.scene.role(process), self.scene.fault(process)];
             let roles: Vec<&str> = roles.into_iter().filter(|role| !role.is_empty()).collect();
             let name = match roles.is_empty() {
-                true => format!("p{process}"),
+                true => self.scene.name(process),
                 false => {
-                    format!("p{process} ({})", text_fit::truncate(&roles.join(", "), ROLE_MAX))
+                    format!(
+                        "{} ({})",
+                        self.scene.name(process),
+                        text_fit::truncate(&roles.join(", "), ROLE_MAX)
+                    )
                 }
             };
             self.line(&format!("    participant p{process} as {}", escape(&name)));
@@ -158,7 +162,7 @@ impl<'a> MermaidWriter<'a, '_> {
 
     fn label(&self, message: &TracedMessage<'_>) -> String {
         let mut label = self.payload_label(message);
-        describe::append_remark(&mut label, &describe::outcome(message));
+        describe::append_remark(&mut label, &describe::outcome(self.scene, message));
         if let DeliveryOutcome::Received(at) = message.delivery {
             let when = self.scene.trace.events.get(at).map_or(0, |event| event.round);
             if when != message.event.round {

@@ -84,8 +84,10 @@ pub(super) fn omission_notes(
     mut y: i32,
 ) -> i32 {
     let n = scene.trace.header.n;
-    let processes =
-        (n > shown).then(|| format!("p{shown} to p{} are left out, with their messages.", n - 1));
+    let processes = (n > shown).then(|| {
+        let (first, last) = (scene.name(shown), scene.name(n - 1));
+        format!("{first} to {last} are left out, with their messages.")
+    });
     let strays = Some(describe::damage_note(scene)).filter(|strays| !strays.is_empty());
     for line in [part, processes, strays].into_iter().flatten() {
         y += 18;
@@ -150,7 +152,10 @@ fn witnesses(scene: &TraceIndex<'_>, result: &RequirementVerdict) -> Vec<String>
         });
     }
     if lines.is_empty() && !result.witnesses.is_empty() {
-        lines.push(format!("witnesses: {}", describe::names(result.witnesses.iter().copied())));
+        lines.push(format!(
+            "witnesses: {}",
+            describe::names(scene, result.witnesses.iter().copied())
+        ));
     }
     lines
 }

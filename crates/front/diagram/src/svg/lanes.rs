@@ -1,7 +1,5 @@
 //! Lays out one horizontal lane per process, with its name and input at the left.
 
-use alloc::format;
-
 use super::shapes::{self, short_label};
 use crate::svg_writer::{Rect, SvgWriter, width};
 use crate::trace_index::TraceIndex;
@@ -9,6 +7,8 @@ use crate::{describe, text_fit};
 
 /// The maximum number of processes drawn in an SVG space-time diagram.
 const PROCESSES_MAX: u16 = 32;
+/// The most characters of a name that are drawn beside its lane.
+const NAME_MAX: usize = 14;
 
 /// The geometry of the process lanes, in pixels.
 pub(super) struct ProcessLanes {
@@ -26,8 +26,11 @@ impl ProcessLanes {
     pub(super) fn new(scene: &TraceIndex<'_>, top: i32, [tall, low]: [i32; 2]) -> Self {
         let shown = scene.trace.header.n.min(PROCESSES_MAX);
         let roles = (0..shown).flat_map(|process| [scene.role(process), scene.fault(process)]);
+        // A name is set in larger type than a role.
+        let names = (0..shown).map(|process| scene.name(process).chars().count());
         let longest = roles.map(|role| role.chars().count()).max().unwrap_or(0);
-        let gutter = 40 + width(longest.clamp(8, 18));
+        let name = names.max().unwrap_or(0).min(NAME_MAX) * 5 / 3;
+        let gutter = 40 + width(longest.clamp(8, 18).max(name));
         let inputs = scene.inputs().map(|(.., value)| short_label(value).chars().count());
         let start = gutter + inputs.max().map_or(0, |longest| (width(longest) + 36).max(68));
         Self { shown, top, height: if shown > 10 { low } else { tall }, gutter, start }
@@ -47,7 +50,7 @@ impl ProcessLanes {
             let roles = [("role", scene.role(process)), ("fault", scene.fault(process))];
             let roles = roles.iter().filter(|(_, role)| !role.is_empty());
             let base = self.y(process) + [5, -2, -8][roles.clone().count()];
-            pen.text("name", 24, base, &format!("p{process}"));
+            pen.text("name", 24, base, &text_fit::truncate(&scene.name(process), NAME_MAX));
             for (row, (class, role)) in (1..).zip(roles) {
                 pen.text(class, 24, base + row * 15, &text_fit::truncate(role, 18));
             }

@@ -238,7 +238,13 @@ impl<'p, 'a> RoundPainter<'p, 'a> {
                 label(self.pen, "odd", band.x + 20 + width(text.chars().count()) / 2, y - 24, text);
             }
             EventKind::Expose { liar, .. } => {
-                label(self.pen, "odd", band.outcome, y + 24, format!("! p{liar} lied"));
+                label(
+                    self.pen,
+                    "odd",
+                    band.outcome,
+                    y + 24,
+                    format!("! {} lied", self.scene.name(*liar)),
+                );
             }
             EventKind::Crash { .. } => {
                 open(self.pen);

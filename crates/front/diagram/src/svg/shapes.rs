@@ -157,7 +157,7 @@ pub(super) fn label_class(message: &TracedMessage<'_>) -> &'static str {
 /// Returns the tooltip of a message: the send event, its outcome and the protocol rules that fired.
 pub(super) fn tooltip(scene: &TraceIndex<'_>, message: &TracedMessage<'_>) -> String {
     let mut parts = alloc::vec![describe::event(scene, message.at, message.event)];
-    let outcome = describe::outcome(message);
+    let outcome = describe::outcome(scene, message);
     if !outcome.is_empty() {
         parts.push(outcome);
     }

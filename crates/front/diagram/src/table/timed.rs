@@ -29,7 +29,8 @@ pub(super) fn lines(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
     let clock =
         TimeFormat::from_header(&scene.trace.header).for_run_length(scene.last_event_time());
     let process = clock.axis_label(scene.end_time()).chars().count().max(4) + 2;
-    let cause = process + format!("p{}", scene.trace.header.n).chars().count() + 2;
+    let names = (0..=scene.trace.header.n).map(|process| scene.name(process).chars().count());
+    let cause = process + names.max().unwrap_or(0).min(width / 4) + 2;
     let columns =
         StepTableColumns { process, cause, action: cause + (width - cause) * 2 / 5, end: width };
     let mut lines = inputs(scene, width);
@@ -116,7 +117,11 @@ fn row(
             put_time(&mut line, clock, step.time, columns);
         }
         if at == 0 && !links {
-            line.put(columns.process, &step.name(), TextStyle::Strong);
+            line.put(
+                columns.process,
+                &text_fit::truncate(&step.name(scene), columns.cause - columns.process),
+                TextStyle::Strong,
+            );
         }
         line.put(columns.cause, left.get(at).map_or("", String::as_str), ink);
         if let Some((ink, text)) = right.get(at) {

@@ -87,7 +87,7 @@ fn list(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
         shown += who.len();
         if who.len() > 1 {
             who[1..].sort_unstable();
-            text.push_str(&format!("; likewise {}", describe::names(who.drain(1..))));
+            text.push_str(&format!("; likewise {}", describe::names(scene, who.drain(1..))));
         }
         let ink = if rank == Rank::Witness { TextStyle::Bad } else { TextStyle::Plain };
         lines.push(StyledLine::from_text(&crate::text_fit::truncate(&text, width), ink));
@@ -111,13 +111,14 @@ impl TextDiagram<'_, '_> {
     /// drawn.
     fn draw_rounds(mut self, violation: Option<&Violation<'_>>, first: usize) -> Vec<StyledLine> {
         let scene = self.scene;
-        let witnesses = violation.map_or(&[][..], |it| &it.verdict.witnesses);
+        let witnesses = violation.map_or(&[][..], |violation| &violation.verdict.witnesses);
         let (mut shown, mut all) = (0, 0);
         self.header_rows();
         for (index, &round) in scene.rounds.iter().enumerate() {
-            let is_in_past = |at: usize| violation.is_none_or(|it| it.is_in_past[at]);
+            let is_in_past = |at: usize| violation.is_none_or(|violation| violation.is_in_past[at]);
             let causes = scene.events(round).filter(|(at, _)| index >= first && is_in_past(*at));
-            let causes: Vec<usize> = causes.filter_map(|(_, it)| scene.send_position(it)).collect();
+            let causes: Vec<usize> =
+                causes.filter_map(|(_, event)| scene.send_position(event)).collect();
             let messages = scene.messages(round);
             all += messages.len();
             if !scene.events(round).any(|(at, _)| is_in_past(at)) {
@@ -147,7 +148,8 @@ impl TextDiagram<'_, '_> {
 
     /// Appends what these processes have computed in a round, where that fits one line.
     fn state_rows(&mut self, round: u16, processes: &[u16]) {
-        for (_, event) in self.scene.events(round).filter(|(_, it)| processes.contains(&it.process))
+        for (_, event) in
+            self.scene.events(round).filter(|(_, event)| processes.contains(&event.process))
         {
             let EventKind::State { fields, computed } = &event.kind else { continue };
             if computed.is_empty() {
@@ -155,7 +157,9 @@ impl TextDiagram<'_, '_> {
             }
             let room = self.width.saturating_sub(self.lanes.end() + 2);
             let states = [describe::state(computed, fields), describe::state(computed, &[])];
-            if let Some(state) = states.iter().find(|it| (1..=room).contains(&it.chars().count())) {
+            if let Some(state) =
+                states.iter().find(|state| (1..=room).contains(&state.chars().count()))
+            {
                 self.mark_row(event.process, symbols::ORIGIN, TextStyle::Plain, state);
             }
         }

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::{TextDiagram, symbols};
 use crate::canvas::{StyledLine, TextStyle};
 use crate::describe;
-use crate::trace_index::{DeliveryOutcome, TracedMessage};
+use crate::trace_index::{DeliveryOutcome, TraceIndex, TracedMessage};
 use quorate_trace::UnsentCause;
 
 impl<'a> TextDiagram<'a, '_> {
@@ -28,7 +28,7 @@ impl<'a> TextDiagram<'a, '_> {
         let fits = self.draw_arrows(&mut line, first, &targets, &style, |_| room);
         let ink = if crashes { TextStyle::Fault } else { style.ink };
         line.mark(self.lanes.column(first.from), origin, ink);
-        let annotation = annotation(group, fits);
+        let annotation = annotation(self.scene, group, fits);
         self.push(line, &annotation, style.ink);
     }
 
@@ -115,22 +115,22 @@ impl<'a> TextDiagram<'a, '_> {
 
 /// Returns the annotation to the right of a row of arrows: any lie, omission or fault, and the
 /// message's label unless it `fits` on the arrow.
-fn annotation(group: &[TracedMessage<'_>], fits: bool) -> String {
+fn annotation(scene: &TraceIndex<'_>, group: &[TracedMessage<'_>], fits: bool) -> String {
     let first = &group[0];
-    let mut parts = Vec::new();
+    let (from, mut parts) = (scene.name(first.from), Vec::new());
     let odd = describe::anomaly(first);
     if first.is_lie() {
-        parts.push(format!("p{} {odd}", first.from));
+        parts.push(format!("{from} {odd}"));
     } else if first.cause.is_some() {
-        let receivers = describe::names(group.iter().map(|one| one.to));
-        parts.push(format!("p{} {odd} to {receivers}", first.from));
+        let receivers = describe::names(scene, group.iter().map(|one| one.to));
+        parts.push(format!("{from} {odd} to {receivers}"));
     } else if !odd.is_empty() {
-        parts.push(format!("p{} sends {} ({odd})", first.from, describe::payload(first.label)));
+        parts.push(format!("{from} sends {} ({odd})", describe::payload(first.label)));
     } else if !fits {
-        parts.push(format!("p{} says {}", first.from, describe::payload(first.label)));
+        parts.push(format!("{from} says {}", describe::payload(first.label)));
     }
     let missed = |wanted: fn(&DeliveryOutcome) -> bool| {
-        describe::names(group.iter().filter(|one| wanted(&one.delivery)).map(|one| one.to))
+        describe::names(scene, group.iter().filter(|one| wanted(&one.delivery)).map(|one| one.to))
     };
     let omitted = missed(|outcome| matches!(outcome, DeliveryOutcome::Missed(_)));
     let lost = missed(|outcome| matches!(outcome, DeliveryOutcome::Lost));

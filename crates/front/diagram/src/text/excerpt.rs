@@ -68,13 +68,14 @@ impl<'a, 'b> Excerpt<'a, 'b> {
         let wider =
             (usual.gap..2 * usual.gap).step_by(2).map(|gap| LifelineColumns { gap, ..narrow });
         let mut layouts: Vec<_> =
-            wider.filter(|it| it.end() + TIMED_NOTE_COLUMNS <= width).collect();
+            wider.filter(|layout| layout.end() + TIMED_NOTE_COLUMNS <= width).collect();
         if self.violation.is_none() {
             layouts = alloc::vec![usual];
         }
         let draw = |count: usize| {
-            let all =
-                layouts.iter().map(|it| self.draw(TextDiagram::new(self.scene, *it, width), count));
+            let all = layouts
+                .iter()
+                .map(|layout| self.draw(TextDiagram::new(self.scene, *layout, width), count));
             all.min_by_key(Vec::len).unwrap_or_default()
         };
         let limit = self.lines_max();
@@ -96,7 +97,7 @@ impl<'a, 'b> Excerpt<'a, 'b> {
     /// Draws the `count` most telling groups of steps.
     fn draw(&self, mut diagram: TextDiagram<'a, 'b>, count: usize) -> Vec<StyledLine> {
         let chosen = BTreeSet::from_iter(self.ranked[..count].concat());
-        let is_open = self.violation.is_some_and(|it| it.is_of_progress);
+        let is_open = self.violation.is_some_and(|violation| violation.is_of_progress);
         // Steps outside the causal past leave no gap in it.
         let dropped = BTreeSet::from_iter(self.ranked[count..].concat());
         let is_gap = |index: &usize| is_open || self.violation.is_some() && dropped.contains(index);
@@ -152,8 +153,9 @@ impl<'a, 'b> Excerpt<'a, 'b> {
         let scene = self.scene;
         let mut steps: Vec<_> = chosen.iter().map(|index| self.steps[*index].clone()).collect();
         let events = steps.iter().flat_map(|step| &step.events);
-        let drawn: BTreeSet<usize> = events.filter_map(|(_, it)| scene.send_position(it)).collect();
-        let is_open = self.violation.is_some_and(|it| it.is_of_progress);
+        let drawn: BTreeSet<usize> =
+            events.filter_map(|(_, event)| scene.send_position(event)).collect();
+        let is_open = self.violation.is_some_and(|violation| violation.is_of_progress);
         let is_told = |one: &TracedMessage<'_>| {
             drawn.contains(&one.at) || matches!(one.delivery, DeliveryOutcome::Received(_))
         };

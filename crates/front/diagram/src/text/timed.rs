@@ -313,7 +313,7 @@ impl<'a> TextDiagram<'a, '_> {
         match &event.kind {
             EventKind::Lost { cause, .. } => {
                 self.legend_entries.insert(3, (lost.to_string(), "is lost"));
-                let why = describe::loss_reason(*cause, &format!("p{}", message.to));
+                let why = describe::loss_reason(*cause, &self.scene.name(message.to));
                 (style, true, Some((TextStyle::Fault, format!("lost: {why}"))))
             }
             EventKind::Missed { .. } => {
@@ -357,9 +357,9 @@ impl<'a> TextDiagram<'a, '_> {
                 let column = middle.saturating_sub(size / 2).min(latest).max(self.lanes.left);
                 line.put(column, &label, ink);
                 let mut notes: Vec<(TextStyle, String)> =
-                    note.into_iter().map(|it| (ink, it)).collect();
+                    note.into_iter().map(|line| (ink, line)).collect();
                 let shown = self.violations_witnessed(&[(at, event)]);
-                notes.extend(shown.into_iter().map(|it| (TextStyle::Bad, it)));
+                notes.extend(shown.into_iter().map(|line| (TextStyle::Bad, line)));
                 self.push_notes(line, &notes);
             }
         }

@@ -64,7 +64,10 @@ fn witnesses(
         }
     }
     if result.events.is_empty() && !result.witnesses.is_empty() {
-        shown.push(format!("witnesses: {}", describe::names(result.witnesses.iter().copied())));
+        shown.push(format!(
+            "witnesses: {}",
+            describe::names(scene, result.witnesses.iter().copied())
+        ));
     }
     shown.iter().flat_map(|one| paragraph(one, column, width, TextStyle::Bad)).collect()
 }

@@ -110,7 +110,7 @@ pub struct Source {
     pub(crate) has_results: bool,
     /// Whether operations have a field with a version.
     pub(crate) has_versions: bool,
-    /// Whether a poll is `ok` without the messages that it returned.
+    /// Whether the file has a successful poll that does not list the messages that it returned.
     pub(crate) lacks_polls: bool,
     /// The orders that contradict the lines, each with the position that it gives to each event.
     pub(crate) other_orders: Vec<(OtherOrder, Vec<u32>)>,

@@ -46,6 +46,8 @@ pub(super) fn trace(report: &MaelstromRunReport<'_>) -> Trace {
         build: env!("CARGO_PKG_VERSION").into(),
         rounds: 0,
         values: Vec::new(),
+        names: Vec::new(),
+        observed: false,
         settings: BTreeMap::new(),
         mutant: None,
         special: None,

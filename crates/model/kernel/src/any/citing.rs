@@ -16,7 +16,7 @@ pub(super) struct Citing {
 }
 
 fn rules_read(view: &AnyView<'_>) -> u64 {
-    let facts = view.config.additions().properties.iter().filter_map(|it| it.facts());
+    let facts = view.config.additions().properties.iter().filter_map(|property| property.facts());
     facts.fold(0, |all, facts| all | facts.rules())
 }
 
@@ -32,7 +32,7 @@ impl Citing {
     /// Returns the protocol's own state, and the rules.
     pub(super) fn split(state: &AnyRounds) -> (AnyRounds, u64) {
         let citing = state.0.as_any().downcast_ref::<Self>();
-        citing.map_or_else(|| (state.clone(), 0), |it| (it.state.clone(), it.rules))
+        citing.map_or_else(|| (state.clone(), 0), |citing| (citing.state.clone(), citing.rules))
     }
 }
 

@@ -119,7 +119,8 @@ pub(super) fn run_guarded<T>(
     Ok(done.expect("the guard has run the closure to its end"))
 }
 
-/// Runs `work`, which is a call that [unwinds](Call::unwinds).
+/// Runs `work`, a call into the protocol whose panic is not caught here, but
+/// [unwinds](Call::unwinds) to the caller.
 #[inline]
 pub(super) fn run_unwinding<T>(
     catch: Option<PanicCatcher>,

@@ -169,13 +169,13 @@ pub(super) fn update_actions<T: Data + Ord + Reflect + Renamed>(
     before: &[Action<T>],
     after: &[Action<T>],
 ) {
-    let timer = |it: &Action<T>| {
-        AnyData::new(Action { id: AnyData::new(it.id.clone()), is_fair: it.is_fair })
+    let timer = |action: &Action<T>| {
+        AnyData::new(Action { id: AnyData::new(action.id.clone()), is_fair: action.is_fair })
     };
-    for action in before.iter().filter(|it| !after.contains(it)) {
+    for action in before.iter().filter(|action| !after.contains(action)) {
         cx.cancel_timer(timer(action));
     }
-    for action in after.iter().filter(|it| !before.contains(it)) {
+    for action in after.iter().filter(|action| !before.contains(action)) {
         cx.set_timer(timer(action), Setup::DELAY_TICKS);
     }
 }

@@ -136,7 +136,7 @@ impl StateProperty {
         let monitor = Monitor::shared(move |observations: &AnyObservations, end: &RunEnd| {
             // After a panic there is no state to check, and `no-panic` reports the violation.
             let observed = observations.0.as_any().downcast_ref::<StateObservations>();
-            observed.and_then(|it| it.violation(name, end)).map_or(Ok(()), Err)
+            observed.and_then(|observed| observed.violation(name, end)).map_or(Ok(()), Err)
         });
         let class = match self.modality {
             Modality::Always | Modality::Never => RequirementClass::Safety,
@@ -265,7 +265,7 @@ impl StateObservations {
     }
 
     fn truth(&self, index: usize, who: Option<Process>) -> Truth {
-        let is_down = |it: &LocalState| matches!(it, LocalState::Network(None, _));
+        let is_down = |state: &LocalState| matches!(state, LocalState::Network(None, _));
         if self.shared.properties[index].needs_all_up && self.locals.iter().any(is_down) {
             return Truth::Neither;
         }
@@ -275,7 +275,10 @@ impl StateObservations {
 
     fn evaluate(&mut self) {
         let properties = Arc::clone(&self.shared.properties);
-        let all = properties.iter().enumerate().filter(|(_, it)| it.modality != Modality::Final);
+        let all = properties
+            .iter()
+            .enumerate()
+            .filter(|(_, property)| property.modality != Modality::Final);
         for (index, property) in all {
             let is_lasting = matches!(property.modality, Modality::Always | Modality::Never);
             for who in self.subjects(property) {
@@ -291,8 +294,12 @@ impl StateObservations {
 
     /// Returns how the run so far violates the property with this name, if it does.
     fn violation(&self, name: &'static str, end: &RunEnd) -> Option<Violation> {
-        let (index, property) =
-            self.shared.properties.iter().enumerate().find(|(_, it)| it.name == name)?;
+        let (index, property) = self
+            .shared
+            .properties
+            .iter()
+            .enumerate()
+            .find(|(_, property)| property.name == name)?;
         let is_due = match property.modality {
             Modality::Always | Modality::Never => !self.unmet.is_empty(),
             Modality::LeadsTo | Modality::EventuallyAlways => end.complete,
@@ -335,15 +342,17 @@ impl StateObservations {
         self.shared.is_stale |= step.received.is_some() || !step.sent.is_empty();
         if let Some((from, message)) =
             step.received.as_ref().filter(|_| !self.shared.keeps_messages)
-            && let Some(at) =
-                self.in_flight.iter().position(|it| (it.0, it.1, &it.2) == (*from, who, message))
+            && let Some(at) = self
+                .in_flight
+                .iter()
+                .position(|sent| (sent.0, sent.1, &sent.2) == (*from, who, message))
         {
             self.in_flight.remove(at);
         }
         for (to, message) in &step.sent {
             let envelope = (who, *to, message.clone());
             let place = match self.shared.keeps_order {
-                true => Err(self.in_flight.partition_point(|it| (it.0, it.1) <= (who, *to))),
+                true => Err(self.in_flight.partition_point(|sent| (sent.0, sent.1) <= (who, *to))),
                 false => self.in_flight.binary_search(&envelope),
             };
             match place {
@@ -371,7 +380,7 @@ impl StateObservations {
             format!("{who}: {}", if is_long { "(see -v)" } else { &state })
         };
         let mut all: Vec<String> = self.group.processes().zip(&self.locals).map(one).collect();
-        all.retain(|it| !it.ends_with(": "));
+        all.retain(|line| !line.ends_with(": "));
         let sent = |(from, to, message): &(Process, Process, AnyMessage)| {
             format!(
                 "{} from {from} to {to}",
@@ -390,7 +399,7 @@ impl StateObservations {
 fn describe(parts: &[&dyn Fields]) -> String {
     let mut all = Vec::new();
     for part in parts {
-        part.fields(&mut |name, it| all.push(format!("{name} = {}", marked_text(it))));
+        part.fields(&mut |name, value| all.push(format!("{name} = {}", marked_text(value))));
     }
     all.join(", ")
 }
@@ -401,7 +410,7 @@ impl Renamed for StateObservations {
         by.by_process(&mut self.locals);
         self.in_flight.rename(by);
         match self.shared.keeps_order {
-            true => self.in_flight.sort_by_key(|it| (it.0, it.1)),
+            true => self.in_flight.sort_by_key(|sent| (sent.0, sent.1)),
             false => self.in_flight.sort(),
         }
         self.outputs.rename(by);

@@ -94,7 +94,8 @@ impl<P: Problem> Debug for Monotone<P> {
     }
 }
 
-/// Makes each output a fact, and keeps no summary.
+/// Returns one fact for each output of a step: a history that has only that output. The first
+/// argument, in which such a function can remember earlier steps, is not used.
 pub fn each_output<P: Problem>(_: &mut History<P>, step: &[LocalEvent<P>]) -> Vec<History<P>> {
     outputs_where(step, |_| true)
 }

@@ -57,8 +57,8 @@ pub struct Node {
     pub name: &'static str,
     /// The fields in their order. The name of a positional field is empty.
     pub fields: Vec<(&'static str, Term)>,
-    /// For a member of a Python `Enum`, the names of all its members. It is empty in Rust, where
-    /// [`DataType`] lists the variants.
+    /// For a member of a Python `Enum`, all its members, written as `Role.LEADER`. The list is
+    /// empty in Rust, where [`DataType`] has the variants.
     pub members: &'static [&'static str],
 }
 

@@ -72,6 +72,7 @@ impl Writer<'_> {
             Term::Process(process) => self.out += &process.to_string(),
             Term::Value(Value::BOTTOM) => self.out += "⊥",
             Term::Value(value) => self.out += &(self.name)(*value),
+            Term::Tuple(all) if all.len() == 1 => self.list(["(", "", ",)"], all, Self::term),
             Term::Tuple(all) => self.list(["(", ", ", ")"], all, Self::term),
             Term::List(all) => self.list(["[", ", ", "]"], all, Self::term),
             Term::Set(all) => self.list(["{", ", ", "}"], all, Self::term),

@@ -84,4 +84,5 @@ fn a_time_is_read_to_the_tick_or_refused() {
     {
         assert!(read_ticks(text).is_err(), "{text}");
     }
+    assert!(read_ticks("0.1us").is_err_and(|why| why.contains("too short")));
 }

@@ -47,9 +47,12 @@ impl<T: AsynchronousRounds> Extract for Asynchronous<T> {
         })?;
         let mut implied_votes = Vec::new();
         for (step, messages) in (0..).zip(&reader.messages) {
-            if let Some(it) = messages.iter().find(|it| T::step_of(it, config.domain) != Some(step))
+            if let Some(message) =
+                messages.iter().find(|message| T::step_of(message, config.domain) != Some(step))
             {
-                return Err(format!("`messages` and `step_of` disagree on the step of {it:?}"));
+                return Err(format!(
+                    "`messages` and `step_of` disagree on the step of {message:?}"
+                ));
             }
             let implied = config.domain.values().map(|value| {
                 extractor.constant("implied_vote", || {
@@ -82,7 +85,7 @@ impl<'e, T: ThresholdRounds> Reader<'e, T> {
     fn automaton(self, timing: RoundTiming) -> Result<Automaton, String> {
         let is_synchronous = matches!(timing, RoundTiming::Synchronous { .. });
         let mut states = Interner::new();
-        let initial = self.config.domain.values().map(|it| states.number(T::start(Some(it))));
+        let initial = self.config.domain.values().map(|value| states.number(T::start(Some(value))));
         let initial: Vec<usize> = initial.collect::<Result<_, _>>()?;
         let label = |message: &T::Message| message.label(&|value| self.extraction.name(value));
         let empty = |all: &Vec<T::Message>| Step {
@@ -101,9 +104,10 @@ impl<'e, T: ThresholdRounds> Reader<'e, T> {
                 let mut after = state.clone();
                 let output = after.receive(step, &self.view(step, is_synchronous));
                 let transition = match self.extractor.is_undone.get() {
-                    false => {
-                        Transition { state: states.number(after)?, output: output.map(|it| it.0) }
-                    }
+                    false => Transition {
+                        state: states.number(after)?,
+                        output: output.map(|value| value.0),
+                    },
                     true if is_synchronous => Transition { state: number, output: None },
                     true => return Ok(None),
                 };
@@ -120,7 +124,7 @@ impl<'e, T: ThresholdRounds> Reader<'e, T> {
     fn send(&self, state: &T, step: u16) -> Result<Option<usize>, String> {
         let message = state.send(step, &self.extractor.scope(&self.config));
         let message = message.filter(|_| !self.extractor.is_undone.get());
-        message.map(|it| number_of(&it, &self.messages[usize::from(step)])).transpose()
+        message.map(|message| number_of(&message, &self.messages[usize::from(step)])).transpose()
     }
 
     fn view(&self, step: u16, is_synchronous: bool) -> RoundView<'_, T::Message> {
@@ -136,7 +140,7 @@ impl<'e, T: ThresholdRounds> Reader<'e, T> {
             if king == Some(step) { oracle.unknown(Unknown::IsKing) } else { Count::of(0) };
         let messages = self.messages[usize::from(step)].iter().enumerate();
         let received =
-            Tally::new(messages.map(|(at, it)| (it, oracle.unknown(Unknown::Count(at)))));
+            Tally::new(messages.map(|(at, message)| (message, oracle.unknown(Unknown::Count(at)))));
         RoundView { round, last, scope, is_king, received, toss: 0 }
     }
 

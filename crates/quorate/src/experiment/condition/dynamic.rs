@@ -58,7 +58,8 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
             all(fields.iter().map(|(_, field)| field).collect())
         }
         Syntax::Bare | Syntax::Call(..) => Err(format!(
-            "{source} is no plain number, word or class. Write the data itself, and a text in quotes"
+            "{source} is no plain number, word or class. Write the data itself, and a text in \
+                quotes"
         )),
     }
 }
@@ -105,7 +106,7 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
             let pairs = given.iter().zip(terms).map(|((_, field), term)| equal(field, term));
             all(pairs).min(Match::Unclear)
         }
-        // Tables write a tuple of one element as `(1)`, which in Python is the element itself.
+        // In Python `(1)` is the element itself, but its author may have meant `(1,)`.
         (Syntax::Tuple(items), _) if items.len() == 1 && !literal.source.ends_with(",)") => {
             equal(&items[0], content).min(Match::Unclear)
         }
@@ -125,6 +126,13 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
     }
 }
 
+/// Returns the name of an `Enum` and the names of its members, given the [`Node::members`].
+pub(super) fn enum_of(members: &[&'static str]) -> (&'static str, Vec<&'static str>) {
+    let (classes, names): (Vec<_>, _) =
+        members.iter().filter_map(|name| name.split_once('.')).unzip();
+    (classes.first().copied().unwrap_or_default(), names)
+}
+
 fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
     let value = words.named_value(word);
     match content {
@@ -138,8 +146,12 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
         // `Role.LEADER` may be a member of an `IntEnum`, which is equal to its number.
         Term::Int(_) if word.contains('.') && number(word).is_none() => Match::Unclear,
         Term::Node(Node { name, members: members @ [_, ..], .. }) => {
-            let member = find_variant(word.rsplit('.').next().unwrap_or(word), members);
-            member.map_or(Match::Unclear, |index| (members[index] == *name).into())
+            let (class, names) = enum_of(members);
+            let (given, member) = word.rsplit_once('.').unwrap_or((class, word));
+            // Another class may be an alias, or an `IntEnum` whose member has the same number.
+            let member =
+                find_variant(member, &names).filter(|_| given.rsplit('.').next() == Some(class));
+            member.map_or(Match::Unclear, |index| (names[index] == *name).into())
         }
         Term::Node(Node { name: "Fraction" | "int", .. }) if number(word).is_some() => {
             Match::Unclear

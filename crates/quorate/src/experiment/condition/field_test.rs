@@ -94,7 +94,11 @@ impl FieldTest {
             {
                 Err(match part {
                     Term::Node(Node { members: members @ [_, ..], .. }) => {
-                        unknown("its Enum has no member", literal.source, members.iter().copied())
+                        let (_, names) = dynamic::enum_of(members);
+                        let all = names.into_iter().chain(members.iter().copied());
+                        let is_alike =
+                            |name: &&str| name.contains('.') == literal.source.contains('.');
+                        unknown("its Enum has no member", literal.source, all.filter(is_alike))
                     }
                     _ => format!(
                         "at the start it is {part:?}, which {} may or may not mean. Write the \

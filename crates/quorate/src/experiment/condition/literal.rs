@@ -6,7 +6,7 @@ const DEPTH_MAX: usize = 64;
 /// An operand as it is written. Its meaning depends on the type of the field.
 #[derive(Clone, Debug)]
 pub(super) struct Literal {
-    /// The part of the condition that it was read from.
+    /// The part of the condition that the literal was read from.
     pub(super) source: &'static str,
     pub(super) syntax: Syntax,
 }
@@ -20,7 +20,7 @@ pub(super) enum Syntax {
     Quoted(String),
     Tuple(Vec<Literal>),
     List(Vec<Literal>),
-    /// A set. `{}` is read as this, and also stands for an empty map.
+    /// The literal is a set. `{}` is read as a set, and also stands for an empty map.
     Set(Vec<Literal>),
     Map(Vec<(Literal, Literal)>),
     /// A name with fields, as in `Vote(3)`, `Vote(term=3)` or `Vote { term: 3 }`. The name of a

@@ -20,13 +20,13 @@ use self::typed::Vocabulary;
 use crate::error::{Error, Result, refuse};
 use crate::script::read_id;
 
-/// Begins the name of a requirement which asks whether something can happen.
+/// The prefix of the name of a requirement that asks whether something can happen.
 pub const NEVER: &str = "never ";
 
 /// The most contents of a field that are listed if a test of it is never true.
 const LISTED_MAX: usize = 8;
 
-/// Clauses that are all true at one time.
+/// A condition is a list of clauses that must all be true at one time.
 #[derive(Debug)]
 pub(crate) struct Condition {
     pub(crate) name: &'static str,
@@ -34,12 +34,21 @@ pub(crate) struct Condition {
     /// The atoms of all clauses. Fact k says that atom k is true.
     atoms: Vec<Atom>,
     words: Vocabulary,
-    /// A field, and a content of it that its test may or may not mean. The condition is then not
-    /// proved false. Only a field without a declared type can have such a content.
-    pub(crate) ambiguous: OnceLock<(&'static str, String)>,
+    /// The first thing that a run has done which the condition may or may not mean. The condition
+    /// is then not proved false.
+    pub(crate) ambiguous: OnceLock<Ambiguity>,
 }
 
-/// Atoms that become true one after the other at one process.
+/// What a run has done that a condition may or may not mean.
+#[derive(Clone, Debug)]
+pub(crate) enum Ambiguity {
+    /// This field, which has no declared type, has had this content.
+    Content(&'static str, String),
+    /// Two rules of this clause have fired in one step, which does not record their order.
+    Order(&'static str),
+}
+
+/// A clause is a list of atoms that become true one after the other at one process.
 #[derive(Debug)]
 struct Clause {
     text: &'static str,
@@ -119,7 +128,8 @@ impl Condition {
         };
         let shown = || Some(field(test.field, Form::Shown)?.text(Style::Full, &name));
         if result == Some(Match::Unclear) {
-            self.ambiguous.get_or_init(|| (test.field, shown().unwrap_or_default()));
+            self.ambiguous
+                .get_or_init(|| Ambiguity::Content(test.field, shown().unwrap_or_default()));
             return None;
         }
         let mut others = others.lock().unwrap_or_else(PoisonError::into_inner);
@@ -181,7 +191,7 @@ impl Facts for Condition {
     /// Bit k of a memory says that the clause of atom k has come as far as that atom.
     fn remember(&self, memory: u64, facts: u64) -> u64 {
         let mut next = 0;
-        for Clause { atoms, .. } in &self.clauses {
+        for Clause { text, atoms, .. } in &self.clauses {
             for at in atoms.clone() {
                 // A rule must fire after what precedes it. A last test of a field must hold now.
                 let is_rule = matches!(self.atoms[at], Atom::Rule(_));
@@ -189,6 +199,13 @@ impl Facts for Condition {
                 let is_due = at == atoms.start || earlier >> (at - 1) & 1 == 1;
                 let kept = if is_rule || at + 1 < atoms.end { memory } else { 0 };
                 next |= (kept | if is_due { facts } else { 0 }) & 1 << at;
+                if let [.., Atom::Rule(first), Atom::Rule(second)] = self.atoms[atoms.start..=at]
+                    && first != second
+                    && !is_due
+                    && (next >> (at - 1)) & (facts >> at) & 1 == 1
+                {
+                    self.ambiguous.get_or_init(|| Ambiguity::Order(text));
+                }
             }
         }
         next

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use quorate::internal::{NetworkRunner, OBSERVED};
+use quorate::internal::NetworkRunner;
 use quorate::script::Strategy;
 use quorate::{Experiment, Outcome, Question};
 use quorate_catalogue::{Catalogue, ConfiguredProtocol};
@@ -133,7 +133,7 @@ fn recording(
     let (gst, end_time) = (settled.start, settled.end);
     header.time =
         header.time.map(|time| TimingAssumptions { gst, end_time, complete: true, ..time });
-    header.build += OBSERVED;
+    header.observed = true;
     // One node alone can judge nothing.
     footer.verdict = Outcome::Inconclusive;
     footer.requirements.clear();

@@ -13,8 +13,8 @@ use quorate_catalogue::ConfiguredProtocol;
 use quorate_kernel::any::{AnyData, AnyMessage, AnyProblem, AnyProtocol};
 use quorate_kernel::engine::decode_for;
 use quorate_kernel::{
-    Message, Observation, Observations, Problem, Process, ProcessSet, Protocol, Request, RunEnd,
-    humanise,
+    Message, Observation, Observations, Problem, Process, ProcessSet, Protocol, Reflect, Request,
+    RunEnd, Value, humanise,
 };
 use quorate_report::failure::Failure;
 use quorate_report::trace_files::read_node_trace;
@@ -130,19 +130,20 @@ impl Replay<'_> {
     fn event(&mut self, event: &Event) -> Option<()> {
         let (who, at, config) = (Process(event.process), event.at?, self.protocol.config());
         let (node, unsent) = (self.nodes.get_mut(who.index())?, &mut self.unsent[who.index()]);
-        let name = |value| self.experiment.names.of(value);
+        let names = &self.experiment.names;
+        let text = |data: &dyn Reflect| names.text(&humanise(data, &Value::marked));
         while node.is_pending() {
             node.commit(at, |_, bytes| unsent.push_back(bytes)).ok()?;
         }
         match &event.kind {
             EventKind::Request { request, .. } => {
                 let mut own = self.requests.iter().filter(|one| one.process == who);
-                let input = &own.find(|one| humanise(&one.input, &name) == *request)?.input;
+                let input = &own.find(|one| text(&one.input) == *request)?.input;
                 self.run.observations.observe(who, at, Observation::Input(input));
                 node.input(input.clone(), at);
             }
             EventKind::Timer { timer, .. } => {
-                let timer = node.timers().find(|one| humanise(one, &name) == *timer)?.clone();
+                let timer = node.timers().find(|one| text(one) == *timer)?.clone();
                 node.fire(timer, at);
             }
             EventKind::Receive { from, sent } => {
@@ -161,7 +162,8 @@ impl Replay<'_> {
             }
             EventKind::Decide { value } | EventKind::Output { value } => {
                 let output = node.application().pop();
-                let output = output.filter(|one| AnyProblem::show(one, &name) == *value)?;
+                let output = output
+                    .filter(|one| names.text(&AnyProblem::show(one, &Value::marked)) == *value)?;
                 self.run.observations.observe(who, at, Observation::Output(&output));
                 self.run.outcome.output(who, at, node.state()?.round());
             }

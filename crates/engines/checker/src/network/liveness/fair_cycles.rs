@@ -408,7 +408,9 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
             if masks.is_up(who as u16) && masks.loss_flag(who as u16) == 0 {
                 let info = self.expander.tables.state_info(*local_state);
                 tokens.extend(info.timers.iter().copied().chain(info.request));
-                tokens.extend(info.actions.iter().filter(|it| it.is_fair).map(|it| it.id));
+                tokens.extend(
+                    info.actions.iter().filter(|action| action.is_fair).map(|action| action.id),
+                );
             }
         }
         tokens

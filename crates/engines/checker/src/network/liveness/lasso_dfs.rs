@@ -36,7 +36,7 @@ pub(crate) fn find_lassos_depth_first(
     let mut graph = StateGraph::with_roots(expander, roots, Some(normaliser));
     let mut on_stack = vec![false; graph.len()];
     let (mut back_edges, mut next_check) = (0u64, 1);
-    let (mut expanded, mut stack, mut newest_history) = (0u64, Vec::new(), 0);
+    let (mut expanded, mut stack) = (0u64, Vec::new());
     for root in 0..graph.roots {
         stack.push(expand_frame(&mut graph, expander, normaliser, root, Vec::new(), limits)?);
         while let Some(top) = stack.last_mut() {
@@ -66,12 +66,6 @@ pub(crate) fn find_lassos_depth_first(
             let mut queue = top.queue.clone();
             queue.retain(|event| *event != step.event);
             expanded += 1;
-            // A history of outputs may grow with the run, so copying a new one takes that long.
-            let history = graph.state(to).observations();
-            if history > newest_history {
-                newest_history = history;
-                limits.spend(stack.len() as u64 / 2);
-            }
             let late = (expanded % POLL_INTERVAL == 0 || limits.is_work_spent())
                 && limits.stop_reason(graph.bytes() + expander.bytes()).is_some();
             if late || graph.len() > states_max {

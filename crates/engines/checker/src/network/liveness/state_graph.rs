@@ -25,6 +25,9 @@ const NEW_STEP_COST: u64 = 4;
 /// The words of a state that take as long to copy and hash as one transition does otherwise. Where
 /// retransmissions pile up, states grow without end, and that is nearly all the work.
 const WORDS_PER_TRANSITION: usize = 16;
+/// The bytes of a new run history that take as long to copy and judge as one transition does
+/// otherwise. A history of outputs may grow with the run, so a deep search makes large ones.
+const HISTORY_BYTES_PER_TRANSITION: u64 = 16;
 /// The approximate overhead of a state in bytes: its fingerprint, id and offset.
 const STATE_BYTES: usize = 80;
 
@@ -102,6 +105,7 @@ impl StateGraph {
         limits: &GraphSearchLimits<'_>,
     ) -> Option<Vec<Step>> {
         let (here, known_steps) = (self.words(at).to_vec(), expander.tables.transitions.len());
+        let known_bytes = expander.tables.system().history_bytes();
         let mut next = SuccessorList::of(&here);
         let expanded = expander.expand(&here, self.fingerprints[at as usize], &mut next);
         let mut targets = Vec::with_capacity(next.all.len());
@@ -125,6 +129,8 @@ impl StateGraph {
         let new_steps = (expander.tables.transitions.len() - known_steps) as u64;
         let words: usize = next.all.iter().map(|(_, words)| words.len()).sum();
         let copies = (1 + targets.len() + words / WORDS_PER_TRANSITION) as u64;
+        let new_bytes = expander.tables.system().history_bytes() - known_bytes;
+        limits.spend(new_bytes / HISTORY_BYTES_PER_TRANSITION);
         limits.spend(copies + NEW_STEP_COST * expander.scope.step_cost * new_steps);
         self.targets[at as usize] = targets.into();
         Some(next.all.into_iter().map(|(step, _)| step).collect())

@@ -26,6 +26,10 @@ pub(crate) trait TransitionSystem: Send {
     fn transition_count(&self) -> usize {
         0
     }
+    /// Returns the size in bytes of all distinct run histories so far, as they are hashed.
+    fn history_bytes(&self) -> u64 {
+        0
+    }
     /// Returns the interned effects of transitions with this id, if there are any.
     fn effects(&self, id: usize) -> Option<&TransitionEffects>;
     /// Returns true if messages that can no longer affect their receiver are removed from the

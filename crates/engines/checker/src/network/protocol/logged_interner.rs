@@ -297,6 +297,10 @@ impl<P: Protocol> TransitionSystem for LoggedInterner<'_, P> {
         self.interner.transition_count()
     }
 
+    fn history_bytes(&self) -> u64 {
+        self.interner.history_bytes()
+    }
+
     fn effects(&self, id: usize) -> Option<&TransitionEffects> {
         self.interner.effects(id)
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use quorate_kernel::{Links, Process, Protocol, RequirementClass, engine};
 use rustc_hash::FxHashSet;
+use std::hash::{Hash, Hasher};
 
 use super::{LocalState, ProcessEvent, ProtocolInterner};
 use crate::network::global_state_encoding::{CommonCoinResults, HEADER_WORDS};
@@ -70,6 +71,14 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
 
     fn transition_count(&self) -> usize {
         self.table.transition_count()
+    }
+
+    fn history_bytes(&self) -> u64 {
+        let (counted, bytes) = self.counted_histories.get();
+        let mut counter = ByteCounter(bytes);
+        self.observation_table.iter().skip(counted).for_each(|new| new.hash(&mut counter));
+        self.counted_histories.set((self.observation_table.len(), counter.0));
+        counter.0
     }
 
     fn effects(&self, id: usize) -> Option<&TransitionEffects> {
@@ -156,6 +165,19 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
         let observation_table = self.observation_table.len() * 256;
         let tables = (local_states + observation_table + self.events.len() * 96) as u64;
         tables + self.moves_cache_bytes + self.zones.bytes + self.symmetry_tables.bytes()
+    }
+}
+
+/// Measures data of an unknown type by the bytes that it gives to a hasher.
+struct ByteCounter(u64);
+
+impl Hasher for ByteCounter {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0 += bytes.len() as u64;
+    }
+
+    fn finish(&self) -> u64 {
+        self.0
     }
 }
 

@@ -206,7 +206,7 @@ impl<'q> Search<'q> {
         };
         let mut key = FxHasher::default();
         exact(&new).hash(&mut key);
-        new.closures.iter().for_each(|it| roots(it).hash(&mut key));
+        new.closures.iter().for_each(|closure| roots(closure).hash(&mut key));
         let (antichain, own) =
             (self.antichains.entry(key.finish()).or_default(), new.items.signature());
         if !antichain

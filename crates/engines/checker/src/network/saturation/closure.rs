@@ -94,7 +94,7 @@ impl SilentSteps {
         self.indices
             .get(node as usize)
             .copied()
-            .filter(|at| self.nodes.get(*at as usize).is_some_and(|it| it.0 == node))
+            .filter(|at| self.nodes.get(*at as usize).is_some_and(|entry| entry.0 == node))
     }
 
     #[inline]
@@ -192,8 +192,8 @@ impl<'q> Closures<'q> {
         let (mut known, all) = (self.item_sets[items as usize].clone(), &self.graph.items);
         all.of(label)
             .iter()
-            .filter(|it| all.concerned(&[**it]) >> process & 1 == 1)
-            .for_each(|it| known.insert(*it));
+            .filter(|item| all.concerned(&[**item]) >> process & 1 == 1)
+            .for_each(|item| known.insert(*item));
         let items = self.item_sets.insert_full(known).0 as u32;
         if let Some(known) = self.by_start.get(&(start, items)) {
             return Ok(*known);
@@ -250,7 +250,7 @@ impl<'q> Closures<'q> {
                     }
                     Some(label)
                         if within.as_ref().is_some_and(|all| {
-                            !graph.items.of(label).iter().all(|it| all.has(*it))
+                            !graph.items.of(label).iter().all(|item| all.has(*item))
                         }) => {}
                     label => visible.extend(label.map(|label| Edge { label, ..edge })),
                 }
@@ -270,12 +270,12 @@ impl<'q> Closures<'q> {
 
     /// Rule 2: makes one move of the steps with the same label and cost.
     fn group(&mut self, mut steps: Vec<Edge>) -> Rc<[Edge]> {
-        steps.retain(|it| it.label != NOTHING || self.silent.index(it.next).is_none());
+        steps.retain(|step| step.label != NOTHING || self.silent.index(step.next).is_none());
         steps.sort_unstable();
         steps.dedup();
         let groups = steps.chunk_by(|a, b| (a.label, a.cost) == (b.label, b.cost));
         Rc::from_iter(groups.map(|steps| {
-            let targets = SmallVec::<[u32; 32]>::from_iter(steps.iter().map(|it| it.next));
+            let targets = SmallVec::<[u32; 32]>::from_iter(steps.iter().map(|step| step.next));
             Edge { next: self.node_set(&targets), ..steps[0] }
         }))
     }

@@ -36,7 +36,7 @@ pub(super) fn expand(
         let (mut reached, mut at) = (IndexMap::from([((start, 0), None)]), 0);
         loop {
             let (&(node, done), _) = reached.get_index(at).expect("each move is made by some step");
-            let Some((from, wanted)) = own.get(done).map(|it| moves[*it]) else { break };
+            let Some((from, wanted)) = own.get(done).map(|index| moves[*index]) else { break };
             let known = &item_sets[all[from as usize].items as usize];
             let inbox = graph.inbox(node, known);
             graph.successors(node, &inbox, &mut edges)?;
@@ -74,7 +74,8 @@ pub(super) fn shortened(
         let info = interner.info_of(*state);
         let Some(event) = info.request.filter(|_| info.request_first) else { continue };
         for _ in 0..interner.requests(&interner.local_states[*state as usize]).0 {
-            let own = rest.iter().position(|it| it.process == process).map(|at| rest.remove(at));
+            let own =
+                rest.iter().position(|step| step.process == process).map(|at| rest.remove(at));
             first.push(own.unwrap_or(Step { kind: StepKind::Request, process, event, branch: 0 }));
         }
     }
@@ -92,8 +93,8 @@ pub(super) fn shortened(
             Replay { graph, root, requirement, has_real_links }.shorten(steps)
         };
         let Some(short) = shorten(&steps, false)? else { continue };
-        let real =
-            shorten(&short, true)?.map_or_else(|| shorten(&steps, true), |it| Ok(Some(it)))?;
+        let real = shorten(&short, true)?
+            .map_or_else(|| shorten(&steps, true), |shorter| Ok(Some(shorter)))?;
         return Ok(real.map(|steps| PathFromInitialState {
             root: root.clone(),
             steps,
@@ -146,9 +147,9 @@ impl Replay<'_, '_> {
         let traitors = bits(&question.initial_configs[self.root.initial_config].traitors);
         loop {
             let interner = &self.graph.interner;
-            let down = (0..)
-                .zip(&run.states)
-                .filter(|(_, it)| interner.infos[**it as usize].status == ProcessStatus::Down);
+            let down = (0..).zip(&run.states).filter(|(_, state)| {
+                interner.infos[**state as usize].status == ProcessStatus::Down
+            });
             let end = interner.run_end(RunStatus {
                 down: down.map(|(who, _)| 1 << who).sum(),
                 traitors,
@@ -172,7 +173,7 @@ impl Replay<'_, '_> {
         let (_, branches) = interner
             .roots_of(config)
             .into_iter()
-            .find(|it| it.0 == *self.root)
+            .find(|root| root.0 == *self.root)
             .expect("it is a root");
         for (who, branch) in (0..).map(Process).zip(branches) {
             let boot = interner.first_boot(who, config).swap_remove(branch);
@@ -202,20 +203,20 @@ impl Replay<'_, '_> {
             interner.info_of(run.states[who]),
         );
         let eavesdroppers =
-            run.states.iter().filter(|it| interner.infos[**it as usize].is_eavesdropper);
+            run.states.iter().filter(|state| interner.infos[**state as usize].is_eavesdropper);
         let knowledge = Vec::from_iter([run.states[who]].into_iter().chain(eavesdroppers.copied()));
         let is_early = !(info.request_first || info.is_eavesdropper)
-            && run.states.iter().any(|it| interner.infos[*it as usize].request_first);
+            && run.states.iter().any(|state| interner.infos[*state as usize].request_first);
         let is_enabled = match step.kind {
             StepKind::Deliver => true,
             StepKind::Request => {
-                info.request == Some(event) || info.actions.iter().any(|it| it.id == event)
+                info.request == Some(event) || info.actions.iter().any(|action| action.id == event)
             }
             StepKind::Timer => info.timers.contains(&event),
             StepKind::Lie => {
                 info.lies.contains(&event) || interner.signed_lies(&knowledge).contains(&event)
             }
-            _ => info.faults.iter().any(|it| it.1 == event),
+            _ => info.faults.iter().any(|fault| fault.1 == event),
         };
         let range = (is_enabled && !is_early)
             .then(|| interner.transition_range(run.states[who], step.event))?;
@@ -242,12 +243,13 @@ impl Replay<'_, '_> {
 
     /// Takes a message from its link, if that can deliver it now.
     fn deliver(&self, messages: &mut Vec<u32>, event: u32, is_overheard: bool) -> Option<()> {
-        let (interner, at) = (&self.graph.interner, messages.iter().position(|it| *it == event)?);
+        let (interner, at) =
+            (&self.graph.interner, messages.iter().position(|message| *message == event)?);
         let (scope, link) =
             (&interner.question.scope, |event: u32| interner.event_infos[event as usize]);
         let is_fifo = self.has_real_links && scope.fifo;
         let skipped = Vec::from_iter(
-            (0..at).rev().filter(|it| is_fifo && link(messages[*it]) == link(event)),
+            (0..at).rev().filter(|earlier| is_fifo && link(messages[*earlier]) == link(event)),
         );
         if !skipped.is_empty() && scope.links != Links::Lossy {
             return None;

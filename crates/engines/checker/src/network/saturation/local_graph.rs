@@ -175,8 +175,8 @@ impl<'q> LocalGraph<'q> {
         }
         if !inbox.eavesdroppers.is_empty() {
             let states = [&[self.nodes[node as usize].state], &inbox.eavesdroppers[..]].concat();
-            let lies = self.signed_lies.entry(states).or_insert_with_key(|it| {
-                let lies = self.interner.signed_lies(it);
+            let lies = self.signed_lies.entry(states).or_insert_with_key(|states| {
+                let lies = self.interner.signed_lies(states);
                 self.work.done += Work::CALL * lies.len() as u64;
                 lies
             });
@@ -204,15 +204,15 @@ impl<'q> LocalGraph<'q> {
     fn add_own_edges(&mut self, id: u32) -> Result<Edges> {
         let (node, first) = (self.nodes[id as usize], self.edges.len() as u32);
         let info = self.interner.info_of(node.state);
-        let requests = info.request.into_iter().chain(info.actions.iter().map(|it| it.id));
+        let requests = info.request.into_iter().chain(info.actions.iter().map(|action| action.id));
         let faults = info.faults.iter().filter_map(|&(fault, event)| match fault {
             ProcessFault::Crash => Some((StepKind::Crash, event)),
             ProcessFault::Restart => Some((StepKind::Restart, event)),
             ProcessFault::PermanentCrash | ProcessFault::Flip => None,
         });
-        (requests.map(|it| (StepKind::Request, it)))
-            .chain(info.timers.iter().map(|it| (StepKind::Timer, *it)))
-            .chain(info.lies.iter().map(|it| (StepKind::Lie, *it)))
+        (requests.map(|request| (StepKind::Request, request)))
+            .chain(info.timers.iter().map(|timer| (StepKind::Timer, *timer)))
+            .chain(info.lies.iter().map(|lie| (StepKind::Lie, *lie)))
             .chain(faults)
             .try_for_each(|(kind, event)| self.add_edges(node, kind, event))?;
         Ok(*self.adjacency[id as usize].own.insert((first, self.edges.len() as u32)))
@@ -279,7 +279,10 @@ impl<'q> LocalGraph<'q> {
         for (step, transition) in self.transitions(node, Step { event, ..step })? {
             let (down, items) = self.outcome(node, transition);
             let label = self.items.label(items.iter().copied());
-            if !later.iter().any(|it| it.0 == down && self.items.cover([it.1, NOTHING], label)) {
+            if !later
+                .iter()
+                .any(|other| other.0 == down && self.items.cover([other.1, NOTHING], label))
+            {
                 all.push((step, (down, items)));
             }
         }
@@ -352,8 +355,8 @@ impl<'q> LocalGraph<'q> {
         self.work.spend(each * u64::from(range.1 - range.0))?;
         let all = (0..)
             .zip(self.interner.table.get(range))
-            .map(|(branch, it)| (Step { branch, ..step }, *it));
-        let within = Vec::from_iter(all.filter(|(_, it)| self.is_within_rounds(it.next)));
+            .map(|(branch, effect)| (Step { branch, ..step }, *effect));
+        let within = Vec::from_iter(all.filter(|(_, effect)| self.is_within_rounds(effect.next)));
         self.exceeds_rounds |= within.len() < (range.1 - range.0) as usize;
         Ok(within)
     }
@@ -392,7 +395,7 @@ impl<'q> LocalGraph<'q> {
             _ => None,
         };
         let mut items =
-            Vec::from_iter(messages.chain(tosses).chain(input).map(|it| self.items.intern(it)));
+            Vec::from_iter(messages.chain(tosses).chain(input).map(|item| self.items.intern(item)));
         let (mut summary, entry) = (node.summary, effects.entry);
         if entry != 0 {
             let facts;
@@ -412,7 +415,7 @@ impl<'q> LocalGraph<'q> {
             let all = edges
                 .by_event
                 .iter()
-                .map(|(_, it)| it)
+                .map(|(_, range)| range)
                 .chain([own])
                 .flat_map(|(from, to)| from as usize..to as usize);
             for (step, restart) in

@@ -88,7 +88,7 @@ pub(crate) fn saturate(
     // Lies about later rounds are not even listed.
     found.cut_off.rounds |= found.has_lies
         && question.scope.rounds.is_some()
-        && graph.interner.infos.iter().any(|it| it.round > 0);
+        && graph.interner.infos.iter().any(|info| info.round > 0);
     found
 }
 
@@ -122,15 +122,15 @@ fn collect(
 /// Returns the requirements that are monotone in this question: bit k stands for requirement k.
 fn served(question: &NetworkQuestion<'_, AnyProtocol>) -> u64 {
     let NetworkQuestion { scope, group, requirements, .. } = question;
-    let mut queues = question.initial_configs.iter().flat_map(|it| &it.requests);
+    let mut queues = question.initial_configs.iter().flat_map(|config| &config.requests);
     let shifts_inputs =
         scope.restarts.min(scope.crashes) > 0 && queues.any(|(_, all)| all.len() > 1);
     let is_served = |witnesses: Witnesses| match witnesses {
         Witnesses::OneWithCountedInputs if shifts_inputs => false,
         _ => !witnesses.has_inputs() || scope.crashes == 0 || group.n <= CRASHED_GROUP_MAX,
     };
-    let served = (0..)
-        .zip(requirements)
-        .filter(|(_, it)| it.declaration().is_some_and(|it| is_served(it.witnesses)));
+    let served = (0..).zip(requirements).filter(|(_, required)| {
+        required.declaration().is_some_and(|declared| is_served(declared.witnesses))
+    });
     served.map(|(at, _)| 1 << at).sum()
 }

@@ -12,7 +12,7 @@ impl Closures<'_> {
     #[inline]
     pub(super) fn moves(&mut self, closure: u32, affordable: Cost) -> Result<Moves> {
         if let Some((_, known)) =
-            self.all[closure as usize].kept.iter().find(|it| it.0 == affordable)
+            self.all[closure as usize].kept.iter().find(|kept| kept.0 == affordable)
         {
             return Ok(known.clone());
         }
@@ -25,8 +25,8 @@ impl Closures<'_> {
     /// Notes which steps of a closure can be taken, and which bounds prevent the others.
     fn note_bounds(&mut self, closure: u32, affordable: Cost) {
         let (closure, graph) = (&self.all[closure as usize], &mut self.graph);
-        let mut wanted = closure.moves.iter().fold(self.exceeded, |all, it| all | it.cost);
-        for node in self.node_sets[closure.nodes as usize].iter().map(|it| *it as usize) {
+        let mut wanted = closure.moves.iter().fold(self.exceeded, |all, next| all | next.cost);
+        for node in self.node_sets[closure.nodes as usize].iter().map(|node| *node as usize) {
             graph.afforded[node] = graph.afforded[node] | affordable;
             if !wanted.contains(Cost::TIMEOUT)
                 && !graph.interner.infos[graph.nodes[node].state as usize].timers.is_empty()
@@ -40,8 +40,10 @@ impl Closures<'_> {
     fn select(&mut self, from: u32, affordable: Cost) -> Result<Moves> {
         let (all, roots) =
             (Rc::clone(&self.all[from as usize].moves), self.all[from as usize].roots);
-        let free = all.iter().filter(|it| it.cost == Cost::FREE);
-        let others = all.iter().filter(|it| it.cost != Cost::FREE && affordable.contains(it.cost));
+        let free = all.iter().filter(|candidate| candidate.cost == Cost::FREE);
+        let others = all.iter().filter(|candidate| {
+            candidate.cost != Cost::FREE && affordable.contains(candidate.cost)
+        });
         let mut kept = Vec::new();
         for edge in free.chain(others) {
             let one =
@@ -83,7 +85,10 @@ impl Closures<'_> {
         }
         let seconds = Rc::clone(&self.all[first.closure as usize].moves);
         self.graph.work.spend(seconds.len() as u64)?;
-        for second in seconds.iter().filter(|it| other.cost.without(first.cost).contains(it.cost)) {
+        for second in seconds
+            .iter()
+            .filter(|candidate| other.cost.without(first.cost).contains(candidate.cost))
+        {
             if self.graph.items.cover([first.label, second.label], other.label) {
                 let last = self.after(first.closure, *second)?;
                 if self.has(last, targets) {

@@ -28,7 +28,7 @@ fn answer(question: &Question) -> Verdict {
 /// Returns a failure message unless the report is conclusive and has no violation.
 fn expect_holds(report: &Verdict) -> Option<String> {
     // With some inputs the correct protocol decides nothing, where a mutant decides two values.
-    let is_vacuous = report.statistics.search.as_ref().is_some_and(|it| it.is_complete)
+    let is_vacuous = report.statistics.search.as_ref().is_some_and(|search| search.is_complete)
         && report.requirements.iter().all(|line| line.outcome == Outcome::NotTested);
     let holds = is_vacuous || matches!(report.outcome, Outcome::Proved | Outcome::NoViolation);
     (!holds).then(|| format!("the verdict is {:?}", report.outcome))

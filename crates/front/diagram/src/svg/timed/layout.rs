@@ -102,7 +102,7 @@ struct LaneOccupancy {
 impl<'a> TimedLayout<'a> {
     pub(in super::super) fn new(scene: &TraceIndex<'a>, limits: DiagramSizeLimits) -> Self {
         let all = steps(scene);
-        let cuts = partitions(&all);
+        let cuts = partitions(scene, &all);
         let rows = 1 + i32::try_from(cuts.len().min(2)).unwrap_or(0);
         let mut plan = Self {
             limits,
@@ -168,7 +168,8 @@ impl<'a> TimedLayout<'a> {
             if x > self.limits.width || arrows > self.limits.messages && !self.steps.is_empty() {
                 let rest = here.into_iter().chain(instants.flat_map(|(_, here)| here));
                 let rest: Vec<&AtomicStep<'a>> = rest.map(|at| &all[at]).collect();
-                let messages = rest.iter().flat_map(|step| step.sends(scene)).map(|it| it.len());
+                let messages =
+                    rest.iter().flat_map(|step| step.sends(scene)).map(|sent| sent.len());
                 self.omitted = (rest.len(), messages.sum());
                 self.until = last;
                 break;
@@ -227,7 +228,7 @@ impl<'a> TimedLayout<'a> {
             if sends.iter().any(|group| !up(group)) { LabelSide::Above } else { LabelSide::Below };
         let other = if send_side == LabelSide::Above { LabelSide::Below } else { LabelSide::Above };
         let mut labels = Vec::new();
-        labels.extend(sender_labels(&sends, send_side));
+        labels.extend(sender_labels(scene, &sends, send_side));
         let side = if labels.is_empty() { LabelSide::Above } else { other };
         for &(at, event) in &step.events {
             let (class, text, place) = match &event.kind {
@@ -251,7 +252,9 @@ impl<'a> TimedLayout<'a> {
                 | EventKind::FlipRecord { before, after, .. } => {
                     ("odd", format!("{} → {}", short_label(before), short_label(after)), side)
                 }
-                EventKind::Expose { liar, .. } => ("odd", format!("! p{liar} lied"), side),
+                EventKind::Expose { liar, .. } => {
+                    ("odd", format!("! {} lied", scene.name(*liar)), side)
+                }
                 EventKind::Broken { assumption } => {
                     ("broken", text_fit::truncate(assumption, ASSUMPTION_LABEL_MAX), side)
                 }
@@ -317,7 +320,11 @@ impl<'a> TimedLayout<'a> {
 
 /// Builds the labels at the sender: its honest and withheld messages, or its only multicast. Other
 /// lies are labelled along their arrows.
-fn sender_labels(sends: &[Multicast<'_>], place: LabelSide) -> Vec<StepLabel> {
+fn sender_labels(
+    scene: &TraceIndex<'_>,
+    sends: &[Multicast<'_>],
+    place: LabelSide,
+) -> Vec<StepLabel> {
     let at_sender: Vec<&Multicast<'_>> =
         sends.iter().filter(|group| !is_labelled_on_arrow(sends, group)).collect();
     let receivers = |group: &Multicast<'_>| group.iter().map(|one| one.to).collect::<Vec<u16>>();
@@ -326,7 +333,7 @@ fn sender_labels(sends: &[Multicast<'_>], place: LabelSide) -> Vec<StepLabel> {
         let mut label_lines = lines(&group[0]);
         if let (false, Some(last)) = (alike, label_lines.last_mut()) {
             last.push_str(" to ");
-            last.push_str(&short_label(&describe::names(receivers(group))));
+            last.push_str(&short_label(&describe::names(scene, receivers(group))));
         }
         label_lines
     };

@@ -5,6 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::trace_index::TraceIndex;
 use quorate_trace::EventKind;
 
 use crate::atomic_steps::AtomicStep;
@@ -27,7 +28,10 @@ pub(super) struct PartitionInterval {
 }
 
 /// Returns the intervals during which links are cut, in order.
-pub(super) fn partitions(steps: &[AtomicStep<'_>]) -> Vec<PartitionInterval> {
+pub(super) fn partitions(
+    scene: &TraceIndex<'_>,
+    steps: &[AtomicStep<'_>],
+) -> Vec<PartitionInterval> {
     let mut partitions: Vec<PartitionInterval> = Vec::new();
     let mut down: BTreeMap<u16, BTreeSet<u16>> = BTreeMap::new();
     for step in steps {
@@ -59,7 +63,7 @@ pub(super) fn partitions(steps: &[AtomicStep<'_>]) -> Vec<PartitionInterval> {
             last.until = Some(step.time);
         }
         if !down.is_empty() {
-            let caption = format!("cut {}", describe::partition_sides(&down));
+            let caption = format!("cut {}", describe::partition_sides(scene, &down));
             partitions.push(PartitionInterval {
                 from: step.time,
                 until: None,

@@ -45,7 +45,8 @@ impl Facts {
         let declared = |at: usize| Some((at, question.requirements[at].declaration()?));
         let declarations = Vec::from_iter(members(served).filter_map(declared));
         let group = Group { n: question.group.n - scope.nonmembers, ..question.group };
-        let crashed = match declarations.iter().any(|(_, it)| it.witnesses.has_inputs()) {
+        let crashed = match declarations.iter().any(|(_, declared)| declared.witnesses.has_inputs())
+        {
             true => sets_up_to(group, scope.crashes.into()).iter().map(bits).collect(),
             false => Rc::default(),
         };
@@ -66,14 +67,15 @@ impl LocalGraph<'_> {
             return known.clone();
         }
         let ObservedStep { who, traitors, summary, entry } = step;
-        let events =
-            History::from_iter(self.interner.entries_of(entry).iter().filter_map(|it| match it {
+        let events = History::from_iter(self.interner.entries_of(entry).iter().filter_map(
+            |event| match event {
                 ObservableEvent::Input(input) => Some(LocalEvent::Input(input.clone())),
                 ObservableEvent::Output(output) => Some(LocalEvent::Output(output.clone())),
                 ObservableEvent::Crashed => Some(LocalEvent::Crashed),
                 ObservableEvent::Restarted => Some(LocalEvent::Restarted),
                 ObservableEvent::Step(_) => None,
-            }));
+            },
+        ));
         let (mut summaries, mut items) =
             (self.facts.summaries[summary as usize].clone(), Vec::new());
         for (&(requirement, ref declared), summary) in
@@ -122,7 +124,7 @@ impl LocalGraph<'_> {
         }
         let (requirement, traitors, ref read) = key;
         let (inputs, mut facts): (Vec<u32>, Vec<u32>) =
-            read.iter().partition(|it| self.items.inputs.has(*it));
+            read.iter().partition(|item| self.items.inputs.has(*item));
         let together = match witnesses {
             Witnesses::All | Witnesses::AllWithInputs => facts.len(),
             Witnesses::Two => 2,
@@ -140,10 +142,12 @@ impl LocalGraph<'_> {
         } else {
             let crashed =
                 if witnesses.has_inputs() { Rc::clone(&self.facts.crashed) } else { [0].into() };
-            let mut inputs = Vec::from_iter(inputs.iter().map(|it| &self.items.all[*it as usize]));
-            inputs.sort_by_key(|it| if let Item::Input { index, .. } = it { *index } else { 0 });
+            let mut inputs =
+                Vec::from_iter(inputs.iter().map(|item| &self.items.all[*item as usize]));
+            inputs
+                .sort_by_key(|item| if let Item::Input { index, .. } = item { *index } else { 0 });
             for count in [1, facts.len(), facts.len(), 1] {
-                let shown = facts.iter().take(count).map(|it| &self.items.all[*it as usize]);
+                let shown = facts.iter().take(count).map(|item| &self.items.all[*item as usize]);
                 let seen = self.observe(inputs.iter().copied().chain(shown), witnesses);
                 is_violated |=
                     crashed.iter().any(|down| self.rejects(requirement, &seen, traitors, *down));
