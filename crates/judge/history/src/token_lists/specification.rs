@@ -50,6 +50,9 @@ impl<'s> OmittedOperationEffects<'s> {
     /// Returns whether an operation left out of the checked subset sets the state to a list other
     /// than `list`.
     fn writes_other(&self, list: &[u32]) -> bool {
+        if self.subhistory.is_by_character {
+            return self.written.iter().any(|written| *written != list);
+        }
         let is_other = |token: &u32| {
             list != [*token] && occurs_outside(&self.subhistory.set, &self.set, *token)
         };

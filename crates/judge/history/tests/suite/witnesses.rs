@@ -104,3 +104,22 @@ fn store_without_appends_accepts_any_value_type() {
     ])));
     assert_eq!(witness_lines(&serial_history(&[put, (":get nil", ":get \"\"")])), [1, 3]);
 }
+
+/// "1" is a prefix of "12", so values are split into characters. The write of "12" was then
+/// overlooked as a reason for the refusal, and the witness without it had a legal order.
+#[test]
+fn a_longer_write_that_could_explain_a_refused_cas_is_in_the_witness() {
+    let operations = [
+        ("append", r#""""#, r#""""#),
+        ("put", r#""12""#, r#""12""#),
+        ("put", r#""1""#, r#""1""#),
+        ("cas", r#"["1",""]"#, "false"),
+    ];
+    let line = |((name, input, output), at): (&(&str, &str, &str), u32)| {
+        let times = format!(r#""Call":{},"Return":{}"#, 2 * at, 2 * at + 1);
+        let input = format!(r#""Input":{{"Op":"{name}","Key":0,"Value":{input}}}"#);
+        format!(r#"{{"ClientId":0,{times},{input},"Output":{{"Err":"ok","Value":{output}}}}}"#)
+    };
+    let lines = Vec::from_iter(operations.iter().zip(0..).map(line));
+    assert!(witness_lines(&lines.join("\n")).contains(&2));
+}
