@@ -1,5 +1,6 @@
 //! Hashes of the store's contents, for detecting divergence between replicas.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use crate::change::{KeyChange, Revision};
@@ -30,12 +31,24 @@ impl Store {
             return Err(Error::FutureRevision);
         }
         let until = if revision == 0 { self.revision } else { revision };
-        let has_keys = self.index.size(&KeyRange::all(), until).0 > 0;
+        let (changes, mut recreated) = (self.without_garbage().changes, BTreeSet::new());
+        changes.scan(Revision::first(until.max(0)), |change| {
+            if change.at.main > until {
+                return ControlFlow::Break(());
+            }
+            if change.is_tombstone() && self.index.get(change.key, until).is_some() {
+                recreated.insert(change.key.to_vec());
+            }
+            ControlFlow::Continue(())
+        });
+        // If etcd finds no key to keep, it hashes all that it has. It overlooks a key that was
+        // deleted and put again within the revision that is asked for.
+        let has_keys = self.index.size(&KeyRange::all(), until).0 as usize > recreated.len();
         let is_retained = |change: &KeyChange<'_>| {
             self.index.get(change.key, until).is_some_and(|(_, put)| put.at == change.at)
         };
         let (mut hash, mut bytes) = (crc32c::crc32c(b"key"), Vec::new());
-        self.without_garbage().changes.scan(Revision::first(0), |change| {
+        changes.scan(Revision::first(0), |change| {
             if change.at.main > until {
                 return ControlFlow::Break(());
             }

@@ -144,3 +144,22 @@ async fn edge_case_requests_are_answered_as_by_etcd() {
     drop(ours);
     running.stop().await;
 }
+
+/// A random comparison found that the hashes differed if all keys of a revision were recreated.
+#[tokio::test]
+#[ignore = "needs etcd"]
+async fn the_hash_of_a_revision_that_recreates_every_key_is_that_of_etcd() {
+    let (running, mut ours, _etcd, mut theirs) = start_both().await;
+    let all = DeleteRangeRequest { key: vec![0], range_end: vec![0], prev_kv: false };
+    let recreate = vec![Request::RequestDeleteRange(all), Request::RequestPut(put(b"a", b"2"))];
+    for request in [
+        ComparedRequest::Put(put(b"a", b"1")),
+        ComparedRequest::Compact(CompactionRequest { revision: 2, physical: true }),
+        txn(vec![], recreate),
+        ComparedRequest::Hash(HashKvRequest { revision: 3 }),
+    ] {
+        assert_eq!(ours.send(&request).await, theirs.send(&request).await, "{request:?}");
+    }
+    drop(ours);
+    running.stop().await;
+}
