@@ -12,6 +12,8 @@ trap 'rm -rf "$scratch"' EXIT
 
 export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$PWD/../../target}/libraries"
 export NODE_PATH="$CARGO_TARGET_DIR/node_modules"
+# Whether a check prints interim verdicts depends on the speed of the machine.
+export QUORATE_PROGRESS=off
 PATH="$CARGO_TARGET_DIR/release:$CARGO_TARGET_DIR/venv/bin:$PATH"
 pysyncobj='python3 python/pysyncobj_node.py'
 
