@@ -193,8 +193,8 @@ test("a rule is switched off, and a threshold is moved", async () => {
   await click(/^5 else/);
   await choose("Restore all rules");
   for (const [votes, answer] of [
-    [5, /It breaks.*keep=5/],
-    [4, /Proved.*keep=4/],
+    [5, /It breaks[^]*keep=5/],
+    [4, /Proved[^]*keep=4/],
   ]) {
     const slider = page.getByRole("slider", { name: "keep" });
     await slide(slider, votes, async () => Number(await slider.inputValue()));
@@ -208,15 +208,15 @@ test("a rule is switched off, and a threshold is moved", async () => {
 test("a search has the faults of the run on the screen", async () => {
   await open("#chapter=flipped-bits&scene=1");
   await click("Break it");
-  await until(".status", /It breaks.*flip/);
+  await until(".status", /It breaks[^]*flip/);
   await open("#run+flood-set+-n+3+-f+1+--inputs+1,1,1");
   await change("p0 to p1, round 1: 1", "is a lie: 0");
   await click("Break it");
-  await until(".status", /It breaks.*byzantine/);
+  await until(".status", /It breaks[^]*byzantine/);
   await page.fill("#n", "4");
   await page.fill("#inputs", "");
   await click("Check");
-  await until(".status", /^violated.*n = 4.*byzantine/);
+  await until(".status", /^violated.*n = 4[^]*byzantine/);
 });
 
 test("a proof does not speak for a run beyond its bounds, or for a question about other rules", async () => {

@@ -25,7 +25,7 @@ READS_ME, READS_VALUES, READS_INBOX, READS_P0 = 1, 2, 4, 8
 EQUAL_GUESSES_MAX = 300
 
 #: The class attributes that describe a protocol, and may be lists.
-DECLARATIONS = ("promises", "watch")
+DECLARATIONS = ("promises", "watch", "assumes")
 
 #: The number of distinct messages that are kept, to be compared with their annotated type.
 SENT_MAX = 200_000
@@ -86,8 +86,10 @@ class Step:
         self.group, self.handler, self.me, self.choices = group, handler, me, choices
         # The name of a process tells its role.
         self.reads = READS_ME if len(group.classes) > group.n else 0
-        self.draws: list[tuple[int, int, int | None]] = []
+        self.draws: list[tuple[int, int, int | None, bool]] = []
         self.effects: list[tuple[Any, ...]] = []
+        #: The points of the code that it has run, as the bits of `_coverage.py`.
+        self.points = 0
         self.lists_of_others: list[list[Process]] = []
         self.refusal: ProtocolError | None = None
 
@@ -121,13 +123,23 @@ class Step:
             raise ValueError(f"{process!r} is no process: they are p0 to p{count - 1}")
         return self.group.processes[process]
 
-    def draw(self, options: int, toss: int | None) -> int:
-        """Returns the given result of a random choice, or else a guess."""
+    def draw(self, options: int, toss: int | None = None, is_random: bool = True) -> int:
+        """Returns the given result of a choice, or else a guess."""
         at = len(self.draws)
         guess = max(0, at - EQUAL_GUESSES_MAX) % options
         result = self.choices[at] if at < len(self.choices) else guess
-        self.draws.append((options, result, toss))
+        self.draws.append((options, result, toss, is_random))
         return result
+
+    def pick(self, options: Iterable[T], is_random: bool) -> T:
+        if isinstance(options, set | frozenset):
+            options = sorted(
+                set(options), key=lambda it: self.freeze("option", it).with_plain_ints()
+            )
+        listed = list(options)
+        if not listed:
+            raise ValueError("there is no option to choose")
+        return listed[self.draw(len(listed), None, is_random)]
 
     def output(self, method: str, output: Any) -> None:
         group = self.group
@@ -391,6 +403,14 @@ class Protocol(Base):
     links: ClassVar[str] = "reliable"
     #: Whether each link must deliver in order.
     fifo: ClassVar[bool] = False
+    #: Whether a message to oneself travels like any other. Otherwise it is handled at once.
+    queue_self_messages: ClassVar[bool] = False
+    #: Whether any processes but one may get no `on_input`. Otherwise all get theirs in the end.
+    optional_requests: ClassVar[bool] = False
+    #: The rules of the model that the protocol is meant to rely on, and that a check does not
+    #: doubt: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo"
+    #: and "no-restarts".
+    assumes: ClassVar[Sequence[str]] = ()
     #: The time after the last fault within which a random run must meet its liveness requirements.
     recovery_ms: ClassVar[int] = 1000
     #: A plain class whose methods are the operations. The problem is then their linearizability.
@@ -441,16 +461,16 @@ class Protocol(Base):
         )
 
     def choose(self, options: Iterable[T]) -> T:
-        """Returns one of the options at random. A search tries them all."""
-        step = self._quorate
-        if isinstance(options, set | frozenset):
-            options = sorted(
-                set(options), key=lambda it: step.freeze("option", it).with_plain_ints()
-            )
-        listed = list(options)
-        if not listed:
-            raise ValueError("there is no option to choose")
-        return listed[step.draw(len(listed), None)]
+        """Returns one of the options at random. A search tries them all.
+
+        Liveness is then proved with probability 1: a choice that is made again and again gives
+        every result in the end.
+        """
+        return self._quorate.pick(options, is_random=True)
+
+    def any_of(self, options: Iterable[T]) -> T:
+        """Returns any of the options. Unlike `choose`, it may give the same one for ever."""
+        return self._quorate.pick(options, is_random=False)
 
     def common_coin(self, toss: int) -> Value:
         """Returns 0 or 1 at random, the same for all processes that name this `toss`."""
@@ -469,7 +489,7 @@ class Protocol(Base):
 
     def respond(self, result: Any = None) -> None:
         """Ends the pending operation of this process with its result."""
-        self._quorate.output("invoke", (with_ints(result),))
+        self._quorate.output("invoke", (result,))
 
     def fail(self) -> None:
         """Ends the pending operation of this process, and claims that it has had no effect."""

@@ -85,7 +85,7 @@ class _Reader:
     def call(self, name: str, step: int, state: Any, arguments: Any = ()) -> tuple[int, Any]:
         """Runs a handler. Returns the number of the next state, and what it sent or decided."""
         codec = self.subject.codec
-        after, effects, _, error, _ = self.driver.step(
+        after, effects, _, error, *_ = self.driver.step(
             name, 0, step + 1, state, codec.freeze(arguments), ()
         )
         if error:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from ._api import Base, Durable, Protocol, Rounds
+from ._coverage import Coverage
 from ._errors import Cancelled, Error, Place, ProtocolError, QuestionError
 from ._inspection import Inspection
 from ._objects import Record, Unfreezable, new_codec
@@ -19,6 +20,16 @@ from ._roles import Parameter, RoleClass, declared, read_roles, takes
 from ._threshold import ThresholdRounds, check_class
 
 _FAULTS = ("none", "crash", "omission", "general-omission", "byzantine")
+
+#: The rules of the model, in the order of `Assumption::ALL` in the kernel.
+ASSUMPTIONS = (
+    "immediate-self-messages",
+    "all-requests",
+    "random-choices",
+    "no-duplicates",
+    "fifo",
+    "no-restarts",
+)
 
 #: The handlers, each with its parameters after `self`.
 _ROUNDS = {"rounds": "", "start": "value", "send": "round", "receive": "round, inbox"}
@@ -52,6 +63,8 @@ class Declaration:
         self.has_own_lies = callable(getattr(cls, "lies", None))
         self.sends_to_each = self.in_rounds and takes(cls.send, 3)
         self._read_durable()
+        self._read_assumptions()
+        self.coverage = Coverage([self.members, *self.roles], self.inspection, self.durable_names)
         #: Whether links are FIFO, by the class or by the question.
         self.is_fifo = self.fifo
         self.has_lied = False
@@ -120,6 +133,28 @@ class Declaration:
         promises = self._overrides.get("promises", self.cls.promises)
         usual = default_promises(self.problem, self.faults, self.in_rounds)
         self.promises = listed_names(promises) if promises is not None else usual
+
+    def _read_assumptions(self) -> None:
+        """Reads the rules of the model that a class chooses. In grading, the assignment does."""
+        author = self._overrides.get("properties", Protocol) if self.is_graded else self.cls
+        for name in ("queue_self_messages", "optional_requests"):
+            if not isinstance(value := getattr(author, name, False), bool):
+                raise ProtocolError(
+                    f"{author.__name__}.{name} can be True or False, not {value!r}."
+                )
+            setattr(self, name, value)
+        given = getattr(author, "assumes", ())
+        names = listed_names(given if isinstance(given, str | list | tuple) else [given])
+        for name in {*names} - {*ASSUMPTIONS}:
+            known = ", ".join(map(repr, ASSUMPTIONS))
+            raise ProtocolError(
+                f"{author.__name__}.assumes cannot have {name!r}. It can have {known}."
+            )
+        written = {name for base in author.__mro__ if base is not Protocol for name in vars(base)}
+        names += ["no-duplicates"] if "links" in written else []
+        names += ["fifo"] if "fifo" in written else []
+        #: The indices of the rules that a check does not doubt.
+        self.assumes = [at for at, it in enumerate(ASSUMPTIONS) if it in names or self.is_graded]
 
     def _check_handlers(self, role: RoleClass) -> None:
         cls = role.cls

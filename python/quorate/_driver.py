@@ -10,8 +10,9 @@ import traceback
 from typing import Any
 
 from . import _core, _diagnosis
-from ._api import READS_ME, Step, with_ints
+from ._api import READS_ME, Step
 from ._counts import Oracle
+from ._coverage import as_bytes
 from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError
 from ._handlers import Call, Handlers, Result
@@ -57,21 +58,29 @@ class Driver(Handlers):
         return count
 
     def step(self, *arguments: Any) -> tuple[Any, ...]:
-        """Returns the `Result` of a `Call`, and what the handler has read. The engines call it."""
+        """Returns the `Result` of a `Call`, what it has read, and its points of coverage."""
         call = Call(*arguments)
         if call.handler == "lies":
-            return self._lies(call)
+            return *self._lies(call), b""
+        if call.handler == "compare":
+            with self.subject.refusing_exceptions("sequential"):
+                expected, actual = self.codec.thaw(call.arguments)
+                return call.state, self.codec.freeze(bool(expected == actual)), [], None, 0, b""
         if call.handler == "operation":
             place = self.subject.head("sequential")
             effects = self.subject.orders.call(self._operate, call.arguments, place)
-            return call.state, effects, [], None, 0
-        result, reads = self._in_every_order(call)
+            return call.state, effects, [], None, 0, b""
+        result, reads, points = self._in_every_order(call)
         self._steps += 1
         if len(self._audited) < AUDITED_MAX:
             self._audited.append((call, result))
         elif self._steps % 64 == 0:
             self._audited[self._steps // 64 % AUDITED_MAX] = (call, result)
-        return *result, reads
+        if call.handler == "start":
+            points &= ~self.subject.coverage.mentions
+        elif call.handler == "action" and result[0] == call.state and not result[1].parts():
+            points &= ~(self.subject.coverage.mentions | self.subject.coverage.actions)
+        return *result, reads, as_bytes(points)
 
     def _operate(self, thawed: Any) -> _core.Frozen:
         """Returns the sequential object after an operation, and the result."""
@@ -79,19 +88,20 @@ class Driver(Handlers):
         with self.subject.refusing_exceptions(method):
             thing = self.subject.cls.sequential() if thing is None else thing
             result = getattr(thing, method)(*arguments)
-            frozen = self.codec.freeze((self.codec.freeze(thing, True), with_ints(result)))
+            frozen = self.codec.freeze((self.codec.freeze(thing, True), result))
         self.subject.inspection.check_shared(method)
         return frozen
 
-    def _in_every_order(self, call: Call) -> tuple[Result, int]:
-        subject, reads = self.subject, 0
+    def _in_every_order(self, call: Call) -> tuple[Result, int, int]:
+        subject, reads, points = self.subject, 0, 0
 
         def run(thawed: Any) -> Result:
-            nonlocal reads
+            nonlocal reads, points
             step = Step(self, call.handler, call.me, call.choices)
             result = self.run(call, self.process(thawed[0], step), thawed[1])
             subject.inspection.check_shared(call.handler)
             reads |= step.reads
+            points |= step.points
             return result
 
         def join(one: Result, other: Result, is_exact: bool) -> Result:
@@ -106,7 +116,7 @@ class Driver(Handlers):
 
         frozen = self.codec.freeze((call.state, call.arguments))
         trials = Trials(subject.orders, run, frozen, join)
-        return trials.result(lambda: subject.head(call.handler)), reads
+        return trials.result(lambda: subject.head(call.handler)), reads, points
 
     def _sent_to(self, process: int, effects: _core.Frozen) -> list[_core.Frozen]:
         heads = (["broadcast"], ["send", process])
@@ -117,7 +127,7 @@ class Driver(Handlers):
         """Calls a handler once. A process that `is_plain` is never copied, and may have aliases."""
         step, freeze = process._quorate, self.codec.freeze
         try:
-            self.invoke(call, process, arguments)
+            _, step.points = self.subject.coverage.trace(self.invoke, call, process, arguments)
         except (ProtocolError, Cancelled):
             raise
         except BaseException as error:

@@ -94,6 +94,10 @@ class Inspection:
         self.files = {method.__code__.co_filename for method in own}
         #: The lines that mention each attribute.
         self.attributes: dict[str, list[Place]] = collections.defaultdict(list)
+        #: The attributes that some line assigns.
+        self.assigned: set[str] = set()
+        #: The user's classes that handlers can reach.
+        self.classes: list[type] = []
         #: The mutable objects that all processes share, by address.
         self.shared: dict[int, tuple[Any, Use]] = {}
         #: Whether the code may tell a subclass of `dict` or `set` from its base, or bypass it.
@@ -184,6 +188,7 @@ class Inspection:
         for base in cls.__mro__:
             if not self._is_own_module(base.__module__):
                 continue
+            self.classes.append(base)
             is_enum = issubclass(base, enum.Enum)
             for member in getattr(base, "__members__", {}).values() if is_enum else ():
                 self._visit(member, use)
@@ -246,6 +251,7 @@ class Inspection:
                 self._visit_import(target, Use(name, target, place))
             elif operation.endswith(("_ATTR", "_METHOD")):
                 self.attributes[target].append(place)
+                self.assigned |= {target} if operation == "STORE_ATTR" else set()
                 is_unbound = loaded is dict and target != "fromkeys"
                 self.needs_exact_types |= is_unbound or target == "__class__"
                 thing = getattr(module, target, None) if module else None

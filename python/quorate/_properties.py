@@ -14,6 +14,7 @@ from typing import Any
 
 from . import _core
 from ._api import Step
+from ._coverage import as_bytes
 from ._declaration import Declaration, head, listed_names, refuse_coroutine
 from ._driver import Driver
 from ._errors import ProtocolError
@@ -34,8 +35,9 @@ _NEAR = {
 #: The most messages in flight that a predicate gets, for each process.
 MESSAGES_MAX = 500
 
-#: Whether a predicate holds, and why not. It is `None` if neither part of a leads-to holds.
-Truth = tuple[bool | None, str]
+#: Whether a predicate was put to the test, whether it holds, and why not. For a leads-to, the
+#: first two are its trigger and its response.
+Truth = tuple[bool, bool, str]
 
 #: Maps n, f and the settings to their driver.
 Drivers = Callable[[int, int, list[tuple[str, str]]], Driver]
@@ -64,6 +66,14 @@ def read_properties(subject: Declaration, drivers: Drivers, given: type | None) 
     for one in properties:
         if [it.name for it in properties].count(one.name) > 1:
             raise ProtocolError(f"Two properties are called {one.name}. Rename one.", one.place)
+    subject.coverage.add_uncalled(
+        [
+            getattr(cls, name)
+            for cls in subject.classes
+            for name in dir(cls)
+            if _METHOD.fullmatch(name)
+        ]
+    )
     return properties
 
 
@@ -125,6 +135,8 @@ class Property:
         self.text = text if text and self.kind not in ("is_final", "reachable") else None
         self._parameters = {it: self._read_parameters(it) for it in functions.values()}
         self._returning = {it for it in functions.values() if returns_value(it)}
+        #: Whether it has assertions that may never be reached, so that it is traced.
+        self._is_traced = any([subject.coverage.add_predicate(it) for it in functions.values()])
         seen = {name for names in self._parameters.values() for name in names}
         self.is_of_each = all("self" in names for names in self._parameters.values())
         self.sees_messages, self.sees_outputs = "messages" in seen, "outputs" in seen
@@ -187,11 +199,18 @@ class Property:
             self.reads = None if reads_all else [*self.reads, *missed]
         return bool(missed)
 
-    def evaluate(self, n: int, f: int, settings: Any, who: int | None, view: _core.Frozen) -> Truth:
-        """Evaluates the predicate in a global state, for one process or for all."""
+    def evaluate(
+        self, n: int, f: int, settings: Any, who: int | None, view: _core.Frozen
+    ) -> tuple[Truth, bytes]:
+        """Evaluates the predicate in a global state, for one process or for all.
+
+        Returns its truth, and the points of coverage of its assertions.
+        """
         judge = functools.partial(self._truth, self._drivers(n, f, settings), who)
         try:
-            truth = self._subject.orders.call(judge, view, self.place, key=lambda it: it[0])
+            truth, points = self._subject.orders.call(
+                judge, view, self.place, key=lambda it: it[0][:2]
+            )
         finally:
             if self._missed and self._watch:
                 message = f"{self._method} reads {min(self._missed)}."
@@ -200,9 +219,9 @@ class Property:
                 # This makes the engines ask again, as for a dict. `widen` is called before that.
                 raise _core.OrderObserved
         self._subject.inspection.check_shared(self._method)
-        return truth
+        return truth, as_bytes(points)
 
-    def _truth(self, driver: Driver, who: int | None, view: Any) -> Truth:
+    def _truth(self, driver: Driver, who: int | None, view: Any) -> tuple[Truth, int]:
         states, messages, outputs = view
         if len(messages) > MESSAGES_MAX * len(states) and not self._subject.is_graded:
             message = f"{self._method} gets {len(messages):,} messages, which seem to multiply."
@@ -217,15 +236,19 @@ class Property:
                 given[role.name].append(process)
                 given |= {"self": process} if me == who else {}
         if who is not None and ("self" not in given or driver.roles[who] not in self._functions):
-            return True, ""
+            return (False, True, ""), 0
         function = self._functions[
             next(iter(self._functions)) if who is None else driver.roles[who]
         ]
+        arguments = [given[name] for name in self._parameters[function]]
         with self._subject.refusing_exceptions(self._method):
-            truth = self._call(function, [given[name] for name in self._parameters[function]])
+            if self._is_traced:
+                truth, points = self._subject.coverage.trace(self._call, function, arguments)
+            else:
+                truth, points = self._call(function, arguments), 0
         if any(step.effects or step.draws for step in steps):
             raise ProtocolError(f"{self._method} may only read, not send or choose.", self.place)
-        return truth
+        return truth, points & ~self._subject.coverage.of_handlers
 
     def _call(self, function: Any, arguments: list[Any]) -> Truth:
         may_assert = self.kind not in ("leads_to", "reachable")
@@ -237,16 +260,16 @@ class Property:
             line = traceback.extract_tb(error.__traceback__)[-1]
             first = str(error).partition("\n")[0]
             source = re.sub(r"^def .*?\): ", "", line.line or "")
-            return False, first or source or f"the assertion in line {line.lineno} fails"
+            return True, False, first or source or f"the assertion in line {line.lineno} fails"
         match self.kind, result:
             case "leads_to", (bool(trigger), bool(response)):
-                return response if trigger or response else None, ""
+                return trigger, response, ""
             case "leads_to", _:
                 advice = "Return two bools: whenever the first is true, the second must follow."
             case kind, bool():
-                return result != (kind == "reachable"), f"{self._method} returned {result}"
+                return True, result != (kind == "reachable"), f"{self._method} returned {result}"
             case _, None if may_assert and function not in self._returning:
-                return True, ""
+                return True, True, ""
             case _:
                 advice = (
                     f"{'Use assert, or always' if may_assert else 'Always'} return True or False."

@@ -17,17 +17,19 @@ T = TypeVar("T")
 COUNT_MAX, VALUES_MAX = 16, 1000
 
 
-def action(method: Callable[..., Any] | None = None, *, fair: bool = False) -> Any:
+def action(method: Callable[..., Any] | None = None, *, fair: bool | str = False) -> Any:
     """Marks a method of a `Protocol` as a step that a process may take by itself, at any time.
 
     It is enabled in the states in which it would change, send or output something. If it is `fair`
-    and stays enabled, it is taken in the end. Otherwise it may never be taken.
+    and stays enabled, it is taken in the end. With `fair="strong"`, it is also taken if it is
+    only enabled again and again. Otherwise it may never be taken.
     """
 
     def mark(method: Any) -> Any:
-        if not inspect.isfunction(method) or not isinstance(fair, bool):
-            raise ProtocolError("Write @q.action or @q.action(fair=True) above a method.", caller())
-        vars(method)["_quorate_is_fair"] = fair
+        if not inspect.isfunction(method) or fair not in (False, True, "strong"):
+            forms = '@q.action, @q.action(fair=True) or @q.action(fair="strong")'
+            raise ProtocolError(f"Write {forms} above a method.", caller())
+        vars(method)["_quorate_fairness"] = [False, True, "strong"].index(fair)
         return method
 
     return mark if method is None else mark(method)
@@ -133,10 +135,10 @@ class RoleClass:
         self.reads_inputs = self.takes_value and _may_read_value(on_input)
         # A method that overrides an action is one too.
         marks = {
-            name: vars(it)["_quorate_is_fair"]
+            name: vars(it)["_quorate_fairness"]
             for base in reversed(cls.__mro__)
             for name, it in vars(base).items()
-            if inspect.isfunction(it) and "_quorate_is_fair" in vars(it)
+            if inspect.isfunction(it) and "_quorate_fairness" in vars(it)
         }
         self.actions = [it for it in marks.items() if getattr(cls, it[0]) is not None]
 

@@ -22,6 +22,7 @@ class Subject(Declaration):
         #: Maps the names of the values to the automaton. `automaton.rs` calls it.
         self.automaton = functools.partial(automaton, self) if self.only_counts else None
         self.properties = read_properties(self, self._driver_of, self._overrides.get("properties"))
+        self.code_points = self.coverage.points
         if not (self.promises or self.properties) and self.inspection.can_raise:
             self.promises = ["no-exception"]
         self.drivers: list[Driver] = []
@@ -53,6 +54,11 @@ class Subject(Declaration):
         self.drivers.clear()
         self._read_durable()
         return True
+
+    def assume(self, rule: int) -> None:
+        """Prepares to ask again, without doubting a rule of the model. `class.rs` calls it."""
+        self.assumes.append(rule)
+        self.drivers.clear()
 
     def conclude(
         self, outcome: str, counter: tuple[str, int] | None, raised: str | None

@@ -7,6 +7,8 @@ import html
 import json
 from typing import Any, NoReturn
 
+_COLOURS = {"violated": "#d1242f", "inconclusive": "#9a6700", "not-tested": "#9a6700"}
+
 
 class Page:
     """A web page that steps through a run. A notebook shows it; `html` is its text."""
@@ -52,14 +54,49 @@ class Verdict:
 
     @property
     def outcome(self) -> str:
-        """One of "proved", "no-violation" (sampled), "holds" (one run), "violated" and
-        "inconclusive"."""
+        """One of "proved", "no-violation" (sampled), "holds" (one run), "violated",
+        "not-tested" (no run could have violated some requirement) and "inconclusive"."""
         return str(self.json["verdict"])
 
     @property
     def proved(self) -> bool:
         """Whether every run within the bounds was searched, and none violates a requirement."""
         return self.outcome == "proved"
+
+    @property
+    def within_bounds(self) -> bool:
+        """Whether the proof is cut short by bounds that Quorate has chosen."""
+        return bool(self.json.get("within_bounds"))
+
+    @property
+    def bounds(self) -> list[str]:
+        """The bounds that have ended some run, such as "2 timeouts"."""
+        return list(self.json.get("bounds", ()))
+
+    @property
+    def unbounded(self) -> list[str]:
+        """What the proof covers without a bound, such as "restarts"."""
+        return list(self.json.get("unbounded", ()))
+
+    @property
+    def assumes(self) -> list[str]:
+        """The rules of the model that the proof may depend on, and those of `only_if`."""
+        return list(self.json.get("assumes", ()))
+
+    @property
+    def only_if(self) -> list[dict[str, str]]:
+        """The rules without which the proof fails: each has "assumes", "violated", "reproduce"."""
+        return list(self.json.get("only_if", ()))
+
+    @property
+    def sampled(self) -> list[str]:
+        """The requirements that hold in the runs that were tried, and are not proved."""
+        return list(self.json.get("sampled", ()))
+
+    @property
+    def never_ran(self) -> list[str]:
+        """The methods, lines, actions and timers that no run has exercised."""
+        return list(self.json.get("never_ran", ()))
 
     @property
     def requirements(self) -> dict[str, str]:
@@ -97,7 +134,7 @@ class Verdict:
         headline, _, rest = self._text.partition("\n\n")
         word = self.outcome if headline.startswith(self.outcome) else ""
         details = headline.removeprefix(word)
-        colour = {"violated": "#d1242f", "inconclusive": "#9a6700"}.get(self.outcome, "#1a7f37")
+        colour = _COLOURS.get(self.outcome, "#1a7f37")
         pre = '<pre style="white-space: pre-wrap">'
         parts = [f'{pre}<b style="color: {colour}">{word}</b>{html.escape(details)}</pre>']
         if self.traceback:

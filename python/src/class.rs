@@ -8,11 +8,13 @@ use std::time::Duration;
 
 use pyo3::prelude::*;
 use quorate::internal::{Resources, ask_unwatched};
+use quorate::kernel::Assumption;
 use quorate::script::{Event, Lie, Strategy};
 use quorate::trace::Trace;
 use quorate::verdict::Note;
 use quorate::{Catalogue, CatalogueEntry, Error, Method, Progress, Question, Verdict};
 use quorate_simulator::watchdog::watch;
+use quorate_terminal::command_error::exit;
 
 use crate::codec::{MESSAGES, OrderObserved};
 use crate::entry::entry;
@@ -29,6 +31,9 @@ static LATEST: Mutex<Weak<Session>> = Mutex::new(Weak::new());
 fn on_progress(progress: Progress) -> ControlFlow<()> {
     let Some(session) = lock(&LATEST).upgrade() else { return ControlFlow::Continue(()) };
     *lock(&session.progress) = progress.to_string();
+    if let Progress::Doubt(rule) = progress {
+        *lock(&session.doubted) = Some(rule);
+    }
     if session.is_stopped() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
 }
 
@@ -119,7 +124,8 @@ impl Class {
         self.answer(catalogue.clone(), is_fifo, |catalogue| quorate::replay(catalogue, trace))
     }
 
-    /// Does `work`, and begins anew whenever further dicts turn out to need their order.
+    /// Does `work`, and begins anew whenever further dicts turn out to need their order, or a class
+    /// turns out to be impossible to check without a rule of the model.
     fn answer(
         &self,
         mut catalogue: Catalogue,
@@ -131,6 +137,7 @@ impl Class {
         }
         loop {
             let answer = self.supervised(|| work(&catalogue)).and_then(|verdict| {
+                *lock(&self.session.doubted) = None;
                 let notes = self.conclude(&verdict)?;
                 let reached = verdict.notes.iter().filter_map(|note| match note {
                     Note::Reached { trace, .. } => trace.as_deref(),
@@ -141,14 +148,27 @@ impl Class {
                 }
                 Ok((verdict, notes))
             });
-            let Some(holders) = answer.as_ref().err().and_then(|error| self.needing_order(error))
-            else {
+            let (Err(failure), doubted) = (&answer, lock(&self.session.doubted).take()) else {
                 return answer;
             };
-            if !self.keep_order(&mut catalogue, holders)? {
+            let is_renewed = match (self.needing_order(failure), doubted) {
+                (Some(holders), _) => self.keep_order(&mut catalogue, holders)?,
+                (None, Some(rule)) => is_refusal(failure) && self.assume(&mut catalogue, rule)?,
+                (None, None) => false,
+            };
+            if !is_renewed {
                 return answer;
             }
         }
+    }
+
+    /// Renews the entry, so that a rule is assumed and not doubted. Returns true.
+    fn assume(&self, catalogue: &mut Catalogue, rule: Assumption) -> PyResult<bool> {
+        let index = Assumption::ALL.iter().position(|other| *other == rule);
+        Python::attach(|py| self.subject.call_method1(py, "assume", (index,)))?;
+        self.session.resume();
+        catalogue.add(self.entry()?);
+        Ok(true)
     }
 
     /// Returns the holders of the dicts whose order may avoid a failure.
@@ -226,6 +246,13 @@ impl Class {
             _ => Error::Unfinished(why).into(),
         }
     }
+}
+
+/// Returns true if the package has refused the class, as it does one whose state grows for ever.
+fn is_refusal(failure: &Failure) -> bool {
+    let Failure::Python(error) = failure else { return false };
+    let code = Python::attach(|py| error.value(py).getattr("exit_code")?.extract::<u8>());
+    code.is_ok_and(|code| code == exit::FILE)
 }
 
 fn flips_bits(Question { model, script, .. }: &Question) -> bool {

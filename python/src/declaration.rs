@@ -1,9 +1,10 @@
 //! What a Python class declares, and its description in the catalogue.
 
 use pyo3::prelude::*;
+use quorate::CodePoint;
 use quorate::kernel::{
-    Bound as Resilience, Claim, Description, Faults, Group, Inputs, Links, Parameter, Problem,
-    Process, Timing,
+    Assumption, Bound as Resilience, Claim, Description, Faults, Group, Inputs, Links, Parameter,
+    Problem, Process, Timing,
 };
 use quorate::problems::{AtomicCommitment, Generals};
 use quorate::question::Keyword;
@@ -23,6 +24,11 @@ pub(crate) struct Declaration {
     links: String,
     fifo: bool,
     promises: Vec<String>,
+    queue_self_messages: bool,
+    optional_requests: bool,
+    /// The rules that the class relies on, as indices into [`Assumption::ALL`].
+    assumes: Vec<usize>,
+    pub(crate) code_points: Vec<Point>,
     /// Whether the promises are made for every model, as an assignment demands them.
     is_graded: bool,
     /// The k of the resilience bound n > kf.
@@ -46,6 +52,27 @@ pub(crate) struct Declaration {
     pub(crate) driver: Py<PyAny>,
 }
 
+/// A `Point` of `_coverage.py`.
+#[derive(FromPyObject)]
+pub(crate) struct Point {
+    kind: String,
+    text: String,
+    line: u32,
+    function: Option<usize>,
+}
+
+impl Point {
+    pub(crate) fn to_catalogue(&self) -> CodePoint {
+        let (text, Self { line, function, .. }) = (self.text.clone(), self);
+        match &*self.kind {
+            "function" => CodePoint::Function(text),
+            "change" => CodePoint::Change(text),
+            "mention" => CodePoint::Mention(text),
+            _ => CodePoint::Statement { function: *function, file: text, line: *line },
+        }
+    }
+}
+
 /// A `RoleClass` of `_roles.py`.
 #[derive(FromPyObject)]
 pub(crate) struct Role {
@@ -53,8 +80,8 @@ pub(crate) struct Role {
     count: u16,
     has_inputs: bool,
     reads_inputs: bool,
-    /// The name of each action, and whether it is fair.
-    pub(crate) actions: Vec<(String, bool)>,
+    /// The name of each action, and its fairness: 0 for none, 1 for weak, 2 for strong.
+    pub(crate) actions: Vec<(String, u8)>,
 }
 
 impl Role {
@@ -74,6 +101,27 @@ pub(crate) const EACH: Parameter =
 impl Declaration {
     pub(crate) fn is_durable(&self, name: &Tree) -> bool {
         self.durable.get().0.attribute(name.text()).is_some()
+    }
+
+    /// Adds the points of the attributes that differ between two dictionaries. An attribute that no
+    /// line assigns by its name may be any of them.
+    pub(crate) fn cover_changes(&self, before: &Tree, after: &Tree, points: &mut Vec<u64>) {
+        let fields = self.code_points.iter().take_while(|point| point.kind == "change");
+        let missing = |one: &'_ Tree, other: &'_ Tree| {
+            Vec::from_iter(
+                one.entries()
+                    .iter()
+                    .filter(|[name, value]| other.attribute(name.text()) != Some(value))
+                    .map(|[name, _]| name.clone()),
+            )
+        };
+        for name in [missing(before, after), missing(after, before)].concat() {
+            let known = fields.clone().position(|point| point.text == name.text());
+            for at in known.map_or_else(|| 0..fields.clone().count(), |at| at..at + 1) {
+                points.resize(points.len().max(at / 64 + 1), 0);
+                points[at / 64] |= 1 << (at % 64);
+            }
+        }
     }
 
     pub(crate) fn role_of(&self, who: Process, members: Group) -> &Role {
@@ -125,6 +173,9 @@ impl Declaration {
             links: Links::from_word(&self.links).unwrap_or(usual.links),
             duplicates: self.links != "tcp",
             fifo: self.fifo,
+            queues_self_messages: self.queue_self_messages,
+            optional_requests: self.optional_requests,
+            assumes: Vec::from_iter(self.assumes.iter().map(|at| Assumption::ALL[*at])).leak(),
             ranges: Vec::from_iter(ranges.filter(|range| !range.1.is_empty())).leak(),
             roles: Vec::from_iter(roles).leak(),
             inputs: if self.has_own_problem && !self.in_rounds {

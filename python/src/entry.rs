@@ -13,7 +13,7 @@ use quorate::problems::{
 };
 
 use crate::automaton::symbolic_code;
-use crate::declaration::{Declaration, EACH};
+use crate::declaration::{Declaration, EACH, Point};
 use crate::problems::PythonProblem;
 use crate::properties::Property;
 use crate::rounds::RoundsConfig;
@@ -118,6 +118,7 @@ pub(crate) fn entry(
         other => return Err(PyValueError::new_err(format!("{other} is no problem"))),
     };
     let mut entry = make(&subject, properties);
+    entry.code_points = subject.1.code_points.iter().map(Point::to_catalogue).collect();
     entry.descriptor.signed = subject.1.is_signed;
     entry.code.no_panic = Requirement::no_exception;
     entry.capabilities.handler_cost = HANDLER_COST;

@@ -12,6 +12,7 @@ use crate::problems::{PythonProblem, ToTree};
 use crate::session::Session;
 use crate::state::Attributes;
 use crate::statics::{leak, lock};
+use crate::steps::words;
 use crate::tree::Tree;
 
 /// The number of remembered results of one predicate at which they are forgotten.
@@ -36,7 +37,7 @@ pub(crate) struct Property {
     sees_messages: bool,
     sees_outputs: bool,
     sees_disks: bool,
-    /// Maps a `Key` to whether the predicate holds, and why not.
+    /// Maps a `Key` to the truth of the predicate, and to the points of its code that have run.
     evaluate: Py<PyAny>,
 }
 
@@ -60,12 +61,12 @@ impl Property {
         };
         let (name, text, is_of_each) =
             (leak(&self.name), self.text.as_deref().map(leak), self.is_of_each);
-        let results = Mutex::<FxHashMap<Key, Truth>>::default();
+        let results = Mutex::<FxHashMap<Key, (Truth, Vec<u64>)>>::default();
         let truth = move |state: &State<'_, Attributes<Q>>, who| {
             let group = Group { n: state.group().n - nonmembers, ..state.group() };
             let key = (group, state.settings().to_vec(), who, self.view(state, group, who));
             let known = lock(&results).get(&key).cloned();
-            known.unwrap_or_else(|| {
+            let (truth, points) = known.unwrap_or_else(|| {
                 let (truth, mut results) = (self.truth(&session, &key), lock(&results));
                 if results.len() >= RESULTS_MAX {
                     results.clear();
@@ -74,22 +75,23 @@ impl Property {
                     results.insert(key, truth.clone());
                 }
                 truth
-            })
+            });
+            state.cover(&points);
+            truth
         };
         let mut property = StateProperty::new(name, modality, reads, truth);
         (property.text, property.is_of_each) = (text.unwrap_or(property.text), is_of_each);
         property
     }
 
-    fn truth(&self, session: &Session, (group, settings, who, view): &Key) -> Truth {
+    fn truth(&self, session: &Session, (group, settings, who, view): &Key) -> (Truth, Vec<u64>) {
         let arguments =
             (group.n, group.f, settings, who.map(|process| process.0), Frozen(view.clone()));
-        match session
-            .call::<(Option<bool>, String)>(|py| self.evaluate.bind(py).call1(arguments)?.extract())
-        {
-            Some((Some(holds), why)) => Truth::of(holds, &why),
-            _ => Truth::Neither,
-        }
+        let result = session.call(|py| self.evaluate.bind(py).call1(arguments)?.extract());
+        let ((is_tested, holds, why), points): ((bool, bool, String), Vec<u8>) =
+            result.unwrap_or_default();
+        let truth = if is_tested { Truth::of(holds, &why) } else { Truth::leads_to(false, holds) };
+        (truth, words(&points))
     }
 
     /// Returns the attributes of each process or `None`, the messages in flight, and the outputs.

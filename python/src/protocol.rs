@@ -1,8 +1,8 @@
 //! Runs a subclass of `quorate.Protocol` on the engines.
 
 use quorate::kernel::{
-    Action, ByzantineContext, Context, Domain, Group, LieSpace, Process, Protocol, Request, Setup,
-    Value,
+    Action, ByzantineContext, Context, Domain, Fairness, Group, LieSpace, Process, Protocol,
+    Request, Setup, Value,
 };
 
 use crate::problems::{PythonProblem, process};
@@ -54,22 +54,23 @@ fn call_in<Q: PythonProblem>(
 }
 
 /// Returns true if a call changes or sends anything, with some results of its choices.
-fn has_effect(table: &StepTable, call: Call) -> bool {
+fn has_effect<Q: PythonProblem>(call: Call, cx: &Context<'_, Attributes<Q>>) -> bool {
     let mut open = vec![call];
     for _ in 0..BRANCHES_MAX {
         let Some(call) = open.pop() else { return false };
-        let step = table.step(&call);
+        let step = cx.config.0.step(&call);
         if step.state != call.state
             || step.exception.is_some()
             || !step.effects.children().is_empty()
         {
             return true;
         }
+        cx.cover(&step.points);
         let options = step.draws.get(call.choices.len()).map_or(0, |draw| draw.0);
-        open.extend(
-            (0..options)
-                .map(|it| Call { choices: [&call.choices[..], &[it]].concat(), ..call.clone() }),
-        );
+        open.extend((0..options).map(|result| Call {
+            choices: [&call.choices[..], &[result]].concat(),
+            ..call.clone()
+        }));
     }
     true
 }
@@ -84,10 +85,11 @@ fn handle<Q: PythonProblem>(
     let mut call = call_in(handler, arguments, previous, cx);
     let mut step = table.step(&call);
     // The handler has guessed each result that it was not given. A wrong guess is run again.
-    while let Some(&(options, guess, toss)) = step.draws.get(call.choices.len()) {
+    while let Some(&(options, guess, toss, is_random)) = step.draws.get(call.choices.len()) {
         let result = match toss {
             Some(toss) => cx.common_coin(toss).into(),
-            None => cx.choose(options),
+            None if is_random => cx.choose(options),
+            None => cx.any_of(options),
         };
         call.choices.push(result);
         if result != guess {
@@ -95,6 +97,7 @@ fn handle<Q: PythonProblem>(
         }
     }
     table.take(&call, &step);
+    cx.cover(&step.points);
     let [before, after] = [&call.state[1], &step.state[1]];
     if before != after {
         let changed = after.entries().iter().filter(|entry| !before.entries().contains(entry));
@@ -151,12 +154,14 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
 
     fn actions(&self, cx: &Context<'_, Self>) -> Vec<Action<Tree>> {
         let table = &cx.config.0;
-        let is_enabled = |(name, _): &&(String, bool)| {
-            has_effect(table, call_in(Handler::Action, vec![Tree::Text(name[..].into())], self, cx))
+        let is_enabled = |(name, _): &&(String, u8)| {
+            has_effect(call_in(Handler::Action, vec![Tree::Text(name[..].into())], self, cx), cx)
         };
-        let action = |(name, is_fair): &(String, bool)| {
+        let action = |(name, fairness): &(String, u8)| {
+            let fairness =
+                [Fairness::Unfair, Fairness::Weak, Fairness::Strong][usize::from(*fairness)];
             let class = Tree::Text(format!("{name}{ACTION}").into());
-            Action { id: Tree::node(Kind::Object, vec![class, Tree::None]), is_fair: *is_fair }
+            Action { id: Tree::node(Kind::Object, vec![class, Tree::None]), fairness }
         };
         table
             .declaration

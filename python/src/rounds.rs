@@ -21,12 +21,13 @@ pub(crate) struct RoundsConfig {
     pub(crate) symmetry: Mutex<Option<Symmetry>>,
 }
 
-impl RoundsConfig {
-    fn take(&self, call: &Call) -> Arc<Step> {
-        let step = self.table.step(call);
-        self.table.take(call, &step);
-        step
-    }
+/// Returns the step that a process takes for a call.
+fn take(call: &Call, view: &View<'_, Config>) -> Arc<Step> {
+    let table = &view.config.0.table;
+    let step = table.step(call);
+    table.take(call, &step);
+    view.cover(&step.points);
+    step
 }
 
 type Config = ByAddress<RoundsConfig>;
@@ -46,13 +47,13 @@ impl<Q: PythonProblem + Problem<Input = Value>> Rounds for Attributes<Q> {
 
     fn start(input: Option<Value>, view: &View<'_, Config>) -> Self {
         let input = vec![input.map_or(Tree::None, Tree::Value)];
-        let step = view.config.0.take(&Call::new(Handler::Start, view.me, &Tree::None, input));
+        let step = take(&Call::new(Handler::Start, view.me, &Tree::None, input), view);
         Self::new(step.state[0].clone())
     }
 
     fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Tree> {
         let call = Call::new(Handler::Send(round), view.me, &self.0, Vec::new());
-        let step = view.config.0.take(&call);
+        let step = take(&call, view);
         match step.effects.children().first().map(Tree::children) {
             Some([name, message]) if name.text() == "broadcast" => Outgoing::All(message.clone()),
             Some([_, by_receiver]) => {
@@ -70,11 +71,10 @@ impl<Q: PythonProblem + Problem<Input = Value>> Rounds for Attributes<Q> {
         view: &View<'_, Config>,
     ) -> Option<Q::Output> {
         // The engines let no state change in `send`, so its changes take effect here.
-        let sent =
-            view.config.0.take(&Call::new(Handler::Send(round), view.me, &self.0, Vec::new()));
+        let sent = take(&Call::new(Handler::Send(round), view.me, &self.0, Vec::new()), view);
         let mut call = Call::new(Handler::Receive(round), view.me, &sent.state[0], Vec::new());
         call.inbox = view.group.processes().map(|from| inbox.from(from).cloned()).collect();
-        let step = view.config.0.take(&call);
+        let step = take(&call, view);
         self.0 = step.state[0].clone();
         step.effects.children().first().map(|effect| Q::output(&effect.children()[1]))
     }

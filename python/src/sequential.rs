@@ -35,17 +35,6 @@ impl Renamed for Object {
     }
 }
 
-/// Returns one tree for all results that are equal in Python.
-fn comparable(result: &Tree) -> Tree {
-    let children = result.children().iter().map(comparable).collect();
-    match result.kind() {
-        None => result.with_plain_ints(),
-        Some(Kind::FrozenSet) => Tree::node(Kind::Set, children),
-        Some(Kind::OrderedDict) => Tree::node(Kind::Dict, children),
-        Some(kind) => Tree::node(kind, children),
-    }
-}
-
 impl Sequential for Object {
     type Operation = Tree;
     type Response = Tree;
@@ -57,7 +46,20 @@ impl Sequential for Object {
             return Tree::None;
         };
         self.state = step.effects.children()[0].clone();
-        comparable(&step.effects.children()[1])
+        step.effects.children()[1].with_plain_ints()
+    }
+
+    fn accepts(&self, expected: &Tree, actual: &Tree) -> bool {
+        let call = || {
+            Call::new(
+                Handler::Compare,
+                Process(0),
+                &Tree::None,
+                vec![expected.clone(), actual.clone()],
+            )
+        };
+        let compared = || self.table.as_ref()?.0.try_step(&call());
+        expected == actual || compared().is_some_and(|step| step.effects == Tree::Bool(true))
     }
 }
 
@@ -73,7 +75,7 @@ impl PythonProblem for Linearizable<Object> {
     fn output(tree: &Tree) -> Self::Output {
         match tree.children() {
             [] => OperationEvent::Fail,
-            [result] => OperationEvent::Respond(comparable(result)),
+            [result] => OperationEvent::Respond(result.with_plain_ints()),
             call => OperationEvent::Invoke(Tree::node(Kind::Object, call.to_vec())),
         }
     }

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use pyo3::prelude::*;
+use quorate::kernel::Assumption;
 use quorate::kernel::any::Call;
 use quorate_simulator::watchdog::announce;
 use rustc_hash::FxHashSet;
@@ -35,6 +36,8 @@ pub(crate) struct Session {
     error: Mutex<Option<PyErr>>,
     /// The latest line of progress.
     pub(crate) progress: Mutex<String>,
+    /// The rule of the model without which the protocol is being tried.
+    pub(crate) doubted: Mutex<Option<Assumption>>,
     /// While a run is repeated, the `PlainRun` of `_plain.py` that gets each of its steps.
     pub(crate) plain_run: Mutex<Option<Arc<Py<PyAny>>>>,
     /// For each attribute, the different values of its greatest number.

@@ -37,6 +37,8 @@ pub(crate) enum Handler {
     Action,
     /// A method of the sequential class. The effects are the object afterwards, and the result.
     Operation,
+    /// Compares two results of operations. The effects are whether Python calls them equal.
+    Compare,
     /// Lists the lies of a round; on a network the round is 0.
     Lies(u16),
 }
@@ -108,8 +110,14 @@ impl Reads {
     }
 }
 
-/// A random choice: the number of options, the result, and the toss if it is a common coin.
-pub(crate) type Draw = (u32, u32, Option<u64>);
+/// A choice: the number of options, the result, the toss if it is a common coin, and whether it is
+/// random.
+pub(crate) type Draw = (u32, u32, Option<u64>, bool);
+
+/// Reads the bytes of a set of points of `_coverage.py` as words.
+pub(crate) fn words(points: &[u8]) -> Vec<u64> {
+    points.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect()
+}
 
 /// One call of a handler with its result.
 #[derive(Debug)]
@@ -123,6 +131,8 @@ pub(crate) struct Step {
     pub(crate) draws: Vec<Draw>,
     /// The exception that the handler raised, with its place.
     pub(crate) exception: Option<String>,
+    /// The points of the code that the handler has covered, as a bit set.
+    pub(crate) points: Vec<u64>,
     lies: OnceLock<Vec<Tree>>,
 }
 
@@ -244,6 +254,7 @@ impl StepTable {
             Handler::Timer => (intern!(py, "on_timer"), 0),
             Handler::Action => (intern!(py, "action"), 0),
             Handler::Operation => (intern!(py, "operation"), 0),
+            Handler::Compare => (intern!(py, "compare"), 0),
             Handler::Lies(round) => (intern!(py, "lies"), round),
         };
         let received = call.inbox.iter().zip(0..).filter_map(|(message, from)| {
@@ -261,8 +272,14 @@ impl StepTable {
 
     fn run(&self, py: Python<'_>, call: Call) -> PyResult<Step> {
         let (driver, before) = (self.driver.bind(py), attributes(&call.state));
-        let (state, effects, draws, exception, reads): (Py<Frozen>, Py<Frozen>, _, _, _) =
-            driver.call_method1(intern!(py, "step"), Self::for_python(py, &call)?)?.extract()?;
+        let (state, effects, draws, exception, reads, points): (
+            Py<Frozen>,
+            Py<Frozen>,
+            _,
+            _,
+            _,
+            Vec<u8>,
+        ) = driver.call_method1(intern!(py, "step"), Self::for_python(py, &call)?)?.extract()?;
         let (state, effects) = (&state.get().0, effects.get().0.clone());
         if let Some((name, what, count)) = self.session.note_growth(state) {
             driver.call_method1("refuse_growth", (&*name, what, count))?;
@@ -280,7 +297,12 @@ impl StepTable {
             )
         };
         let (state, reads) = ([part(false), part(true)], Reads::normalised(reads));
-        Ok(Step { call, reads, state, effects, draws, exception, lies: OnceLock::new() })
+        let mut points = words(&points);
+        // What a boot gives to the volatile attributes is their first value, and no change.
+        let parts = call.state.iter().zip(&state).skip((call.handler == Handler::Start).into());
+        parts
+            .for_each(|(before, after)| self.declaration.cover_changes(before, after, &mut points));
+        Ok(Step { call, reads, state, effects, draws, exception, points, lies: OnceLock::new() })
     }
 
     /// Turns a plain `int` into the equal `Value` if its attribute held one before. Otherwise

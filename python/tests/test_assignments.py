@@ -84,7 +84,7 @@ def test_a_wrong_solution_fails_as_its_table_says(name):
     grade = sized(short=results_up_to_the_failure, full=results_of_the_command)
     tests = grade(assignment_of(name), solution_file(name))
     _, violated, what = WRONG[name].rpartition("violated: ")
-    expected = rf"^(  also )?violated: ([\w-]+, )*{what}\b" if violated else f"^{what}"
+    expected = rf"^(  violated +|violated: )([\w-]+, )*{what}\b" if violated else f"^{what}"
     assert any(re.search(expected, test.get("report", ""), re.M) for test in tests)
 
 

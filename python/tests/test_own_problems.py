@@ -21,7 +21,7 @@ CASES = [
     ("check redlock.py:Forgets", 0, "--max-restarts 1"),
     ("check ricart.py:BothDefer", 12, "violated: no-deadlock"),
     ("check ricart.py:NoClockMerge", 10, "violated: mutex"),
-    ("check ricart.py:Right -n 3", 0, "proved: mutex"),
+    ("check ricart.py:Right -n 3", 0, "proved only if no message is repeated: mutex"),
 ]
 
 
@@ -190,8 +190,14 @@ class Quiet(q.Protocol):
 
 def test_the_restart_that_nobody_asked_for_hides_no_process_from_a_predicate():
     class Indexed(Quiet):
+        def start(self):
+            self.asks = False
+
+        def on_input(self):
+            self.asks = True
+
         def invariant(self, processes):
-            return processes[self.n - 1].me == self.n - 1
+            return processes[self.me].asks == self.asks
 
     assert q.check(Indexed, n=3).proved
 

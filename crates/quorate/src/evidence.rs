@@ -5,14 +5,17 @@ use std::sync::Arc;
 use quorate_all_sizes::Sizes;
 use quorate_checker::StopReason;
 use quorate_checker::network::{BoundsHit, Durations, SearchFindings, SearchScope};
+use quorate_kernel::Assumption;
 use quorate_simulator::RunBounds;
 use quorate_simulator::semantics::FaultModel;
 use quorate_trace::text::{grouped, plural};
 use quorate_trace::validator::CounterexampleKind;
 
+use crate::coverage::Covered;
 use crate::experiment::{Experiment, Required};
 use crate::note::Note;
 use crate::phrase::count;
+use crate::question::Question;
 use crate::run::{Run, Status};
 use crate::statistics::Statistics;
 use crate::work::Work;
@@ -32,8 +35,33 @@ pub(crate) struct Evidence {
     pub(crate) saturation: Option<SaturationResult>,
     /// A run to show if none violates a requirement.
     pub(crate) example: Option<Arc<Run>>,
+    /// What the runs have exercised, if that was recorded.
+    pub(crate) covered: Option<Covered>,
+    /// What has become of a proof without a rule of the model.
+    pub(crate) doubt: Option<Doubt>,
     pub(crate) statistics: Statistics,
     pub(crate) notes: Vec<Note>,
+}
+
+/// The answer to the question whether a proof needs a rule of the model.
+#[derive(Clone, Debug)]
+pub(crate) enum Doubt {
+    /// What is proved holds without this rule too, within the same bounds.
+    Needless(Assumption),
+    /// A requirement is violated without the rule.
+    Needed(Box<Condition>),
+}
+
+/// A rule of the model without which a proved requirement is violated.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Condition {
+    /// The rule that the proof needs.
+    pub assumption: Assumption,
+    /// The name of the requirement that is violated without it.
+    pub requirement: &'static str,
+    /// The question whose verdict shows the run.
+    pub question: Question,
 }
 
 /// How coarsely a saturated search looks at states and timers.
@@ -253,6 +281,8 @@ impl Evidence {
             work: Work::ZERO,
             saturation: None,
             example: None,
+            covered: None,
+            doubt: None,
             statistics: Statistics::default(),
             notes: Vec::new(),
         }
@@ -296,6 +326,11 @@ impl Evidence {
         Self { work: self.work + earlier, ..self }
     }
 
+    /// Returns why the runs could not have violated a requirement of the protocol's own, if so.
+    pub(crate) fn vacuity(&self, required: &Required) -> Option<String> {
+        self.covered.as_ref().filter(|_| required.is_own)?.vacuity(&self.experiment, required.name)
+    }
+
     /// Returns true if some run violates a requirement.
     pub(crate) fn is_violated(&self) -> bool {
         self.counterexamples().next().is_some()
@@ -324,6 +359,7 @@ impl Evidence {
             found.liveness.filter(|search| search.is_complete() && required.class.is_liveness()),
         ) {
             (Some(runs), _) => format!("in all {}", count(runs, "run")),
+            (None, None) if search.states == 1 => "in the only state".into(),
             (None, None) => format!("in all {}", count(search.states, "state")),
             (None, Some(cycles)) => {
                 let surely = if found.is_randomised { " with probability 1" } else { "" };

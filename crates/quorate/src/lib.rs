@@ -52,6 +52,7 @@ mod adapter;
 pub mod all_sizes;
 mod ask;
 mod catch_panics;
+mod coverage;
 #[cfg(feature = "hosts")]
 mod distributed_search;
 mod engine;
@@ -117,7 +118,7 @@ pub use experiment::Experiment;
 pub use judge::Verdict;
 pub use progress::{Progress, ProgressHandler, set_progress_handler};
 pub use question::{Method, Question};
-pub use quorate_catalogue::{Catalogue, CatalogueEntry, capabilities};
+pub use quorate_catalogue::{Catalogue, CatalogueEntry, CodePoint, capabilities};
 pub use quorate_kernel as kernel;
 pub use quorate_node as node;
 pub use quorate_problems as problems;

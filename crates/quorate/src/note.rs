@@ -233,14 +233,19 @@ pub enum Note {
     #[display("Before GST a clock can have any speed, so a timer set then may fire early.")]
     EarlyTimers,
 
+    #[display(
+        "The requests come in the order given. Without synchrony their times bind no search, so \
+        the run has others."
+    )]
+    RetimedRequests,
+
     // These notes answer follow-up questions.
     #[display("reached: {}, {how}. To see the run: --require '{name}'", &name[NEVER.len()..])]
     Reached { name: &'static str, how: String, trace: Option<Box<Trace>> },
     #[display("{}: {}. What holds may hold only because of that.",
         if *is_proved { "no run reaches" } else { "not reached" }, &name[NEVER.len()..])]
     Unreached { name: &'static str, is_proved: bool },
-    #[display("No restart is promised, and one would break {_0}: {}", _1.command())]
-    BreaksAtRestart(&'static str, Box<Question>),
+
     #[display("A request can wait for ever: {_0}. If that is a deadlock, say with is_final where a \
         run may end. To see it: {}", _1.command())]
     Unserved(String, Box<Question>),

@@ -7,10 +7,12 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
 use quorate_checker::SearchProgress;
+use quorate_kernel::Assumption;
 use quorate_simulator::SweepProgress;
 use quorate_trace::text::grouped;
 
 use crate::experiment::Experiment;
+use crate::phrase::assumed;
 
 /// How far the work on a question is.
 #[derive(Clone, Debug, derive_more::Display)]
@@ -26,6 +28,9 @@ pub enum Progress {
     /// The verdict so far has changed, and more work follows. The text is its first line.
     #[display("so far: {_0}")]
     Verdict(String),
+    /// The protocol is proved, and is now tried without this rule of the model.
+    #[display("doubting that {}", assumed(*_0))]
+    Doubt(Assumption),
     /// This host, counted from 1, waits for the others. The wait is reported once.
     #[display("host {host} of {hosts}: waiting for the others")]
     Waiting { host: usize, hosts: usize },

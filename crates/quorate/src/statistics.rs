@@ -10,10 +10,6 @@ use quorate_simulator::semantics::SynchronousRunCost;
 use crate::question::Question;
 use crate::work::Work;
 
-/// For each kind of fault, how often it hit a process after each rule, by the rule's index. The
-/// index is `u8::MAX` before the first rule.
-pub type FaultsByRule = BTreeMap<String, BTreeMap<u8, u64>>;
-
 /// The work behind a verdict.
 #[derive(Clone, Debug, Default)]
 pub struct Statistics {
@@ -58,14 +54,21 @@ pub struct SearchStatistics {
     pub is_complete: bool,
     /// Whether some run goes beyond the bounds of the search.
     pub is_cut_off: bool,
-    /// The bounds and assumptions that limit what the search shows, each as a phrase.
-    pub scope: Vec<String>,
-    /// All bounds of the search, also those that no run has reached.
-    pub bounds: Vec<String>,
-    /// The inputs, links and parameters that the search had.
-    pub premises: Vec<String>,
+    /// What the search covers without a bound, what it bounds, and what it assumes.
+    pub(crate) qualifiers: Vec<Qualifier>,
     /// The checker's own account of the search, if the search was on a network.
     pub network: Option<SearchFindings>,
+}
+
+/// One statement about the runs that a search covers.
+#[derive(Clone, Debug)]
+pub(crate) enum Qualifier {
+    /// The search covers any number or choice of these.
+    Unbounded(&'static str),
+    /// A bound has ended some run. It has the key of a question that sets it, and a phrase.
+    Bound(&'static str, String),
+    /// The search relies on this.
+    Assumed(String),
 }
 
 /// The runs of a sweep.

@@ -94,7 +94,8 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     }
 
     /// Says in which states a process may be when nothing can happen any more, as the end labels of
-    /// SPIN do. Any other such state violates `no-deadlock`.
+    /// SPIN do. Any other such state violates `no-deadlock`, even if timers that change nothing
+    /// still fire in it.
     #[must_use]
     pub fn is_final(self, is_final: impl Fn(&P) -> bool + Send + Sync + 'static) -> Self {
         self.with(of_each(NO_DEADLOCK, Modality::Final, move |process| {
@@ -130,7 +131,7 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     }
 
     /// Requires [`leads_to`](Self::leads_to) of each process on its own, such as that it does not
-    /// starve. A crash ends its waiting.
+    /// starve. It does not wait while it is down, but goes on waiting after a restart.
     #[must_use]
     pub fn each_leads_to(
         self,
@@ -232,7 +233,7 @@ fn of_each<P: 'static>(
     truth: impl Fn(&P) -> Truth + Send + Sync + 'static,
 ) -> StateProperty {
     let mut property = StateProperty::new(name, modality, Reads::default(), move |state, who| {
-        who.and_then(|who| state.process(who)).map_or(Truth::True, &truth)
+        who.and_then(|who| state.process(who)).map_or(Truth::Vacuous, &truth)
     });
     property.is_of_each = true;
     property

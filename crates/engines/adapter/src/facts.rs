@@ -86,6 +86,8 @@ fn verdict(witness: Option<&Witness>) -> Result<(), Violation> {
 
 impl Problem for Facts {
     const NAME: &'static str = "facts";
+    // An adapter lists the effects of a step in no particular order.
+    const ORDERS_OUTPUTS: bool = false;
     const WATCHES_CRASHES: bool = false;
     type Input = Call;
     type Output = Fact;

@@ -22,5 +22,5 @@ mod validation;
 pub use capabilities::Capabilities;
 pub use configured_protocol::ConfiguredProtocol;
 pub use proposal_workload::{ProposalSource, ProposalWorkload, requests};
-pub use registry::{Catalogue, CatalogueEntry, ConfigureFn, ProtocolFactories, entry};
+pub use registry::{Catalogue, CatalogueEntry, CodePoint, ConfigureFn, ProtocolFactories, entry};
 pub use rounds::{ConfiguredRounds, run, search};

@@ -16,6 +16,8 @@ pub enum ProposalSource {
     /// equal.
     /// The list says what each process can get.
     Random(Vec<Inputs>),
+    /// The same, but in about half of the runs some processes propose nothing.
+    Optional(Vec<Inputs>),
 }
 
 /// A workload in which processes propose values, which the protocol turns into requests.
@@ -40,6 +42,16 @@ impl Workload<AnyProtocol> for ProposalWorkload {
             ProposalSource::Random(kinds) => {
                 random_inputs(kinds, self.setup.domain.size.into(), seed)
             }
+            ProposalSource::Optional(kinds) => {
+                let all = random_inputs(kinds, self.setup.domain.size.into(), seed);
+                let is_kept = |who: u64| {
+                    mix(seed, 0).is_multiple_of(2) || mix(seed, 1 << 16 | who).is_multiple_of(2)
+                };
+                let some = Vec::from_iter(
+                    all.iter().zip(0..).map(|(input, who)| input.filter(|_| is_kept(who))),
+                );
+                if some.iter().any(Option::is_some) { some } else { all }
+            }
         }
     }
 
@@ -61,11 +73,14 @@ pub fn requests(
     generated.into_iter().map(|one| (one.at_ticks, one.process, one.input)).collect()
 }
 
+/// Returns the k-th random number of a seed.
+fn mix(seed: u64, k: u64) -> u64 {
+    let mixed = (seed ^ k << 40).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    (mixed ^ mixed >> 29).wrapping_mul(0xbf58_476d_1ce4_e5b9) >> 32
+}
+
 fn random_inputs(kinds: &[Inputs], size: u64, seed: u64) -> Vec<Option<Value>> {
-    let mix = |k: u64| {
-        let mixed = (seed ^ k << 40).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        (mixed ^ mixed >> 29).wrapping_mul(0xbf58_476d_1ce4_e5b9) >> 32
-    };
+    let mix = |k| mix(seed, k);
     let same = mix(1).is_multiple_of(4);
     let input = |(kind, who): (&Inputs, u64)| match kind {
         Inputs::None => None,

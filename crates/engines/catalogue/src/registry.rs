@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 use std::sync::{Arc, LazyLock};
 
 use quorate_kernel::any::{AnyProblem, Modality, StateProperty};
-use quorate_kernel::{Description, Protocol, Requirement, Setup};
+use quorate_kernel::{Assumption, Description, Protocol, Requirement, Setup};
 use quorate_protocols::consensus::mmr::MmrConsensus;
 use quorate_protocols::consensus::paxos::Paxos;
 use quorate_protocols::log::raft::Raft;
@@ -65,8 +65,30 @@ pub struct CatalogueEntry {
     /// The predicates on global states that some of the protocol's additional requirements
     /// evaluate.
     pub properties: Vec<StateProperty>,
+    /// The points of the protocol's code whose coverage an interpreter reports, by their numbers.
+    pub code_points: Arc<[CodePoint]>,
     /// What the protocol's code can do, and how far it is trusted.
     pub capabilities: Capabilities,
+}
+
+/// A point in the code of an interpreted protocol that a run can cover.
+#[derive(Clone, Debug)]
+pub enum CodePoint {
+    /// A function has run. The text says so if it has not, as in `the action enter (lock.py:9)`.
+    Function(String),
+    /// A statement has run.
+    Statement {
+        /// The number of the point of its function, unless that is a predicate.
+        function: Option<usize>,
+        /// The name of the statement's file.
+        file: String,
+        /// The first line of the statement, counted from 1.
+        line: u32,
+    },
+    /// A step has changed the field with this name.
+    Change(String),
+    /// A step other than a boot has run a handler that mentions the field with this name.
+    Mention(String),
 }
 
 impl CatalogueEntry {
@@ -118,6 +140,7 @@ impl CatalogueEntry {
             code,
             invariants: Vec::new(),
             properties: Vec::new(),
+            code_points: Arc::default(),
             capabilities: Capabilities::USER,
         }
     }
@@ -185,6 +208,8 @@ static BUILT_IN: LazyLock<Catalogue> = LazyLock::new(|| {
         let specialised = MONOMORPHISED.iter().find(|(names, _)| names.contains(&descriptor.name));
         code.runner = specialised.map_or(code.runner, |(_, runner)| *runner);
         *capabilities = Capabilities::CATALOGUE;
+        // The claims of these protocols say in which models they hold, and tests check them.
+        descriptor.assumes = &Assumption::ALL;
         code.symbolic = symbolic_code(descriptor.name);
     }
     Catalogue { entries }

@@ -31,6 +31,8 @@ impl Adversary {
             faulty_max,
             restarts,
             nonmembers,
+            // The memoised steps apply this.
+            queues_self_messages: _,
             // Views are untimed.
             delay_ticks: _,
             // Only random runs lose records and flip bits.

@@ -9,8 +9,7 @@ use indexmap::IndexSet;
 use quorate_kernel::any::{AnyConfig, AnyData, AnyMessage, AnyOutput, AnyProtocol, AnyStable};
 use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
-    Annotations, Effects, Fields, Group, OWN_MESSAGES_MAX, Process, Protocol, Randomness, Term,
-    TimerCommand,
+    Annotations, Effects, Fields, Group, Process, Protocol, Randomness, Term, TimerCommand,
 };
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
@@ -99,6 +98,7 @@ pub(crate) struct Transitions<'a> {
     group: Group,
     config: &'a AnyConfig,
     annotations: Annotations,
+    own_messages_max: usize,
     pub(crate) handler_cost: u64,
     external_work: &'a dyn Fn() -> u64,
     pub(crate) locals: IndexSet<LocalState, FxBuildHasher>,
@@ -130,6 +130,7 @@ impl<'a> Transitions<'a> {
             group: instance.group,
             config: &instance.config,
             annotations: Annotations::new(false).with_mutation(instance.mutation),
+            own_messages_max: instance.plan_generator.model.own_messages_max(),
             handler_cost,
             locals: IndexSet::default(),
             messages: IndexSet::default(),
@@ -254,7 +255,7 @@ impl<'a> Transitions<'a> {
                 TimerCommand::Cancel(id) => TimerCommand::Cancel(self.intern_data(id)),
             }));
             for (to, message) in released.sends() {
-                if to == me && own.len() < OWN_MESSAGES_MAX {
+                if to == me && own.len() < self.own_messages_max {
                     own.push(message);
                 } else if to.0 < self.group.n {
                     transition.sends.push((to, self.intern_message(message)));

@@ -38,11 +38,12 @@ pub struct RunOutcome {
     /// The bit set of the protocol's pseudocode rules that fired in the run: bit k stands for rule
     /// k.
     pub cited: u64,
+    /// Whether the run stands for an infinite one that never takes a strongly fair action, although
+    /// that is enabled again and again. It is then only a prefix.
+    pub is_unfair: bool,
     /// The processes in whose state, disk or sent messages a bit flipped.
     pub hit: ProcessSet,
-    /// For coverage reports, each kind of fault that hit a process, with the index of the last
-    /// protocol rule that had fired there (`u8::MAX` if none).
-    pub fault_coverage: Vec<(&'static str, u8)>,
+
     /// The highest round in which a correct process produced its first output, if each produced
     /// one.
     pub rounds: Option<u32>,
@@ -89,8 +90,9 @@ impl RunOutcome {
             lies: 0,
             broken_assumptions: 0,
             cited: 0,
+            is_unfair: false,
             hit: ProcessSet::new(),
-            fault_coverage: Vec::new(),
+
             rounds: None,
             done_at: None,
             digest: None,

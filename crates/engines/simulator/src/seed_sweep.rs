@@ -51,9 +51,6 @@ pub struct SweepStats {
     /// The bit set of the protocol's pseudocode rules that fired in some run: bit k stands for rule
     /// k.
     pub cited: u64,
-    /// The number of injected faults, by kind of fault and by the index of the last protocol rule
-    /// that had fired at the affected process (255 if none).
-    pub met: BTreeMap<String, BTreeMap<u8, u64>>,
 }
 
 impl SweepStats {
@@ -75,14 +72,6 @@ impl SweepStats {
         self.lies += u64::from(outcome.lies);
         self.broken += u64::from(outcome.broken_assumptions);
         self.cited |= outcome.cited;
-        for (fault_event, rule) in &outcome.fault_coverage {
-            match self.met.get_mut(*fault_event) {
-                Some(by_rule) => *by_rule.entry(*rule).or_default() += 1,
-                None => {
-                    self.met.insert((*fault_event).into(), [(*rule, 1)].into());
-                }
-            }
-        }
     }
 
     /// Adds the statistics of the simulated runs in `other` to these.
@@ -104,12 +93,6 @@ impl SweepStats {
         self.lies += other.lies;
         self.broken += other.broken;
         self.cited |= other.cited;
-        for (fault_event, by_rule) in &other.met {
-            let mine = self.met.entry(fault_event.clone()).or_default();
-            for (rule, count) in by_rule {
-                *mine.entry(*rule).or_default() += count;
-            }
-        }
     }
 }
 

@@ -17,8 +17,8 @@ use std::time::Instant;
 use crate::semantics::{HandlerEvent, MidStepCrash, ProcessHost, StepEnvironment};
 use quorate_kernel::engine::Step;
 use quorate_kernel::{
-    Annotations, Effects, OWN_MESSAGES_MAX, Observation, Observations, Problem, Process,
-    ProcessSet, Protocol, ReleasedEffects,
+    Annotations, Effects, Observation, Observations, Problem, Process, ProcessSet, Protocol,
+    ReleasedEffects,
 };
 
 use self::calendar_queue::CalendarQueue;
@@ -92,9 +92,8 @@ pub(crate) struct SimulatedProcess<P: Protocol> {
     pub(crate) waiting: VecDeque<u32>,
     /// False while the process's boot is still pending at the current instant.
     pub(crate) has_booted: bool,
-    /// The index of the protocol rule that fired last at this process, to report in which phase a
-    /// fault hits it.
-    pub(crate) last_rule: u8,
+    /// For each strongly fair action, the last times at which it became enabled and was taken.
+    pub(crate) strong_actions: BTreeMap<P::Timer, (u64, Option<u64>)>,
 }
 
 /// The state of a simulated run in progress: processes, event queue, network and monitors.
@@ -186,7 +185,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             pending_crash: None,
             waiting: VecDeque::new(),
             has_booted: false,
-            last_rule: u8::MAX,
+            strong_actions: BTreeMap::new(),
         };
         let mut queue = CalendarQueue::new(plan.model.delay_ticks);
         for (at, fault_event) in plan.fault_events.iter().enumerate() {
@@ -330,7 +329,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         if !self.traitors.is_empty() && self.is_idle_traitor(who) {
             return;
         }
-        self.own_left = OWN_MESSAGES_MAX;
+        self.own_left = self.plan.model.own_messages_max();
         if P::observes_states(self.setup.config) {
             self.begin_step(who, &event);
         }
@@ -407,7 +406,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
     ) {
         if let Some(mut released) = self.handle(who, event, effects, cut) {
             if released.has_timers_or_outputs() {
-                self.release(who, &mut released, cut.is_none());
+                self.release(who, &mut released, cut);
             }
             if released.has_sends() {
                 for (to, message) in released.sends() {
@@ -426,16 +425,29 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         }
     }
 
-    /// Performs the timer commands and outputs of a step.
-    fn release(&mut self, who: Process, released: &mut ReleasedEffects<'_, P>, is_whole: bool) {
+    /// Performs the timer commands and outputs of a step, or those that survive the crash `cut`.
+    fn release(
+        &mut self,
+        who: Process,
+        released: &mut ReleasedEffects<'_, P>,
+        cut: Option<&MidStepCrash>,
+    ) {
+        let surviving = cut.map_or(usize::MAX, |cut| {
+            let sent = released
+                .outputs_before_sends()
+                .filter(|(to, _)| *to != who && cut.reached.contains(*to));
+            sent.last().map_or(0, |(_, outputs)| outputs)
+        });
         // A traitor's handlers only serve to generate lies, so its outputs are not observed.
         let is_observed = !self.traitors.contains(self.identity(who));
-        for command in released.timers().filter(|_| is_whole) {
+        for command in released.timers().filter(|_| cut.is_none()) {
             self.apply_timer_command(who, command);
         }
         let mut any = false;
-        for output in released.outputs().filter(|it| is_whole || P::Problem::precedes_messages(it))
-        {
+        for (at, output) in released.outputs().enumerate() {
+            if at >= surviving && !P::Problem::precedes_messages(&output) {
+                continue;
+            }
             any = true;
             if is_observed {
                 if let Some(vacuity_samples) = self.vacuity_samples.as_mut()
@@ -483,7 +495,6 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         let released = node.host.step(&env, event, effects, &mut randomness, cut);
         let cited = self.annotations.take_cited();
         if cited != 0 {
-            node.last_rule = (63 - cited.leading_zeros()) as u8;
             self.outcome.cited |= cited;
             self.step.iter_mut().for_each(|step| step.rules |= cited);
         }

@@ -2,9 +2,7 @@
 
 use std::fmt::Write as _;
 
-use quorate::verdict::{
-    FaultsByRule, JobOutcome, JobRecord, Judgment, SearchStatistics, Statistics,
-};
+use quorate::verdict::{JobOutcome, JobRecord, Judgment, SearchStatistics, Statistics};
 use quorate::{Method, Verdict};
 use quorate_all_sizes::Lemma;
 use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability, SearchFindings};
@@ -13,8 +11,6 @@ use quorate_simulator::semantics::SynchronousRunCost;
 use quorate_terminal::output::coloured;
 use quorate_terminal::text::{grouped, hanging, plural, wrapped};
 
-/// The most rules that are listed for one kind of fault.
-const RULES_MAX: usize = 8;
 /// The maximum length, in characters, of a probability printed as an exact fraction. Longer ones
 /// are shown as decimal approximations.
 const DIGITS_MAX: usize = 24;
@@ -58,24 +54,13 @@ pub(super) fn cost(cost: SynchronousRunCost, formula: Option<Cost>) -> String {
 
 /// Says what the engines did for a check or a sweep.
 pub(super) fn work(verdict: &Verdict) -> String {
-    let Statistics {
-        runs, views, scenes, fired_rules, usual_cost, search, sweep, all_sizes, ..
-    } = &verdict.statistics;
+    let Statistics { runs, views, scenes, usual_cost, search, sweep, all_sizes, .. } =
+        &verdict.statistics;
     let mut out = String::new();
     if verdict.asked.question.method == Method::Run || all_sizes.is_some() {
         return out;
     }
-    if let Some(SearchStatistics {
-        runs,
-        states,
-        transitions,
-        seconds,
-        is_complete,
-        bounds,
-        premises,
-        ..
-    }) = search
-    {
+    if let Some(SearchStatistics { runs, states, transitions, seconds, is_complete, .. }) = search {
         let all = if *is_complete { " all" } else { "" };
         let runs = runs.map(|runs| plural(runs, "run") + " in ").unwrap_or_default();
         let [states, transitions] = [*states, *transitions].map(|count| grouped(count.into()));
@@ -83,10 +68,6 @@ pub(super) fn work(verdict: &Verdict) -> String {
             out,
             "searched{all} {runs}{states} distinct states, {transitions} transitions, \
                 {seconds:.2} s"
-        );
-        out.extend(
-            (!bounds.is_empty())
-                .then(|| format!("within: {}\n", [&bounds[..], premises].concat().join("; "))),
         );
     }
     if *runs > 0 && sweep.is_none() {
@@ -100,23 +81,9 @@ pub(super) fn work(verdict: &Verdict) -> String {
     if *scenes > 0 {
         let _ = writeln!(out, "played {}", plural((*scenes).into(), "scene"));
     }
-    let rules = verdict.asked.descriptor.rules.iter().enumerate();
-    let idle: Vec<&str> =
-        rules.filter(|(at, _)| fired_rules >> at & 1 == 0).map(|(_, rule)| rule.id).collect();
-    if !idle.is_empty() && *fired_rules != 0 {
-        let _ = writeln!(
-            out,
-            "No run executed rule{} {}.",
-            if idle.len() == 1 { "" } else { "s" },
-            idle.join(", ")
-        );
-    }
+
     let found = search.as_ref().and_then(|search| search.network.as_ref());
-    let faults =
-        found.map(|found| &found.fault_coverage).or(sweep.as_ref().map(|sweep| &sweep.tally.met));
-    out.extend(
-        faults.filter(|faults| !faults.is_empty()).map(|faults| faults_by_rule(verdict, faults)),
-    );
+
     out.extend(match usual_cost {
         Some(usual) => Some(format!("cost of a run without faults: {}\n", cost(*usual, None))),
         None => verdict
@@ -207,24 +174,6 @@ fn states(verdict: &Verdict, found: &SearchFindings) -> String {
             "Interchangeable: {}. States that differ only in these names count as one.",
             sets.join("; ")
         );
-    }
-    out
-}
-
-fn faults_by_rule(verdict: &Verdict, faults: &FaultsByRule) -> String {
-    let mut out = String::from("Faults tried, by the last rule that the process had executed:\n");
-    for (fault, counts) in faults {
-        let mut counts = Vec::from_iter(counts.clone());
-        counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        let cell = |&(rule, count): &(u8, u64)| {
-            format!("{} {}", verdict.rule_id(rule), grouped(count.into()))
-        };
-        let mut cells: Vec<String> = counts.iter().take(RULES_MAX).map(cell).collect();
-        cells.extend(
-            (counts.len() > RULES_MAX).then(|| format!("{} more", counts.len() - RULES_MAX)),
-        );
-        cells.extend(counts.is_empty().then(|| "never occurred".into()));
-        let _ = writeln!(out, "  {fault:<18} {}", cells.join(", "));
     }
     out
 }

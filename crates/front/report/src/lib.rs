@@ -10,12 +10,13 @@ use std::collections::BTreeMap;
 
 use quorate::capabilities::Origin;
 use quorate::question::{Expect, Keyword as _};
-use quorate::verdict::Note;
+use quorate::verdict::{Line, Note};
 use quorate::{Fault, Method, Outcome, ProcessSummary, Question, Run, Verdict};
 use quorate_diagram::TextOptions;
 use quorate_kernel::{Process, RequirementClass};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::output::{OutputArgs, OutputFormat, colour, coloured, print};
+use quorate_terminal::text::hanging;
 use serde_json::{Value as Json, json};
 
 use crate::failure::Failure;
@@ -109,16 +110,20 @@ impl<'v> Answer<'v> {
             coloured(verdict.leading_outcome().word(), verdict.leading_outcome(), colour)
                 + &verdict.headline(),
         ];
-        head.extend(title.iter().chain(&verdict.explanation()).map(|line| format!("  {line}")));
+        head.extend(title.iter().map(|title| format!("  {title}")));
+        let lines = verdict.lines().into_iter().filter(|line| line.is_essential || !output.quiet);
+        let mut conditions = verdict.extent.only_if.iter();
+        for mut line in lines {
+            if let Some(condition) = line.label.is_empty().then(|| conditions.next()).flatten() {
+                line.text = self.spell.unwrap_or(Question::command)(&condition.question);
+            }
+            head.push(wrapped_line(&line));
+        }
         let mut paragraphs = Vec::new();
         if !output.quiet {
             let notes = verdict.notes.iter().filter(|note| is_verbose || !note.is_detail());
             let (causes, notes): (Vec<_>, Vec<_>) = notes.partition(|note| note.is_cause());
-            let mut lines = [causes.iter().map(ToString::to_string).collect(), verdict.outcomes()];
-            if verdict.is_clean() {
-                lines.reverse();
-            }
-            head.extend(lines.concat().iter().map(|line| format!("  {line}")));
+            head.extend(causes.iter().map(|cause| format!("  {cause}")));
             let notes: Vec<String> =
                 notes.iter().map(|note| note.to_string()).chain(self.notes.clone()).collect();
             let options = TextOptions { colour, framed: false, ..TextOptions::default() };
@@ -183,6 +188,14 @@ Some(command) if is_verbose || command.len() <= COMMAND_MAX => {
     }
 }
 
+/// Returns a line of a verdict with its indent. Long text is wrapped, but a command is not.
+pub fn wrapped_line(line: &Line) -> String {
+    match line.label {
+        "" => format!("  {line}"),
+        label => hanging(&format!("  {label:<10}  "), &line.text).trim_end().into(),
+    }
+}
+
 /// Returns true if a verdict is about a library. Its runs are listed, and not drawn.
 fn is_of_library(verdict: &Verdict) -> bool {
     verdict.asked.capabilities.origin == Origin::Library
@@ -194,7 +207,9 @@ pub fn exit_code(verdict: &Verdict) -> u8 {
         verdict.asked.question.labels.expect,
         verdict.violation().map(|judged| judged.required.class),
     ) {
-        _ if verdict.outcome == Outcome::Inconclusive => exit::INCONCLUSIVE,
+        _ if matches!(verdict.outcome, Outcome::Inconclusive | Outcome::NotTested) => {
+            exit::INCONCLUSIVE
+        }
         (None | Some(Expect::Holds), None) | (Some(Expect::Violated), Some(_)) => exit::AS_EXPECTED,
         (Some(_), _) => exit::NOT_AS_EXPECTED,
         (None, Some(RequirementClass::Safety)) => exit::SAFETY,

@@ -30,10 +30,12 @@ extern crate self as quorate_kernel;
 pub mod any;
 mod bits;
 mod coded;
+mod coverage;
 mod data;
 pub mod ecc;
 pub mod engine;
 mod figure;
+pub mod idle;
 mod lie_space;
 mod lockstep;
 mod mutation;
@@ -55,6 +57,7 @@ mod tuple_impls;
 
 pub use bits::{Bits, Fields};
 pub use coded::{Coded, DecodeError, ErasedDataDecoder, Reader, Writer, encoded};
+pub use coverage::{Coverage, CoveragePoint};
 pub use data::{
     Data, Domain, Group, Process, ProcessSet, Round, Value, split_values, substitute_names,
     substitute_times, time_marker,
@@ -68,12 +71,12 @@ pub use problem::{
     monotone,
 };
 pub use protocol::{
-    Action, ByzantineContext, Context, Effects, FirstChoice, InputOf, OWN_MESSAGES_MAX,
+    Action, ByzantineContext, Context, Effects, Fairness, FirstChoice, InputOf, OWN_MESSAGES_MAX,
     ObservationsOf, OutputOf, Protocol, Randomness, RecordOf, ReleasedEffects, Stable, Stored,
     TimerCommand,
 };
 pub use protocol_description::{
-    Bound, Claim, Cost, DefaultSearch, Description, Inputs, ProofBounds, Request, Role,
+    Assumption, Bound, Claim, Cost, DefaultSearch, Description, Inputs, ProofBounds, Request, Role,
     TailProbability, WeakerAssumption,
 };
 pub use rounds::{

@@ -38,6 +38,10 @@ pub trait Problem: Data + Sized {
     /// vacuity check can invent outputs. Leave it false for your own problem.
     const STANDARD: bool = false;
 
+    /// Whether an output that comes before a message in its handler survives a crash together with
+    /// that message. If not, a crash within a handler loses all its outputs.
+    const ORDERS_OUTPUTS: bool = !Self::STANDARD;
+
     /// Returns all known requirements of this problem, in reporting order.
     fn requirements() -> &'static [Requirement<Self>];
 
@@ -51,6 +55,13 @@ pub trait Problem: Data + Sized {
     fn precedes_messages(output: &Self::Output) -> bool {
         let _ = output;
         false
+    }
+
+    /// Returns true if the requirements can tell a right output of this kind from a wrong one, as
+    /// with the result of an operation. If no run has such an output, they are not tested.
+    fn is_response(output: &Self::Output) -> bool {
+        let _ = output;
+        true
     }
 
     /// Returns true if the output represents a panic in a handler. Only [`crate::any`] has such

@@ -9,9 +9,10 @@ use core::ops::{Deref, RangeInclusive};
 use crate::setup::standard_domain;
 use crate::state_properties::StateProperty;
 use crate::{
-    Annotations, Bits, Coded, Cost, Data, Description, Domain, ErasedDataDecoder, Field, Fields,
-    Figure, Group, LieSpace, Message, Mutation, Observations, Problem, Process, Reflect, Renamed,
-    Request, Requirement, RuleId, Setup, Signed, SigningKey, TailProbability, Value,
+    Annotations, Bits, Coded, Cost, Coverage, CoveragePoint, Data, Description, Domain,
+    ErasedDataDecoder, Field, Fields, Figure, Group, LieSpace, Message, Mutation, Observations,
+    Problem, Process, Reflect, Renamed, Request, Requirement, RuleId, Setup, Signed, SigningKey,
+    TailProbability, Value,
 };
 
 /// The type of the inputs of protocol `P`.
@@ -25,7 +26,8 @@ pub type ObservationsOf<P> = <<P as Protocol>::Problem as Problem>::Observations
 pub type RecordOf<P> = <<P as Protocol>::Stable as Stable>::Record;
 
 /// The maximum number of self-addressed messages that a process handles within one step. Further
-/// ones travel like any other message, so an infinite chain of them becomes a cycle of steps.
+/// ones travel like any other message, so an infinite chain of them becomes a cycle of steps. In a
+/// model that [queues them](Description::queues_self_messages), all do.
 pub const OWN_MESSAGES_MAX: usize = 32;
 
 /// One process of a message-passing protocol: a deterministic state machine, compared and hashed as
@@ -34,9 +36,9 @@ pub const OWN_MESSAGES_MAX: usize = 32;
 /// Derive [`Data`](macro@crate::Data) for the state, name five types and write three handlers.
 /// Everything else has a conservative default that cannot hide a run.
 ///
-/// A handler must be a pure function of the state, the event and the results of [`Context::choose`]
-/// and [`Context::common_coin`]. It must not read a clock or keep data outside the state, because
-/// an engine may memoise it.
+/// A handler must be a pure function of the state, the event and the results of its choices, such
+/// as [`Context::choose`]. It must not read a clock or keep data outside the state, because an
+/// engine may memoise it.
 #[allow(unused_variables)]
 pub trait Protocol: Data + Bits + Fields + Reflect {
     /// The problem that the protocol solves, which defines its inputs, outputs and requirements.
@@ -277,8 +279,26 @@ pub trait Protocol: Data + Bits + Fields + Reflect {
 pub struct Action<T> {
     /// What [`Protocol::on_timer`] gets when the step is taken.
     pub id: T,
-    /// Whether it is taken in the end if it stays enabled (weak fairness). If not, it may never be.
-    pub is_fair: bool,
+    /// When it must be taken in the end.
+    pub fairness: Fairness,
+}
+
+/// When an [`Action`] must be taken in the end (Lamport, Specifying Systems, 8.4 and 8.6).
+#[derive(Clone, Copy, Data)]
+pub enum Fairness {
+    /// The action may never be taken.
+    Unfair,
+    /// The action is taken if it stays enabled.
+    Weak,
+    /// The action is taken if it is enabled again and again, even if it never stays enabled.
+    Strong,
+}
+
+impl<T> Action<T> {
+    /// Returns true if the action is at least weakly fair.
+    pub fn is_fair(&self) -> bool {
+        self.fairness != Fairness::Unfair
+    }
 }
 
 /// Stable storage: the state that survives a crash, obtained by applying all persisted records in
@@ -344,6 +364,11 @@ pub trait Randomness {
 
     /// The same for a number that only sets the duration of a timer.
     fn choose_duration(&mut self, options: u32) -> u32 {
+        self.choose(options)
+    }
+
+    /// The same for a number that the adversary picks, and that need not be fair.
+    fn any_of(&mut self, options: u32) -> u32 {
         self.choose(options)
     }
 
@@ -423,11 +448,15 @@ pub struct Effects<P: Protocol> {
     pub(crate) sends: Vec<(Process, P::Message)>,
     pub(crate) timers: Vec<TimerCommand<P::Timer>>,
     pub(crate) outputs: Vec<OutputOf<P>>,
+    /// For each output, the number of messages before it. It stays empty unless the problem
+    /// [orders them](Problem::ORDERS_OUTPUTS).
+    pub(crate) sends_before: Vec<usize>,
 }
 
 impl<P: Protocol> Default for Effects<P> {
     fn default() -> Self {
-        Self { records: Vec::new(), sends: Vec::new(), timers: Vec::new(), outputs: Vec::new() }
+        let (records, sends, timers, outputs, sends_before) = Default::default();
+        Self { records, sends, timers, outputs, sends_before }
     }
 }
 
@@ -466,6 +495,14 @@ impl<P: Protocol> Effects<P> {
         self.sends.clear();
         self.timers.clear();
         self.outputs.clear();
+        self.sends_before.clear();
+    }
+
+    /// Notes that the newest outputs come after all messages so far.
+    fn order_outputs(&mut self) {
+        if P::Problem::ORDERS_OUTPUTS {
+            self.sends_before.resize(self.outputs.len(), self.sends.len());
+        }
     }
 }
 
@@ -490,6 +527,16 @@ impl<P: Protocol> ReleasedEffects<'_, P> {
         !self.effects.sends.is_empty()
     }
 
+    /// Returns the receiver of each message that comes after some outputs, with the number of those
+    /// outputs. If a crash lets the message leave, they have happened too. Call it before
+    /// [`sends`](Self::sends) and [`outputs`](Self::outputs).
+    pub fn outputs_before_sends(&self) -> impl Iterator<Item = (Process, usize)> + '_ {
+        let Effects { sends, sends_before, .. } = &*self.effects;
+        let first = sends_before.first().copied().unwrap_or(sends.len());
+        let later = sends.iter().enumerate().skip(first);
+        later.map(|(at, (to, _))| (*to, sends_before.partition_point(|before| *before <= at)))
+    }
+
     /// Drains the messages that the step sends, with their receivers, in order.
     #[inline]
     pub fn sends(&mut self) -> impl Iterator<Item = (Process, P::Message)> + '_ {
@@ -503,6 +550,7 @@ impl<P: Protocol> ReleasedEffects<'_, P> {
 
     /// Drains the outputs of the step, such as decisions, in order.
     pub fn outputs(&mut self) -> impl Iterator<Item = OutputOf<P>> + '_ {
+        self.effects.sends_before.clear();
         self.effects.outputs.drain(..)
     }
 }
@@ -531,6 +579,7 @@ pub struct Context<'a, P: Protocol> {
     pub(crate) randomness: &'a mut dyn Randomness,
     pub(crate) annotations: &'a Annotations,
     pub(crate) first_rule: u32,
+    pub(crate) coverage: Option<&'a dyn Coverage>,
 }
 
 impl<P: Protocol> Debug for Context<'_, P> {
@@ -547,7 +596,17 @@ impl<'a, P: Protocol> Context<'a, P> {
         randomness: &'a mut dyn Randomness,
         annotations: &'a Annotations,
     ) -> Self {
-        Self { me, group, config, stable, effects, randomness, annotations, first_rule: 0 }
+        Self {
+            me,
+            group,
+            config,
+            stable,
+            effects,
+            randomness,
+            annotations,
+            first_rule: 0,
+            coverage: None,
+        }
     }
 
     /// Returns the stable storage, including the records persisted so far in this step.
@@ -563,7 +622,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.records.push(record);
     }
 
-    /// Sends a message to one process of the group. Messages to itself are handled next, in order.
+    /// Sends a message to one process of the group. Messages to itself are handled next, in order,
+    /// unless the protocol [queues them](Description::queues_self_messages).
     #[inline]
     pub fn send(&mut self, to: Process, message: P::Message) {
         self.effects.sends.push((to, message));
@@ -610,6 +670,7 @@ impl<'a, P: Protocol> Context<'a, P> {
     /// Emits an output, such as a decision.
     pub fn output(&mut self, output: OutputOf<P>) {
         self.effects.outputs.push(output);
+        self.effects.order_outputs();
     }
 
     /// Emits the outputs that `outputs` computes from stable storage.
@@ -619,10 +680,12 @@ impl<'a, P: Protocol> Context<'a, P> {
     {
         let Self { stable, effects, .. } = self;
         effects.outputs.extend(outputs(stable));
+        effects.order_outputs();
     }
 
-    /// Returns a number in `0..options` chosen by the engine. This is the only source of local
-    /// randomness.
+    /// Returns a random number in `0..options`. This is the only source of local randomness.
+    /// Liveness needs to hold only with probability 1, so a choice that is made again and again
+    /// gives every result in the end.
     ///
     /// # Panics
     /// If `options` is 0, which is a bug in the protocol.
@@ -631,6 +694,16 @@ impl<'a, P: Protocol> Context<'a, P> {
         let chosen = self.randomness.choose(options);
         assert!(chosen < options, "the engine chose {chosen} of {options} options");
         chosen
+    }
+
+    /// Returns any number in `0..options`, as `\E` does in TLA+. Unlike [`Context::choose`], it may
+    /// give the same result for ever.
+    ///
+    /// # Panics
+    /// If `options` is 0, which is a bug in the protocol.
+    pub fn any_of(&mut self, options: u32) -> u32 {
+        assert!(options > 0, "a choice needs at least one option");
+        self.randomness.any_of(options)
     }
 
     /// Returns the common coin for `toss`, which is the same at every process.
@@ -660,6 +733,13 @@ impl<'a, P: Protocol> Context<'a, P> {
     /// coverage.
     pub fn cite(&self, rule: RuleId) {
         self.annotations.cite(self.first_rule + u32::from(rule.0));
+    }
+
+    /// Records the points of a protocol's code that an interpreter has run: see
+    /// [`CoveragePoint::Code`].
+    #[doc(hidden)]
+    pub fn cover(&self, points: &[u64]) {
+        self.coverage.inspect(|coverage| coverage.record(CoveragePoint::Code(points)));
     }
 
     /// Reports that an assumption of the system model was violated, such as a message that exceeded

@@ -123,6 +123,36 @@ pub struct Role {
     pub inputs: Inputs,
 }
 
+/// A rule of the model that holds unless a protocol or a question says otherwise, and that a proof
+/// may depend on. After a proof, a check tries each of them without the rule (decision 0063).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Assumption {
+    /// A process handles its messages to itself within the step that sends them.
+    ImmediateSelfMessages,
+    /// Every process that has an input makes its request in the end.
+    AllRequests,
+    /// The results of [`choose`](crate::Context::choose) and of the common coin are random.
+    RandomChoices,
+    /// A link delivers a message at most once.
+    NoDuplicates,
+    /// A link keeps the order of its messages.
+    Fifo,
+    /// A process that has crashed stays down.
+    NoRestarts,
+}
+
+impl Assumption {
+    /// All assumptions. Those that surprise a designer most come first.
+    pub const ALL: [Self; 6] = [
+        Self::ImmediateSelfMessages,
+        Self::AllRequests,
+        Self::RandomChoices,
+        Self::NoDuplicates,
+        Self::Fifo,
+        Self::NoRestarts,
+    ];
+}
+
 /// The description of a protocol: see [`Protocol::describe`](crate::Protocol::describe).
 ///
 /// It is a plain value, and can be made at run time. A text that is computed is given with
@@ -168,6 +198,13 @@ pub struct Description {
     pub duplicates: bool,
     /// Whether processes may crash and restart from stable storage (the crash-recovery model).
     pub restarts: bool,
+    /// Whether a message of a process to itself travels like any other, as in an actor's mailbox.
+    /// By default it is handled within the step that sends it.
+    pub queues_self_messages: bool,
+    /// Whether any processes but one may make no request. By default all make theirs in the end.
+    pub optional_requests: bool,
+    /// The rules of the model that the protocol is meant to rely on. A check doubts the others.
+    pub assumes: &'static [Assumption],
     /// The most severe kind of process fault that the protocol tolerates. Crashes by default.
     pub faults: Faults,
     /// The resilience bound on n and f. The default is n > f.
@@ -242,6 +279,9 @@ impl Description {
             fifo: false,
             duplicates: true,
             restarts: false,
+            queues_self_messages: false,
+            optional_requests: false,
+            assumes: &[],
             faults: Faults::Crash,
             bound: Bound::ANY,
             promises: &[],

@@ -8,9 +8,9 @@ use core::any::Any;
 
 use crate::setup::standard_domain;
 use crate::{
-    Annotations, Bits, Coded, Cost, Data, Description, Domain, ErasedDataDecoder, Figure, Group,
-    LieSpace, Mutation, Observations, Problem, Process, ProcessSet, Reflect, Requirement, Round,
-    RuleId, Setup, Signed, SigningKey, Value, humanise,
+    Annotations, Bits, Coded, Cost, Coverage, CoveragePoint, Data, Description, Domain,
+    ErasedDataDecoder, Figure, Group, LieSpace, Mutation, Observations, Problem, Process,
+    ProcessSet, Reflect, Requirement, Round, RuleId, Setup, Signed, SigningKey, Value, humanise,
 };
 
 /// The input type of the synchronous protocol `R`.
@@ -375,6 +375,7 @@ pub struct View<'a, C> {
     annotations: &'a Annotations,
     /// The index of this sub-protocol's first rule in the rule list of the whole protocol.
     first_rule: u32,
+    pub(crate) coverage: Option<&'a dyn Coverage>,
 }
 
 impl<'a, C> View<'a, C> {
@@ -385,7 +386,16 @@ impl<'a, C> View<'a, C> {
         last: u16,
         annotations: &'a Annotations,
     ) -> Self {
-        Self { me: key.owner(), group, config, last, key, annotations, first_rule: 0 }
+        Self {
+            me: key.owner(),
+            group,
+            config,
+            last,
+            key,
+            annotations,
+            first_rule: 0,
+            coverage: None,
+        }
     }
 
     /// Returns true if the deliberate bug `mutation` is switched on in this run. A protocol calls
@@ -403,6 +413,12 @@ impl<'a, C> View<'a, C> {
     /// coverage.
     pub fn cite(&self, rule: RuleId) {
         self.annotations.cite(self.first_rule + u32::from(rule.0));
+    }
+
+    /// Records points of a protocol's code, as [`Context::cover`](crate::Context::cover) does.
+    #[doc(hidden)]
+    pub fn cover(&self, points: &[u64]) {
+        self.coverage.inspect(|coverage| coverage.record(CoveragePoint::Code(points)));
     }
 
     /// Records that this process has detected `liar` as Byzantine, with a description of the
@@ -446,6 +462,7 @@ impl<'a, C> View<'a, C> {
             key: self.key,
             annotations: self.annotations,
             first_rule: self.first_rule + rule_offset as u32,
+            coverage: self.coverage,
         }
     }
 }

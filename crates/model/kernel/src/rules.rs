@@ -60,6 +60,7 @@ pub struct Annotations {
     cited: Cell<u64>,
     recording: Cell<bool>,
     unmonitored: bool,
+    is_hypothetical: Cell<bool>,
     accusations: RefCell<Vec<Accusation>>,
     /// The intermediate results that a step recorded for the trace, such as a vote count, as (name,
     /// text) pairs.
@@ -101,6 +102,17 @@ impl Annotations {
     #[inline]
     pub(crate) fn is_monitored(&self) -> bool {
         !self.unmonitored
+    }
+
+    /// Says whether the next steps are only tried, and may belong to no run. Such steps do not
+    /// count for the [`Coverage`](crate::Coverage).
+    pub fn set_hypothetical(&self, is_hypothetical: bool) {
+        self.is_hypothetical.set(is_hypothetical);
+    }
+
+    #[inline]
+    pub(crate) fn is_hypothetical(&self) -> bool {
+        self.is_hypothetical.get()
     }
 
     /// Returns true if `mutation` is the active mutation.

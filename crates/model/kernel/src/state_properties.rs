@@ -29,8 +29,11 @@ pub enum Modality {
 /// The value of a predicate in one state.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Truth {
-    /// It holds. Of a leads-to property, the response holds.
+    /// It holds. Of a leads-to property, both the trigger and the response hold.
     True,
+    /// It holds without saying anything: it is asked of a process that is not there, or only the
+    /// response of a leads-to property holds.
+    Vacuous,
     /// It fails, for this reason. Of a leads-to property, only the trigger holds.
     False(Arc<str>),
     /// Neither the trigger nor the response of a leads-to property holds.
@@ -45,7 +48,11 @@ impl Truth {
 
     /// Returns the value of a leads-to property.
     pub fn leads_to(trigger: bool, response: bool) -> Self {
-        if trigger || response { Self::of(response, "") } else { Self::Neither }
+        match (trigger, response) {
+            (true, _) => Self::of(response, ""),
+            (false, true) => Self::Vacuous,
+            (false, false) => Self::Neither,
+        }
     }
 }
 
@@ -103,8 +110,7 @@ pub struct StateProperty {
     pub modality: Modality,
     /// Whether it is required of each process on its own. The predicate then gets that process.
     pub is_of_each: bool,
-    /// Whether it is evaluated only while all processes are up.
-    pub needs_all_up: bool,
+
     predicate: Predicate,
 }
 
@@ -128,7 +134,7 @@ impl StateProperty {
             Modality::EventuallyAlways => "from some time on, this holds in every state",
             Modality::Final => "when nothing can happen any more, the state is final",
         };
-        Self { name, text, modality, is_of_each: false, needs_all_up: false, predicate }
+        Self { name, text, modality, is_of_each: false, predicate }
     }
 
     /// Returns true if it reads the messages in flight.
@@ -140,7 +146,8 @@ impl StateProperty {
         self.reads().is_some_and(|reads| reads.outputs)
     }
 
-    fn reads(&self) -> Option<&Reads> {
+    /// Returns what the predicate reads, unless it is one of [`Facts`].
+    pub fn reads(&self) -> Option<&Reads> {
         if let Predicate::OfState(reads, _) = &self.predicate { Some(reads) } else { None }
     }
 

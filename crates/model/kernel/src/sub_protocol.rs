@@ -28,6 +28,7 @@ impl<P: Protocol> Context<'_, P> {
             randomness: self.randomness,
             annotations: self.annotations,
             first_rule: self.first_rule + rule_offset as u32,
+            coverage: self.coverage,
         });
         for record in effects.records.drain(..) {
             self.persist((part.record)(record));

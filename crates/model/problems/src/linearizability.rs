@@ -23,6 +23,11 @@ pub trait Sequential: Data + Default + Ord + Renamed {
 
     /// Performs one operation at once.
     fn apply(&mut self, operation: &Self::Operation) -> Self::Response;
+
+    /// Returns true if a client's result is as good as the one that `apply` has given.
+    fn accepts(&self, expected: &Self::Response, actual: &Self::Response) -> bool {
+        expected == actual
+    }
 }
 
 /// The problem of implementing the object `S`.
@@ -99,7 +104,11 @@ impl<S: Sequential> Linearizations<S> {
         let fitting = self.possible.iter().cloned();
         let fitting: BTreeSet<_> = fitting
             .filter_map(|mut order| {
-                (order.results.remove(&who).as_ref() == result).then_some(order)
+                let fits = match (order.results.remove(&who), result) {
+                    (Some(expected), Some(actual)) => order.object.accepts(&expected, actual),
+                    (expected, actual) => expected.is_none() && actual.is_none(),
+                };
+                fits.then_some(order)
             })
             .collect();
         match !fitting.is_empty() && self.pending.remove(&who).is_some() {
@@ -166,6 +175,10 @@ impl<S: Sequential> Problem for Linearizable<S> {
             OperationEvent::Fail => "fails".into(),
         };
         substitute_names(&text, name)
+    }
+
+    fn is_response(event: &Self::Output) -> bool {
+        matches!(event, OperationEvent::Respond(_))
     }
 
     fn precedes_messages(event: &Self::Output) -> bool {

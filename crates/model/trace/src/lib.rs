@@ -130,6 +130,9 @@ pub struct TimingAssumptions {
     /// Whether lossy links never duplicate messages.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub no_duplicates: bool,
+    /// Whether a message of a process to itself travels like any other.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub queues_self_messages: bool,
     /// Whether crashed processes may restart.
     pub restarts: bool,
     /// Whether a disk may lose writes that it acknowledged.

@@ -128,6 +128,7 @@ impl AllSizesQuestion {
             text,
             class,
             promised: true,
+            is_own: false,
             is_claimed: true,
             asks_if_reachable: false,
         });

@@ -9,6 +9,7 @@ use quorate_fuzzer::{FoundBy, Job, Method, Random};
 use quorate_kernel::Claim;
 use quorate_kernel::any::is_no_panic;
 use quorate_protocols::claim_applies;
+use quorate_simulator::EVENTS_MAX;
 
 use crate::engine::NetworkRunner;
 use crate::engine::variation::{draw_variation, without_unclaimed_restarts};
@@ -153,8 +154,7 @@ impl NetworkRunner<'_> {
         });
         evidence.work = Work::STEP.times(result.work);
         // Minimising takes a second or two, which is wasted if an earlier job has a violation.
-        if let Some(found) = result.finding.filter(|found| !is_cancelled() && self.is_timely(found))
-        {
+        if let Some(found) = result.finding.filter(|found| !is_cancelled() && self.is_real(found)) {
             let (plan, source) = match found.found_by {
                 FoundBy::RandomRun => {
                     (self.minimised(&found.plan, found.requirement), Source::Random)
@@ -178,11 +178,17 @@ impl NetworkRunner<'_> {
         evidence
     }
 
-    /// Returns false for a run that ignores durations which count. Of the fuzzer's methods, only
-    /// the random runs know durations.
-    fn is_timely(&self, found: &quorate_fuzzer::Finding) -> bool {
-        let may_ignore = self.experiment.is_timed() && found.found_by != FoundBy::RandomRun;
-        let run = may_ignore.then(|| self.record(&found.plan));
+    /// Returns false for a run that ignores durations which count, or that starves a strongly fair
+    /// action. Of the fuzzer's methods, only the random runs know of either.
+    fn is_real(&self, found: &quorate_fuzzer::Finding) -> bool {
+        if found.found_by == FoundBy::RandomRun {
+            return true;
+        }
+        let is_live = self.required[found.requirement].class.is_liveness();
+        if is_live && self.simulator().run(&found.plan, EVENTS_MAX).outcome.is_unfair {
+            return false;
+        }
+        let run = self.experiment.is_timed().then(|| self.record(&found.plan));
         !run.is_some_and(|run| run.misorders_timers || run.is_untimely)
     }
 

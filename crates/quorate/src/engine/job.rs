@@ -73,7 +73,7 @@ impl Engine {
 /// What one thread keeps from job to job, as long as they are all about the same experiment.
 pub(crate) struct Worker<'e> {
     /// The jobs share one runner, and with it the steps that an interpreter has memoised.
-    runner: OnceCell<Option<NetworkRunner<'e>>>,
+    runner: OnceCell<NetworkRunner<'e>>,
     experiment: &'e Experiment,
 }
 
@@ -82,12 +82,19 @@ impl<'e> Worker<'e> {
         Self { runner: OnceCell::new(), experiment }
     }
 
-    /// Runs a job. A guided search ends early once `is_cancelled` returns true. The other engines
-    /// report their progress themselves, and learn of an interruption that way.
+    /// Runs a job. Its coverage is that of all jobs of this worker so far. A guided search ends
+    /// early once `is_cancelled` returns true. The other engines report their progress themselves,
+    /// and learn of an interruption that way.
     ///
     /// # Errors
     /// If the engine cannot honour the question, or if two engines disagree.
     pub(crate) fn run(&self, job: &Job, is_cancelled: &dyn Fn() -> bool) -> Result<Evidence> {
+        let evidence = self.run_engine(job, is_cancelled)?;
+        let covered = self.experiment.recorder.as_ref().map(|recorder| recorder.covered());
+        Ok(Evidence { covered, ..evidence })
+    }
+
+    fn run_engine(&self, job: &Job, is_cancelled: &dyn Fn() -> bool) -> Result<Evidence> {
         let Job { experiment, engine, work } = job;
         let (rounds, network) =
             (|| RoundsRunner::new(experiment), || NetworkRunner::new(experiment));
@@ -101,12 +108,14 @@ impl<'e> Worker<'e> {
             Engine::Search(search) => network()?.search(*search, *work),
             Engine::Saturate(saturation) => network()?.saturate(*saturation, *work),
             Engine::Guided(search) => {
-                let own = self.runner.get_or_init(|| NetworkRunner::new(self.experiment).ok());
-                let work = work.unwrap_or_default();
-                own.as_ref().map_or_else(
-                    || Ok(Evidence::new(experiment)),
-                    |own| guided::search(own, search, work, is_cancelled),
-                )
+                let own = match self.runner.get() {
+                    Some(own) => own,
+                    None => {
+                        let own = NetworkRunner::new(self.experiment)?;
+                        self.runner.get_or_init(|| own)
+                    }
+                };
+                guided::search(own, search, work.unwrap_or_default(), is_cancelled)
             }
             Engine::Bivalence(steps) => network()?.bivalent_run((*steps).into()),
         }

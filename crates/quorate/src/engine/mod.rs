@@ -28,6 +28,7 @@ mod variation;
 use std::time::{Duration, Instant};
 
 use quorate_checker::SearchBudget;
+use quorate_kernel::Timing;
 
 pub(crate) use self::guided::{ADAPTER_STEP, GuidedSearch, Target};
 pub(crate) use self::job::{Engine, Job, Worker};
@@ -63,6 +64,11 @@ pub(crate) fn check_unscripted(experiment: &Experiment) -> Result<()> {
     if n > SEARCHED_MAX {
         refuse!("n" => "a search of every run takes at most {SEARCHED_MAX} processes, not {n}: \
             take `method = run` or `method = sweep`");
+    }
+    let keeps_delays = experiment.timing() == Timing::Synchronous && experiment.is_timed();
+    if experiment.least_delay_ticks() > 0 && !keeps_delays {
+        refuse!("delay" => "a search keeps to a least delay only if it follows the durations of a \
+            synchronous network: give `delay` from 0ms on, or take `method = sweep`");
     }
     experiment.question.script.iter().try_for_each(|event| match event {
         Event::Traitor { strategy: Strategy::Worst, .. }

@@ -265,6 +265,7 @@ impl<'e> NetworkRunner<'e> {
             no_duplicates: !model.duplicates,
             restarts: model.restarts,
             lossy_disks: model.lossy_disks,
+            queues_self_messages: model.queues_self_messages,
             complete: outcome.end.complete,
             plan: plan.to_record(inputs.collect(), requests.map(Event::to_string).collect()),
         }
@@ -381,6 +382,9 @@ fn instantiate(
         scripted_requests.extend(own.map(|(after, who, input)| (at + after, who, input)));
     }
     let inputs = match experiment.inputs {
+        None if experiment.has_optional_requests() => {
+            ProposalSource::Optional(experiment.input_kinds())
+        }
         None if scripted_requests.is_empty() => ProposalSource::Random(experiment.input_kinds()),
         _ => ProposalSource::Fixed(experiment.run_inputs()),
     };
@@ -432,7 +436,7 @@ fn sampled_lies(
     protocol: &Arc<dyn ConfiguredProtocol>,
 ) -> Option<Vec<AnyMessage>> {
     let mut plain = experiment.clone();
-    plain.inputs = None;
+    (plain.inputs, plain.recorder) = (None, None);
     plain.traitors.clear();
     plain.question.script.events.clear();
     plain.question.model.requests_first = false;

@@ -1,5 +1,6 @@
 //! Searches every run on a network within bounds.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -130,6 +131,8 @@ impl NetworkRunner<'_> {
             max_timeouts.map_or(scope.timeouts_max.filter(|_| is_endless), Max::count);
         scope.rounds = subject.rounds.filter(|_| is_endless).map(u32::from);
         scope.durations = durations;
+        scope.least_delay_ticks = experiment.least_delay_ticks();
+        scope.covers_code = !experiment.code_points.is_empty();
         match (model.timing, durations) {
             (Timing::Synchronous, Durations::Exact) => scope.has_gst = false,
             (Timing::Synchronous, _) => (scope.has_gst, scope.timeouts_max) = (true, Some(0)),
@@ -202,6 +205,7 @@ impl NetworkRunner<'_> {
         // A flipped bit can move a message to another sender.
         experiment.flips == 0
             && experiment.invariants.is_empty()
+            && !experiment.has_optional_requests()
             && !experiment.has_requests()
             && search.undecided.or(search.probabilities).is_none()
             && !self.protocol.per_sender().is_empty()
@@ -252,7 +256,7 @@ impl NetworkRunner<'_> {
                 let each = all.iter_mut().flat_map(|inputs| inputs.iter_mut().zip(&kinds));
                 each.filter(|input| *input.1 == Inputs::Unread)
                     .for_each(|input| *input.0 = Some(Value(0)));
-                all
+                if experiment.has_optional_requests() { with_fewer_requests(all)? } else { all }
             }
             _ => refuse!("there are too many inputs to search them all: give one with `inputs`"),
         };
@@ -494,6 +498,11 @@ impl NetworkRunner<'_> {
             None => (Source::Shortest(steps), Note::Shortest(steps)),
         };
         run.notes = vec![note];
+        let has_times = self.network.requests.iter().any(|(at, ..)| *at > 0);
+        run.notes.extend(
+            (has_times && self.experiment.timing() != Timing::Synchronous)
+                .then_some(Note::RetimedRequests),
+        );
         let mut events = run.trace.iter().flat_map(|trace| &trace.events);
         if self.experiment.is_timed()
             && self.experiment.timing() != Timing::Synchronous
@@ -547,7 +556,7 @@ impl NetworkRunner<'_> {
             (Limit::Rounds, found.cut_off.rounds),
             (Limit::Retries, found.saturation.is_some_and(|stats| stats.limits_retries)),
             (Limit::SampledLies, !self.declares_lies && !are_twins_asked),
-            (Limit::AbsentFault, !absent_faults(found).is_empty()),
+            (Limit::AbsentFault, !found.absent_faults.is_empty()),
         ];
         match Vec::from_iter(
             limits.into_iter().filter_map(|(limit, is_met)| is_met.then_some(limit)),
@@ -559,7 +568,8 @@ impl NetworkRunner<'_> {
     }
 
     fn search_notes(&self, options: &NetworkSearchOptions, found: &SearchFindings) -> Vec<Note> {
-        let (experiment, scope, absent) = (self.experiment, &options.scope, absent_faults(found));
+        let (experiment, scope, absent) =
+            (self.experiment, &options.scope, found.absent_faults.clone());
         let is_clean = found.counterexamples.is_empty();
         let is_unreached = !experiment.capabilities.trusts_declarations()
             && scope.rounds.is_some()
@@ -722,12 +732,24 @@ fn flips_one_copy(run: &checker::MessagePassingRun) -> bool {
     steps().any(|step| step.bits.is_some() && is_repeated(step))
 }
 
-/// Returns those of the fault kinds `crash`, `restart` and `lie` that the search bounds allow but
-/// that occurred in no explored run.
-pub(crate) fn absent_faults(found: &SearchFindings) -> Vec<&'static str> {
-    let is_absent = |kind: &&str| match found.fault_coverage.get(*kind) {
-        Some(_) if *kind == "lie" => !found.has_lies,
-        met => met.is_some_and(|phases| phases.is_empty()),
-    };
-    ["crash", "restart", "lie"].into_iter().filter(is_absent).collect()
+/// Returns the vectors of inputs, and all that have only some of their inputs, but at least one.
+fn with_fewer_requests(mut all: Vec<Vec<Option<Value>>>) -> Result<Vec<Vec<Option<Value>>>> {
+    let mut known = BTreeSet::from_iter(all.clone());
+    let mut next = 0;
+    while let Some(inputs) = all.get(next).cloned() {
+        for who in 0..inputs.len() {
+            let mut fewer = inputs.clone();
+            fewer[who] = None;
+            if fewer.iter().any(Option::is_some) && known.insert(fewer.clone()) {
+                all.push(fewer);
+            }
+        }
+        if all.len() > INPUT_VECTORS_MAX {
+            refuse!(
+                "there are too many sets of requests to search them all: give one with `inputs`"
+            );
+        }
+        next += 1;
+    }
+    Ok(all)
 }

@@ -121,7 +121,9 @@ fn on_network(
         question.inputs(inputs.map(|input| input.as_deref().unwrap_or("-"))).links(time.links);
     let TimingAssumptions { fifo, no_duplicates, lossy_disks, restarts, delay_ticks, gst, .. } =
         *time;
-    question.model = Model { fifo, no_duplicates, lossy_disks, ..question.model };
+    let (reorder, queue_self_messages) = (descriptor.fifo && !fifo, time.queues_self_messages);
+    question.model =
+        Model { fifo, reorder, no_duplicates, queue_self_messages, lossy_disks, ..question.model };
     question.script.push(Event::Delay { min: delay_ticks, max: delay_ticks });
     for request in &time.plan.extra_requests {
         question

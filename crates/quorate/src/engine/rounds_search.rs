@@ -15,6 +15,7 @@ use quorate_simulator::SweepProgress;
 use quorate_simulator::semantics::RoundSetup;
 use quorate_trace::validator::CounterexampleKind;
 
+use crate::engine::search_statistics::rounds_qualifiers;
 use crate::engine::{RoundsRunner, check_unscripted, search_budget};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Limit, Scope, Source, Stop};
@@ -109,7 +110,7 @@ impl RoundsRunner<'_> {
             depth: depth.into(),
             seconds: started.elapsed().as_secs_f64(),
             is_complete: answer.stopped.is_none(),
-            scope: is_assumed.then(|| "symmetry assumed".into()).into_iter().collect(),
+            qualifiers: rounds_qualifiers(experiment, is_assumed),
             ..SearchStatistics::default()
         });
         evidence.notes.extend((!self.declares_lies).then(|| Note::undeclared_lies(experiment)));

@@ -31,6 +31,7 @@ pub use self::requirements::{Required, Unclaimed};
 pub use self::subject::find_protocol;
 pub(crate) use self::waiting::ALL_SERVED;
 use crate::catch_panics;
+use crate::coverage::Recorder;
 use crate::error::{Error, Result, refuse};
 use crate::question::Keyword as _;
 use crate::question::{Adversary, Bounds, Max, Method, Model, Question};
@@ -70,6 +71,8 @@ pub struct Experiment {
     pub network: Option<Network>,
     /// Which requirements are judged besides those that the protocol claims in this model.
     pub unclaimed: Unclaimed,
+    /// The collector of what the runs exercise, if this is the experiment of a job.
+    pub(crate) recorder: Option<Arc<Recorder>>,
     /// The time and the memory that the question has used. Its variations share them.
     pub(crate) resources: Arc<Resources>,
 }
@@ -137,6 +140,7 @@ impl Experiment {
             flips: max_flips.unwrap_or(flips as u16),
             network: None,
             unclaimed: Unclaimed::Nothing,
+            recorder: None,
             resources: parent.map_or_else(
                 || Arc::new(Resources::start()),
                 |parent| Arc::clone(&parent.resources),
@@ -146,12 +150,26 @@ impl Experiment {
             entry,
             question,
         };
+        let Model { optional_requests, queue_self_messages, .. } = new.question.model;
+        if new.descriptor.in_rounds && (optional_requests || queue_self_messages) {
+            refuse!(
+                "in rounds every process has its input, and gets its own message with the others: \
+    leave out `optional-requests` and `queue-self-messages`"
+            );
+        }
         new.inputs = new.given_inputs()?;
         new.faults = new.fault_kind()?;
         new.network = new.needs_network().then(|| Network::new(&new)).transpose()?;
         new.unclaimed = new.default_unclaimed();
         new.add_named_properties()?;
         new.check_properties().map(|()| new)
+    }
+
+    /// Returns the same experiment with an empty collector of coverage. A library has coverage of
+    /// its own.
+    pub(crate) fn recorded(&self) -> Self {
+        let recorder = || Arc::new(Recorder::new(self, &self.instrumentation().properties));
+        Self { recorder: (!self.capabilities.has_opaque_states()).then(recorder), ..self.clone() }
     }
 
     /// Returns the group of the engines: the n processes, and then those in roles.
@@ -183,6 +201,29 @@ impl Experiment {
         own.timing == Timing::Synchronous && !own.in_rounds && own.search.enabled
     }
 
+    /// Returns true if some processes may make no request, and the question does not say which do.
+    pub(crate) fn has_optional_requests(&self) -> bool {
+        (self.question.model.optional_requests || self.descriptor.optional_requests)
+            && self.inputs.is_none()
+            && !self.has_requests()
+    }
+
+    /// Returns true if each run on better links is also one on links that lose, repeat and reorder,
+    /// as far as the requirements can tell. Those have finitely many states where messages pile up.
+    pub(crate) fn may_weaken_links(&self) -> bool {
+        self.timing() == Timing::Asynchronous
+            && !self.descriptor.counts_losses
+            && !self.instrumentation().properties.iter().any(StateProperty::reads_messages)
+    }
+
+    /// Returns the least delay of a message that the question gives, in ticks, or else 0.
+    pub(crate) fn least_delay_ticks(&self) -> u64 {
+        self.network
+            .as_ref()
+            .and_then(|network| network.scripted.delay_ticks)
+            .map_or(0, |(min, _)| min)
+    }
+
     /// Returns the kind of links, if the question gives or implies one.
     pub(crate) fn given_links(&self) -> Option<Links> {
         self.question.model.links.or(self.question.bounds.max_losses.map(|_| Links::Lossy))
@@ -195,6 +236,7 @@ impl Experiment {
             || model.timing.is_some_and(|timing| timing != Timing::Synchronous)
             || model.links.is_some_and(|links| links != Links::Lossy)
             || model.fifo
+            || model.reorder
             || model.lossy_disks
             || script.iter().any(Event::needs_network)
     }
@@ -264,8 +306,11 @@ impl Experiment {
             timing: _,
             links: _,
             fifo: _,
+            reorder: _,
             no_duplicates: _,
             requests_first: _,
+            optional_requests: _,
+            queue_self_messages: _,
             crash_stop: _,
             lossy_disks: _,
             max_flips: _,
@@ -397,6 +442,8 @@ impl Experiment {
             lies: None,
             nonmembers: self.descriptor.nonmembers(),
             fifo: self.model().is_some_and(|model| model.fifo),
+            restarts: self.model().is_some_and(|model| model.restarts),
+            coverage: self.recorder.clone().map(|recorder| recorder as _),
             settings: self.settings(),
             properties: self.properties.iter().filter(is_required).cloned().collect(),
             keeps_messages: self
@@ -460,6 +507,10 @@ fn check_keys(question: &Question) -> Result<()> {
     } else if bounds.max_losses.is_some() && model.links.is_some_and(|links| links != Links::Lossy)
     {
         "only lossy links lose messages: leave out `links` or `max-losses`"
+    } else if model.fifo && model.reorder {
+        "links keep the order or they do not: leave out `fifo` or `reorder`"
+    } else if model.optional_requests && !subject.inputs.is_empty() {
+        "`inputs` says which processes make a request: leave out that or `optional-requests`"
     } else if model.crash_stop && bounds.max_restarts > Some(Max::Count(0)) {
         "with `crash-stop` no process restarts: leave out that or `max-restarts`"
     } else if is_special && (files.is_shared() || bounds.max_losses.is_some()) {

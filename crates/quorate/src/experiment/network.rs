@@ -95,6 +95,7 @@ impl Network {
             Event::Deliver { message, delays }
                 if message.from == message.to
                     && delays.is_empty()
+                    && !self.model.queues_self_messages
                     && experiment.given_links().is_none() =>
             {
                 "is about a message of a process to itself, which cannot fail"
@@ -197,14 +198,17 @@ fn duplicates(event: &Event) -> bool {
 fn model(experiment: &Experiment) -> SystemModel {
     let (descriptor, Question { method, model, bounds, script, .. }) =
         (&experiment.descriptor, &experiment.question);
-    // The generator of runs gets `requests_first`, and the experiment has resolved the rest.
+    // The generator of runs gets the requests, and the experiment has resolved the rest.
     let Model {
         faults: _,
         timing,
         links: _,
         fifo,
+        reorder,
         no_duplicates,
         requests_first: _,
+        optional_requests: _,
+        queue_self_messages,
         crash_stop: _,
         lossy_disks,
         max_flips: _,
@@ -221,7 +225,8 @@ fn model(experiment: &Experiment) -> SystemModel {
         bounds.max_losses.is_some() || descriptor.counts_losses && *method == Method::Check;
     let replaces_order = experiment.capabilities.links_include_order && model.links.is_some();
     SystemModel {
-        fifo: fifo || descriptor.fifo && !replaces_order,
+        fifo: fifo || descriptor.fifo && !replaces_order && !reorder,
+        queues_self_messages: queue_self_messages || descriptor.queues_self_messages,
         duplicates: !no_duplicates && !counts_losses && (descriptor.duplicates || given.is_some()),
         restarts: experiment.has_restarts(experiment.faults),
         lossy_disks: lossy_disks

@@ -7,10 +7,10 @@ use crate::phrase::count;
 use crate::question::{Fairness, Max, Question};
 
 impl Experiment {
-    /// Returns what a verdict assumes besides group, faults and timing. A verdict about a single
-    /// run needs no inputs, and no parameters that were not set.
+    /// Returns the model besides group, faults and timing. A verdict about a single run needs no
+    /// inputs, and no parameters that were not set.
     pub(crate) fn premises(&self, is_of_one_run: bool) -> Vec<String> {
-        let Question { subject, model, bounds, search, script, .. } = &self.question;
+        let Question { subject, model, bounds, search, .. } = &self.question;
         let links = self
             .model()
             .map(|model| model.links)
@@ -43,22 +43,15 @@ impl Experiment {
                 .filter(|_| self.descriptor.in_rounds && self.network.is_some())
                 .map(|last| count(last, "round")),
             has(search.adversarial_coins, "adversarial coins"),
+            has(
+                self.model().is_some_and(|model| model.queues_self_messages),
+                "queued messages to oneself",
+            ),
+            has(self.has_optional_requests(), "optional requests"),
         ];
         let mut parameters = subject.set.clone();
         if !is_of_one_run {
-            all.extend(
-                self.traitors
-                    .iter()
-                    .map(|(who, _)| Some(format!("traitor {}", self.names.process(*who)))),
-            );
-            all.push(has(
-                script.iter().any(|event| !matches!(event.kind(), "traitor" | "request" | "delay")),
-                "the events given",
-            ));
-            all.push(has(script.iter().any(|event| event.kind() == "delay"), "the delays given"));
-            all.push(has(self.has_requests(), "the requests given"));
             all.push(self.input_premise());
-            all.push(has(model.requests_first && self.network.is_some(), "requests first"));
             for parameter in self.descriptor.parameters {
                 parameters.entry(parameter.key.into()).or_insert(parameter.values[0].into());
             }
@@ -69,11 +62,30 @@ impl Experiment {
             .collect()
     }
 
-    /// Returns which inputs a verdict covers, unless the script gives the requests.
+    /// Returns what narrows the runs down to some beginnings, each as a phrase.
+    pub(crate) fn restrictions(&self) -> Vec<String> {
+        let Question { model, script, .. } = &self.question;
+        let traitors = self
+            .traitors
+            .iter()
+            .map(|(who, _)| format!("the traitor {}", self.names.process(*who)));
+        let inputs =
+            self.inputs.iter().map(|all| format!("the inputs {}", self.input_names(all).join(",")));
+        let others = [
+            (
+                script.iter().any(|event| !matches!(event.kind(), "traitor" | "request" | "delay")),
+                "the events given",
+            ),
+            (script.iter().any(|event| event.kind() == "delay"), "the delays given"),
+            (self.has_requests(), "the requests given"),
+            (model.requests_first && self.network.is_some(), "requests that come first"),
+        ];
+        let others = others.into_iter().filter(|(is_so, _)| *is_so).map(|(_, text)| text.into());
+        inputs.chain(traitors).chain(others).collect()
+    }
+
+    /// Returns which processes have inputs, unless the question gives those.
     fn input_premise(&self) -> Option<String> {
-        if let Some(inputs) = &self.inputs {
-            return Some(format!("inputs {}", self.input_names(inputs).join(",")));
-        }
         let kinds = self.input_kinds();
         let with_input = (0..).zip(&kinds).filter(|(_, kind)| **kind != Inputs::None);
         let who = match kinds.contains(&Inputs::None) {
@@ -82,7 +94,7 @@ impl Experiment {
         };
         let values =
             kinds.contains(&Inputs::Values).then(|| format!("{} values, ", self.domain.size));
-        (!self.has_requests() && !who.is_empty())
+        (self.inputs.is_none() && !self.has_requests() && !who.is_empty())
             .then(|| format!("{}input at {who}", values.unwrap_or_default()))
     }
 }

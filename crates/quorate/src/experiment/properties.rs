@@ -28,17 +28,6 @@ impl Experiment {
         Ok(())
     }
 
-    /// Returns the experiment with predicates that see no crashed process. Their author may not
-    /// have thought of one.
-    pub(crate) fn while_all_are_up(&self) -> Result<Self> {
-        let mut new = self.clone();
-        Arc::make_mut(&mut new.declared)
-            .properties
-            .iter_mut()
-            .for_each(|property| property.needs_all_up = true);
-        new.with(self.question.clone())
-    }
-
     pub(crate) fn has_requirement(&self, name: &str) -> bool {
         self.invariants.iter().any(|own| own.name == name)
             || self.descriptor.requirements.iter().any(|standard| standard.name == name)

@@ -42,6 +42,9 @@ pub struct Required {
     pub promised: bool,
     /// Whether the protocol claims the requirement in any model.
     pub(crate) is_claimed: bool,
+    /// Whether the requirement was written for this protocol. If so, its coverage tells whether it
+    /// was tested.
+    pub(crate) is_own: bool,
     /// Whether the requirement asks if something can happen, so that a run that violates it is no
     /// error.
     pub asks_if_reachable: bool,
@@ -103,6 +106,30 @@ impl Experiment {
         SystemAssumptions { group, faults, timing, links: model.links, restarts: model.restarts }
     }
 
+    /// Refuses a selection of no requirement, or of too many.
+    fn check_count(&self, count: usize, left_out: &[&str]) -> Result<()> {
+        let (named, claims) = (&self.question.subject.require, &self.descriptor.claims);
+        let is_empty = count == 0
+            && named.is_empty()
+            && !claims.iter().any(|claim| is_no_panic(claim.requirement));
+        if is_empty && self.question.method != Method::Run && self.reachability().count() == 0 {
+            let (name, failure) = (self.descriptor.name, (self.code.no_panic)().name);
+            let remedy = left_out
+                .first()
+                .map_or("give it an invariant".into(), |first| format!("add `require = {first}`"));
+            refuse!(
+                "nothing is required of {name} here: {remedy}, or ask for `require = {failure}`"
+            );
+        }
+        if count > REQUIREMENTS_MAX {
+            refuse!(
+                "at most {REQUIREMENTS_MAX} requirements can be judged at once: name some with \
+                    `require`"
+            );
+        }
+        Ok(())
+    }
+
     /// Selects the requirements that are named, or else those that are claimed. `known` are
     /// those of the problem.
     pub(crate) fn select(
@@ -152,34 +179,22 @@ impl Experiment {
                 monitors.extend(others);
             }
         }
-        let is_empty = monitors.is_empty()
-            && named.is_empty()
-            && !claims.iter().any(|claim| is_no_panic(claim.requirement));
-        if is_empty && self.question.method != Method::Run && self.reachability().count() == 0 {
-            let (name, failure) = (self.descriptor.name, (self.code.no_panic)().name);
-            let remedy = left_out
-                .first()
-                .map_or("give it an invariant".into(), |first| format!("add `require = {first}`"));
-            refuse!(
-                "nothing is required of {name} here: {remedy}, or ask for `require = {failure}`"
-            );
-        }
-        if monitors.len() > REQUIREMENTS_MAX {
-            refuse!(
-                "at most {REQUIREMENTS_MAX} requirements can be judged at once: name some with \
-                    `require`"
-            );
-        }
+        self.check_count(monitors.len(), &left_out)?;
         monitors.extend(self.judges_panics().then(self.code.no_panic));
-        let required = monitors.iter().map(|&Requirement { name, text, class, .. }| {
-            // A finite asynchronous run is also one before GST. Tested claims say so themselves.
-            let is_finite = !capabilities.trusts_declarations() && !class.is_progress();
-            let timing = if is_finite { terms.timing.min(Timing::Partial) } else { terms.timing };
-            let terms = SystemAssumptions { timing, ..terms };
-            let promised = is_no_panic(name) || is_promised(name, claims, terms, &settings);
-            let (is_claimed, asks_if_reachable) = (is_claimed(name), self.asks_if_reachable(name));
-            Required { name, text, class, promised, is_claimed, asks_if_reachable }
-        });
+        let required =
+            monitors.iter().map(|monitor @ &Requirement { name, text, class, .. }| {
+                // A finite asynchronous run is also one before GST. Tested claims say so
+                // themselves.
+                let is_finite = !capabilities.trusts_declarations() && !class.is_progress();
+                let timing =
+                    if is_finite { terms.timing.min(Timing::Partial) } else { terms.timing };
+                let terms = SystemAssumptions { timing, ..terms };
+                let promised = is_no_panic(name) || is_promised(name, claims, terms, &settings);
+                let (is_claimed, asks_if_reachable) =
+                    (is_claimed(name), self.asks_if_reachable(name));
+                let is_own = !monitor.is_standard() && !is_no_panic(name);
+                Required { name, text, class, promised, is_claimed, is_own, asks_if_reachable }
+            });
         Ok(Selection { required: required.collect(), monitors, left_out })
     }
 

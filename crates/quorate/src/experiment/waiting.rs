@@ -103,6 +103,10 @@ impl<'e> QuietRun<'e> {
         while self.advance(requests) {
             states.push(self.fields(who));
             if states.len() > STEPS_MAX {
+                // Heartbeats keep a run going long after its request is served.
+                if states[STEPS_MAX / 2..].windows(2).all(|two| two[0] == two[1]) {
+                    break;
+                }
                 return Vec::new();
             }
         }

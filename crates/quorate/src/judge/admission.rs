@@ -1,15 +1,20 @@
 //! Decides whether a run is one of those that a question is about.
 
 use quorate_kernel::Timing;
+use quorate_simulator::ScheduledRequest;
 use quorate_simulator::semantics::{FaultModel, SystemModel};
 use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{EventKind, Fault};
 
+use crate::engine::NetworkRunner;
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Source};
 use crate::experiment::{Experiment, Required};
 use crate::question::{Bounds, Max, Method, Size};
 use crate::run::Run;
+
+/// By how many ticks a request may miss its time. Simultaneous steps get distinct times.
+const TOLERANCE_TICKS: u64 = 500;
 
 /// Returns true for a whole asynchronous run, if the network was asked to settle. A finite prefix
 /// needs no asynchrony: GST may come after it.
@@ -38,6 +43,11 @@ pub(super) fn admit(asked: &Experiment, required: &Required, found: &Counterexam
             "a run that violates {name} does not keep to \"{key}\""
         )));
     }
+    if !keeps_request_times(asked, found) {
+        refuse!("request" => "a search lets each request come at any time, and has found a run \
+            that violates {name} with other times than those given: make the run with \
+            `method = run` or `method = sweep`, or give `inputs` in place of `request`");
+    }
     // Real processes keep to no bound on delays. A note of their run counts the late messages.
     if matches!(found.source, Source::Observed) {
         return Ok(());
@@ -60,6 +70,31 @@ pub(super) fn admit(asked: &Experiment, required: &Required, found: &Counterexam
         refuse!("the scripted run is outside the model ({why}): change the events or the model");
     }
     Err(Error::Defect(format!("a run that violates {name} is outside the model ({why})")))
+}
+
+/// Returns true if the requests of a run come when the question says. Only synchrony relates those
+/// times to delays and timers, so otherwise their order counts.
+fn keeps_request_times(asked: &Experiment, found: &Counterexample) -> bool {
+    let (Some(plan), true) = (&found.run.plan, asked.has_requests()) else { return true };
+    if !matches!(found.source, Source::Shortest(_) | Source::Saturated(_) | Source::Cycle(_)) {
+        return true;
+    }
+    let Ok(runner) = NetworkRunner::new(asked) else { return true };
+    let given = runner.instance.requests(&plan.inputs, &plan.twins);
+    let made = |number| plan.requests.iter().find(|one| one.number == number).map(|one| one.at);
+    let end =
+        found.run.trace.iter().flat_map(|trace| &trace.events).filter_map(|event| event.at).max();
+    given.iter().all(|&ScheduledRequest { number, at: due, .. }| {
+        match (asked.timing(), made(number)) {
+            (Timing::Synchronous, Some(at)) => at.abs_diff(due) <= TOLERANCE_TICKS,
+            (Timing::Synchronous, None) => end <= Some(due + TOLERANCE_TICKS),
+            (_, at) => {
+                let is_earlier =
+                    |other| made(other).is_some_and(|own| at.is_none_or(|at| own < at));
+                !given.iter().any(|other| other.at > due && is_earlier(other.number))
+            }
+        }
+    })
 }
 
 /// Returns the first key that is not kept.
@@ -125,6 +160,7 @@ fn other_model(asked: &Experiment, found: &Counterexample) -> Option<&'static st
         links,
         fifo,
         duplicates,
+        queues_self_messages,
         delay_ticks: _,
         faults,
         faulty_max: _,
@@ -140,6 +176,7 @@ fn other_model(asked: &Experiment, found: &Counterexample) -> Option<&'static st
         ("timing", made.timing == timing || is_before_gst || is_open),
         ("links", made.links == links || Some(made.links) == usual_links || is_open),
         ("fifo", made.fifo >= fifo),
+        ("queue-self-messages", made.queues_self_messages == queues_self_messages),
         (
             "no-duplicates",
             made.duplicates <= duplicates || is_open && !asked.question.model.no_duplicates,

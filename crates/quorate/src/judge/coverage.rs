@@ -63,11 +63,15 @@ pub(super) fn proves_within_bounds(
     evidence: &Evidence,
     (required, finding): (&Required, &Finding),
 ) -> bool {
-    if asked.is_bounded()
-        || !evidence.is_saturated()
-        || asked.mutant.is_some()
-        || !required.promised
-    {
+    // A breadth-first search with the bounds that a protocol declares is only meant to find errors.
+    let has_timeouts =
+        matches!(&evidence.scope, Scope::Network(scope, _) if scope.timeouts_max != Some(0));
+    let is_wide = evidence.is_saturated()
+        || asked.descriptor.has_own_problem
+            && evidence
+                .search_findings()
+                .is_some_and(|found| has_timeouts || !found.cut_off.timers);
+    if asked.is_bounded() || !is_wide || asked.mutant.is_some() || !required.promised {
         return false;
     }
     let given = &evidence.experiment.question;
@@ -107,16 +111,19 @@ fn has_same_start(asked: &Experiment, given: &Experiment) -> bool {
         && asked.distinguished == given.distinguished
         && asked.inputs == given.inputs
         && asked.question.script == given.question.script
+        && asked.has_optional_requests() <= given.has_optional_requests()
         && asked.question.model.requests_first >= given.question.model.requests_first
 }
 
 fn covers_model(asked: &SystemModel, given: &Experiment, scope: &SearchScope) -> bool {
+    let has_weaker_links = scope.links == Links::Lossy && given.may_weaken_links();
     let Some(given) = given.model() else { return false };
     let SystemModel {
         timing,
         links,
         fifo,
         duplicates,
+        queues_self_messages,
         delay_ticks,
         nonmembers,
         faults,
@@ -129,7 +136,8 @@ fn covers_model(asked: &SystemModel, given: &Experiment, scope: &SearchScope) ->
     // A search counts losses on links that are otherwise reliable.
     let searched_links = if scope.losses.is_some() { Links::Lossy } else { scope.links };
     (timing == given.timing || timing == Timing::Partial && given.timing == Timing::Asynchronous)
-        && links == searched_links
+        && (links == searched_links || has_weaker_links)
+        && queues_self_messages == (scope.own_messages_max == 0)
         && fifo >= scope.fifo
         && (scope.duplicates || !duplicates || links != Links::Lossy)
         && faults == given.faults
@@ -165,8 +173,9 @@ fn covers_bounds(asked: &Experiment, scope: &SearchScope, searched: &RunBounds) 
     (reaches(scope.timeouts_max, max_timeouts.map(number)) || asked.timing() == Timing::Synchronous)
         && searched.crashes >= crashes.min(faulty + u16::from(scope.restarts)).into()
         && Some(scope.restarts) >= max_restarts.map(number)
-        && (asked.is_bounded() || !has_restarts)
+        && (asked.is_bounded() || !has_restarts || scope.crashes == ANY)
         && scope.lies == max_lies.and_then(Max::count)
+        && scope.least_delay_ticks <= asked.least_delay_ticks()
         && (!untimed || scope.durations == Durations::Ignored)
         && scope.losses == max_losses.and_then(Max::count)
         && reaches(scope.timer_ratio, timer_ratio)

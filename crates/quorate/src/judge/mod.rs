@@ -15,11 +15,14 @@ use self::admission::admit;
 pub(crate) use self::admission::needs_asynchrony;
 use self::coverage::{is_same_subject, proves, proves_within_bounds};
 pub use self::verdict::Verdict;
+use crate::coverage::Covered;
 use crate::error::Result;
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Scope, Source, Stop};
 use crate::experiment::{Experiment, Required, Unclaimed};
+use crate::phrase::count;
 use crate::question::{Method, Question};
-use crate::verdict::{Judgment, Note, Report, Statistics};
+use crate::statistics::Qualifier;
+use crate::verdict::{Extent, Judgment, Note, Report, Statistics};
 
 /// A violation, with the evidence that it is part of.
 type Found<'e> = (&'e Evidence, &'e Required, &'e Counterexample);
@@ -43,23 +46,8 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
         shown.map(|(one, ..)| one).filter(is_variation).map_or(asked, |one| &one.experiment);
     let relevant: Vec<&Evidence> =
         evidence.iter().filter(|one| is_same_subject(about, one)).collect();
-    let is_of_sizes = asked.question.is_about_all_sizes();
-    let selection = (!is_of_sizes).then(|| about.requirements()).transpose()?;
-    let (mut required, mut left_out) =
-        selection.map(|selection| (selection.required, selection.left_out)).unwrap_or_default();
-    // The prover has requirements of its own, and a job may add those that nobody claims.
-    let wider =
-        relevant.iter().filter(|one| is_of_sizes || one.experiment.unclaimed == Unclaimed::All);
-    let settled = wider
-        .flat_map(|one| &one.findings)
-        .filter(|(_, finding)| is_of_sizes || !matches!(finding, Finding::Open(_)));
-    for more in
-        found.iter().map(|(_, required, _)| *required).chain(settled.map(|(other, _)| other))
-    {
-        required.extend(required.iter().all(|known| known.name != more.name).then_some(*more));
-        left_out.retain(|name| *name != more.name);
-    }
-    let grounds = Grounds { asked: about, evidence: &relevant, violations: &found };
+    let (required, left_out) = judged(about, &relevant, &found)?;
+    let grounds = Grounds { asked: about, evidence: relevant.clone(), violations: &found };
     let mut requirements: Vec<Judgment> =
         required.iter().map(|one| grounds.judgment(one)).collect();
     for one in requirements.iter_mut().filter(|judgment| judgment.outcome != Outcome::Violated) {
@@ -91,16 +79,51 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
         cut_short: cut_short(evidence).filter(|_| shown.is_none()),
         bounds: asked.question.bounds.clone(),
         proof: None,
+        extent: Extent::default(),
         statistics: Statistics::default(),
         notes: Vec::new(),
         jobs: Vec::new(),
     };
-    let search = main_search(about, &relevant, &report.names(Outcome::Proved));
-    report.proof = search
-        .filter(|(_, is_saturated)| *is_saturated && shown.is_none())
-        .map(|(proof, _)| proof.experiment.clone());
-    report.annotate(evidence, shown.map(|(one, ..)| one).or(search.map(|(one, _)| one)), left_out);
+    let proofs = grounds.proofs(&report.requirements);
+    // A proof within bounds is said first, even if other requirements are only sampled.
+    let within_bounds = proofs.iter().find(|(required, proof)| {
+        !is_no_panic(required.name)
+            && (proof.is_saturated()
+                || !are_proved(about, std::slice::from_ref(proof), &[required.name]))
+    });
+    report.proof =
+        within_bounds.filter(|_| shown.is_none()).map(|(_, proof)| proof.experiment.clone());
+    let last_search = relevant.iter().copied().rfind(|one| one.statistics.search.is_some());
+    let search = within_bounds.or(proofs.first()).map(|(_, proof)| *proof).or(last_search);
+    report.annotate(evidence, shown.map(|(one, ..)| one).or(search), left_out);
+    report.extent = Extent::new(&report, &proofs, search, &relevant);
     Ok(Verdict(report))
+}
+
+/// Returns the requirements that a verdict judges, and the names of the claimed ones that it leaves
+/// out.
+fn judged(
+    about: &Experiment,
+    relevant: &[&Evidence],
+    found: &[Found<'_>],
+) -> Result<(Vec<Required>, Vec<&'static str>)> {
+    let is_of_sizes = about.question.is_about_all_sizes();
+    let selection = (!is_of_sizes).then(|| about.requirements()).transpose()?;
+    let (mut required, mut left_out) =
+        selection.map(|selection| (selection.required, selection.left_out)).unwrap_or_default();
+    // The prover has requirements of its own, and a job may add those that nobody claims.
+    let wider =
+        relevant.iter().filter(|one| is_of_sizes || one.experiment.unclaimed == Unclaimed::All);
+    let settled = wider
+        .flat_map(|one| &one.findings)
+        .filter(|(_, finding)| is_of_sizes || !matches!(finding, Finding::Open(_)));
+    for more in
+        found.iter().map(|(_, required, _)| *required).chain(settled.map(|(other, _)| other))
+    {
+        required.extend(required.iter().all(|known| known.name != more.name).then_some(*more));
+        left_out.retain(|name| *name != more.name);
+    }
+    Ok((required, left_out))
 }
 
 /// Returns the violations that answer the question. The one that is to be shown comes first.
@@ -133,11 +156,24 @@ pub(crate) fn violations<'e>(asked: &Experiment, evidence: &'e [Evidence]) -> Ve
 }
 
 /// Returns true if every run of the question is covered, and not only those within chosen bounds.
+/// Those runs may have left a requirement untested.
 pub(crate) fn is_proved(asked: &Experiment, evidence: &[Evidence]) -> bool {
     judge(asked, evidence).is_ok_and(|verdict| {
-        verdict.outcome == Outcome::Proved
-            && are_proved(asked, evidence, &verdict.names(Outcome::Proved))
+        let are_covered = |outcome| are_proved(asked, evidence, &verdict.names(outcome));
+        matches!(verdict.outcome, Outcome::Proved | Outcome::NotTested)
+            && are_covered(Outcome::Proved)
+            && are_covered(verdict.outcome)
     })
+}
+
+/// Returns each requirement that is proved, with the evidence of its proof.
+pub(crate) fn proofs<'e>(
+    verdict: &Verdict,
+    evidence: &'e [Evidence],
+) -> Vec<(Required, &'e Evidence)> {
+    let asked = &verdict.asked;
+    let relevant = Vec::from_iter(evidence.iter().filter(|one| is_same_subject(asked, one)));
+    Grounds { asked, evidence: relevant, violations: &[] }.proofs(&verdict.requirements)
 }
 
 /// Returns true if each of these requirements is proved for every run of the question.
@@ -147,23 +183,6 @@ pub(crate) fn are_proved(asked: &Experiment, evidence: &[Evidence], names: &[&st
             .iter()
             .any(|one| one.finding(name).is_some_and(|finding| proves(asked, one, finding)))
     })
-}
-
-/// Returns the search that a verdict without a violation describes, which is usually the last. If
-/// some proof rests on a saturated search alone, returns the last saturated one, and true.
-fn main_search<'e>(
-    asked: &Experiment,
-    evidence: &[&'e Evidence],
-    proved: &[&str],
-) -> Option<(&'e Evidence, bool)> {
-    let is_proved_otherwise = |name: &&str| {
-        evidence
-            .iter()
-            .any(|one| !one.is_saturated() && are_proved(asked, std::slice::from_ref(one), &[name]))
-    };
-    let is_saturated = !proved.iter().all(is_proved_otherwise);
-    let mut searches = evidence.iter().copied().filter(|one| one.statistics.search.is_some());
-    Some((searches.rfind(|one| one.is_saturated() || !is_saturated)?, is_saturated))
 }
 
 /// Returns why the plan was not carried out whole. A later search makes up for a limited one.
@@ -176,6 +195,8 @@ fn cut_short(evidence: &[Evidence]) -> Option<Stop> {
 fn weakest(asked: &Experiment, all: &[Judgment]) -> Outcome {
     let counts = |judgment: &&Judgment| match judgment.outcome {
         Outcome::Violated => true,
+        // A problem has many requirements, and a protocol need not give each something to judge.
+        Outcome::NotTested => judgment.required.is_own && !asked.capabilities.has_opaque_states(),
         // The run that was asked for ends before liveness is due, or nobody promised that it would.
         Outcome::Inconclusive if judgment.witness.is_some() => {
             judgment.required.promised && asked.question.search.undecided.is_none()
@@ -187,24 +208,30 @@ fn weakest(asked: &Experiment, all: &[Judgment]) -> Outcome {
     let order = [
         Outcome::Violated,
         Outcome::Inconclusive,
+        Outcome::NotTested,
         Outcome::NoViolation,
         Outcome::Proved,
         Outcome::Holds,
     ];
     let has =
         |outcome: &Outcome| all.iter().filter(counts).any(|judgment| judgment.outcome == *outcome);
-    order.into_iter().find(has).unwrap_or(Outcome::Inconclusive)
+    let is_untested = all.iter().any(|judgment| judgment.outcome == Outcome::NotTested);
+    order.into_iter().find(has).unwrap_or(if is_untested {
+        Outcome::NotTested
+    } else {
+        Outcome::Inconclusive
+    })
 }
 
 /// What the judgment of each requirement rests on.
-struct Grounds<'e> {
-    asked: &'e Experiment,
+struct Grounds<'a, 'e> {
+    asked: &'a Experiment,
     /// The evidence about the protocol and the group that were asked.
-    evidence: &'e [&'e Evidence],
-    violations: &'e [Found<'e>],
+    evidence: Vec<&'e Evidence>,
+    violations: &'a [Found<'e>],
 }
 
-impl Grounds<'_> {
+impl<'e> Grounds<'_, 'e> {
     fn judgment(&self, required: &Required) -> Judgment {
         let name = required.name;
         if let Some((_, required, found)) =
@@ -221,42 +248,56 @@ impl Grounds<'_> {
         Judgment { required: *required, outcome, witness, remark }
     }
 
-    /// Names the bounds of a search, unless all searches have the same, which the verdict states.
-    fn bounds_of(&self, search: &Evidence) -> String {
-        let scope = |one: &Evidence| Some(one.statistics.search.as_ref()?.scope.join(", "));
-        let differs = |own: &String| {
-            self.evidence.iter().filter_map(|one| scope(one)).any(|other| other != *own)
+    /// Returns what each piece of evidence says of a requirement, the latest first.
+    fn findings(&self, required: &Required) -> Vec<(&'e Evidence, &'e Finding)> {
+        self.evidence
+            .iter()
+            .rev()
+            .filter_map(|one| Some((*one, one.finding(required.name)?)))
+            .collect()
+    }
+
+    /// Returns the evidence that proves a requirement for every run, or else within bounds. A proof
+    /// within bounds counts only if its runs have tested the requirement.
+    fn proof(&self, required: &Required) -> Option<&'e Evidence> {
+        let all = self.findings(required);
+        let within_bounds = || {
+            all.iter().find(|(one, finding)| {
+                self.violations.is_empty()
+                    && one.vacuity(required).is_none()
+                    && proves_within_bounds(self.asked, one, (required, finding))
+            })
         };
-        match scope(search).filter(|own| !own.is_empty() && differs(own)) {
-            Some(own) => format!(" ({own})"),
-            None => " within the bounds".into(),
-        }
+        let proof = all.iter().find(|(one, finding)| proves(self.asked, one, finding));
+        proof.or_else(within_bounds).map(|(one, _)| *one)
+    }
+
+    fn proofs(&self, judgments: &[Judgment]) -> Vec<(Required, &'e Evidence)> {
+        let proved = judgments.iter().filter(|judgment| judgment.outcome == Outcome::Proved);
+        proved.filter_map(|one| Some((one.required, self.proof(&one.required)?))).collect()
+    }
+
+    /// Returns why no run at all could have violated a requirement of the protocol's own, if so.
+    fn vacuity(&self, required: &Required) -> Option<String> {
+        let covered = self.evidence.iter().filter_map(|one| one.covered.as_ref());
+        let is_judged = required.is_own
+            && self.asked.question.method != Method::Run
+            && covered.clone().count() > 0;
+        is_judged.then(|| Covered::from_iter(covered).vacuity(self.asked, required.name))?
     }
 
     fn without_violation(&self, required: &Required) -> (Outcome, String) {
         let open = |gap: Gap| (Outcome::Inconclusive, gap.to_string());
-        let all: Vec<(&Evidence, &Finding)> = self
-            .evidence
-            .iter()
-            .rev()
-            .filter_map(|one| Some((*one, one.finding(required.name)?)))
-            .collect();
+        let all = self.findings(required);
         // No requirement is evaluated after a panic.
         if self.violations.iter().any(|(_, broken, _)| is_no_panic(broken.name)) {
             return (Outcome::Inconclusive, "not judged after a handler has failed".into());
         }
-        let within_bounds = || {
-            all.iter().find(|(one, finding)| {
-                self.violations.is_empty()
-                    && proves_within_bounds(self.asked, one, (required, finding))
-            })
-        };
-        if let Some((evidence, _)) = all
-            .iter()
-            .find(|(one, finding)| proves(self.asked, one, finding))
-            .or_else(within_bounds)
-        {
-            return (Outcome::Proved, evidence.extent(required));
+        if let Some(proof) = self.proof(required) {
+            return match proof.vacuity(required) {
+                Some(cause) => (Outcome::NotTested, cause),
+                None => (Outcome::Proved, proof.extent(required)),
+            };
         }
         let (samples, searches): (Vec<_>, Vec<_>) =
             all.iter().partition(|(one, _)| matches!(one.scope, Scope::Samples));
@@ -268,13 +309,28 @@ impl Grounds<'_> {
         let searched = searches
             .iter()
             .find(|(_, finding)| matches!(finding, Finding::Exhausted | Finding::CutOff(_)));
-        let searched = searched.map(|(one, _)| one.extent(required) + &self.bounds_of(one));
+        let searched = searched.map(|(one, _)| {
+            let qualifiers = one.statistics.search.iter().flat_map(|search| &search.qualifiers);
+            let bounds = qualifiers.filter_map(|qualifier| match qualifier {
+                Qualifier::Bound(_, text) => Some(text.as_str()),
+                _ => None,
+            });
+            match Vec::from_iter(bounds).join(", ") {
+                bounds if bounds.is_empty() => one.extent(required) + " within the bounds",
+                bounds => format!("{} up to {bounds}", one.extent(required)),
+            }
+        });
         let is_sampled = samples.iter().any(|(_, finding)| matches!(finding, Finding::Sampled));
         let Question { method, search, .. } = &self.asked.question;
         // The gap "not monotone" matters only if no other engine has looked at the requirement.
         let gap = all.iter().filter(|(one, _)| !one.is_saturated() || all.len() == 1).find_map(
             |(_, finding)| if let Finding::Open(gap) = finding { Some(*gap) } else { None },
         );
+        if let Some(cause) = self.vacuity(required).filter(|_| is_sampled || searched.is_some()) {
+            return (Outcome::NotTested, cause);
+        }
+        let runs =
+            count(self.evidence.iter().map(|one| one.statistics.runs).sum::<u64>(), "random run");
         match (searched, is_sampled) {
             (_, true) if *method == Method::Run || search.undecided.is_some() => {
                 (Outcome::Holds, String::new())
@@ -282,9 +338,9 @@ impl Grounds<'_> {
             (_, true) if search.adversarial_coins && required.class.is_liveness() => {
                 open(Gap::FairCoins)
             }
-            (Some(extent), true) => (Outcome::NoViolation, extent + ", and in random runs"),
+            (Some(extent), true) => (Outcome::NoViolation, format!("{extent}, and in {runs}")),
             (Some(extent), false) => (Outcome::NoViolation, extent),
-            (None, true) => (Outcome::NoViolation, "in random runs".into()),
+            (None, true) => (Outcome::NoViolation, format!("in {runs}")),
             _ if gap.is_none()
                 && all.iter().any(|(_, finding)| matches!(finding, Finding::Vacuous)) =>
             {

@@ -72,11 +72,9 @@ impl Verdict {
 impl Display for Verdict {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(out, "{}{}", self.leading_outcome().word(), self.headline())?;
-        let notes = self.notes.iter().map(Note::to_string);
-        self.explanation()
-            .into_iter()
-            .chain(self.outcomes())
-            .chain(notes)
+        let lines = self.lines().into_iter().map(|line| line.to_string());
+        lines
+            .chain(self.notes.iter().map(Note::to_string))
             .try_for_each(|line| writeln!(out, "  {line}"))?;
         // Writing the script runs handlers. If one panics while the message of another panic is
         // formatted, the process aborts.

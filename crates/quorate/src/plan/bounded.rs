@@ -4,10 +4,10 @@
 use quorate_kernel::Links;
 use quorate_kernel::any::is_no_panic;
 
-use super::breadth_first::{self, SHORT_LIVENESS, USUAL, as_asked, scaled};
+use super::breadth_first::{self, BRIEF, DEEPER_TIMEOUTS, SHORT_LIVENESS, USUAL, as_asked, scaled};
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
-use super::{bounds, follow_up, saturated};
+use super::{bounds, finite, follow_up, saturated};
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::Result;
 use crate::evidence::{Evidence, Finding, Scope, Source};
@@ -29,17 +29,54 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     let is_other = |own: &&Required| !monotone.contains(&own.name) && !is_no_panic(own.name);
     let others = Vec::from_iter(runner.required.iter().filter(is_other));
     let (searched, safety) = split_by_restarts(bounded, &others)?;
-    if monotone.is_empty() {
+    if scheduler.ledger.is_proved() {
+        // Weaker links have given the proof.
+    } else if monotone.is_empty()
+        && searched.question.bounds.has_any()
+        && asked.deadline().is_none()
+    {
+        finite::on_any_links(scheduler, &searched, as_asked(&searched), USUAL.times(3))?;
+    } else if monotone.is_empty() {
         breadth_first::whole(scheduler, &searched)?;
+        raise_timeouts(scheduler, asked, &searched)?;
     } else {
         take_turns(scheduler, bounded, &searched, !others.is_empty())?;
     }
     if let Some(safety) = safety.filter(|_| scheduler.ledger.is_clean()) {
-        let work = Some(scaled(asked, USUAL));
-        scheduler.run("any restarts", &safety, Engine::Search(Search::FINITE), work)?;
+        finite::on_any_links(scheduler, &safety, Search::FINITE, USUAL)?;
     }
     follow_up::deadlock(scheduler, asked)?;
     Ok(Some(searched))
+}
+
+/// Raises a bound on timeouts that the question does not give, while the search stays small.
+fn raise_timeouts(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    searched: &Experiment,
+) -> Result<()> {
+    let is_chosen = asked.question.bounds.max_timeouts.is_none()
+        && !asked.question.files.is_shared()
+        && asked.question.search.probabilities.is_none();
+    for timeouts in DEEPER_TIMEOUTS.into_iter().filter(|_| is_chosen) {
+        let last = scheduler.ledger.evidence.last().filter(|_| scheduler.ledger.is_clean());
+        let Some((Scope::Network(scope, _), Some(found))) =
+            last.map(|last| (&last.scope, last.search_findings()))
+        else {
+            break;
+        };
+        if !found.cut_off.timers
+            || found.stopped.is_some()
+            || Work::STATE.times(found.explored.states) > TINY
+        {
+            break;
+        }
+        if scope.timeouts_max.is_some_and(|most| most < timeouts) {
+            let deeper = searched.with(searched.question.clone().max_timeouts(timeouts))?;
+            scheduler.run("more timeouts", &deeper, Engine::Search(Search::FINITE), Some(BRIEF))?;
+        }
+    }
+    Ok(())
 }
 
 /// Decides the monotone requirements of `bounded`, and all requirements of `searched`. `has_others`

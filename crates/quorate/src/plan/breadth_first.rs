@@ -21,7 +21,7 @@ pub(super) const LIVENESS: Work = Work::seconds(60.0);
 /// The work for infinite runs, if the question names neither.
 pub(super) const SHORT_LIVENESS: Work = Work::seconds(3.0);
 /// The bounds on timeouts to which a search is raised while it stays small.
-const DEEPER_TIMEOUTS: [u8; 5] = [1, 2, 4, 8, 16];
+pub(super) const DEEPER_TIMEOUTS: [u8; 5] = [1, 2, 4, 8, 16];
 
 /// Returns `work` once for each twenty seconds of the budget, and at least once.
 pub(super) fn scaled(asked: &Experiment, work: Work) -> Work {

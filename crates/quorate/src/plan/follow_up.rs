@@ -1,5 +1,5 @@
-//! The strategies that doubt the model. Each asks a further question about the same protocol, and
-//! keeps what the answer means for the first question.
+//! The strategies that follow up on a verdict. Each asks a further question about the same
+//! protocol, and keeps what the answer means for the first question.
 
 use quorate_kernel::any::NO_DEADLOCK;
 use quorate_kernel::{Faults, Group, Links};
@@ -43,11 +43,11 @@ fn benign_model<'e>(ledger: &Ledger, asked: &'e Experiment) -> Option<&'e System
 }
 
 /// Returns the experiment of another question, unless the protocol refuses it.
-fn valid(asked: &Experiment, question: Question) -> Option<Experiment> {
+pub(super) fn valid(asked: &Experiment, question: Question) -> Option<Experiment> {
     asked.with(question).ok().filter(|experiment| experiment.requirements().is_ok())
 }
 
-fn first_violation(ledger: &Ledger) -> Option<(Required, Counterexample)> {
+pub(super) fn first_violation(ledger: &Ledger) -> Option<(Required, Counterexample)> {
     let found = violations(&ledger.asked, &ledger.evidence);
     found.first().map(|&(_, required, counterexample)| (*required, counterexample.clone()))
 }
@@ -185,26 +185,6 @@ pub(super) fn reachability(
             None => Note::Unreached { name, is_proved: ledger.is_proved() },
         };
         add_note(scheduler, &other, note);
-    }
-    Ok(())
-}
-
-/// Tries one restart on a protocol that promises nothing after one, which its author may have
-/// overlooked.
-pub(super) fn restart(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    if asked.is_bounded() || benign_model(&scheduler.ledger, asked).is_none_or(|own| own.restarts) {
-        return Ok(());
-    }
-    let mut once = asked.question.clone().max_crashes(1).max_restarts(1);
-    let safety = asked.requirements()?.required.into_iter().filter(|own| !own.class.is_progress());
-    once.subject.require = safety.map(|required| required.name.into()).collect();
-    let Some(other) = valid(asked, once) else { return Ok(()) };
-    let other = other.while_all_are_up()?;
-    if let Some((required, found)) = first_violation(&scheduler.ask("restart", &other, briefly)?) {
-        let mut question = found.run.experiment.explicit();
-        question.subject.require = vec![required.name.into()];
-        question.model.timing = asked.question.model.timing;
-        add_note(scheduler, &other, Note::BreaksAtRestart(required.name, Box::new(question)));
     }
     Ok(())
 }

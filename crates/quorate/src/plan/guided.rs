@@ -10,7 +10,7 @@ use quorate_kernel::any::is_no_panic;
 
 use super::ledger::Ledger;
 use super::scheduler::{Batch, Scheduler};
-use crate::engine::{ADAPTER_STEP, Engine, GuidedSearch, Job, NetworkRunner, Target, tight_groups};
+use crate::engine::{ADAPTER_STEP, Engine, GuidedSearch, Job, Target, tight_groups};
 use crate::error::Result;
 use crate::evidence::{Evidence, Finding, Stop};
 use crate::experiment::Experiment;
@@ -118,13 +118,15 @@ pub(super) fn search_after<T>(
     widen: impl FnOnce(&mut Scheduler, T) -> Result<()> + Send,
 ) -> Result<()> {
     let portfolio = Portfolio::new(&scheduler.ledger, asked, false);
+    // Where the walks take the place of all searches, they are most of the work, and come last.
+    let walks_last = asked.question.search.guided.is_some();
     let first = |scheduler: &mut Scheduler| {
         let proof = prove(scheduler)?;
         if scheduler.ledger.is_unproved() {
             portfolio.run_early(scheduler)?;
         }
         widen(scheduler, proof)?;
-        if scheduler.ledger.is_unproved() {
+        if scheduler.ledger.is_unproved() && !walks_last {
             walk(scheduler, asked, false)?;
         }
         Ok(scheduler.ledger.is_unproved())
@@ -133,6 +135,9 @@ pub(super) fn search_after<T>(
         portfolio.run(scheduler, first)?;
     } else {
         first(scheduler)?;
+    }
+    if scheduler.ledger.is_unproved() && walks_last {
+        walk(scheduler, asked, false)?;
     }
     if asked.is_open() && scheduler.ledger.is_clean() && scheduler.ledger.is_proved() {
         walk(scheduler, asked, true)?;
@@ -312,8 +317,6 @@ impl<'p> Portfolio<'p> {
 /// of times as long as any other, so the work is mostly counted in those. The order of the jobs is
 /// fixed, so a budget decides only how far they get.
 pub(super) fn in_passes(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    // A job says nothing about a question that its runner refuses, so the passes would never end.
-    NetworkRunner::new(asked)?;
     let is_endless = asked.deadline().is_some() && asked.question.search.guided.is_none();
     let shard = asked.question.sweep.shard.unwrap_or(Shard::WHOLE);
     // One job is too large a part of the work, so each shard has all jobs, with seeds of its own.
@@ -369,6 +372,8 @@ fn combined(asked: &Experiment, mut all: Vec<Evidence>) -> Evidence {
         let is_varied = |key: &&String| !asked.question.subject.set.contains_key(*key);
         keys.extend(question.subject.set.keys().filter(is_varied).cloned());
     }
+    let covered = all.iter().filter_map(|job| job.covered.as_ref());
+    evidence.covered = covered.clone().next().map(|_| covered.collect());
     let (n, f) = all.iter().map(|job| (job.experiment.group.n, job.experiment.group.f)).unzip();
     let count = questions.len();
     evidence.notes.extend((count > 0).then_some(Note::Variations { count, n, f, keys }));

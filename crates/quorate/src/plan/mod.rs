@@ -8,6 +8,8 @@ mod bounded;
 mod bounds;
 mod breadth_first;
 mod deepening;
+mod doubts;
+mod finite;
 mod follow_up;
 mod guided;
 mod ledger;
@@ -71,6 +73,9 @@ fn answer(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
 }
 
 fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    if asked.network.is_some() {
+        finite::retransmissions(scheduler, asked)?;
+    }
     let searched = match asked.network {
         None => rounds::check(scheduler, asked).map(|()| None)?,
         Some(_) if asked.is_bounded() => bounded::check(scheduler, asked)?,
@@ -78,8 +83,8 @@ fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     };
     check_unclaimed(scheduler, asked, searched.as_ref())?;
     follow_up::reachability(scheduler, asked, answer)?;
-    if searched.is_some() {
-        follow_up::restart(scheduler, asked)?;
+    if asked.network.is_some() {
+        doubts::doubt(scheduler, asked)?;
     }
     if scheduler.ledger.is_clean() {
         let notes = Vec::from_iter(all_sizes::note(asked));

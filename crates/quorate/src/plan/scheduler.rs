@@ -79,8 +79,8 @@ impl Scheduler {
         if !self.report_verdict() {
             return Ok(Evidence::new(experiment));
         }
-        let job = Job { experiment: experiment.clone(), engine, work };
-        let evidence = Worker::new(experiment).run(&job, &|| false)?;
+        let job = Job { experiment: experiment.recorded(), engine, work };
+        let evidence = Worker::new(&job.experiment).run(&job, &|| false)?;
         self.ledger.record(purpose, &job, &evidence);
         if evidence.stopped == Some(Stop::HALT) {
             self.stop(Stop::HALT);
@@ -102,7 +102,7 @@ impl Scheduler {
     }
 
     /// Notes that the plan is not carried out whole.
-    fn stop(&mut self, why: Stop) {
+    pub(super) fn stop(&mut self, why: Stop) {
         self.accept(Evidence { stopped: Some(why), ..Evidence::new(&self.ledger.asked) });
     }
 
@@ -193,7 +193,13 @@ impl Scheduler {
             Some((outcome, verdict))
                 if outcome == Outcome::Violated || outcome == Outcome::Proved && !may_be_empty =>
             {
-                format!("{}{}", outcome.word(), verdict.headline())
+                let bounds = verdict.extent.bounds.join(", ");
+                let up_to = if bounds.is_empty() || outcome == Outcome::Violated {
+                    String::new()
+                } else {
+                    format!(", up to {bounds}")
+                };
+                format!("{}{}{up_to}", outcome.word(), verdict.headline())
             }
             _ if last.is_empty() => format!("no violation found ({})", asked.descriptor.name),
             _ => return true,
@@ -208,7 +214,8 @@ impl Scheduler {
 impl BatchState {
     /// Takes jobs from the batch until none is left that is needed.
     fn work(&self, asked: &Experiment, batch: &Batch<'_>) -> Vec<Finished> {
-        let (worker, mut finished) = (Worker::new(asked), Vec::new());
+        let recorded = asked.recorded();
+        let (worker, mut finished) = (Worker::new(&recorded), Vec::new());
         loop {
             let index = self.next.fetch_add(1, Relaxed);
             let is_cancelled =

@@ -12,7 +12,7 @@ use super::breadth_first::{
 };
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
-use super::{deepening, follow_up, guided};
+use super::{deepening, finite, follow_up, guided};
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::Result;
 use crate::evidence::{Evidence, Stop};
@@ -39,7 +39,7 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     if is_searchable {
         runner.check_searchable()?;
     }
-    if names_liveness {
+    if names_liveness && !scheduler.ledger.is_proved() {
         let narrow = named_liveness(scheduler, asked)?;
         if !has_safety {
             follow_up::variations(scheduler, asked)?;
@@ -53,10 +53,12 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     // A large first search would only delay a proof that the saturated search can give.
     let is_deferred = !runner.monotone().is_empty();
     if let Some(narrow) = narrow.as_ref().filter(|_| scheduler.ledger.is_clean()) {
-        scheduler.run("probe", asked, Engine::Probe, Some(PROBE))?;
-        let is_clean = scheduler.ledger.is_clean();
-        let work = if is_clean && !is_deferred { first_work(asked) } else { BRIEF };
-        search(scheduler, narrow, work, !is_clean)?;
+        if !scheduler.ledger.is_proved() {
+            scheduler.run("probe", asked, Engine::Probe, Some(PROBE))?;
+            let is_clean = scheduler.ledger.is_clean();
+            let work = if is_clean && !is_deferred { first_work(asked) } else { BRIEF };
+            search(scheduler, narrow, work, !is_clean)?;
+        }
         follow_up::deadlock(scheduler, asked)?;
     }
     if is_unanswered(&scheduler.ledger) {
@@ -151,6 +153,7 @@ fn search(
             let engine = Engine::Search(Search { any_timeouts: true, ..Search::FINITE });
             scheduler.run("any timeouts", narrow, engine, Some(work))?;
         }
+        finite::any_restarts(scheduler, narrow)?;
     }
     let needs_gst = (scheduler.ledger.evidence.iter().flat_map(Evidence::counterexamples))
         .any(|(_, found)| needs_asynchrony(asked, found));

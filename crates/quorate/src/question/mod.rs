@@ -166,10 +166,16 @@ sections! {
         links: Option<Links> = "KIND",
         /// Deliver the messages of each link in the order of sending
         fifo: bool = "",
+        /// Let links reorder messages, even if the protocol assumes that they do not
+        reorder: bool = "",
         /// Deliver each message at most once over lossy links [default: any number of times]
         no_duplicates: bool = "",
         /// Make the requests of time 0 before any message is delivered [default: at any time]
         requests_first: bool = "",
+        /// Let any processes but one make no request [default: all make theirs in the end]
+        optional_requests: bool = "",
+        /// Let a message of a process to itself travel like any other [default: it arrives at once]
+        queue_self_messages: bool = "",
         /// Let no process restart, even if the protocol can recover
         crash_stop: bool = "",
         /// Let a crash lose records that the disk had already acknowledged
@@ -190,8 +196,9 @@ sections! {
     bounds: Bounds {
         /// Largest number of timeouts before GST
         ///
-        /// The default is 2 beside `max-crashes` or `max-restarts`, and else the protocol's own.
-        /// With any, `rounds` is at most 2 unless it is given.
+        /// The default is 2 beside `max-crashes` or `max-restarts`, and else the protocol's own. It
+        /// is raised while the search stays small. With any, `rounds` is at most 2 unless it is
+        /// given.
         max_timeouts: Option<Max<u8>> = "K|any",
         /// Largest number of crashes [default: f; one more if processes restart]
         max_crashes: Option<Max<u8>> = "K|any",

@@ -1,9 +1,7 @@
 //! A verdict as JSON.
 
-use std::collections::BTreeMap;
-
 use quorate_all_sizes::Lemma;
-use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability, SearchFindings};
+use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability};
 use quorate_simulator::Histogram;
 use quorate_simulator::semantics::SynchronousRunCost;
 use quorate_trace::Outcome;
@@ -11,10 +9,13 @@ use quorate_trace::text::TICKS_PER_MS;
 use serde_json::{Value as Json, json};
 
 use crate::experiment::Required;
-use crate::question::{Keyword, Method};
+use crate::phrase::assumed;
+use crate::question::Keyword;
 use crate::run::{Fault, ProcessSummary};
 use crate::script::Moment;
-use crate::verdict::{AllSizes, FaultsByRule, Judgment, Note, Report, Statistics, SweepStatistics};
+use crate::verdict::{
+    AllSizes, Condition, Extent, Judgment, Note, Report, Statistics, SweepStatistics,
+};
 
 impl Report {
     /// Returns the object that `--format json` prints.
@@ -32,14 +33,7 @@ impl Report {
             }
             _ => None,
         });
-        let bounds = match statistics.search.as_ref().filter(|search| search.network.is_some()) {
-            Some(search) => [&search.bounds[..], &search.premises].concat(),
-            None => [
-                self.stated_search().map_or(Vec::new(), |search| search.scope.clone()),
-                subject.premises(self.asked.question.method == Method::Run),
-            ]
-            .concat(),
-        };
+
         let mut verdict = json!({
             "schema": "quorate/verdict",
             "version": 1,
@@ -53,6 +47,7 @@ impl Report {
                 "faults": self.faults(),
                 "signed": subject.descriptor.signed,
             },
+            "premises": self.model(),
             "verdict": self.outcome.word(),
             "cut_short": self.cut_short.map(|stop| stop.to_string()),
             "requirements": Json::from_iter(self.requirements.iter().map(judgment)),
@@ -62,7 +57,7 @@ impl Report {
                 &run.processes).zip(0..).map(process)),
             "rules": Json::from_iter(rules),
             "slowest": Json::from_iter(slowest),
-            "bounds": bounds,
+
             "notes": Json::from_iter(self.notes.iter().map(Note::to_string)),
             "seed": self.asked.seed(),
             "reproduce": self.reproduce(),
@@ -70,20 +65,13 @@ impl Report {
         });
         let parts = [
             ("sweep", statistics.sweep.as_ref().map(|sweep| self.sweep(sweep))),
-            (
-                "coverage",
-                statistics
-                    .search
-                    .as_ref()
-                    .and_then(|search| search.network.as_ref())
-                    .map(|found| self.coverage(found)),
-            ),
             ("all_sizes", statistics.all_sizes.as_ref().map(all_sizes)),
             ("probabilities", statistics.probabilities.as_ref().map(probabilities_json)),
         ];
         for (key, part) in parts {
             part.into_iter().for_each(|part| verdict[key] = part);
         }
+        self.extent_json().into_iter().for_each(|(key, part)| verdict[key] = part);
         verdict
     }
 
@@ -104,25 +92,39 @@ impl Report {
         })
     }
 
-    /// Returns the id of the rule with this index in a [`FaultsByRule`].
-    pub fn rule_id(&self, index: u8) -> &'static str {
-        self.asked.descriptor.rules.get(usize::from(index)).map_or("(none)", |rule| rule.id)
-    }
-
-    fn faults_by_rule(&self, faults: &FaultsByRule) -> Json {
-        let by_rule = |counts: &BTreeMap<u8, u64>| {
-            Json::from_iter(counts.iter().map(|(rule, count)| (self.rule_id(*rule), *count)))
+    /// Returns the fields that say how far the verdict goes.
+    fn extent_json(&self) -> [(&'static str, Json); 9] {
+        let Extent {
+            unbounded,
+            bounds,
+            restrictions,
+            is_within_bounds,
+            is_probabilistic,
+            only_if,
+            assumes,
+            idle_rules,
+            never_ran,
+            unchanged,
+            rules: _,
+        } = &self.extent;
+        let needed = only_if.iter().map(|condition| assumed(condition.assumption).to_owned());
+        let condition = |one: &Condition| {
+            let (rule, command) = (assumed(one.assumption), one.question.command());
+            json!({"assumes": rule, "violated": one.requirement, "reproduce": command})
         };
-        faults.iter().map(|(fault, counts)| (fault, by_rule(counts))).collect()
-    }
-
-    fn coverage(&self, found: &SearchFindings) -> Json {
-        let tested = |judgment: &Judgment| {
-            json!({"name": judgment.required.name,
-            "tested": judgment.outcome != Outcome::NotTested})
-        };
-        let requirements = Json::from_iter(self.requirements.iter().map(tested));
-        json!({"met": self.faults_by_rule(&found.fault_coverage), "requirements": requirements})
+        let rules = idle_rules.iter().map(|id| format!("rule {id}"));
+        let is_proved = self.leading_outcome() == Outcome::Proved;
+        [
+            ("within_bounds", json!(*is_within_bounds && is_proved)),
+            ("probabilistic", json!(is_probabilistic)),
+            ("unbounded", json!(unbounded)),
+            ("bounds", bounds.iter().chain(restrictions).cloned().collect()),
+            ("assumes", needed.chain(assumes.clone()).collect()),
+            ("only_if", only_if.iter().map(condition).collect()),
+            ("sampled", json!(self.names(Outcome::NoViolation))),
+            ("never_ran", rules.chain(never_ran.clone()).collect()),
+            ("unchanged", unchanged.iter().cloned().collect()),
+        ]
     }
 
     fn sweep(&self, sweep: &SweepStatistics) -> Json {
@@ -150,7 +152,7 @@ impl Report {
             "ms": histogram(&tally.ticks, TICKS_PER_MS as f64),
             "expected": sweep.expected,
             "expected_exact": sweep.is_exact,
-            "met": self.faults_by_rule(&tally.met),
+
         })
     }
 }

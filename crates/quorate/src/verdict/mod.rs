@@ -1,5 +1,7 @@
 //! What a verdict says, and its forms as text and as JSON.
 
+mod extent;
+mod headline;
 mod json;
 mod summary;
 
@@ -10,15 +12,17 @@ use quorate_kernel::{Group, Problem as _, Process, Timing};
 use quorate_problems::Consensus;
 use quorate_trace::{Outcome, Trace};
 
+pub use self::extent::Extent;
 pub use self::json::runs_json;
+pub use self::summary::Line;
+pub use crate::evidence::Condition;
 use crate::evidence::{Evidence, Scope, Stop};
 use crate::experiment::{Ambiguity, Experiment, Required};
 pub use crate::note::{Note, Survival};
 use crate::question::{Bounds, Method, Question, SWEEP_RUNS, Sweep};
 use crate::run::{Run, Witness};
 pub use crate::statistics::{
-    AllSizes, FaultsByRule, JobOutcome, JobRecord, SearchStatistics, SizeStatus, Statistics,
-    SweepStatistics,
+    AllSizes, JobOutcome, JobRecord, SearchStatistics, SizeStatus, Statistics, SweepStatistics,
 };
 pub use crate::work::Work;
 
@@ -40,8 +44,10 @@ pub struct Report {
     pub cut_short: Option<Stop>,
     /// The bounds of the search, if the question has any: those that are given, and the defaults.
     pub(crate) bounds: Bounds,
-    /// The question of the saturated search, if some proof rests on that alone.
+    /// The question of the search that has proved something only within the bounds of the plan.
     pub(crate) proof: Option<Experiment>,
+    /// What the verdict covers, bounds and assumes, and what its runs never exercised.
+    pub extent: Extent,
     /// The work behind the verdict.
     pub statistics: Statistics,
     /// The facts about the verdict that its outcomes do not state.
@@ -84,7 +90,7 @@ impl Report {
         self.names(Outcome::Violated)
     }
 
-    /// Returns true if the verdict is neither violated nor inconclusive.
+    /// Returns true if the verdict is neither violated, nor inconclusive, nor untested.
     pub fn is_clean(&self) -> bool {
         matches!(self.outcome, Outcome::Proved | Outcome::NoViolation | Outcome::Holds)
     }

@@ -1,30 +1,44 @@
-//! The answer in words: one line, and a few that explain it.
+//! The lines of a verdict after the first. Each answers one question of a sceptical reader.
 
 use std::collections::BTreeMap;
 
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Faults, Links, Timing};
 use quorate_simulator::semantics::FaultModel;
 use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 
-use crate::experiment::Required;
-use crate::note::except_for;
-use crate::phrase::{count, each};
-use crate::question::{Max, Method};
-use crate::verdict::{AllSizes, Judgment, Note, Report, SearchStatistics, Statistics};
+use crate::phrase::{assumed, count, each};
+use crate::question::{Max, Method, Question};
+use crate::verdict::{Extent, Judgment, Note, Report};
 
 /// The most requirements that hold for which the answer also gives their definitions.
 const DEFINED_MAX: usize = 3;
 
-impl Report {
-    /// Returns the search whose bounds the verdict's first line states, since no random run goes
-    /// beyond them.
-    pub(super) fn stated_search(&self) -> Option<&SearchStatistics> {
-        let is_stated = self.shown.is_none()
-            && (self.leading_outcome() == Outcome::Proved || self.asked.is_bounded());
-        self.statistics.search.as_ref().filter(|_| is_stated)
-    }
+/// A line of a verdict after the first. It displays with its label in a column.
+#[derive(Clone, PartialEq, Eq, Debug, derive_more::Display)]
+#[display("{label:<10}  {text}")]
+#[non_exhaustive]
+pub struct Line {
+    /// A word or two that say what the line is about, such as `only up to`. A line without a label
+    /// has a command that belongs to the line before it.
+    pub label: &'static str,
+    /// The rest of the line.
+    pub text: String,
+    /// Whether the first line could mislead without this one.
+    pub is_essential: bool,
+}
 
-    /// Returns the name of the faults in the verdict's first line, without the faults that the
+/// Returns the line with these items, if there are any.
+fn listed(
+    label: &'static str,
+    items: &[impl ToString],
+    separator: &str,
+) -> Option<(&'static str, String)> {
+    (!items.is_empty()).then(|| (label, each(items, separator, ToString::to_string)))
+}
+
+impl Report {
+    /// Returns the name of the faults in the verdict, without the faults that the
     /// bounds leave out.
     pub(super) fn faults(&self) -> String {
         let Some(mut model) = self.subject().model().cloned() else {
@@ -32,7 +46,7 @@ impl Report {
                 .fault_kinds()
                 .to_string();
         };
-        let proof = self.stated_search().and(self.proof.as_ref());
+        let proof = self.proof.as_ref();
         model.restarts &= proof.map_or(&self.bounds, |proof| &proof.question.bounds).max_restarts
             != Some(Max::Count(0));
         let has_no_crash =
@@ -46,126 +60,27 @@ impl Report {
         if is_silent { format!("fail-silent{}", kinds.suffixes()) } else { kinds.to_string() }
     }
 
-    /// Returns the timing in the verdict's first line. A finite asynchronous run is also one before
+    /// Returns the timing in the verdict. A finite asynchronous run is also one before
     /// GST.
     pub(super) fn timing(&self) -> Timing {
         let is_variation = self.notes.iter().any(|note| matches!(note, Note::Variation(_)));
         if is_variation { self.subject().timing() } else { self.asked.timing() }
     }
 
-    /// Returns the outcome whose word begins the first line. A proof of safety is said first, even
-    /// if other requirements are only sampled.
-    pub fn leading_outcome(&self) -> Outcome {
-        let is_partly_proved = self.proof.is_some() && self.outcome == Outcome::NoViolation;
-        if is_partly_proved { Outcome::Proved } else { self.outcome }
-    }
-
-    /// Returns the first line after the word of the outcome: the requirements, and in parentheses
-    /// the protocol, the group, the model and the bounds.
-    pub fn headline(&self) -> String {
-        let Statistics { search, all_sizes, runs, scenes, .. } = &self.statistics;
-        let claim = match (self.violation(), all_sizes, self.leading_outcome()) {
-            (Some(broken), ..)
-                if self.is_promised(&broken.required) || broken.required.asks_if_reachable =>
-            {
-                format!(": {}", broken.required.name)
-            }
-            (Some(broken), ..) => format!(" (not promised here): {}", broken.required.name),
-            (_, Some(all_sizes), _) => self.claim_of_sizes(all_sizes),
-            (.., Outcome::Proved) => format!(": {}", self.names(Outcome::Proved).join(", ")),
-            (.., Outcome::Holds) => format!(
-                ": this run{}",
-                each(&self.notes, "", |note| match note {
-                    Note::Followed { events, skipped } if !skipped.is_empty() =>
-                        format!(", without {} of the trace's {events} events", skipped.len()),
-                    _ => String::new(),
-                })
-            ),
-            (.., Outcome::NoViolation)
-                if self.asked.capabilities.has_opaque_states() && *scenes > 0 =>
-            {
-                " in a guided search (not a proof)".into()
-            }
-            (.., Outcome::NoViolation) => {
-                match search.as_ref().map(|search| (search.runs, count(search.states, "state"))) {
-                    Some((None, states)) if *runs > 0 => {
-                        format!(" in {states} and {}", count(*runs, "run"))
-                    }
-                    Some((None, states)) => format!(" in {states}"),
-                    search => format!(
-                        " in {} (not a proof)",
-                        count(search.and_then(|counts| counts.0).unwrap_or((*runs).into()), "run")
-                    ),
-                }
-            }
-            _ => String::new(),
-        };
-        let short = if self.cut_short.is_some() && self.is_clean() {
-            ", but the plan was cut short"
-        } else {
-            ""
-        };
-        format!("{claim} ({}){short}", self.model())
-    }
-
-    /// Returns true if the protocol promises a requirement for the run that is shown.
-    fn is_promised(&self, required: &Required) -> bool {
-        required.promised
-            && (!self.is_untimely() || self.asked.promises_without_synchrony(required.name))
-    }
-
-    fn claim_of_sizes(&self, all: &AllSizes) -> String {
-        let (sizes, except, is_proved) =
-            (all.sizes, except_for(&all.uncovered), self.outcome == Outcome::Proved);
-        let start = if is_proved { "" } else { ": proved" };
-        match (&all.threshold, all.proved) {
-            (Some((key, _)), None) => format!(": no formula for {key} is proved for {sizes}"),
-            (Some((key, formulas)), _) => {
-                format!("{start} for {sizes}{except} with {key} = {}", formulas.join(" or "))
-            }
-            (_, None) if self.cut_short.is_some() => ": the budget is spent".into(),
-            (_, None)
-                if self
-                    .requirements
-                    .iter()
-                    .all(|judgment| all.uncovered.contains(&judgment.required.name)) =>
-            {
-                format!(": no proof for all sizes can cover {}", all.uncovered.join(", "))
-            }
-            (_, None) => format!(": no proof for {sizes}"),
-            (_, Some(proved)) if proved != sizes => format!(": proved only for {proved}"),
-            _ if !all.is_of_quorums => format!("{start} for {sizes}{except}"),
-            _ if is_proved => format!(
-                " for {sizes}, of the quorums alone: {}",
-                self.names(Outcome::Proved).join(", ")
-            ),
-            _ => format!(": the quorums are proved for {sizes}, and that is all"),
-        }
-    }
-
-    fn model(&self) -> String {
+    /// Returns the model of the verdict in phrases: faults, timing, links, inputs and parameters.
+    pub fn model(&self) -> Vec<String> {
         let (subject, all_sizes) =
             (self.subject(), self.statistics.all_sizes.as_ref().filter(|_| self.shown.is_none()));
-        let mutant = each(&subject.mutant, "", |mutant| format!(" with the error {}", mutant.id));
-        let mut model = vec![format!("{}{mutant}", subject.descriptor.name)];
-        model.extend(
-            all_sizes
-                .is_none()
-                .then(|| format!("n = {}, f = {}", subject.group.n, subject.group.f)),
-        );
-        model.extend(
-            subject.descriptor.roles.iter().map(|role| format!("{} {}", role.count, role.name)),
-        );
         let is_lossy = subject.assumptions().links == Links::Lossy;
-        model.push(match &*self.faults() {
+        let mut model = vec![match &*self.faults() {
             "none" if subject.faults == Faults::None && subject.assumptions().restarts => {
                 "no permanent faults".into()
             }
             "none" => if is_lossy { "no faulty process" } else { "no faults" }.into(),
             faults => format!("{} faults", faults.trim_start_matches("none+")),
-        });
+        }];
         if all_sizes.is_some_and(|all| all.is_of_quorums) {
-            return model.join(", ");
+            return model;
         }
         model.extend(subject.descriptor.signed.then(|| "signed messages".into()));
         let rounds = self.run.as_ref().filter(|_| all_sizes.is_none());
@@ -176,111 +91,188 @@ impl Report {
             (_, Timing::Partial) => "partial synchrony".into(),
             (_, timing) => timing.name().into(),
         });
-        let mut scope = self.stated_search().map_or(Vec::new(), |search| search.scope.clone());
-        let stated = self.stated_search().and(self.proof.as_ref()).unwrap_or(subject);
-        scope.extend(
+        // A proof within bounds may set parameters that the question leaves open.
+        let mut stated = subject.clone();
+        self.proof
+            .iter()
+            .for_each(|proof| stated.question.subject.set.clone_from(&proof.question.subject.set));
+        model.extend(
             stated.premises(self.shown.is_some() || subject.question.method == Method::Run),
         );
-        each([model, scope].iter().filter(|part| !part.is_empty()), "; ", |part| part.join(", "))
+        model.extend(
+            subject.descriptor.roles.iter().map(|role| format!("{} = {}", role.name, role.count)),
+        );
+        model
     }
 
-    /// Returns the lines that follow the first: what is broken and how, or why the work ended.
-    pub fn explanation(&self) -> Vec<String> {
+    /// Returns the lines that follow the first, in the order in which they are shown.
+    pub fn lines(&self) -> Vec<Line> {
+        use Outcome::{Holds, Inconclusive, NoViolation, NotTested, Proved, Violated};
+        let Extent {
+            unbounded,
+            bounds,
+            restrictions,
+            assumes,
+            idle_rules,
+            never_ran,
+            unchanged,
+            ..
+        } = &self.extent;
+        let line = |is_essential| move |(label, text)| Line { label, text, is_essential };
+        let is_shown = self.shown.is_some();
+        let mut all = Vec::from_iter(self.explanation().into_iter().map(line(true)));
+        let first: &[Outcome] = if is_shown {
+            &[]
+        } else if self.outcome == NotTested {
+            &[NotTested, Proved]
+        } else {
+            &[Proved]
+        };
+        let Question { method, subject, .. } = &self.asked.question;
+        // Who has named a requirement must learn that it was not tested.
+        let is_wanted =
+            self.outcome == NotTested || *method != Method::Run && !subject.require.is_empty();
+        let outcome =
+            |(label, text)| Line { label, text, is_essential: is_wanted && label == "not tested" };
+        all.extend(self.outcomes(first).into_iter().map(outcome));
+        all.extend(listed("model", &self.model(), ", ").map(line(true)));
+        // A violation ends the work, so beside it only what is settled is worth a line.
+        let last = if is_shown {
+            &[Violated, Holds, Proved][..]
+        } else {
+            &[Holds, NoViolation, NotTested, Inconclusive]
+        };
+        let last =
+            self.outcomes(&Vec::from_iter(last.iter().copied().filter(|one| !first.contains(one))));
+        let (before, after) = if is_shown || self.leading_outcome() != Proved {
+            (last, Vec::new())
+        } else {
+            (Vec::new(), last)
+        };
+        all.extend(before.into_iter().map(outcome));
+        all.extend(listed("for any", unbounded, ", ").map(line(false)));
+        let limits = [listed("only up to", bounds, ", "), listed("only for", restrictions, ", ")];
+        all.extend(limits.into_iter().flatten().map(line(true)));
+        for condition in &self.extent.only_if {
+            let text = format!(
+                "{}. Otherwise {} is violated:",
+                assumed(condition.assumption),
+                condition.requirement
+            );
+            all.extend([("only if", text), ("", condition.question.command())].map(line(true)));
+        }
+        all.extend(listed("assumes", assumes, "; ").map(line(true)));
+        all.extend(after.into_iter().map(outcome));
+        let is_cause = self.outcome == NotTested;
+        let noun = if idle_rules.len() == 1 { "the rule" } else { "the rules" };
+        let rules = (!idle_rules.is_empty()).then(|| format!("{noun} {}", idle_rules.join(", ")));
+        let never_ran = Vec::from_iter(rules.iter().chain(never_ran));
+        all.extend(listed("never ran", &never_ran, "; ").map(line(is_cause)));
+        let constant = |(name, fields): &(&str, Vec<String>)| {
+            ("unchanged", format!("{}, which is all that {name} reads", fields.join(" and ")))
+        };
+        all.extend(unchanged.iter().map(constant).chain(self.definitions()).map(line(false)));
+        all
+    }
+
+    /// Returns what is broken and how, or why the work has ended.
+    fn explanation(&self) -> Vec<(&'static str, String)> {
+        let is_counted = self.statistics.all_sizes.is_none() && self.shown.is_none();
+        let whole = (!self.fitted().1 && !is_counted).then(|| self.claims().swap_remove(0));
+        let whole =
+            whole.map(|claim| ("in full", format!("{}{claim}", self.leading_outcome().word())));
         let Some(Judgment { required, witness, .. }) = self.violation() else {
-            return self
-                .cut_short
-                .iter()
-                .map(|stop| format!("The plan was cut short: {stop}."))
+            return whole
+                .into_iter()
+                .chain(self.cut_short.map(|stop| ("cut short", stop.to_string())))
                 .collect();
         };
         let because = witness
             .iter()
             .filter(|witness| !witness.because.is_empty())
-            .map(|witness| format!("shown:  {}", witness.because));
-        let faults = self.trace().filter(|_| self.asked.question.method != Method::Run).map(faults);
+            .map(|witness| ("shown", witness.because.clone()));
+        let faults = self
+            .trace()
+            .filter(|_| self.asked.question.method != Method::Run)
+            .map(|trace| ("faults", faults(trace)));
         let broken = match required.asks_if_reachable {
-            true => "This can happen.".into(),
-            false => format!("broken: {}", required.text),
+            true => ("reached", "this can happen".into()),
+            false => ("broken", required.text.into()),
         };
-        [broken].into_iter().chain(because).chain(faults).collect()
+        whole.into_iter().chain([broken]).chain(because).chain(faults).collect()
     }
 
-    /// Returns the outcomes of the requirements that the first line does not settle, with what is
-    /// proved first. Equal outcomes share a line.
-    pub fn outcomes(&self) -> Vec<String> {
-        use Outcome::{Holds, Inconclusive, NoViolation, NotTested, Proved, Violated};
+    /// Returns the requirements with these outcomes, and what each outcome rests on. Requirements
+    /// for which that is the same share a line.
+    fn outcomes(&self, wanted: &[Outcome]) -> Vec<(&'static str, String)> {
         let shown = self.violation().map(|judgment| judgment.required.name);
         let mut groups: Vec<(Outcome, &str, Vec<&str>)> = Vec::new();
-        // A violation ends the work, so beside it only what is settled is worth a line.
-        let order = if shown.is_some() {
-            &[Proved, Holds, Violated][..]
-        } else {
-            &[Proved, Holds, NoViolation, NotTested, Inconclusive]
-        };
-        for &outcome in order {
-            for one in self.requirements.iter().filter(|judgment| {
-                judgment.outcome == outcome && Some(judgment.required.name) != shown
-            }) {
-                let remark =
-                    if shown.is_some() || outcome == Inconclusive && self.cut_short.is_some() {
-                        ""
-                    } else {
-                        &one.remark
-                    };
+        for &outcome in wanted {
+            let all = self.requirements.iter();
+            for one in all.filter(|one| one.outcome == outcome && Some(one.required.name) != shown)
+            {
+                let is_told = shown.is_none()
+                    && !(outcome == Outcome::Inconclusive && self.cut_short.is_some());
+                let remark = if is_told { &one.remark } else { "" };
                 match groups.iter_mut().find(|group| (group.0, group.1) == (outcome, remark)) {
                     Some((.., names)) => names.push(one.required.name),
                     None => groups.push((outcome, remark, vec![one.required.name])),
                 }
             }
         }
-        let is_named = self.leading_outcome() == Proved
-            && self.statistics.all_sizes.is_none()
-            && groups.iter().filter(|group| group.0 == Proved).count() == 1;
-        let mut lines: Vec<String> = groups
-            .iter()
-            .map(|(outcome, remark, names)| match outcome {
-                Proved if is_named => (*remark).into(),
-                NoViolation if self.leading_outcome() == Proved => {
-                    format!("not proved: {}; no violation {remark}", names.join(", "))
-                }
-                Violated => format!("also violated: {}", names.join(", ")),
-                _ if remark.is_empty() => format!("{}: {}", outcome.word(), names.join(", ")),
-                _ => format!("{}: {}; {remark}", outcome.word(), names.join(", ")),
-            })
-            .collect();
-        let needs_bounds = groups.iter().any(|group| group.0 == Proved || shown.is_none());
-        if let Some(search) = self
-            .statistics
-            .search
-            .as_ref()
-            .filter(|_| needs_bounds && self.stated_search().is_none())
-        {
-            let asked = self.asked.premises(false);
-            let narrower = search.premises.iter().filter(|premise| !asked.contains(premise));
-            let bounds = each(search.scope.iter().chain(narrower), ", ", String::clone);
-            lines.extend((!bounds.is_empty()).then(|| format!("bounds of the search: {bounds}")));
-        }
-        if self.is_clean()
+        let are_in_headline = |outcome| {
+            self.leading_outcome() == outcome
+                && self.fitted().1
+                && self.statistics.all_sizes.is_none()
+                && groups.iter().filter(|group| group.0 == outcome).count() == 1
+        };
+        let line = |(outcome, remark, names): &(Outcome, &str, Vec<&str>)| {
+            let label = match outcome {
+                Outcome::NoViolation if self.statistics.runs > 0 => "sampled",
+                Outcome::NoViolation => "not proved",
+                Outcome::NotTested => "not tested",
+                Outcome::Inconclusive => "open",
+                other => other.word(),
+            };
+            let names = names.join(", ");
+            (
+                label,
+                match outcome {
+                    _ if remark.is_empty() => names,
+                    Outcome::Proved | Outcome::NotTested if are_in_headline(*outcome) => {
+                        (*remark).into()
+                    }
+                    Outcome::NoViolation => format!("{names}: no violation {remark}"),
+                    _ => format!("{names}: {remark}"),
+                },
+            )
+        };
+        groups.iter().map(line).collect()
+    }
+
+    /// Returns the definitions of the requirements, if they are few and none is violated.
+    fn definitions(&self) -> Vec<(&'static str, String)> {
+        let is_wanted = self.is_clean()
             && self.asked.question.method == Method::Check
-            && self.requirements.len() <= DEFINED_MAX
-        {
-            lines.extend(
-                self.requirements
-                    .iter()
-                    .filter(|judgment| {
-                        judgment.outcome != NotTested
-                            || !self.asked.capabilities.has_opaque_states()
-                    })
-                    .map(|judgment| {
-                        format!("{} means: {}", judgment.required.name, judgment.required.text)
-                    }),
-            );
-        }
-        lines
+            && self.requirements.len() <= DEFINED_MAX;
+        let is_judged = |judgment: &&Judgment| {
+            is_wanted
+                && (judgment.outcome != Outcome::NotTested
+                    || !self.asked.capabilities.has_opaque_states())
+        };
+        let all = self
+            .requirements
+            .iter()
+            .filter(is_judged)
+            .filter(|one| !is_no_panic(one.required.name));
+        all.map(|Judgment { required, .. }| {
+            ("means", format!("{}: {}", required.name, required.text))
+        })
+        .collect()
     }
 }
 
-/// Counts the faults of a run by kind, as in `faults: 1 crash, 2 lies`.
+/// Counts the faults of a run by kind, as in `1 crash, 2 lies`.
 fn faults(trace: &Trace) -> String {
     let (mut counts, time) = (BTreeMap::<_, u64>::new(), trace.header.time.as_ref());
     for event in &trace.events {
@@ -307,11 +299,9 @@ fn faults(trace: &Trace) -> String {
         *counts.entry(noun).or_default() += 1;
     }
     match (counts.is_empty(), trace.header.faulty.len()) {
-        (true, 0) if time.is_some() => {
-            "faults: none, only the order and the delays of events".into()
-        }
-        (true, 0) => "faults: none".into(),
-        (true, faulty) => format!("faults: {faulty} of {} processes faulty", trace.header.n),
-        _ => format!("faults: {}", each(counts, ", ", |(noun, number)| count(number, noun))),
+        (true, 0) if time.is_some() => "none, only the order and the delays of events".into(),
+        (true, 0) => "none".into(),
+        (true, faulty) => format!("{faulty} of {} processes faulty", trace.header.n),
+        _ => each(counts, ", ", |(noun, number)| count(number, noun)),
     }
 }

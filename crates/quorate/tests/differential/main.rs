@@ -68,6 +68,9 @@ fn generated_protocols_get_the_verdicts_of_the_reference() {
     let cases = tally["cases"];
     // The comparison means something only while the questions and the answers are varied.
     let keys = KEYS.iter().filter(|key| matches!(key.section, Section::Model | Section::Bounds));
+    // The reference lacks these two. The enumeration in `python/tests/test_enumeration.py` has
+    // them.
+    let keys = keys.filter(|key| !["optional-requests", "queue-self-messages"].contains(&key.name));
     for key in keys.map(|key| key.name).chain(["inputs", "traitor", Method::Sweep.word()]) {
         assert!(tally.contains_key(key), "no question has {key}");
     }

@@ -249,7 +249,9 @@ fn describe(question: &mut Question, model: &Parameters, random: &mut Random) ->
         question.model.faults.take_if(|it| {
             *it == description.faults && model.group.f > 0 && question.model.max_flips.is_none()
         });
-        description.fifo = std::mem::take(&mut question.model.fifo);
+        // A protocol that assumes the order of links must not get it if the question takes it away.
+        question.model.reorder = !model.fifo && model.group.n.is_multiple_of(2);
+        description.fifo = std::mem::take(&mut question.model.fifo) || question.model.reorder;
     }
     description
 }

@@ -73,6 +73,10 @@ fn model(question: &Question, trace: &Trace) -> Kept {
         timing,
         links,
         fifo,
+        // These three only allow more runs.
+        reorder: _,
+        optional_requests: _,
+        queue_self_messages: _,
         no_duplicates,
         requests_first,
         crash_stop,

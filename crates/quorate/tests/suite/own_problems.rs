@@ -50,7 +50,9 @@ impl<const STOCK: u8> Protocol for Tickets<STOCK> {
 
     fn actions(&self, cx: &Context<'_, Self>) -> Vec<Action<()>> {
         let may_ask = cx.me.0 >= cx.group.n && *self == Self::default();
-        Vec::from_iter(may_ask.then_some(Action { id: (), is_fair: false }))
+        Vec::from_iter(
+            may_ask.then_some(Action { id: (), fairness: quorate::kernel::Fairness::Unfair }),
+        )
     }
 
     fn on_timer(&mut self, (): (), cx: &mut Context<'_, Self>) {

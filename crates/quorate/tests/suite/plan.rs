@@ -58,7 +58,7 @@ fn verdicts_are_equal_with_one_thread_and_with_four() {
             let mut question = question.clone();
             question.budget.threads = Some(threads);
             let verdict = quorate::check(&question).expect("the question is valid");
-            (verdict.leading_outcome(), verdict.headline(), verdict.outcomes(), ledger(&verdict))
+            (verdict.leading_outcome(), verdict.headline(), verdict.lines(), ledger(&verdict))
         });
         assert_eq!(one, four, "{question}");
     }
@@ -115,7 +115,7 @@ fn only_a_guided_check_has_shards() {
 fn durations_count_for_a_built_in_protocol_that_assumes_synchrony() {
     let verdict = check("protocol = 'three-phase-commit'; max-crashes = 1");
     verdict.assert_proved();
-    assert!(verdict.headline().contains("delays up to 10 ms"), "{verdict}");
+    assert!(verdict.to_string().contains("a message takes at most 10 ms"), "{verdict}");
     assert_eq!(verdict.jobs[0].outcome, JobOutcome::Finished);
 }
 
@@ -153,6 +153,7 @@ fn memory_from_before_a_question_does_not_count_against_its_limit() {
 #[derive(Clone, Default, Data)]
 struct Idle {
     is_busy: bool,
+    has_input: bool,
 }
 
 impl Protocol for Idle {
@@ -166,7 +167,9 @@ impl Protocol for Idle {
         Self::default()
     }
 
-    fn on_input(&mut self, _: Value, _: &mut Context<'_, Self>) {}
+    fn on_input(&mut self, _: Value, _: &mut Context<'_, Self>) {
+        self.has_input = true;
+    }
 
     fn on_message(&mut self, _: Process, (): (), _: &mut Context<'_, Self>) {}
 }
@@ -186,7 +189,7 @@ fn a_proof_that_may_be_empty_is_no_interim_verdict() {
         let (mut catalogue, name) = (Catalogue::known().clone(), entry.descriptor.name);
         catalogue.add(entry);
         // This keeps the question on the thread of the test, apart from those of other tests.
-        let verdict = ask_unwatched(&catalogue, &Question::new(2, 0).protocol(name));
+        let verdict = ask_unwatched(&catalogue, &Question::new(2, 1).protocol(name));
         drop(verdict.expect("the question is valid"));
         LINES.take().iter().any(|line| line.starts_with("proved"))
     };

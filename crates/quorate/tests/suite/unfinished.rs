@@ -11,7 +11,7 @@ fn a_plan_that_its_budget_cuts_short_says_so() -> quorate::Result<()> {
         let question = Question::default().protocol(protocol).budget(Duration::from_millis(millis));
         let verdict = quorate::check(&question)?;
         assert!(verdict.cut_short.is_some() && verdict.outcome != Outcome::Proved, "{verdict}");
-        assert!(verdict.to_string().contains("cut short: the time was up"), "{verdict}");
+        assert!(verdict.to_string().contains("cut short   the time was up"), "{verdict}");
     }
     assert_eq!(quorate::check(&Question::new(4, 1).protocol("om"))?.cut_short, None);
     Ok(())

@@ -12,7 +12,7 @@ mod successor_batch;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use quorate_kernel::Protocol;
 use quorate_simulator::run_in_parallel;
@@ -25,7 +25,7 @@ use super::global_state_encoding::EncodedGlobalState;
 use super::model::fingerprint::collision_probability;
 use super::model::search_cluster::DistributedSearchEndpoint;
 use super::model::step::PathFromInitialState;
-use super::model::step_coverage::StepCoverage;
+use super::model::transition::CheckedHistories;
 use super::model::transition::InitialState;
 use super::model::transition_system::TransitionSystem;
 use super::model::visited_set::VisitedSet;
@@ -38,6 +38,10 @@ use super::question::scope::{NetworkQuestion, SearchScope};
 use super::question::symmetry::SymmetryClasses;
 use super::successors::SuccessorGenerator;
 use crate::inputs_and_results::{SearchProgress, StopReason};
+
+/// The longest time that a search goes on after its first violation. Its work is counted in states,
+/// and against traitors one state can take a hundred times as long as usual.
+const AFTER_VIOLATION_MAX: Duration = Duration::from_secs(15);
 
 /// Runs one breadth-first search with the current candidate symmetries. The findings are valid only
 /// if no reduction was rejected during the search.
@@ -79,7 +83,7 @@ pub(crate) fn search<'q, P: Protocol>(
         states_max: question.budget.steps_max,
         checkpoint_file,
         initial_states: Vec::new(),
-        coverage: StepCoverage::default(),
+        checked: CheckedHistories::default(),
     };
     match checkpoint {
         None => search.begin(&roots),
@@ -89,8 +93,8 @@ pub(crate) fn search<'q, P: Protocol>(
     let mut workers: Vec<SuccessorGenerator<'_>> =
         (0..threads.max(1)).map(|_| search.worker()).collect();
     search.found.stopped = search.run(&mut workers, question.budget.after_violation);
-    let mut coverage = std::mem::take(&mut search.coverage);
-    workers.iter().for_each(|worker| coverage.add(worker));
+    let mut checked = std::mem::take(&mut search.checked);
+    checked.extend(workers.iter().flat_map(|worker| worker.tables.checked_statuses()));
     drop(workers);
     let rest = std::mem::take(&mut search.layer);
     search.logs.extend(rest.into_iter().map(log_of));
@@ -99,9 +103,9 @@ pub(crate) fn search<'q, P: Protocol>(
         Some((violation.requirement, violation.complete, search.path_to(violation)?))
     };
     let paths: Vec<_> = search.violations.iter().filter_map(path_of).collect();
-    let mut found = search.finish(&mut coverage);
+    let mut found = search.finish(&mut checked);
     let mut tables = shared.into_inner().unwrap_or_else(PoisonError::into_inner);
-    complete_findings(&mut tables.interner, &mut found, paths, &coverage);
+    complete_findings(&mut tables.interner, &mut found, paths, &checked);
     (found, tables)
 }
 
@@ -185,9 +189,8 @@ pub(crate) struct BreadthFirstSearch<'s> {
     pub(crate) checkpoint_file: Option<&'s CheckpointFile>,
     /// The initial states, which form the first BFS layer.
     pub(crate) initial_states: Vec<InitialState>,
-    /// The local steps that the search had taken, as restored from a checkpoint for coverage
-    /// reports.
-    pub(crate) coverage: StepCoverage,
+    /// The histories that were checked before the checkpoint, for the test for vacuity.
+    pub(crate) checked: CheckedHistories,
 }
 
 impl<'s> BreadthFirstSearch<'s> {
@@ -259,6 +262,8 @@ impl<'s> BreadthFirstSearch<'s> {
                 grace = true;
                 let end = after_violation.map(|more| self.work().saturating_add(more));
                 self.states_max = self.states_max.into_iter().chain(end).min();
+                let latest = after_violation.map(|_| Instant::now() + AFTER_VIOLATION_MAX);
+                self.deadline = self.deadline.into_iter().chain(latest).min();
             }
             let frontier_len: u64 =
                 self.layer.iter().flatten().map(|chunk| chunk.len() as u64).sum();
@@ -436,14 +441,14 @@ impl<'s> BreadthFirstSearch<'s> {
         Some(retrace(&mut self.expander(), &root, &successors))
     }
 
-    fn finish(mut self, coverage: &mut StepCoverage) -> SearchFindings {
+    fn finish(mut self, checked: &mut CheckedHistories) -> SearchFindings {
         let found = &mut self.found;
         found.explored.bytes =
             self.visited.bytes() + self.logs.iter().map(ParentPointerLog::bytes).sum::<u64>();
         found.explored.spilled = self.spill_files.written();
         found.collision_probability =
             collision_probability(found.explored.states, self.visited.bits());
-        if self.merge_final_stats(coverage).is_none() {
+        if self.merge_final_stats(checked).is_none() {
             self.found.stopped = Some(StopReason::HostLost);
         }
         self.found

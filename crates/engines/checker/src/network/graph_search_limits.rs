@@ -24,6 +24,11 @@ impl<'s> GraphSearchLimits<'s> {
         Self { deadline, progress, memory_bytes, transitions_left }
     }
 
+    /// Returns the limits of a first attempt, which may follow at most so many transitions more.
+    pub(crate) fn brief(&self, transitions: u64) -> Self {
+        Self { transitions_left: Cell::new(self.transitions_left.get().min(transitions)), ..*self }
+    }
+
     /// Counts work that takes as long as following so many transitions.
     pub(crate) fn spend(&self, transitions: u64) {
         self.transitions_left.set(self.transitions_left.get().saturating_sub(transitions));

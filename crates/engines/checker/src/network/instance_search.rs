@@ -156,6 +156,7 @@ impl SearchScope {
             links,
             fifo,
             duplicates,
+            queues_self_messages: _,
             faults,
             faulty_max,
             restarts,
@@ -177,6 +178,7 @@ impl SearchScope {
         Self {
             fifo,
             duplicates: duplicates && links == Links::Lossy,
+            own_messages_max: model.own_messages_max(),
             has_gst: has_liveness && timing != Timing::Asynchronous,
             timeouts_max: Some(DEFAULT_TIMEOUTS),
             timer_ratio: Some(DEFAULT_TIMER_RATIO),

@@ -29,7 +29,7 @@ pub use self::probabilities::fractions::{ExactProbability, RoundDecisionProbabil
 pub use self::question::bounds_hit::BoundsHit;
 pub use self::question::fairness::Fairness;
 pub use self::question::findings::CheckpointWriteResult;
-pub use self::question::findings::FaultCoverage;
+
 pub use self::question::findings::LivenessStats;
 pub use self::question::findings::{
     Counterexample, ExplorationStats, SaturationStats, SearchFindings,

@@ -8,6 +8,7 @@ mod fault_transitions;
 mod fifo_delivery_matching;
 pub(crate) mod final_report;
 mod handler_execution;
+mod idle_states;
 mod initial_config_classes;
 pub(crate) mod logged_interner;
 mod obsolete_messages;
@@ -385,7 +386,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             .map(&mut event)
             .collect();
         let action =
-            |timer| Some(Action { is_fair: P::as_action(timer)?.is_fair, id: event(timer) });
+            |timer| Some(Action { fairness: P::as_action(timer)?.fairness, id: event(timer) });
         info.actions = up.timers.iter().filter_map(action).collect();
         info.durations = up
             .durations
@@ -486,9 +487,16 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
         }
         let mut indices = FxHashMap::default();
         for transition in all {
-            let LocalTransition { local_state, sends, entry, tosses, fired_rules, .. } =
+            let LocalTransition { local_state, sends, entry, tosses, fired_rules, details, .. } =
                 &transition;
-            let key = (*local_state, sends.clone(), *entry, tosses.clone(), *fired_rules);
+            let key = (
+                *local_state,
+                sends.clone(),
+                *entry,
+                tosses.clone(),
+                *fired_rules,
+                details.draws.clone(),
+            );
             let index = *indices.entry(key).or_insert(transitions.len());
             match transitions.get_mut(index) {
                 None => transitions.push(transition),
@@ -511,7 +519,11 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
         }
         let timer = matches!(kind, ProcessEvent::Timer { .. });
         let transitions = self.table.get(range);
-        self.is_randomised |= transitions.len() > 1;
+        let is_random = |transition| {
+            let draws = &self.table.effects_of(transition).details.draws;
+            draws.is_empty() || draws.iter().any(|(_, is_random)| *is_random)
+        };
+        self.is_randomised |= transitions.len() > 1 && transitions.iter().any(is_random);
         for transition in transitions {
             let (edge, effects) =
                 ((local_state, transition.next), self.table.effects_of(transition));

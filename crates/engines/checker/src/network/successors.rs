@@ -1,7 +1,7 @@
 //! The next-state relation: generates the successors of a global state.
 
 pub(crate) mod byzantine_eavesdropping;
-mod coverage_collection;
+mod deadlock;
 mod gst;
 mod message_edits;
 pub(crate) mod partial_order_reduction;
@@ -24,7 +24,7 @@ use super::global_state_encoding::{
 use super::model::fingerprint::Fingerprint;
 use super::model::partial_order_moves::MacroStepCache;
 use super::model::step::{Step, StepKind};
-use super::model::step_coverage::phase;
+
 use super::model::transition::{LOSABLE, RunStatus};
 use super::model::worker_tables::WorkerTransitionCache;
 use super::model::zone::Zone;
@@ -81,6 +81,9 @@ pub(crate) struct SuccessorGenerator<'s> {
     /// The reason why an expansion was interrupted. If set, some successors were not generated.
     pub(crate) stopped: Option<StopReason>,
     moves: u32,
+    /// For sets of local states of correct processes, whether their timers change nothing. It is
+    /// `None` unless freedom from deadlock is required.
+    idle: Option<FxHashMap<Box<[u32]>, bool>>,
     /// The largest zones that were offered with each state, if smaller ones are to be left out.
     pub(crate) passed: Option<FxHashMap<Fingerprint, Vec<Arc<Zone>>>>,
 }
@@ -98,8 +101,7 @@ pub(crate) struct SourceStateContext {
     pub(crate) cut_off: BoundsHit,
     /// The words between the local states and the messages.
     pub(crate) header: [u32; HEADER_WORDS],
-    /// The coverage flag for a step taken now: before or after GST.
-    pub(crate) phase: u8,
+
     /// True if a crashed process may still restart.
     pub(crate) restarts_left: bool,
     pub(crate) reachability: Reachability,
@@ -143,7 +145,7 @@ impl<'s> SuccessorGenerator<'s> {
             usage: BoundUsage::default(),
             cut_off: BoundsHit::default(),
             header: [0; HEADER_WORDS],
-            phase: phase::BEFORE_GST,
+
             restarts_left: false,
             reachability: Reachability::default(),
             counts_overtakes: false,
@@ -151,6 +153,7 @@ impl<'s> SuccessorGenerator<'s> {
             crash: (false, false),
         };
         let drops_obsolete = tables.system().drops_obsolete();
+        let idle = tables.system().judges_deadlock().then(FxHashMap::default);
         Self {
             tables,
             scope,
@@ -172,6 +175,7 @@ impl<'s> SuccessorGenerator<'s> {
             watch: None,
             stopped: None,
             moves: 0,
+            idle,
             passed: None,
         }
     }
@@ -235,9 +239,15 @@ impl<'s> SuccessorGenerator<'s> {
             self.gst_steps(state, is_reduced, sink);
         }
         let all_up = masks.down.count_ones() <= u32::from(self.scope.faulty_max);
-        let done = !pending.messages && !pending.requests && !pending.timers;
-        let is_terminal = done && all_up && (usage.after_gst || !self.scope.has_gst);
-        let end = if is_terminal { self.end_of_run(state) } else { None };
+        let may_end = !pending.messages
+            && !pending.requests
+            && all_up
+            && (usage.after_gst || !self.scope.has_gst);
+        let end = match (may_end, pending.timers) {
+            (true, false) => self.end_of_run(state),
+            (true, true) if self.idle.is_some() => self.end_if_idle(state, is_reduced, sink),
+            _ => None,
+        };
         StateExpansionResult { end, cut_off: self.base.cut_off }
     }
 
@@ -246,7 +256,7 @@ impl<'s> SuccessorGenerator<'s> {
         let mut terminal = true;
         for at in members(self.base.masks.has_request & !self.base.masks.crash_stop) {
             let actions = &self.tables.state_info(state.local_states()[at]).actions;
-            if actions.iter().any(|action| action.is_fair) {
+            if actions.iter().any(|action| action.is_fair()) {
                 return None;
             }
             terminal &= actions.is_empty();
@@ -276,7 +286,7 @@ impl<'s> SuccessorGenerator<'s> {
             usage,
             cut_off: BoundsHit::default(),
             header: state.header(),
-            phase: if usage.after_gst { phase::AFTER_GST } else { phase::BEFORE_GST },
+
             restarts_left,
             reachability,
             counts_overtakes: usage.after_gst && self.scope.timer_ratio.is_some(),
@@ -341,7 +351,8 @@ impl<'s> SuccessorGenerator<'s> {
     /// bytes.
     pub(crate) fn bytes(&self) -> u64 {
         let orbits = self.orbits.as_ref().map_or(0, OrbitCanonicaliser::bytes);
-        self.tables.bytes() + orbits
+        let idle = self.idle.as_ref().map_or(0, |all| all.len() * (48 + 4 * self.n)) as u64;
+        self.tables.bytes() + orbits + idle
     }
 
     /// Returns which processes are down or Byzantine in any given state, and whether a message was

@@ -29,7 +29,7 @@ fn summary(found: &SearchFindings) -> String {
     let rest = (
         found.fired_rules,
         found.cut_off,
-        &found.fault_coverage,
+        &found.absent_faults,
         found.tested,
         found.liveness_requirements,
         found.unchecked_cycles,

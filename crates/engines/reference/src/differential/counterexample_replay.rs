@@ -61,6 +61,7 @@ fn trace(plan: &RunPlan, outcome: &RunOutcome, events: Vec<Event>) -> Trace {
         round_ticks: None,
         links: model.links,
         fifo: model.fifo,
+        queues_self_messages: model.queues_self_messages,
         no_duplicates: !model.duplicates,
         restarts: model.restarts,
         lossy_disks: model.lossy_disks,

@@ -143,8 +143,8 @@ impl<P: Protocol> MdpGraph<P> {
             for &at in &actions {
                 components.entry(root[self.actions[at].from]).or_default().push(at);
             }
-            actions =
-                components.values().flat_map(|part| self.without_unsent_deliveries(part)).collect();
+            let parts = components.values().map(|part| self.without_unsent_deliveries(part));
+            actions = parts.flat_map(|part| self.without_endless_losses(&part)).collect();
             if actions.len() == before {
                 return components.into_values().filter(|part| self.is_fair(part)).collect();
             }
@@ -163,6 +163,23 @@ impl<P: Protocol> MdpGraph<P> {
         let repeats =
             |at: &usize| edges(at).iter().flat_map(|edge| &edge.discharged).any(is_unsent);
         component.iter().copied().filter(|at| !repeats(at)).collect()
+    }
+
+    /// Returns the actions of a component, without those that send a message between correct
+    /// processes which it never delivers. Under fair loss, a message that is sent infinitely often
+    /// arrives.
+    fn without_endless_losses(&self, component: &[usize]) -> Vec<usize> {
+        let edges = |at: &usize| &self.actions[*at].edges;
+        let delivered: FxHashSet<_> =
+            component.iter().flat_map(edges).flat_map(|edge| &edge.discharged).collect();
+        let loses = |edge: &MdpEdge<P>| {
+            let nodes = &self.states[edge.to].nodes;
+            edge.sent.iter().filter(|sent| !delivered.contains(sent)).any(|sent| {
+                let FairnessObligation::Delivery { from, to, .. } = sent else { return false };
+                nodes[*from].is_correct() && nodes[*to].is_correct()
+            })
+        };
+        component.iter().copied().filter(|at| !edges(at).iter().any(loses)).collect()
     }
 
     /// Returns true if an end component is weakly fair: every fairness obligation is discharged, or

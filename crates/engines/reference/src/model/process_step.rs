@@ -83,6 +83,8 @@ struct HandlerResult<P: Protocol> {
     sends: Vec<(Process, P::Message)>,
     timers: Vec<TimerCommand<P::Timer>>,
     outputs: Vec<OutputOf<P>>,
+    /// The receiver of each message that follows some outputs, with their number.
+    outputs_before: Vec<(Process, usize)>,
 }
 
 /// A source of randomness that replays recorded choices and then picks option 0.
@@ -180,9 +182,18 @@ impl<P: Protocol> TransitionSystem<'_, P> {
                 records.extend_from_slice(stored);
                 Ok::<(), Infallible>(())
             });
+            let outputs_before = released.outputs_before_sends().collect();
             let (sends, timers) = (released.sends().collect(), released.timers().collect());
             let outputs = released.outputs().collect();
-            all.push(HandlerResult { state, coins: script.coins, records, sends, timers, outputs });
+            all.push(HandlerResult {
+                state,
+                coins: script.coins,
+                records,
+                sends,
+                timers,
+                outputs,
+                outputs_before,
+            });
             answers = script.answers;
             while answers.pop_if(|(answer, options)| *answer + 1 == *options).is_some() {}
             let Some((answer, _)) = answers.last_mut() else { return all };
@@ -264,6 +275,15 @@ impl<P: Protocol> TransitionSystem<'_, P> {
                 for (to, message) in handled.sends.iter().filter(|(to, _)| reached.contains(to)) {
                     self.send(&mut step, *to, message);
                 }
+                let is_followed = |at: usize| {
+                    handled
+                        .outputs_before
+                        .iter()
+                        .any(|(to, count)| reached.contains(to) && at < *count)
+                };
+                let kept = handled.outputs.iter().enumerate().filter(|(at, _)| is_followed(*at));
+                step.observations
+                    .extend(kept.map(|(_, output)| ObservedEvent::Output(output.clone())));
                 all.extend(self.crash(step));
             }
         }

@@ -247,6 +247,7 @@ impl FaultPlanGenerator {
             lossy_disks: _,
             flips_max: _,
             // The simulation applies these to every plan.
+            queues_self_messages: _,
             fifo: _,
             protection: _,
         } = self.model;

@@ -1,6 +1,6 @@
 //! The system model of a message-passing run, and the fault events that can occur in it.
 
-use quorate_kernel::{Faults, Group, Links, Process, ProcessSet, Timing};
+use quorate_kernel::{Faults, Group, Links, OWN_MESSAGES_MAX, Process, ProcessSet, Timing};
 use quorate_trace::FaultKinds;
 
 use crate::semantics::{BitFlipProtection, MidStepCrash};
@@ -18,6 +18,9 @@ pub struct SystemModel {
     pub fifo: bool,
     /// Whether a lossy link may deliver a message more than once. Other links never do.
     pub duplicates: bool,
+    /// Whether a message of a process to itself travels like any other. If not, it is handled
+    /// within the step that sends it.
+    pub queues_self_messages: bool,
     /// The bound on message delay in ticks. Under asynchrony it bounds nothing, and only sets the
     /// scale of delays.
     pub delay_ticks: u64,
@@ -46,6 +49,7 @@ impl SystemModel {
             links,
             fifo: false,
             duplicates: true,
+            queues_self_messages: false,
             delay_ticks: 10_000,
             faults,
             faulty_max: if faults == Faults::None { 0 } else { group.f },
@@ -55,6 +59,11 @@ impl SystemModel {
             flips_max: 0,
             protection: BitFlipProtection::default(),
         }
+    }
+
+    /// Returns the most messages to itself that a process handles within one step.
+    pub fn own_messages_max(&self) -> usize {
+        if self.queues_self_messages { 0 } else { OWN_MESSAGES_MAX }
     }
 
     /// Returns what may fail, as the header of a trace says it.
@@ -230,24 +239,6 @@ impl FaultEvent {
             Self::Pause { ticks, .. } => *ticks,
             Self::ClockJump { ticks, .. } => ticks.min(&0).unsigned_abs(),
             _ => 0,
-        }
-    }
-
-    /// Returns the name of this kind of fault event, for reports.
-    pub fn name(&self) -> &'static str {
-        match self {
-            Self::Crash { within: None, .. } => "crash",
-            Self::Crash { .. } => "crash in a step",
-            Self::Restart { .. } => "restart",
-            Self::Pause { .. } => "pause",
-            Self::ClockJump { .. } => "clock step",
-            Self::Drift { .. } => "clock drift",
-            Self::Cut { .. } => "cut",
-            Self::Heal { .. } => "heal",
-            Self::FlipState { .. } => "flip in a state",
-            Self::FlipRecord { .. } => "flip on a disk",
-            Self::FlipMessage { .. } => "flip in a message",
-            Self::SpontaneousLie { .. } => "spontaneous lie",
         }
     }
 }

@@ -139,6 +139,9 @@ impl<P: Protocol> Simulation<'_, P> {
             return self.held.push(QueuedEvent::Timer { who, timer, generation });
         }
         node.timers.swap_remove(index);
+        if let Some((_, taken)) = node.strong_actions.get_mut(&timer) {
+            *taken = Some(self.now);
+        }
         let action = P::as_action(&timer);
         self.used.timeouts += u32::from(action.is_none() && !self.traitors.contains(who));
         if let Some(recorder) = &mut self.recorder {

@@ -236,9 +236,7 @@ impl<P: Protocol> Simulation<'_, P> {
         self.faults_left -= 1;
         let plan = self.plan;
         let fault_event = &plan.fault_events[number as usize].1;
-        if let Some(node) = fault_event.process().and_then(|who| self.nodes.get(who.index())) {
-            self.outcome.fault_coverage.push((fault_event.name(), node.last_rule));
-        }
+
         match fault_event {
             FaultEvent::Crash { process, within: None, lost_records } => {
                 if self.nodes[process.index()].host.is_up() {

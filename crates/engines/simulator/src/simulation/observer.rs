@@ -2,8 +2,9 @@
 //! the run proceeds.
 
 use crate::semantics::{ByzantineStrategy, HandlerEvent};
-use quorate_kernel::any::is_no_panic;
+use quorate_kernel::any::{Modality, StateProperty, is_no_panic};
 use quorate_kernel::engine::Step;
+use quorate_kernel::idle::{Pending, is_idle};
 use quorate_kernel::{
     Observations, ObservationsOf, Process, ProcessSet, Protocol, RequirementClass, RunEnd, Timing,
 };
@@ -183,22 +184,67 @@ impl<P: Protocol> Simulation<'_, P> {
         }
     }
 
-    /// Returns true if nothing is left for a correct process to do, and none must restart.
+    /// Returns true if nothing is left for a correct process to do that changes a state, and none
+    /// must restart.
     fn is_terminal(&self) -> bool {
         let group = self.setup.group;
         let is_correct = |who: Process| who.0 < group.n && self.is_correct_so_far(who);
-        let is_pending = |event: &QueuedEvent<P>| match event {
-            QueuedEvent::Message { id, .. } => is_correct(id.to),
-            QueuedEvent::Request(at) => is_correct(self.plan.requests[*at as usize].process),
-            _ => false,
+        let correct = || group.processes().filter(|who| is_correct(*who));
+        if self
+            .setup
+            .requirements
+            .iter()
+            .all(|required| required.class != RequirementClass::Deadlock)
+            || self.faults_left > 0
+            || group.size() - correct().count() > self.plan.model.faulty_max.into()
+            || correct().any(|who| !self.nodes[who.index()].waiting.is_empty())
+        {
+            return false;
+        }
+        let mut pending = Vec::new();
+        for who in correct() {
+            for (timer, ..) in &self.nodes[who.index()].timers {
+                if P::as_action(timer).is_some() {
+                    return false;
+                }
+                pending.push((who, Pending::Timer(timer.clone())));
+            }
+        }
+        // Messages in flight may be heartbeats, unless the predicate on final states can see them.
+        let sees_messages = |property: &StateProperty| {
+            property.modality == Modality::Final && property.reads_messages()
         };
-        let correct =
-            || group.processes().filter(|who| is_correct(*who)).map(|who| &self.nodes[who.index()]);
-        self.setup.requirements.iter().any(|required| required.class == RequirementClass::Deadlock)
-            && self.faults_left == 0
-            && group.size() - correct().count() <= self.plan.model.faulty_max.into()
-            && correct().all(|node| node.timers.is_empty() && node.waiting.is_empty())
-            && !self.queue.items().chain(&self.held).any(is_pending)
+        let may_be_in_flight =
+            !pending.is_empty() && !P::properties(self.setup.config).iter().any(sees_messages);
+        for event in self.queue.items().chain(&self.held) {
+            match event {
+                QueuedEvent::Message { id, message, .. } if is_correct(id.to) => {
+                    if !may_be_in_flight {
+                        return false;
+                    }
+                    pending
+                        .push((id.to, Pending::Message(self.identity(id.from), message.clone())));
+                }
+                QueuedEvent::Request(at)
+                    if is_correct(self.plan.requests[*at as usize].process) =>
+                {
+                    return false;
+                }
+                _ => {}
+            }
+        }
+        let state = |who: Process| {
+            let host = &self.nodes[who.index()].host;
+            host.state().filter(|_| is_correct(who)).map(|state| (state, host.stable()))
+        };
+        let states = Vec::from_iter(group.processes().map(state));
+        is_idle((group, self.setup.config, self.setup.mutation), &states, pending)
+    }
+
+    /// Returns true if a strongly fair action has become enabled since a time, and was not taken.
+    fn starves_an_action(&self, since: u64) -> bool {
+        let mut all = self.nodes.iter().flat_map(|node| node.strong_actions.values());
+        all.any(|(enabled, taken)| *enabled >= since && *taken < Some(since))
     }
 
     /// Completes the run's summary at its end. `quiescent` is true if no event was left or the run
@@ -215,9 +261,14 @@ impl<P: Protocol> Simulation<'_, P> {
             _ if quiescent || !timed_out => None,
             _ => Some(InfiniteSuffix::Since(plan.gst.midpoint(self.now))),
         };
+        if let Some(InfiniteSuffix::Loop(since) | InfiniteSuffix::Since(since)) = self.suffix
+            && self.starves_an_action(since)
+        {
+            (self.suffix, self.outcome.is_unfair) = (None, true);
+        }
         self.check_moment(None);
-        let end =
-            RunEnd { terminal: self.is_terminal(), ..self.end(quiescent || timed_out || returned) };
+        let is_complete = (quiescent || timed_out || returned) && !self.outcome.is_unfair;
+        let end = RunEnd { terminal: self.is_terminal(), ..self.end(is_complete) };
         self.outcome.conclude(|who| end.correct(who));
         (self.outcome.end, self.outcome.quiescent, self.outcome.truncated) =
             (end, quiescent, truncated);

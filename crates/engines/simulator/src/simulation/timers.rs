@@ -1,6 +1,6 @@
 //! Simulated timers, with clock drift.
 
-use quorate_kernel::{Process, Protocol, TimerCommand, Timing};
+use quorate_kernel::{Action, Fairness, Process, Protocol, TimerCommand, Timing};
 
 use super::calendar_queue::CalendarQueue;
 use crate::plan::RunPlan;
@@ -100,13 +100,16 @@ fn set_timer<P: Protocol>(
         };
         node.timers_set_count += 1;
         let ticks = planned.copied().unwrap_or_else(|| match P::as_action(&timer) {
-            Some(action) => action_ticks(plan, (who, node.timers_set_count), action.is_fair),
+            Some(action) => action_ticks(plan, (who, node.timers_set_count), action.is_fair()),
             None => real_ticks(ticks, node.drift_ppm),
         });
+        if P::as_action(&timer).is_some_and(|action| action.fairness == Fairness::Strong) {
+            node.strong_actions.entry(timer.clone()).or_default().0 = now;
+        }
         let due = now.saturating_add(ticks);
         node.timers.push((timer.clone(), due, *generation));
         // A run is complete without the actions that need not be taken.
-        if ticks < NEVER || P::as_action(&timer).is_none_or(|action| action.is_fair) {
+        if ticks < NEVER || P::as_action(&timer).is_none_or(Action::is_fair) {
             queue.push(due, QueuedEvent::Timer { who, timer, generation: *generation });
         }
     }

@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
+use quorate::verdict::Line;
 use quorate::{Catalogue, Outcome, Verdict};
 use quorate_course::errata::{Comparison, Erratum, errata};
 use quorate_diagram::TextOptions;
+use quorate_report::wrapped_line;
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::file_io::check_outputs;
 use quorate_terminal::output::print;
@@ -97,11 +99,12 @@ fn text(erratum: &Erratum, both: &Comparison, output: &OutputArgs) -> String {
     let Erratum { title, year, published, flaw, repair, found, note, .. } = erratum;
     let [mut out, repaired] = [&both.published, &both.repaired].map(|verdict| {
         let word = coloured(verdict.leading_outcome().word(), verdict.leading_outcome(), colour());
-        let lines = match verdict.violation().and_then(|violated| violated.witness.as_ref()) {
-            Some(witness) if !output.verbose => vec![witness.because.clone()],
-            _ => verdict.explanation(),
-        };
-        [vec![word + &verdict.headline()], lines].concat().join("\n  ") + "\n"
+        let is_detail = |line: &Line| !output.verbose && matches!(line.label, "broken" | "faults");
+        let lines =
+            verdict.lines().into_iter().filter(|line| line.is_essential && !is_detail(line));
+        lines.fold(word + &verdict.headline() + "\n", |text, line| {
+            text + &wrapped_line(&line) + "\n"
+        })
     });
     let part = |label: &str, text: &str| match text {
         "" => String::new(),

@@ -138,7 +138,11 @@ fn mutants_are_judged_as_listed(protocol: &str) {
             // An error may need more processes or faults, if the default shows another error.
             let is_excused = |exhibit: &Json| {
                 let is_larger = |key| exhibit["question"][key].as_u64() > json[key].as_u64();
-                (is_larger("n") || is_larger("f")) && !violated(&json).is_empty()
+                let is_other = |key| exhibit["question"][key].as_u64() != json[key].as_u64();
+                // A proof for the default group is kept if the budget ends before other groups are
+                // tried.
+                let is_untried = json["cut_short"].is_string() && (is_other("n") || is_other("f"));
+                (is_larger("n") || is_larger("f")) && !violated(&json).is_empty() || is_untried
             };
             for exhibit in violations(entry).filter(|exhibit| !is_excused(exhibit)) {
                 assert!(!proved.contains(&text(&exhibit["breaks"])), "{mutant}, {budget}: {json}");

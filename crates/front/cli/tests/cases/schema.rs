@@ -35,6 +35,15 @@ const TOP_LEVEL_KEYS: &[&str] = &[
     "processes",
     "seed",
     "reproduce",
+    "premises",
+    "within_bounds",
+    "probabilistic",
+    "unbounded",
+    "assumes",
+    "only_if",
+    "sampled",
+    "never_ran",
+    "unchanged",
 ];
 
 /// Asserts that the verdict on a protocol in rounds has the documented keys and types.

@@ -68,7 +68,7 @@ fn a_stale_read_is_saved_drawn_and_tried_on_a_repair() {
         assert_begins(&ask(&format!("run {scenario}"), "reads anyone"), 10, "violated");
         assert_begins(&ask(&format!("replay {trace}"), "reads anyone"), 0, "violated");
         // The repaired library leaves that read unanswered, so this run tests nothing.
-        assert_begins(&ask(&format!("replay {trace}"), "reads p0"), 20, "inconclusive");
+        assert_begins(&ask(&format!("replay {trace}"), "reads p0"), 20, "not-tested");
         assert_eq!(ask(line, "reads p0").code, 0);
     }
     for line in [format!("replay {trace}"), format!("run {scenario}")] {
@@ -80,7 +80,7 @@ fn a_stale_read_is_saved_drawn_and_tried_on_a_repair() {
 #[test]
 #[ignore = "needs python3"]
 fn no_call_comes_twice() {
-    assert_begins(&ask(CHECKS[1], "ids"), 0, "proved: agreement");
+    assert_begins(&ask(CHECKS[1], "ids"), 0, "proved within bounds: agreement");
     assert_begins(&ask("sweep -n 2", "ids"), 0, "no-violation");
 }
 

@@ -11,7 +11,7 @@ const PAXOS_CHECK: &str = "check paxos -n 3 --inputs 0,1,- --set start=all --tim
 fn verdict(result: &ProgramOutput) -> Vec<String> {
     let mut json = result.json();
     let mut parts = Vec::new();
-    for part in ["verdict", "requirements", "coverage", "bounds"] {
+    for part in ["verdict", "requirements", "never_ran", "bounds"] {
         parts.push(format!("{part} {}", json[part].take()));
     }
     for count in ["states", "transitions", "depth", "complete"] {

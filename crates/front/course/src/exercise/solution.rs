@@ -67,9 +67,7 @@ impl Task {
         question.search.undecided = self.undecided.map(|it| it.try_into().unwrap_or(u16::MAX));
         let verdict = quorate::ask(catalogue, &question)?;
         let mut lines = vec![verdict.leading_outcome().word().to_owned() + &verdict.headline()];
-        lines.extend(
-            [verdict.explanation(), verdict.outcomes()].concat().iter().map(|it| format!("  {it}")),
-        );
+        lines.extend(verdict.lines().iter().map(|line| format!("  {line}")));
         let kept = verdict.notes.iter().find(|it| matches!(it, Note::Bivalent { .. }));
         let is_proved = verdict.outcome == Outcome::Proved && self.undecided.is_none();
         if is_proved && covering.is_none() {

@@ -175,7 +175,10 @@ impl Assignment {
 
 impl Answer {
     fn new(catalogue: &Catalogue, verdict: &Verdict) -> Result<Self> {
-        let mut details = [verdict.explanation(), verdict.outcomes()].concat();
+        let mut details = Vec::from_iter(verdict.lines().iter().map(|line| match line.label {
+            "" => line.text.clone(),
+            label => format!("{label}: {}", line.text),
+        }));
         // Who is caught, and who leads, is said of one run. Its picture shows that.
         let is_told = |note: &&Note| {
             !note.is_detail() && !matches!(note, Note::Caught { .. } | Note::Leaderless { .. })

@@ -26,6 +26,7 @@ pub(super) fn trace(report: &MaelstromRunReport<'_>) -> Trace {
         no_duplicates: false,
         restarts: true,
         lossy_disks: false,
+        queues_self_messages: false,
         complete: true,
         plan: RunPlanRecord::default(),
     };

@@ -10,9 +10,10 @@ use super::data::{DynData, Erased};
 use super::instrumentation::Instrumentation;
 use super::messages_and_storage::{AnyMessage, AnyRecord, AnyStable};
 use super::problem::{AnyObservations, AnyProblem};
-use super::process_state::{AnyProtocol, typed, update_actions};
+use super::process_state::{AnyProtocol, record, typed, update_actions};
 use crate::{
-    Context, DecodeError, Domain, ErasedDataDecoder, Group, Protocol, Reader, RecordOf, Requirement,
+    Context, CoveragePoint, DecodeError, Domain, ErasedDataDecoder, Group, Protocol, Reader,
+    RecordOf, Reflect, Requirement,
 };
 
 /// A type-erased protocol configuration. It also identifies the concrete protocol.
@@ -101,6 +102,7 @@ impl<P: Protocol> DynConfig for TypedConfig<P> {
     }
 
     fn start(&self, cx: &mut Context<'_, AnyProtocol>) -> AnyProtocol {
+        record(cx, CoveragePoint::Boot(P::Timer::data_type()));
         let (state, actions) = typed::<P, _>(cx, |cx| {
             let state = P::start(cx);
             let actions = state.actions(cx);

@@ -7,6 +7,7 @@
 
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt::Debug;
@@ -15,8 +16,8 @@ use super::call::Call;
 use super::messages_and_storage::AnyMessage;
 use crate::state_properties::StateProperty;
 use crate::{
-    Bits, Coded, DecodeError, Domain, Field, Fields, Group, LieSpace, Message, Process, Reader,
-    Reflect, Renamed, Renaming, Writer,
+    Annotations, Bits, Coded, Coverage, DecodeError, Domain, Field, Fields, Group, LieSpace,
+    Message, Process, Reader, Reflect, Renamed, Renaming, Writer,
 };
 
 /// The name of the requirement that no code of a protocol panics.
@@ -57,6 +58,10 @@ pub struct Instrumentation {
     pub keeps_messages: bool,
     /// True if links keep the order of their messages.
     pub fifo: bool,
+    /// True if processes can restart.
+    pub restarts: bool,
+    /// The collector of what the runs exercise.
+    pub coverage: Option<Arc<dyn Coverage>>,
     /// The number of processes in roles. They are the last ones of the engines' group.
     pub nonmembers: u16,
     /// The parameters that the question sets, for the properties.
@@ -64,6 +69,12 @@ pub struct Instrumentation {
 }
 
 impl Instrumentation {
+    /// Returns the collector of coverage, unless the step with these annotations does not count.
+    #[inline]
+    pub(super) fn coverage_of(&self, annotations: &Annotations) -> Option<&dyn Coverage> {
+        self.coverage.as_deref().filter(|_| !annotations.is_hypothetical())
+    }
+
     /// Returns the group that the protocol sees.
     pub(super) fn members(&self, all: Group) -> Group {
         Group { n: all.n - self.nonmembers, ..all }

@@ -7,6 +7,7 @@
 mod call;
 mod citing;
 mod config;
+mod coverage;
 mod data;
 mod instrumentation;
 mod messages_and_storage;

@@ -25,6 +25,8 @@ pub struct AnyProblem;
 
 impl Problem for AnyProblem {
     const NAME: &'static str = "any";
+    // Only the concrete problem knows, and it has said so where its outputs were made.
+    const ORDERS_OUTPUTS: bool = false;
     type Input = AnyData;
     type Output = AnyOutput;
     type Observations = AnyObservations;

@@ -3,13 +3,14 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::coverage::{record_effects, watch_state};
 use super::data::{AnyData, DynData, Erased, impl_erased, impl_erased_bits};
 use super::instrumentation::Panic;
 use super::messages_and_storage::{AnyMessage, AnyRecord};
 use super::problem::AnyOutput;
 use crate::{
-    Action, Bits, ByzantineContext, Context, Data, Effects, Field, Fields, InputOf, LieSpace,
-    Process, Protocol, RecordOf, Reflect, Renamed, Setup, TimerCommand,
+    Action, Bits, ByzantineContext, Context, CoveragePoint, Data, Effects, Field, Fields, InputOf,
+    LieSpace, Process, Protocol, RecordOf, Reflect, Renamed, Setup, TimerCommand,
 };
 
 /// The type-erased state of one process of a message-passing protocol.
@@ -55,6 +56,7 @@ impl<P: Protocol> DynProtocol for P {
     fn timer(&mut self, timer: &AnyData, cx: &mut Context<'_, AnyProtocol>) {
         let action = AnyProtocol::as_action(timer).map(|action| action.id.get::<P::Timer>());
         let id = action.unwrap_or_else(|| timer.get());
+        record(cx, CoveragePoint::TimerFired(timer));
         handle(self, action, cx, |state, cx| state.on_timer(id.clone(), cx));
     }
 
@@ -156,7 +158,7 @@ fn handle<P: Protocol>(
 ) {
     let (mut before, after) = typed::<P, _>(cx, |cx| {
         let before = state.actions(cx);
-        handler(state, cx);
+        watch_state(cx.coverage, state, |state| handler(state, cx));
         (before, state.actions(cx))
     });
     before.retain(|action| Some(&action.id) != taken);
@@ -170,14 +172,20 @@ pub(super) fn update_actions<T: Data + Ord + Reflect + Renamed>(
     after: &[Action<T>],
 ) {
     let timer = |action: &Action<T>| {
-        AnyData::new(Action { id: AnyData::new(action.id.clone()), is_fair: action.is_fair })
+        AnyData::new(Action { id: AnyData::new(action.id.clone()), fairness: action.fairness })
     };
     for action in before.iter().filter(|action| !after.contains(action)) {
         cx.cancel_timer(timer(action));
     }
     for action in after.iter().filter(|action| !before.contains(action)) {
-        cx.set_timer(timer(action), Setup::DELAY_TICKS);
+        let timer = timer(action);
+        record(cx, CoveragePoint::TimerSet(&timer));
+        cx.set_timer(timer, Setup::DELAY_TICKS);
     }
+}
+
+pub(super) fn record(cx: &Context<'_, AnyProtocol>, point: CoveragePoint<'_>) {
+    cx.config.additions().coverage_of(cx.annotations).inspect(|coverage| coverage.record(point));
 }
 
 /// Runs a handler of the concrete protocol `P` on a type-erased context, and erases the types of
@@ -187,6 +195,7 @@ pub(super) fn typed<P: Protocol, T>(
     handler: impl FnOnce(&mut Context<'_, P>) -> T,
 ) -> T {
     let mut effects = Effects::<P>::default();
+    let coverage = cx.config.additions().coverage_of(cx.annotations);
     let stable = cx.stable.change().as_any_mut().downcast_mut::<P::Stable>();
     let done = handler(&mut Context {
         me: cx.me,
@@ -197,12 +206,19 @@ pub(super) fn typed<P: Protocol, T>(
         randomness: cx.randomness,
         annotations: cx.annotations,
         first_rule: cx.first_rule,
+        coverage,
     });
+    coverage.inspect(|coverage| record_effects(*coverage, cx.me, &effects));
     let all = &mut *cx.effects;
+    all.sends_before.append(&mut effects.sends_before);
     all.records.extend(effects.records.drain(..).map(AnyRecord::new::<RecordOf<P>>));
     all.sends.extend(effects.sends.drain(..).map(|(to, message)| (to, AnyMessage::new(message))));
     all.timers.extend(effects.timers.drain(..).map(|command| match command {
-        TimerCommand::Set(timer, ticks) => TimerCommand::Set(AnyData::new(timer), ticks),
+        TimerCommand::Set(timer, ticks) => {
+            let timer = AnyData::new(timer);
+            coverage.inspect(|coverage| coverage.record(CoveragePoint::TimerSet(&timer)));
+            TimerCommand::Set(timer, ticks)
+        }
         TimerCommand::Cancel(timer) => TimerCommand::Cancel(AnyData::new(timer)),
     }));
     all.outputs.extend(effects.outputs.drain(..).map(AnyOutput::of::<P::Problem>));

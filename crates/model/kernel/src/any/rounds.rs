@@ -8,6 +8,7 @@ use core::any::Any;
 use core::fmt::{self, Debug};
 use core::hash::Hasher;
 
+use super::coverage::{record_output, watch_state};
 use super::data::{AnyData, DynData, Erased, impl_erased, impl_erased_bits};
 use super::instrumentation::{Instrumentation, Panic};
 use super::messages_and_storage::AnyMessage;
@@ -48,7 +49,7 @@ impl<R: Rounds> DynRounds for R {
     }
 
     fn dyn_send(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage> {
-        let typed = view.part(view.config.get::<R::Config>(), 0, view.last);
+        let typed = typed_view::<R>(view);
         let mut outgoing = self.send(round, &typed).map(AnyMessage::new);
         if let Outgoing::To(list) = &mut outgoing {
             list.sort_by_key(|(to, _)| *to);
@@ -62,7 +63,7 @@ impl<R: Rounds> DynRounds for R {
         inbox: &Inbox<'_, AnyMessage>,
         view: &AnyView<'_>,
     ) -> Option<AnyOutput> {
-        let view = view.part(view.config.get::<R::Config>(), 0, view.last);
+        let view = typed_view::<R>(view);
         let own: Vec<(Process, Option<R::Message>)> = inbox
             .own()
             .iter()
@@ -78,7 +79,11 @@ impl<R: Rounds> DynRounds for R {
                 &converted
             }
         };
-        let output = self.receive(round, &Inbox::new(common, &own), &view);
+        let receive = |state: &mut R| state.receive(round, &Inbox::new(common, &own), &view);
+        let output = watch_state(view.coverage, self, receive);
+        if let (Some(coverage), Some(output)) = (view.coverage, &output) {
+            record_output::<R::Problem>(coverage, output);
+        }
         output.map(AnyOutput::of::<R::Problem>)
     }
 }
@@ -118,6 +123,13 @@ pub(super) fn check_outgoing(
         }
     }
     Ok(outgoing)
+}
+
+/// Returns the view that the concrete protocol `R` gets.
+fn typed_view<'a, R: Rounds>(view: &'a AnyView<'_>) -> View<'a, R::Config> {
+    let mut typed = view.part(view.config.get::<R::Config>(), 0, view.last);
+    typed.coverage = view.config.additions().coverage_of(view.annotations());
+    typed
 }
 
 /// Downcasts and clones a message.
@@ -247,7 +259,7 @@ impl<R: Rounds> DynRoundsConfig for TypedRoundsConfig<R> {
 
     fn start(&self, input: Option<&AnyData>, view: &AnyView<'_>) -> AnyRounds {
         let input = input.map(|input| input.get::<RoundInput<R>>().clone());
-        AnyRounds::new(R::start(input, &view.part(&self.0, 0, view.last)))
+        AnyRounds::new(R::start(input, &typed_view::<R>(view)))
     }
 
     fn gather(&self, common: &[Option<AnyMessage>]) -> TypedBroadcasts {

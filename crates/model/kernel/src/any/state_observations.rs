@@ -24,9 +24,9 @@ use super::rounds::AnyRounds;
 use crate::engine::Step;
 use crate::state_properties::{Modality, Predicate, Reads, StateProperty, Truth, project};
 use crate::{
-    Fields, Group, Monitor, Observation, Observations, ObservationsOf, Problem, Process, Protocol,
-    Renamed, Renaming, Requirement, RequirementClass, RunEnd, Style, Term, Value, Violation,
-    marked_text,
+    Coverage, CoveragePoint, Fields, Group, Monitor, Observation, Observations, ObservationsOf,
+    Problem, Process, Protocol, Renamed, Renaming, Requirement, RequirementClass, RunEnd, Style,
+    Term, Value, Violation, marked_text,
 };
 
 /// The maximum length in characters of one local state, and of the list of messages in flight, in a
@@ -62,6 +62,12 @@ impl<'a, P: 'static> State<'a, P> {
     #[doc(hidden)]
     pub fn outputs<Q: Problem>(&self) -> impl Iterator<Item = (Process, &'a Q::Output)> {
         self.observed.outputs.iter().map(|(who, output)| (*who, output.get()))
+    }
+
+    /// Records points of a predicate's code, as [`Context::cover`](crate::Context::cover) does.
+    #[doc(hidden)]
+    pub fn cover(&self, points: &[u64]) {
+        self.observed.record(CoveragePoint::Code(points));
     }
 
     /// Returns the number of processes, with those in roles, and the number of tolerated faults.
@@ -176,6 +182,8 @@ struct PropertyCheckSettings {
     properties: Arc<[StateProperty]>,
     keeps_messages: bool,
     keeps_order: bool,
+    restarts: bool,
+    coverage: Option<Arc<dyn Coverage>>,
     settings: Arc<[(String, String)]>,
     members: u16,
     /// Whether something was observed since the properties were evaluated: only within a step.
@@ -194,6 +202,9 @@ impl core::hash::Hash for PropertyCheckSettings {
     fn hash<H: core::hash::Hasher>(&self, _: &mut H) {}
 }
 
+/// A property by its index, and the process of which it is required, or `None` for all together.
+type Obligation = (u8, Option<Process>);
+
 /// A problem's observations, extended with the global state for checking invariants and leads-to
 /// properties.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -207,7 +218,10 @@ pub(super) struct StateObservations {
     /// For each process and each property, its memory of facts.
     memories: Vec<Vec<u64>>,
     /// The properties that are false or wait for their response, by index and process.
-    unmet: BTreeSet<(u8, Option<Process>)>,
+    unmet: BTreeSet<Obligation>,
+    /// The leads-to properties whose response has become true only because a process has crashed,
+    /// each with that process. They wait again when it restarts.
+    suspended: BTreeSet<(Obligation, Process)>,
 
     shared: PropertyCheckSettings,
 }
@@ -230,11 +244,13 @@ impl StateObservations {
             settings: instrumentation.settings.as_slice().into(),
             members: instrumentation.members(group).n,
             keeps_order: instrumentation.fifo && !instrumentation.keeps_messages,
+            restarts: instrumentation.restarts,
+            coverage: instrumentation.coverage.clone(),
             is_stale: false,
         };
         let locals = vec![LocalState::Unbooted; group.size()];
         let memories = vec![Vec::new(); group.size()];
-        let (in_flight, outputs, unmet) = Default::default();
+        let (in_flight, outputs, unmet, suspended) = Default::default();
         Erased(Arc::new(Self {
             observations,
             group,
@@ -243,6 +259,7 @@ impl StateObservations {
             outputs,
             memories,
             unmet,
+            suspended,
             shared,
         }))
     }
@@ -265,15 +282,24 @@ impl StateObservations {
     }
 
     fn truth(&self, index: usize, who: Option<Process>) -> Truth {
-        let is_down = |state: &LocalState| matches!(state, LocalState::Network(None, _));
-        if self.shared.properties[index].needs_all_up && self.locals.iter().any(is_down) {
-            return Truth::Neither;
-        }
         let memories = self.memories.iter().map(|own| own.get(index).copied().unwrap_or(0));
-        self.shared.properties[index].truth(self, who, memories)
+        let truth = self.shared.properties[index].truth(self, who, memories);
+        if matches!(truth, Truth::True | Truth::False(_)) {
+            self.record(CoveragePoint::Property(index));
+        }
+        truth
     }
 
-    fn evaluate(&mut self) {
+    fn record(&self, point: CoveragePoint<'_>) {
+        self.shared.coverage.iter().for_each(|coverage| coverage.record(point));
+    }
+
+    fn is_down(&self, who: Process) -> bool {
+        matches!(self.locals[who.index()], LocalState::Network(None, Some(_)))
+    }
+
+    /// Evaluates the properties after a step, which may have ended in a crash of a process.
+    fn evaluate(&mut self, crashed: Option<Process>) {
         let properties = Arc::clone(&self.shared.properties);
         let all = properties
             .iter()
@@ -283,11 +309,16 @@ impl StateObservations {
             let is_lasting = matches!(property.modality, Modality::Always | Modality::Never);
             for who in self.subjects(property) {
                 let (key, call) = ((index as u8, who), || Call::Property(property.name));
-                match run_unwinding(self.catch(), call, || self.truth(index, who)) {
-                    Truth::False(_) => _ = self.unmet.insert(key),
-                    Truth::True if !is_lasting => _ = self.unmet.remove(&key),
-                    Truth::True | Truth::Neither => {}
+                let truth = run_unwinding(self.catch(), call, || self.truth(index, who));
+                let holds = matches!(truth, Truth::True | Truth::Vacuous);
+                if let Truth::False(_) = truth {
+                    self.unmet.insert(key);
+                } else if holds && !is_lasting && self.unmet.remove(&key) {
+                    let suspends = self.shared.restarts && property.modality == Modality::LeadsTo;
+                    self.suspended.extend(crashed.filter(|_| suspends).map(|down| (key, down)));
                 }
+                // A response that ends while the process is still down was not due to its absence.
+                self.suspended.retain(|(other, _)| holds || *other != key);
             }
         }
     }
@@ -303,7 +334,7 @@ impl StateObservations {
         let is_due = match property.modality {
             Modality::Always | Modality::Never => !self.unmet.is_empty(),
             Modality::LeadsTo | Modality::EventuallyAlways => end.complete,
-            Modality::Final => end.complete && end.terminal,
+            Modality::Final => end.terminal,
         };
         let why = |who| match run_guarded(
             self.catch(),
@@ -416,6 +447,7 @@ impl Renamed for StateObservations {
         self.outputs.rename(by);
         by.by_process(&mut self.memories);
         self.unmet.rename(by);
+        self.suspended.rename(by);
     }
 }
 
@@ -465,6 +497,7 @@ impl DynObservations for StateObservations {
     }
 
     fn stepped(&mut self, who: Process, step: &dyn Any) {
+        let was_down = self.is_down(who);
         if let Some(states) = step.downcast_ref::<Vec<Option<AnyRounds>>>() {
             for (who, state) in self.group.processes().zip(states) {
                 let (mut state, rules) = state.as_ref().map(Citing::split).unzip();
@@ -475,10 +508,15 @@ impl DynObservations for StateObservations {
         } else {
             self.step(who, step.downcast_ref().expect("engines run type-erased protocols"));
         }
+        if was_down && !self.is_down(who) {
+            let resumed = self.suspended.iter().filter(|(_, down)| *down == who);
+            self.unmet.extend(resumed.map(|(obligation, _)| *obligation));
+            self.suspended.retain(|(_, down)| *down != who);
+        }
         if core::mem::take(&mut self.shared.is_stale)
             && !self.locals.contains(&LocalState::Unbooted)
         {
-            self.evaluate();
+            self.evaluate((self.is_down(who) && !was_down).then_some(who));
         }
     }
 

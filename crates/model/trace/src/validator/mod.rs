@@ -111,6 +111,8 @@ impl<'t> TraceModelValidator<'t> {
             delay_ticks: _,
             gst: _,
             round_ticks: _,
+            // A trace shows only those messages of a process to itself that travel like any other.
+            queues_self_messages: _,
             // These describe the run, and assume nothing.
             end_time: _,
             complete: _,

@@ -13,14 +13,13 @@ use std::path::{Path, PathBuf};
 use super::frontier::{FrontierChunk, ParentPointerLog};
 use crate::network::model::fingerprint::{Fingerprint, mix64};
 use crate::network::model::interner_calls::{InternerCall, LoggedCall, decode_status};
-use crate::network::model::step_coverage::{LocalStep, StepCoverage};
-use crate::network::model::transition::InitialState;
+use crate::network::model::transition::{CheckedHistories, InitialState};
 use crate::network::model::visited_set::VisitedSet;
 use crate::network::question::bounds_hit::BoundsHit;
 use crate::network::question::findings::ExplorationStats;
 
 const MAGIC: u64 = u64::from_le_bytes(*b"quorate\n");
-const VERSION: u64 = 2;
+const VERSION: u64 = 3;
 
 /// The location of a search checkpoint, and a description of the model-checking problem that it
 /// belongs to.
@@ -85,7 +84,7 @@ pub struct Checkpoint {
     pub(crate) explored: ExplorationStats,
     pub(crate) fired_rules: u64,
     pub(crate) cut_off: BoundsHit,
-    pub(crate) coverage: StepCoverage,
+    pub(crate) checked: CheckedHistories,
 }
 
 impl std::fmt::Debug for Checkpoint {
@@ -172,15 +171,9 @@ impl<W: Write> CheckpointWriter<W> {
         })
     }
 
-    pub(crate) fn coverage(&mut self, coverage: &StepCoverage) -> io::Result<()> {
-        self.word(coverage.steps.len() as u64)?;
-        for (step, (fired_rules, when)) in &coverage.steps {
-            let from = u64::from(step.local_state) | u64::from(step.event) << 32;
-            let to = u64::from(step.next) | u64::from(step.disk) << 32;
-            self.words(&[from, to, *fired_rules, (*when).into()])?;
-        }
-        self.word(coverage.checked.len() as u64)?;
-        for (observations, status) in &coverage.checked {
+    pub(crate) fn checked(&mut self, checked: &CheckedHistories) -> io::Result<()> {
+        self.word(checked.len() as u64)?;
+        for (observations, status) in checked {
             let rest = u64::from(status.lost) << 2
                 | u64::from(status.terminal) << 1
                 | u64::from(status.complete);
@@ -313,21 +306,14 @@ impl<R: Read> CheckpointReader<R> {
         Some(InitialState { initial_config, words: self.bytes()?.chunks(4).map(word).collect() })
     }
 
-    pub(crate) fn coverage(&mut self) -> Option<StepCoverage> {
-        let mut coverage = StepCoverage::default();
-        for _ in 0..self.count()? {
-            let (from, to) = (self.word()?, self.word()?);
-            let (local_state, event) = (from as u32, (from >> 32) as u32);
-            let step = LocalStep { local_state, event, next: to as u32, disk: to >> 32 != 0 };
-            let fired_rules = self.word()?;
-            coverage.record(step, fired_rules, self.word()? as u8);
-        }
+    pub(crate) fn checked(&mut self) -> Option<CheckedHistories> {
+        let mut checked = CheckedHistories::default();
         for _ in 0..self.count()? {
             let observations = self.word()? as u32;
             let (rest, down, traitors) = (self.word()?, self.word()?, self.word()?);
-            coverage.checked.insert((observations, decode_status(rest, down, traitors)));
+            checked.insert((observations, decode_status(rest, down, traitors)));
         }
-        Some(coverage)
+        Some(checked)
     }
 
     pub(crate) fn counts(&mut self) -> Option<(u64, BoundsHit)> {
@@ -363,7 +349,7 @@ impl<R: Read> CheckpointReader<R> {
             ..ExplorationStats::default()
         };
         let (fired_rules, cut_off) = self.counts()?;
-        let coverage = self.coverage()?;
+        let checked = self.checked()?;
         let fits = self.left == 1 && done.iter().all(|one| one.at < layer.len());
         fits.then_some(Checkpoint {
             source,
@@ -377,7 +363,7 @@ impl<R: Read> CheckpointReader<R> {
             explored,
             fired_rules,
             cut_off,
-            coverage,
+            checked,
         })
     }
 }

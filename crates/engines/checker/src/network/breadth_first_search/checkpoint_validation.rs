@@ -4,11 +4,11 @@ use quorate_kernel::Protocol;
 
 use super::checkpoint::Checkpoint;
 use crate::network::global_state_encoding::{EncodedGlobalState, HEADER_WORDS};
-use crate::network::model::step_coverage::LocalStep;
+
 use crate::network::model::transition::LOSABLE;
 use crate::network::protocol::logged_interner::LoggedInterner;
 impl<P: Protocol> LoggedInterner<'_, P> {
-    /// Returns true if every id in the checkpoint's states and coverage data exists.
+    /// Returns true if every id in the checkpoint's states and checked histories exists.
     pub(crate) fn has_all_ids(&self, checkpoint: &Checkpoint) -> bool {
         let interner = &self.interner;
         let (n, is_in) =
@@ -24,10 +24,7 @@ impl<P: Protocol> LoggedInterner<'_, P> {
                 && is_in(state.observations(), interner.observation_table.len())
                 && state.messages().iter().all(|one| is_in(one & !LOSABLE, interner.events.len()))
         };
-        let step = |step: &LocalStep| {
-            let local_states = is_in(step.local_state.max(step.next), interner.local_states.len());
-            local_states && is_in(step.event, interner.events.len())
-        };
+
         let mut chunks = checkpoint
             .layer
             .iter()
@@ -35,9 +32,7 @@ impl<P: Protocol> LoggedInterner<'_, P> {
             .chain(checkpoint.done.iter().flat_map(|done| &done.chunks));
         checkpoint.initial_states.iter().all(|root| self.initial_states.contains(root))
             && chunks.all(|chunk| (0..chunk.len()).all(|at| state(chunk.get(at).0)))
-            && checkpoint.coverage.steps.keys().all(step)
             && checkpoint
-                .coverage
                 .checked
                 .iter()
                 .all(|(one, _)| is_in(*one, interner.observation_table.len()))

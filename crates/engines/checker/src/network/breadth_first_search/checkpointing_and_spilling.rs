@@ -22,8 +22,8 @@ impl BreadthFirstSearch<'_> {
     pub(crate) fn resume(&mut self, checkpoint: Checkpoint) {
         let here = |chunk: FrontierChunk| QueuedFrontierChunk::InMemory(chunk);
         (self.visited, self.generation) = (checkpoint.visited.into(), checkpoint.generation);
-        (self.logs, self.initial_states, self.coverage) =
-            (checkpoint.logs, checkpoint.initial_states, checkpoint.coverage);
+        (self.logs, self.initial_states, self.checked) =
+            (checkpoint.logs, checkpoint.initial_states, checkpoint.checked);
         self.layer = checkpoint.layer.into_iter().map(|chunk| chunk.map(here)).collect();
         let done = checkpoint.done.into_iter().map(|done| {
             let result = ChunkExpansionResult {
@@ -79,8 +79,8 @@ impl BreadthFirstSearch<'_> {
         (layer, done): PartlyExpandedBfsLayer<'_>,
         workers: &mut [SuccessorGenerator<'_>],
     ) -> io::Result<()> {
-        let mut coverage = self.coverage.clone();
-        workers.iter().for_each(|worker| coverage.add(worker));
+        let mut checked = self.checked.clone();
+        checked.extend(workers.iter().flat_map(|worker| worker.tables.checked_statuses()));
         let tables = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
         write(checkpoint_file, |file| {
             file.word(self.generation)?;
@@ -117,7 +117,7 @@ impl BreadthFirstSearch<'_> {
             let spilled = self.spill_files.written();
             file.words(&[states, transitions, ends, depth.into(), frontier_max, spilled])?;
             file.counts(self.found.fired_rules, self.found.cut_off)?;
-            file.coverage(&coverage)
+            file.checked(&checked)
         })
     }
 

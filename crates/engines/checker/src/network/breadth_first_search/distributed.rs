@@ -16,7 +16,7 @@ use super::frontier::{ParentPointerLog, StateAddress};
 use super::frontier_spill::{QueuedFrontierChunk, SpillLayer};
 use super::{BreadthFirstSearch, ChunkExpansionResult};
 use crate::inputs_and_results::StopReason;
-use crate::network::model::step_coverage::StepCoverage;
+use crate::network::model::transition::CheckedHistories;
 use crate::network::successors::SuccessorGenerator;
 
 /// The shortest time between two periodic checkpoints.
@@ -185,13 +185,13 @@ impl BreadthFirstSearch<'_> {
         Some((at, path))
     }
 
-    /// Combines the step coverage of all hosts into `coverage`, and their memory use into the
+    /// Combines the checked histories of all hosts into `checked`, and their memory use into the
     /// findings.
-    pub(super) fn merge_final_stats(&mut self, coverage: &mut StepCoverage) -> Option<()> {
+    pub(super) fn merge_final_stats(&mut self, checked: &mut CheckedHistories) -> Option<()> {
         let Some(hosts) = self.hosts else { return Some(()) };
         let bytes = self.found.explored.bytes;
         let all = self.all_gather(encode_message(|out| {
-            out.word(bytes).and_then(|()| out.coverage(coverage))
+            out.word(bytes).and_then(|()| out.checked(checked))
         }))?;
         hosts.serve(None);
         self.found.explored.bytes = 0;
@@ -200,7 +200,7 @@ impl BreadthFirstSearch<'_> {
             .take_if(|_| self.found.stopped.is_none() || !self.violations.is_empty());
         for mut read in all.iter().map(|bytes| CheckpointReader::of(bytes)) {
             self.found.explored.bytes += read.word()?;
-            coverage.merge(read.coverage()?);
+            checked.extend(read.checked()?);
         }
         Some(())
     }

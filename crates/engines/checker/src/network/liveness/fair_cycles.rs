@@ -7,13 +7,15 @@
 //! its states and taken by none of its steps (Lichtenstein, Pnueli 1985).
 //!
 //! Strong fairness (compassion) demands that an event enabled infinitely often occurs infinitely
-//! often, so a link used forever delivers something. If an SCC enables an event but never takes it,
-//! the enabling states are removed and the rest is decomposed again (Emerson, Lei 1987).
+//! often. If an SCC enables an event but never takes it, the enabling states are removed and the
+//! rest is decomposed again (Emerson, Lei 1987). Fair loss has two such demands, on steps: a
+//! message that is sent infinitely often arrives, and one that arrives infinitely often is sent
+//! again (Cachin, Guerraoui, Rodrigues 2011, 2.4.2).
 //!
 //! With probabilistic choices, a scheduler can confine a run to a set of states only if every
 //! outcome of each scheduled event stays in the set: an *end component* (de Alfaro 1997). If no
 //! fair end component leaves an obligation pending, the property holds with probability 1 under
-//! every scheduler.
+//! every scheduler. Of the outcomes among which the adversary picks, one suffices.
 //!
 //! A fair SCC violates a persistence property if the monitor reports a violation at any point in
 //! it. For a leads-to property, the steps that serve a process are removed, one process at a time,
@@ -26,6 +28,7 @@ mod lasso;
 
 use std::collections::BTreeSet;
 
+use quorate_kernel::Fairness as ActionFairness;
 use rustc_hash::FxHashMap;
 
 use super::scc::components;
@@ -61,8 +64,9 @@ pub(crate) struct FairCycleFinder<'g, 's> {
     /// The SCC label of each state, or `EXCLUDED`.
     component: Vec<u32>,
     next_label: u32,
-    /// The (state, event) pairs that have a random outcome outside the state's SCC.
-    escaping: BTreeSet<(u32, u32)>,
+    /// The steps that a fair run which stays in their SCC cannot take infinitely often, as (state,
+    /// event, branch).
+    removed: BTreeSet<(u32, u32, u32)>,
     /// The (requirement, process) pair being tested for starvation. Steps that fulfil that
     /// process's obligation are ignored.
     starved: Option<(usize, usize)>,
@@ -88,23 +92,38 @@ struct SccEdge {
     step: Step,
 }
 
-/// The events that matter for fairness in a set of states and steps: those pending in every state,
-/// and those taken, renewed or enabled somewhere.
+/// Something that a fair cycle must have.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Duty {
+    /// A step takes this event.
+    Take(u32),
+    /// A step sends this message.
+    Send(u32),
+}
+
+/// What matters for fairness in a set of states and steps.
 #[derive(Default)]
 struct FairnessSummary {
+    /// The tokens of every state.
     always_pending: Option<BTreeSet<u32>>,
-    taken: BTreeSet<u32>,
+    /// The timers that some step sets anew.
     renewed: BTreeSet<u32>,
-    enabled: BTreeSet<u32>,
+    /// What strong fairness and fair loss demand, because of some state or step.
+    due: BTreeSet<Duty>,
+    done: BTreeSet<Duty>,
 }
 
 impl FairnessSummary {
-    /// Returns the ids of the events that are never taken although fairness requires it.
-    fn starved_tokens(&self, fairness: Fairness) -> Vec<u32> {
-        let always_pending =
-            self.always_pending.iter().flatten().filter(|one| !self.renewed.contains(one));
-        let enabled = self.enabled.iter().filter(|_| fairness.strong);
-        always_pending.chain(enabled).filter(|token| !self.taken.contains(token)).copied().collect()
+    /// Returns the ids of the events that are never taken although weak fairness requires it.
+    fn starved_tokens(&self) -> Vec<u32> {
+        let is_starved =
+            |token: &u32| !self.renewed.contains(token) && !self.done.contains(&Duty::Take(*token));
+        self.always_pending.iter().flatten().copied().filter(is_starved).collect()
+    }
+
+    /// Returns the demands of strong fairness and fair loss that are not met.
+    fn unmet(&self) -> BTreeSet<Duty> {
+        &self.due - &self.done
     }
 }
 
@@ -115,15 +134,14 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
         fairness: Fairness,
     ) -> Self {
         let component = vec![EXCLUDED; graph.len()];
-        let (escaping, waits, next_label, starved, inconclusive, blocks_timers) =
-            Default::default();
+        let (removed, waits, next_label, starved, inconclusive, blocks_timers) = Default::default();
         Self {
             graph,
             expander,
             fairness,
             component,
             next_label,
-            escaping,
+            removed,
             starved,
             waits,
             inconclusive,
@@ -178,7 +196,7 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
         };
         let busy: Vec<u32> = states.iter().copied().filter(|at| is_busy(at)).collect();
         let blocks = self.cyclic_components(&busy).iter().any(|part| {
-            let starved_tokens = self.summarise(part).starved_tokens(Fairness::default());
+            let starved_tokens = self.summarise(part).starved_tokens();
             let timers = self.timers(part[0]);
             !starved_tokens.is_empty() && starved_tokens.iter().all(|token| timers.contains(token))
         });
@@ -201,23 +219,32 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
     /// Returns true if the run that takes every step of an SCC infinitely often is fair. Otherwise
     /// adds to `work` the sub-components that may still contain a fair cycle.
     fn is_fair(&mut self, states: &[u32], work: &mut Vec<Vec<u32>>) -> bool {
-        if self.fairness.probabilistic && self.mark_escaping(states) {
+        if self.fairness.probabilistic && self.remove_escaping(states) {
             work.extend(self.cyclic_components(states));
             return false;
         }
         let summary = self.summarise(states);
-        if !summary.starved_tokens(Fairness::default()).is_empty() {
+        if !summary.starved_tokens().is_empty() {
             return false;
         }
-        let never_taken = summary.starved_tokens(self.fairness);
-        if !never_taken.is_empty() {
-            let mut can =
-                |at: u32| self.enabled(at).iter().any(|token| never_taken.contains(token));
-            let rest: Vec<u32> = states.iter().copied().filter(|at| !can(*at)).collect();
-            states.iter().for_each(|at| self.component[*at as usize] = EXCLUDED);
-            work.extend(self.cyclic_components(&rest));
+        let unmet = summary.unmet();
+        if unmet.is_empty() {
+            return true;
         }
-        never_taken.is_empty()
+        let mut rest = Vec::new();
+        for &at in states {
+            for edge in self.edges(at) {
+                if self.duties_of(edge).iter().any(|duty| unmet.contains(duty)) {
+                    self.removed.insert((at, edge.step.event, edge.step.branch));
+                }
+            }
+            let is_kept =
+                self.strongly_enabled(at).iter().all(|event| !unmet.contains(&Duty::Take(*event)));
+            rest.extend(is_kept.then_some(at));
+        }
+        states.iter().for_each(|at| self.component[*at as usize] = EXCLUDED);
+        work.extend(self.cyclic_components(&rest));
+        false
     }
 
     /// Returns a fair lasso within a fair SCC in which some process has a liveness obligation that
@@ -229,8 +256,8 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
             return self.lasso(states, requirement, u64::MAX);
         }
         let status = self.status(states[0]);
-        let (label, escaping) =
-            (self.component[states[0] as usize], std::mem::take(&mut self.escaping));
+        let (label, removed) =
+            (self.component[states[0] as usize], std::mem::take(&mut self.removed));
         let mut lasso = None;
         let n = self.expander.tables.system().group_size();
         for process in 0..n {
@@ -243,9 +270,9 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
                     self.inconclusive |= u64::from(is_correct) << requirement;
                 }
             }
-            self.escaping.clear();
+            self.removed.clear();
         }
-        (self.starved, self.escaping) = (None, escaping);
+        (self.starved, self.removed) = (None, removed);
         states.iter().for_each(|at| self.component[*at as usize] = label);
         lasso
     }
@@ -274,10 +301,11 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
         *known.or_insert_with(|| self.expander.tables.system().waiting(requirement, before, entry))
     }
 
-    /// Returns true if a step stays in its SCC and does not fulfil the obligation of the process
-    /// being tested for starvation.
+    /// Returns true if a step stays in its SCC, is not removed, and does not fulfil the obligation
+    /// of the process being tested for starvation.
     fn stays(&mut self, SccEdge { from, to, step }: SccEdge) -> bool {
         self.component[to as usize] == self.component[from as usize]
+            && !self.removed.contains(&(from, step.event, step.branch))
             && self.starved.is_none_or(|(requirement, process)| {
                 self.waiting(requirement, from, Some(step)).served >> process & 1 == 0
             })
@@ -322,7 +350,7 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
 
     /// Returns the successors of a state within its SCC.
     fn inner_targets(&mut self, at: u32) -> Vec<u32> {
-        if self.starved.is_some() || self.escaping.range((at, 0)..=(at, u32::MAX)).next().is_some()
+        if self.starved.is_some() || self.removed.range((at, 0, 0)..(at + 1, 0, 0)).next().is_some()
         {
             return self.edges(at).iter().map(|edge| edge.to).collect();
         }
@@ -330,33 +358,43 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
         self.graph.targets(at).iter().filter(same).copied().collect()
     }
 
-    /// Returns the steps from a state that stay in its SCC, except those whose event is marked in
-    /// `escaping` and those that serve the process being tested for starvation.
+    /// Returns the steps from a state that [stay](Self::stays).
     fn edges(&mut self, at: u32) -> Vec<SccEdge> {
         let steps = self.graph.steps(self.expander, at);
         let all = self.graph.targets(at).iter().zip(steps);
         all.map(|(to, step)| SccEdge { from: at, to: *to, step })
-            .filter(|edge| !self.escaping.contains(&(at, edge.step.event)) && self.stays(*edge))
+            .filter(|edge| self.stays(*edge))
             .collect()
     }
 
-    /// Marks the events with random outcomes both inside and outside the SCC. Returns true if any
-    /// is newly marked.
-    fn mark_escaping(&mut self, states: &[u32]) -> bool {
-        let mut new = false;
-        for at in states {
-            let steps = self.graph.steps(self.expander, *at);
-            let mut stays: FxHashMap<u32, (bool, bool)> = FxHashMap::default();
-            for (to, step) in self.graph.targets(*at).iter().zip(steps) {
-                let here = self.stays(SccEdge { from: *at, to: *to, step });
-                let (some, all) = stays.entry(step.event).or_insert((false, true));
-                (*some, *all) = (*some || here, *all && here);
+    /// Removes the steps that stay in the SCC only by chance, since another result of a random
+    /// choice leaves it. Returns true if there were any.
+    fn remove_escaping(&mut self, states: &[u32]) -> bool {
+        let before = self.removed.len();
+        for &at in states {
+            let steps = self.graph.steps(self.expander, at);
+            let mut outcomes: FxHashMap<u32, Vec<Outcome>> = FxHashMap::default();
+            for (&to, step) in self.graph.targets(at).iter().zip(steps) {
+                let stays = self.stays(SccEdge { from: at, to, step });
+                let draws = if step.kind.is_local() {
+                    self.effects(at, step).details.draws.clone()
+                } else {
+                    Box::default()
+                };
+                outcomes.entry(step.event).or_default().push(Outcome {
+                    draws,
+                    branch: step.branch,
+                    stays,
+                });
             }
-            for (event, (some, all)) in stays {
-                new |= some && !all && self.escaping.insert((*at, event));
+            for (event, mut all) in outcomes {
+                all.sort_unstable();
+                let safe = confining(&all, 0);
+                let unsafe_ones = all.iter().filter(|one| one.stays && !safe.contains(&one.branch));
+                self.removed.extend(unsafe_ones.map(|one| (at, event, one.branch)));
             }
         }
-        new
+        self.removed.len() > before
     }
 
     fn summarise(&mut self, states: &[u32]) -> FairnessSummary {
@@ -376,9 +414,7 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
             None => summary.always_pending = Some(tokens),
             Some(always_pending) => always_pending.retain(|token| tokens.contains(token)),
         }
-        if self.fairness.strong {
-            summary.enabled.extend(self.enabled(at));
-        }
+        summary.due.extend(self.strongly_enabled(at).into_iter().map(Duty::Take));
     }
 
     /// Adds a step to a fairness summary: its event counts as taken, and the timers that it sets as
@@ -386,11 +422,39 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
     fn add_step(&mut self, summary: &mut FairnessSummary, edge: SccEdge) {
         let SccEdge { from, step, .. } = edge;
         if matches!(step.kind, StepKind::Deliver | StepKind::Timer | StepKind::Request) {
-            summary.taken.insert(step.event);
+            summary.done.insert(Duty::Take(step.event));
         }
         if step.kind.is_local() {
-            summary.renewed.extend(&self.effects(from, step).details.timers_set);
+            let effects = self.effects(from, step);
+            summary.renewed.extend(&effects.details.timers_set);
+            summary.done.extend(effects.sends.iter().copied().map(Duty::Send));
         }
+        summary.due.extend(self.duties_of(edge));
+    }
+
+    /// Returns what fair loss demands of a run that takes this step infinitely often.
+    fn duties_of(&mut self, SccEdge { from, to, step }: SccEdge) -> Vec<Duty> {
+        if !self.expander.scope.has_fair_loss() || !step.kind.is_local() {
+            return Vec::new();
+        }
+        let (after, sends) = (self.graph.state(to), self.effects(from, step).sends.clone());
+        let masks = ProcessMasks::of(after, &mut self.expander.tables);
+        let is_correct = |who: u16| masks.is_up(who) && masks.loss_flag(who) == 0;
+        let mut duties =
+            Vec::from_iter((step.kind == StepKind::Deliver).then_some(Duty::Send(step.event)));
+        // A message that is not in flight after the step is obsolete, and could arrive without
+        // effect.
+        for event in sends.into_iter().filter(|event| after.messages().contains(&(event | LOSABLE)))
+        {
+            let link = self.expander.tables.event(event);
+            if is_correct(link.from)
+                && is_correct(link.to)
+                && !self.expander.is_postponed(after, link.to, event)
+            {
+                duties.push(Duty::Take(event));
+            }
+        }
+        duties
     }
 
     /// Returns the pending events of a state that weak fairness requires to be taken or withdrawn.
@@ -409,36 +473,52 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
                 let info = self.expander.tables.state_info(*local_state);
                 tokens.extend(info.timers.iter().copied().chain(info.request));
                 tokens.extend(
-                    info.actions.iter().filter(|action| action.is_fair).map(|action| action.id),
+                    info.actions.iter().filter(|action| action.is_fair()).map(|action| action.id),
                 );
             }
         }
         tokens
     }
 
-    /// Returns the events enabled at correct processes in a state, including messages in flight on
-    /// lossy links.
-    fn enabled(&mut self, at: u32) -> BTreeSet<u32> {
-        let state = self.graph.state(at);
+    /// Returns the enabled events of a state to which strong fairness applies: the strongly fair
+    /// actions, and all tokens if the question asks for strong fairness.
+    fn strongly_enabled(&mut self, at: u32) -> BTreeSet<u32> {
+        let (state, mut enabled) = (self.graph.state(at), BTreeSet::new());
         let masks = ProcessMasks::of(state, &mut self.expander.tables);
-        let correct = |who: u16| masks.is_up(who) && masks.loss_flag(who) == 0;
-        let mut enabled: BTreeSet<u32> = self
-            .graph
-            .steps(self.expander, at)
-            .iter()
-            .filter(|step| matches!(step.kind, StepKind::Timer | StepKind::Request))
-            .filter(|step| correct(step.process))
-            .map(|step| step.event)
-            .collect();
-        let tokens = self.tokens(at);
-        enabled.retain(|event| tokens.contains(event));
-        for event in state.messages() {
-            let info = self.expander.tables.event(*event);
-            let waits = self.expander.is_postponed(state, info.to, event & !LOSABLE);
-            if correct(info.to) && correct(info.from) && !waits {
-                enabled.insert(event & !LOSABLE);
-            }
+        for who in members(masks.up & masks.has_request & !masks.crash_stop) {
+            let actions = self.expander.tables.state_info(state.local_states()[who]).actions.iter();
+            enabled.extend(
+                actions.filter(|one| one.fairness == ActionFairness::Strong).map(|one| one.id),
+            );
+        }
+        if self.fairness.strong {
+            let (tokens, steps) = (self.tokens(at), self.graph.steps(self.expander, at));
+            enabled
+                .extend(steps.iter().map(|step| step.event).filter(|event| tokens.contains(event)));
         }
         enabled
     }
+}
+
+/// One outcome of an event in a state.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Outcome {
+    /// The choices that lead to it, unless all are random.
+    draws: Box<[(u32, bool)]>,
+    branch: u32,
+    /// Whether its step stays in the SCC.
+    stays: bool,
+}
+
+/// Returns the branches that the adversary can allow without any risk of leaving the SCC. The
+/// `outcomes` are sorted, and agree in their first `depth` choices.
+fn confining(outcomes: &[Outcome], depth: usize) -> Vec<u32> {
+    if outcomes.iter().all(|one| one.draws.len() <= depth) {
+        let all_stay = outcomes.iter().all(|one| one.stays);
+        return outcomes.iter().filter(|_| all_stay).map(|one| one.branch).collect();
+    }
+    let parts = outcomes.chunk_by(|one, other| one.draws.get(depth) == other.draws.get(depth));
+    let parts = Vec::from_iter(parts.map(|part| confining(part, depth + 1)));
+    let is_random = outcomes[0].draws.get(depth).is_none_or(|(_, is_random)| *is_random);
+    if is_random && parts.iter().any(Vec::is_empty) { Vec::new() } else { parts.concat() }
 }

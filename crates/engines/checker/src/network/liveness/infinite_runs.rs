@@ -29,12 +29,15 @@ const DEFAULT_ROUND_FACTORS: (u32, u32) = (2, 6);
 /// The maximum number of states in the depth-first search for lassos.
 const DFS_STATES_MAX: usize = 200_000;
 
+/// The transitions of each first attempt on links that lose and repeat.
+const BRIEF_TRANSITIONS: u64 = 20_000;
+
 /// Searches for fair infinite runs that violate a liveness property for which no counterexample is
 /// known yet.
 ///
 /// Under partial synchrony it searches after GST. Otherwise timeouts are unbounded, and it first
 /// searches the smaller model without failures or message loss, whose infinite runs are also runs
-/// of the full model. If links are lossy, it searches only that smaller model.
+/// of the full model.
 pub(crate) fn check_liveness<P: Protocol>(
     mut interner: ProtocolInterner<'_, P>,
     roots: &[InitialState],
@@ -82,15 +85,22 @@ pub(crate) fn check_liveness<P: Protocol>(
         search_scope(interner, (&unreduced, roots, true), (found, roots), &limits);
         return;
     }
-    let interner = search_scope(
-        interner,
-        (&fault_free, &fault_free_roots, is_fault_free),
-        (found, roots),
-        &limits,
-    );
-    let lossy = any_timeouts.links == Links::Lossy;
-    if !is_fault_free && !lossy && found.open_liveness() != 0 {
-        search_scope(interner, (&any_timeouts, roots, true), (found, roots), &limits);
+    // Retransmissions pile up on reliable links, but form a set on links that repeat. So there the
+    // full model may be small although the one without faults is infinite.
+    let brief = any_timeouts.duplicates.then(|| [(); 2].map(|()| limits.brief(BRIEF_TRANSITIONS)));
+    let attempts = brief.iter().map(<[_; 2]>::each_ref).chain([[&limits; 2]]);
+    for [first, second] in attempts {
+        let without_faults = (&fault_free, &fault_free_roots[..], is_fault_free);
+        interner = search_scope(interner, without_faults, (found, roots), first);
+        if is_fault_free || found.open_liveness() == 0 {
+            return;
+        }
+        interner = search_scope(interner, (&any_timeouts, roots, true), (found, roots), second);
+        if found.open_liveness() == 0
+            || found.liveness.is_some_and(|search| search.stopped.is_none())
+        {
+            return;
+        }
     }
 }
 
@@ -113,7 +123,7 @@ fn search_scope<'q, P: Protocol>(
     let mut expander =
         SuccessorGenerator::new(WorkerTransitionCache::new(&shared), &dfs_scope, slots);
     expander.watch = Some((limits.progress, limits.deadline));
-    let mut normaliser = RoundNormaliser::new(group.size(), &expander.tables);
+    let mut normaliser = RoundNormaliser::new(group.size(), scope, &expander.tables);
     let goal = (wanted, scope.fairness.unwrap_or_default());
     let dfs_result = match scope.has_gst {
         true => None,

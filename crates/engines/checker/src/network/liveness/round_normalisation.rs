@@ -17,6 +17,7 @@ use crate::network::global_state_encoding::{EncodedGlobalState, HEADER_WORDS};
 use crate::network::model::fingerprint::Fingerprint;
 use crate::network::model::transition::{InternedKind, LOSABLE};
 use crate::network::model::worker_tables::WorkerTransitionCache;
+use crate::network::question::scope::SearchScope;
 
 /// Shifts the round numbers of states into normal form, with caches for local states and events.
 #[derive(Default)]
@@ -32,8 +33,10 @@ pub(crate) struct RoundNormaliser {
 }
 
 impl RoundNormaliser {
-    pub(crate) fn new(n: usize, tables: &WorkerTransitionCache<'_>) -> Self {
-        Self { n: n as u32, is_declared: tables.system().is_round_invariant(), ..Self::default() }
+    pub(crate) fn new(n: usize, scope: &SearchScope, tables: &WorkerTransitionCache<'_>) -> Self {
+        // Fair loss is about equal messages, and those of different rounds are not equal.
+        let is_declared = tables.system().is_round_invariant() && !scope.has_fair_loss();
+        Self { n: n as u32, is_declared, ..Self::default() }
     }
 
     fn lowest(

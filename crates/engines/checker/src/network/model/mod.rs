@@ -8,7 +8,7 @@ pub(crate) mod local_state_info;
 pub(crate) mod partial_order_moves;
 pub(crate) mod search_cluster;
 pub(crate) mod step;
-pub(crate) mod step_coverage;
+
 pub(crate) mod transition;
 pub(crate) mod transition_system;
 pub(crate) mod transition_table;

@@ -60,6 +60,9 @@ pub(crate) struct TransitionChoices {
     /// The probability of the local random choices as (numerator, denominator), excluding common
     /// coins; (0, 0) if unknown.
     pub(crate) probability: (u64, u64),
+    /// If the adversary picks some result, all choices and tosses that have several options, in
+    /// order: the result, and whether it is random. Otherwise it is empty.
+    pub(crate) draws: Box<[(u32, bool)]>,
     /// The positions of the bits that flip in this transition, with the index of the record if they
     /// are on a disk.
     pub(crate) bits: Option<(Option<u32>, Vec<u32>)>,
@@ -130,11 +133,14 @@ pub(crate) struct RunStatus {
     pub(crate) traitors: u64,
     /// True if the run is complete, so that all liveness obligations are due.
     pub(crate) complete: bool,
-    /// True if not even an action can be taken.
+    /// True if not even an action can be taken, and the timers that still run change nothing.
     pub(crate) terminal: bool,
     /// Non-zero if a message between correct processes was lost.
     pub(crate) lost: u32,
 }
+
+/// The pairs of a history's id and a status on which a search has checked the requirements.
+pub(crate) type CheckedHistories = rustc_hash::FxHashSet<(u32, RunStatus)>;
 
 /// The processes whose obligation under one liveness requirement is pending, and those whose
 /// obligation is met, during one step.

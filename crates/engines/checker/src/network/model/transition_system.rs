@@ -79,6 +79,18 @@ pub(crate) trait TransitionSystem: Send {
     /// Returns the bit set of requirements that are persistence properties.
     fn persistence_requirements(&self) -> u64;
 
+    /// Returns true if some requirement is freedom from deadlock.
+    fn judges_deadlock(&self) -> bool {
+        false
+    }
+
+    /// Returns true if the timers of these local states, and the messages among them that follow,
+    /// change no state.
+    fn is_idle(&self, local_states: &[u32]) -> bool {
+        let _ = local_states;
+        false
+    }
+
     /// Returns true if states that differ only by a shift of round numbers may be identified.
     fn is_round_invariant(&self) -> bool;
 

@@ -20,8 +20,6 @@ pub(crate) struct CachedTransition {
     pub(crate) is_no_op: bool,
     /// True if only the process's volatile state changes.
     pub(crate) is_silent: bool,
-    /// Bit flags for whether a worker took the transition before GST and after it.
-    pub(crate) phases_taken: u8,
 }
 
 /// All that a transition does, except to change the local state. [`LocalTransition`] explains the
@@ -84,14 +82,8 @@ impl TransitionTable {
                 transition;
             let effects = TransitionEffects { sends, entry, tosses, fired_rules, crashed, details };
             let effects = self.effects.insert_full(effects).0 as u32;
-            let phases_taken = 0;
-            self.transitions.push(CachedTransition {
-                next,
-                effects,
-                is_no_op,
-                is_silent,
-                phases_taken,
-            });
+
+            self.transitions.push(CachedTransition { next, effects, is_no_op, is_silent });
         }
         (from, u32::try_from(self.transitions.len()).expect("fewer than 2^32 local transitions"))
     }

@@ -283,15 +283,6 @@ impl<'s> WorkerTransitionCache<'s> {
         self.system.lock().unwrap_or_else(PoisonError::into_inner).cache_moves(key, moves);
     }
 
-    /// Returns all cached local steps as (local state, event, index of the transition).
-    pub(crate) fn cached_steps(&self) -> impl Iterator<Item = (u32, u32, usize)> {
-        (0..).zip(&self.local_states).flat_map(|(local_state, known)| {
-            known.steps.iter().flat_map(move |(event, (from, to))| {
-                (from..to).map(move |at| (local_state, event, at as usize))
-            })
-        })
-    }
-
     /// Returns the pairs of history id and run status on which this worker has checked the
     /// requirements.
     pub(crate) fn checked_statuses(&self) -> impl Iterator<Item = (u32, RunStatus)> {

@@ -78,6 +78,8 @@ pub(crate) struct Clock {
     pub(crate) event: u32,
     /// The age at which a timer fires, and by which a message has arrived, in ticks.
     pub(crate) limit: i64,
+    /// The age before which the event cannot happen. With 0, a message takes more than no time.
+    pub(crate) least: i64,
     pub(crate) is_timer: bool,
 }
 
@@ -106,8 +108,8 @@ impl Zone {
 
     /// Lets any time pass in which no clock exceeds its limit.
     ///
-    /// Beyond 0, a greater age of a message allows no further runs. Adding such ages merges zones
-    /// (the LU extrapolation of Behrmann et al. 2006).
+    /// Beyond 0, a greater age of a message without a least delay allows no further runs. Adding
+    /// such ages merges zones (the LU extrapolation of Behrmann et al. 2006).
     #[must_use]
     pub(crate) fn delayed(mut self) -> Self {
         let size = self.dbm.size;
@@ -115,7 +117,7 @@ impl Zone {
             let may_be_new = self.dbm.bound(0, at) == Bound::ZERO;
             let row = &mut self.dbm.bounds[at * size..][..size];
             for bound in &mut row[1..] {
-                if !(clock.is_timer || may_be_new && *bound <= Bound::ZERO) {
+                if !(clock.is_timer || clock.least > 0 || may_be_new && *bound <= Bound::ZERO) {
                     *bound = Bound::NONE;
                 }
             }
@@ -136,7 +138,11 @@ impl Zone {
     ) -> Option<Self> {
         let mut before = self.dbm.clone();
         if let Some((at, clock)) = (1..).zip(&self.clocks).find(|(_, it)| Some(it.event) == event) {
-            let age = if clock.is_timer { Bound::at_most(-clock.limit) } else { Bound::NEGATIVE };
+            let age = if clock.is_timer || clock.least > 0 {
+                Bound::at_most(-clock.least)
+            } else {
+                Bound::NEGATIVE
+            };
             before.constrain(0, at, age).then_some(())?;
         }
         let mut sources = vec![0];

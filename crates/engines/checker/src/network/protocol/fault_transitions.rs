@@ -1,7 +1,7 @@
 //! Enumerates the fault transitions of one process: crashes within or between steps, restarts and
 //! bit flips.
 
-use quorate_kernel::{Bits, Links, Problem, Process, Protocol, RecordOf, Stable};
+use quorate_kernel::{Bits, Links, OutputOf, Problem, Process, Protocol, RecordOf, Stable};
 use quorate_simulator::semantics::{ErrorControlCode, HandlerEvent};
 
 use super::handler_execution::{HandlerEffects, StepExecution};
@@ -63,11 +63,8 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                     );
                     let mut entries =
                         self.entries(local_state, Some(event), &execution.handlers[..at]);
-                    let early = handler
-                        .outputs
-                        .iter()
-                        .filter(|it| written && P::Problem::precedes_messages(it));
-                    entries.extend(early.cloned().map(ObservableEvent::Output));
+                    let outputs = surviving_outputs(handler, reached).filter(|_| written);
+                    entries.extend(outputs.cloned().map(ObservableEvent::Output));
                     all.extend(self.crash_transitions(
                         local_state,
                         survived,
@@ -97,13 +94,13 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
 
     /// Returns the possible sets of processes reached by an interrupted handler's messages; only
     /// the empty set unless all its records were `written`. Every subset is enumerated if links
-    /// deliver even when the sender crashes, and for state properties; otherwise the full set
-    /// suffices.
+    /// deliver even when the sender crashes, for state properties, and if outputs survive with
+    /// messages; otherwise the full set suffices.
     fn reached_sets(&self, me: Process, handler: &HandlerEffects<P>, written: bool) -> Vec<u64> {
         let all = handler.sends.iter().fold(0u64, |set, (to, _)| set | 1 << to.0) & !(1 << me.0);
         match self.question.scope.links {
             _ if !written => vec![0],
-            _ if self.observes_messages() => subsets(all),
+            _ if self.observes_messages() || !handler.outputs_before.is_empty() => subsets(all),
             Links::Strong => subsets(all),
             Links::Reliable | Links::Lossy => vec![all],
         }
@@ -394,6 +391,20 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         };
         flip_effects.filter_map(read).collect()
     }
+}
+
+/// Returns the outputs of a handler that a crash leaves, if all its records are stored and its
+/// messages reach the processes in the bit set `reached`.
+fn surviving_outputs<P: Protocol>(
+    handler: &HandlerEffects<P>,
+    reached: u64,
+) -> impl Iterator<Item = &OutputOf<P>> {
+    let last = handler
+        .outputs_before
+        .iter()
+        .rfind(|(to, _)| reached.checked_shr(to.0.into()).unwrap_or(0) & 1 == 1);
+    let (before, after) = handler.outputs.split_at(last.map_or(0, |(_, count)| *count));
+    before.iter().chain(after.iter().filter(|output| P::Problem::precedes_messages(output)))
 }
 
 /// Rebuilds the stable state by applying the records on a disk.

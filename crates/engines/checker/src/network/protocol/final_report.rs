@@ -6,7 +6,7 @@ use super::ProtocolInterner;
 use super::run_reconstruction::reconstruct_run;
 use crate::inputs_and_results::StopReason;
 use crate::network::model::step::PathFromInitialState;
-use crate::network::model::step_coverage::StepCoverage;
+use crate::network::model::transition::CheckedHistories;
 use crate::network::model::transition_system::TransitionSystem;
 use crate::network::question::findings::{Counterexample, SearchFindings};
 /// Fills in coverage, liveness flags and counterexamples. Each element of `paths` holds a
@@ -15,12 +15,11 @@ pub(crate) fn complete_findings<P: Protocol>(
     interner: &mut ProtocolInterner<'_, P>,
     found: &mut SearchFindings,
     paths: Vec<(usize, bool, PathFromInitialState)>,
-    taken: &StepCoverage,
+    checked: &CheckedHistories,
 ) {
     let violated = paths.iter().fold(0u64, |set, (requirement, ..)| set | 1 << requirement);
     if !interner.needs_restart() {
-        found.fault_coverage = interner.fault_coverage(taken);
-        found.tested = interner.tested(taken, violated);
+        found.tested = interner.tested(checked, violated);
     }
     // A persistence property can be false only between the outputs of one step.
     let mut liveness = interner.liveness_requirements | interner.persistence_requirements();
@@ -31,10 +30,8 @@ pub(crate) fn complete_findings<P: Protocol>(
     (found.unchecked_cycles, found.liveness_requirements, found.is_randomised) =
         (interner.cycle_detector.may_cycle(), liveness, interner.is_randomised);
     found.uses_timestamps = interner.uses_timestamps();
-    found.has_lies = interner
-        .infos
-        .iter()
-        .any(|info| info.is_eavesdropper || info.is_twin || !info.lies.is_empty());
+    found.has_lies = interner.has_lies();
+    found.absent_faults = interner.absent_faults();
     found.stopped =
         found.stopped.or(interner.is_truncated.get().then_some(StopReason::EnumerationLimit));
     found.symmetry = interner.symmetry_tables.in_effect();

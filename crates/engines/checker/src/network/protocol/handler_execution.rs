@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use quorate_kernel::{
-    ByzantineContext, Effects, OWN_MESSAGES_MAX, OutputOf, Process, Protocol, Randomness, RecordOf,
-    TimerCommand, engine,
+    ByzantineContext, Effects, OutputOf, Process, Protocol, Randomness, RecordOf, TimerCommand,
+    engine,
 };
 use quorate_simulator::semantics::HandlerEvent;
 use rustc_hash::FxHashSet;
@@ -31,24 +31,37 @@ struct ScriptedRandomness<'a> {
     prefix: &'a [u32],
     /// Whether the durations of timers count.
     has_durations: bool,
-    /// Each draw so far: the number of options, the result, and the toss number if it was a common
-    /// coin.
-    draws: Vec<(u32, u32, Option<u64>)>,
+    draws: Vec<Draw>,
+}
+
+/// One choice that a step has made.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Draw {
+    options: u32,
+    answer: u32,
+    /// The number of the toss, if it is one of the common coin.
+    toss: Option<u64>,
+    /// Whether the result is random. If not, the adversary picks it.
+    is_random: bool,
 }
 
 impl ScriptedRandomness<'_> {
-    fn answer(&mut self, options: u32, toss: Option<u64>) -> u32 {
+    fn answer(&mut self, options: u32, toss: Option<u64>, is_random: bool) -> u32 {
         // Beyond the limit, vary the results so that rejection sampling terminates.
         let beyond = self.draws.len().saturating_sub(CHOICES_MAX) as u32;
         let answer = self.prefix.get(self.draws.len()).copied().unwrap_or(beyond % options);
-        self.draws.push((options, answer, toss));
+        self.draws.push(Draw { options, answer, toss, is_random });
         answer
     }
 }
 
 impl Randomness for ScriptedRandomness<'_> {
     fn choose(&mut self, options: u32) -> u32 {
-        self.answer(options, None)
+        self.answer(options, None, true)
+    }
+
+    fn any_of(&mut self, options: u32) -> u32 {
+        self.answer(options, None, false)
     }
 
     fn choose_duration(&mut self, options: u32) -> u32 {
@@ -56,10 +69,9 @@ impl Randomness for ScriptedRandomness<'_> {
     }
 
     fn common_coin(&mut self, toss: u64) -> bool {
-        let before = self.draws.iter().find(|(_, _, known)| *known == Some(toss));
-        match before {
-            Some((_, answer, _)) => *answer == 1,
-            None => self.answer(2, Some(toss)) == 1,
+        match self.draws.iter().find(|draw| draw.toss == Some(toss)) {
+            Some(before) => before.answer == 1,
+            None => self.answer(2, Some(toss), true) == 1,
         }
     }
 }
@@ -69,6 +81,9 @@ pub(crate) struct HandlerEffects<P: Protocol> {
     pub(crate) records: Vec<RecordOf<P>>,
     pub(crate) sends: Vec<(Process, P::Message)>,
     pub(crate) outputs: Vec<OutputOf<P>>,
+    /// The receiver of each message to another process that comes after some outputs, with their
+    /// number.
+    pub(crate) outputs_before: Vec<(Process, usize)>,
     pub(crate) timers_set: Vec<P::Timer>,
     /// The number of local random choices that the step has made by the end of this handler.
     pub(crate) choice_count: usize,
@@ -79,25 +94,25 @@ pub(crate) struct HandlerEffects<P: Protocol> {
 pub(crate) struct StepExecution<P: Protocol> {
     pub(crate) after: RunningProcessState<P>,
     pub(crate) handlers: Vec<HandlerEffects<P>>,
-    pub(crate) draws: Vec<(u32, u32, Option<u64>)>,
+    pub(crate) draws: Vec<Draw>,
     pub(crate) fired_rules: u64,
 }
 
 impl<P: Protocol> StepExecution<P> {
     pub(crate) fn tosses(&self) -> Box<[(u64, bool)]> {
-        let coins =
-            self.draws.iter().filter_map(|(_, answer, toss)| Some((toss.as_ref()?, answer)));
-        coins.map(|(toss, answer)| (*toss, *answer == 1)).collect()
+        self.draws.iter().filter_map(|draw| Some((draw.toss?, draw.answer == 1))).collect()
     }
 
     pub(crate) fn details(&self) -> TransitionChoices {
-        let choices = || self.draws.iter().filter(|(_, _, toss)| toss.is_none());
-        let one_of =
-            choices().try_fold(1u64, |all, (options, ..)| all.checked_mul((*options).into()));
-        let choices = choices().map(|(_, answer, _)| *answer).collect();
+        let choices = || self.draws.iter().filter(|draw| draw.toss.is_none());
+        let real = || self.draws.iter().filter(|draw| draw.options > 1);
+        let is_random = real().all(|draw| draw.is_random);
+        let one_of = choices().try_fold(1u64, |all, draw| all.checked_mul(draw.options.into()));
+        let draws = real().filter(|_| !is_random).map(|draw| (draw.answer, draw.is_random));
         TransitionChoices {
-            choices,
-            probability: one_of.map_or((0, 0), |all| (1, all)),
+            choices: choices().map(|draw| draw.answer).collect(),
+            probability: one_of.filter(|_| is_random).map_or((0, 0), |all| (1, all)),
+            draws: draws.collect(),
             ..TransitionChoices::default()
         }
     }
@@ -105,9 +120,9 @@ impl<P: Protocol> StepExecution<P> {
 
 /// Returns the lexicographically next sequence of random choices to try after these draws, or
 /// `None` after the last.
-fn advance(draws: &[(u32, u32, Option<u64>)]) -> Option<Vec<u32>> {
-    let at = draws.iter().rposition(|(options, answer, _)| answer + 1 < *options)?;
-    let mut next: Vec<u32> = draws[..=at].iter().map(|(_, answer, _)| *answer).collect();
+fn advance(draws: &[Draw]) -> Option<Vec<u32>> {
+    let at = draws.iter().rposition(|draw| draw.answer + 1 < draw.options)?;
+    let mut next: Vec<u32> = draws[..=at].iter().map(|draw| draw.answer).collect();
     next[at] += 1;
     Some(next)
 }
@@ -211,17 +226,14 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let me = self.identity_of(local_state);
         let identity = |who| self.question.identity(local_state.initial_config, who).unwrap_or(who);
         let mut all = Vec::with_capacity(1);
-        let mut take = |interner: &mut Self,
-                        occurrence: HandlerEvent<P>,
-                        details: &TransitionChoices| {
-            for execution in interner.executions(me, Some(up), &up.durable, occurrence) {
-                let TransitionChoices { choices, probability: chance, .. } = execution.details();
-                all.push((
-                    execution,
-                    TransitionChoices { choices, probability: chance, ..details.clone() },
-                ));
-            }
-        };
+        let mut take =
+            |interner: &mut Self, occurrence: HandlerEvent<P>, details: &TransitionChoices| {
+                for execution in interner.executions(me, Some(up), &up.durable, occurrence) {
+                    let details =
+                        TransitionChoices { bits: details.bits.clone(), ..execution.details() };
+                    all.push((execution, details));
+                }
+            };
         match event {
             ProcessEvent::Message { from, message, .. } => {
                 let from = identity(*from);
@@ -352,7 +364,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let (mut handlers, mut set) = (Vec::with_capacity(1), BTreeMap::new());
         let mut effects = Effects::<P>::default();
         let (mut first, mut queue) = (Some(occurrence), VecDeque::new());
-        let mut own = 0..OWN_MESSAGES_MAX;
+        let mut own = 0..self.question.scope.own_messages_max;
         while let Some(occurrence) = first.take().or_else(|| queue.pop_front()) {
             let who = (me, self.question.group, self.question.config);
             let stable = &mut durable.stable;
@@ -366,6 +378,8 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             let Ok(mut released) = stored else { break };
             // A process with corrupted state may address a process that does not exist.
             let size = self.question.group.size();
+            let outputs_before =
+                released.outputs_before_sends().filter(|(to, _)| *to != me).collect();
             let sends = released.sends().filter(|(to, _)| to.index() < size);
             let (own, sends): (Vec<_>, Vec<_>) =
                 sends.partition(|(to, _)| *to == me && own.next().is_some());
@@ -385,8 +399,15 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             if self.tracks_records {
                 durable.disk.extend_from_slice(&records);
             }
-            let choice_count = script.draws.iter().filter(|(_, _, toss)| toss.is_none()).count();
-            handlers.push(HandlerEffects { records, sends, outputs, timers_set, choice_count });
+            let choice_count = script.draws.iter().filter(|draw| draw.toss.is_none()).count();
+            handlers.push(HandlerEffects {
+                records,
+                sends,
+                outputs,
+                outputs_before,
+                timers_set,
+                choice_count,
+            });
         }
         let state = state.expect("a process that steps is up, or boots");
         let fresh = up.is_some_and(|up| up.never_crashed);
@@ -542,8 +563,9 @@ mod tests {
 
     #[test]
     fn scripts_advance_lexicographically() {
-        assert_eq!(advance(&[(2, 0, None), (3, 2, None)]), Some(vec![1]));
-        assert_eq!(advance(&[(2, 1, None), (3, 1, None)]), Some(vec![1, 2]));
-        assert_eq!(advance(&[(2, 1, None), (3, 2, None)]), None);
+        let draw = |(options, answer)| Draw { options, answer, toss: None, is_random: true };
+        assert_eq!(advance(&[(2, 0), (3, 2)].map(draw)), Some(vec![1]));
+        assert_eq!(advance(&[(2, 1), (3, 1)].map(draw)), Some(vec![1, 2]));
+        assert_eq!(advance(&[(2, 1), (3, 2)].map(draw)), None);
     }
 }

@@ -293,6 +293,14 @@ impl<P: Protocol> TransitionSystem for LoggedInterner<'_, P> {
         stored(&self.interner.table, local_state, event)
     }
 
+    fn judges_deadlock(&self) -> bool {
+        self.interner.judges_deadlock()
+    }
+
+    fn is_idle(&self, local_states: &[u32]) -> bool {
+        self.interner.is_idle(local_states)
+    }
+
     fn transition_count(&self) -> usize {
         self.interner.transition_count()
     }

@@ -212,6 +212,9 @@ impl MessageAndTimerNumbering {
             if let (Some(oldest), ProcessState::Up(_)) = (numbers.front(), &receiver.state) {
                 let sent = &self.links[&(Process(link.from), Process(link.to))][*oldest as usize];
                 self.times.lasts(sent.sent_after, now, scope.delay_ticks as i64);
+                if step.kind == StepKind::Deliver && event == taken {
+                    self.times.arrives(sent.sent_after, now, scope.least_delay_ticks as i64);
+                }
             }
             match step.kind {
                 StepKind::Gst if scope.links == Links::Lossy => numbers.clear(),

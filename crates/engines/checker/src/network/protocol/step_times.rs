@@ -23,6 +23,12 @@ impl StepTimes {
         self.required.extend(self.gst.map(|gst| (now, since.max(gst), ticks)));
     }
 
+    /// Notes that a message that was sent in step `since` arrives in step `now`, after at least
+    /// `ticks`.
+    pub(super) fn arrives(&mut self, since: usize, now: usize, ticks: i64) {
+        self.required.push((since, now, -ticks));
+    }
+
     /// Notes that a timer of `ticks` that was set in step `since` fires in step `now`.
     pub(super) fn fires(&mut self, since: usize, now: usize, ticks: i64) {
         let is_timely = self.gst.is_some_and(|gst| gst <= since);

@@ -151,6 +151,14 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
         self.of_class(|class| class == RequirementClass::Persistence)
     }
 
+    fn judges_deadlock(&self) -> bool {
+        self.of_class(|class| class == RequirementClass::Deadlock) != 0
+    }
+
+    fn is_idle(&self, local_states: &[u32]) -> bool {
+        self.are_idle(local_states)
+    }
+
     fn is_round_invariant(&self) -> bool {
         P::is_round_invariant(self.question.config) && !self.has_durations()
     }

@@ -1,6 +1,5 @@
 //! The results of a network search: statistics, counterexamples and coverage.
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind;
 
 use super::bounds_hit::BoundsHit;
@@ -53,9 +52,8 @@ pub struct SearchFindings {
     pub counterexamples: Vec<Counterexample>,
     /// The protocol rules that fired in some run: bit k stands for rule k.
     pub fired_rules: u64,
-    /// The number of local states in which each kind of fault occurred, by the protocol rule that
-    /// had fired last.
-    pub fault_coverage: FaultCoverage,
+    /// Those of the faults `crash`, `restart` and `lie` that the bounds allow, and that no run has.
+    pub absent_faults: Vec<&'static str>,
     /// The requirements that some run exercised: bit k for requirement k. The others hold
     /// vacuously.
     pub tested: u64,
@@ -146,10 +144,6 @@ impl SearchFindings {
         self.liveness_requirements & !violated
     }
 }
-
-/// For each kind of fault, the number of local states that it hit, keyed by the last protocol rule
-/// fired before; the key is `u8::MAX` if no rule had fired.
-pub type FaultCoverage = BTreeMap<String, BTreeMap<u8, u64>>;
 
 /// The result of writing a checkpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -2,7 +2,9 @@
 //! configurations and requirements.
 
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{Group, InputOf, Links, Mutation, Process, ProcessSet, Protocol, Requirement};
+use quorate_kernel::{
+    Group, InputOf, Links, Mutation, OWN_MESSAGES_MAX, Process, ProcessSet, Protocol, Requirement,
+};
 use quorate_simulator::semantics::BitFlipProtection;
 
 use super::fairness::Fairness;
@@ -19,6 +21,8 @@ pub struct SearchScope {
     /// True if a sent message can be delivered any number of times or never. This captures all
     /// behaviours of lossy links in far fewer states than counting copies would.
     pub duplicates: bool,
+    /// The most messages to itself that a process handles within one step.
+    pub own_messages_max: usize,
     /// True if a message that would have no effect stays in flight until it would have one
     /// (selective receive). Ignored on FIFO links.
     pub selective_receive: bool,
@@ -86,6 +90,11 @@ pub struct SearchScope {
     pub durations: Durations,
     /// The bound on the delay of a message in a timely network, in ticks.
     pub delay_ticks: u64,
+    /// The least delay of a message in a timely network, in ticks. With 0 it takes more than no
+    /// time.
+    pub least_delay_ticks: u64,
+    /// Whether the handlers report which points of their code they run.
+    pub covers_code: bool,
     /// How many states a distinct local step counts for, against the limit on states.
     pub step_cost: u64,
     /// The number of steps at which the search stops as at that limit.
@@ -125,6 +134,11 @@ impl SearchScope {
         self.restarts == 0 && self.links != Links::Strong && self.durations != Durations::Exact
     }
 
+    /// Returns true if links go on losing messages for ever, so that infinite runs need fair loss.
+    pub(crate) fn has_fair_loss(&self) -> bool {
+        self.links == Links::Lossy && !self.has_gst
+    }
+
     /// Returns true if a link that loses a message also loses all later ones.
     pub(crate) fn loses_suffixes(&self) -> bool {
         self.fifo && self.links != Links::Lossy && self.restarts == 0 && self.losses.is_none()
@@ -137,6 +151,7 @@ impl SearchScope {
             links,
             fifo: false,
             duplicates: links == Links::Lossy,
+            own_messages_max: OWN_MESSAGES_MAX,
             selective_receive: false,
             has_gst: false,
             timeouts_max: Some(0),
@@ -162,6 +177,8 @@ impl SearchScope {
             nonmembers: 0,
             durations: Durations::Ignored,
             delay_ticks: 0,
+            least_delay_ticks: 0,
+            covers_code: false,
             step_cost: 0,
             depth_max: None,
             merges_repeats: false,

@@ -4,17 +4,17 @@ mod facts;
 
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{Process, ProcessSet, Protocol};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::facts::{Facts, ObservedStep};
 use super::items::{Item, ItemSet, Items, Label, NOTHING};
 use super::limits::{Budget, Cost, Work};
 use super::{Interner, Result};
 use crate::network::model::id_map::IdMap;
-use crate::network::model::local_state_info::ProcessStatus;
+
 use crate::network::model::step::{Step, StepKind};
-use crate::network::model::step_coverage::{LocalStep, StepCoverage, phase};
-use crate::network::model::transition::{ProcessFault, RunStatus};
+
+use crate::network::model::transition::{CheckedHistories, ProcessFault, RunStatus};
 use crate::network::model::transition_system::TransitionSystem;
 use crate::network::model::transition_table::CachedTransition;
 use crate::network::protocol::{
@@ -79,6 +79,9 @@ pub(super) struct LocalGraph<'q> {
     pub(super) exceeds_rounds: bool,
     /// The rules that fired in steps without any effect.
     pub(super) idle_rules: u64,
+    /// Those steps themselves, as (local state, event), if the handlers report points of their
+    /// code.
+    idle_steps: Vec<(u32, u32)>,
 }
 
 impl<'q> LocalGraph<'q> {
@@ -88,6 +91,7 @@ impl<'q> LocalGraph<'q> {
         work: Work<'q>,
     ) -> Self {
         let interner = Interner::new(question);
+        interner.annotations.set_hypothetical(true);
 
         Self {
             items: Items::new(question.requirements.len()),
@@ -105,6 +109,7 @@ impl<'q> LocalGraph<'q> {
             signed_lies: FxHashMap::default(),
             exceeds_rounds: false,
             idle_rules: 0,
+            idle_steps: Vec::new(),
         }
     }
 
@@ -238,6 +243,9 @@ impl<'q> LocalGraph<'q> {
             may_differ |= effects.details.has_records || effects.entry != 0;
             if transition.is_no_op && effects.tosses.is_empty() {
                 self.idle_rules |= effects.fired_rules;
+                self.idle_steps.extend(
+                    self.interner.question.scope.covers_code.then_some((node.state, event)),
+                );
                 continue;
             }
             let outcome = self.outcome(node, transition);
@@ -406,9 +414,21 @@ impl<'q> LocalGraph<'q> {
         (Node { state: transition.next, summary }, items)
     }
 
-    /// Returns the local steps that some run takes, and observations that the monitors have seen.
-    pub(super) fn coverage(&mut self) -> StepCoverage {
-        let mut coverage = StepCoverage::default();
+    /// Returns the rules that some run fires.
+    ///
+    /// The graph also has steps that are beyond the bounds, so all steps were hypothetical until
+    /// now. Those that some run takes are made again here, for their coverage.
+    pub(super) fn cover(&mut self) -> u64 {
+        let (question, mut rules, mut covered) =
+            (self.interner.question, self.idle_rules, FxHashSet::default());
+        self.interner.annotations.set_hypothetical(false);
+        for initial_config in 0..question.initial_configs.len() as u16 {
+            question
+                .group
+                .processes()
+                .for_each(|who| drop(self.interner.first_boot(who, initial_config)));
+        }
+        let mut steps = std::mem::take(&mut self.idle_steps);
         for ((node, edges), afforded) in self.nodes.iter().zip(&self.adjacency).zip(&self.afforded)
         {
             let Some(own) = edges.own else { continue };
@@ -426,28 +446,32 @@ impl<'q> LocalGraph<'q> {
                     let (range, table) =
                         (self.interner.transition_range(local_state, event), &self.interner.table);
                     let taken = table.get(range)[branch as usize];
-                    let step = LocalStep { local_state, event, next: taken.next, disk: false };
-                    coverage.record(step, table.effects_of(&taken).fired_rules, phase::BEFORE_GST);
+                    rules |= table.effects_of(&taken).fired_rules;
+                    // Without points in the code, steps with the same effects have the same
+                    // coverage.
+                    if covered.insert((
+                        event,
+                        if question.scope.covers_code { local_state } else { taken.effects },
+                    )) {
+                        steps.push((local_state, event));
+                    }
                     local_state = taken.next;
                 }
             }
-            // A process that crashes for good just takes no more steps.
-            let info = &self.interner.infos[node.state as usize];
-            if let Some(&(_, event)) =
-                info.faults.first().filter(|_| info.status == ProcessStatus::Up)
-            {
-                coverage.record(
-                    LocalStep { local_state: node.state, event, next: node.state, disk: false },
-                    0,
-                    phase::BEFORE_GST,
-                );
-            }
         }
-        for (seen, traitors) in self.facts.samples.drain(..) {
+        steps
+            .into_iter()
+            .for_each(|(from, event)| drop(self.interner.distinct_transitions(from, event)));
+        rules
+    }
+
+    /// Returns histories that the monitors have seen.
+    pub(super) fn checked_histories(&mut self) -> CheckedHistories {
+        let intern = |(seen, traitors)| {
             let id = self.interner.observation_table.insert_full((seen, 0)).0 as u32;
-            coverage.checked.insert((id, RunStatus { traitors, ..RunStatus::default() }));
-        }
-        coverage
+            (id, RunStatus { traitors, ..RunStatus::default() })
+        };
+        self.facts.samples.drain(..).map(intern).collect()
     }
 }
 

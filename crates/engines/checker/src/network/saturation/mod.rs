@@ -79,11 +79,10 @@ pub(crate) fn saturate(
         trusts_declaration: members(served).any(|at| !question.requirements[at].is_standard()),
         work: graph.work.done,
     });
-    let coverage = graph.coverage();
-    found.fired_rules =
-        coverage.steps.values().fold(graph.idle_rules, |all, (rules, _)| all | rules);
+    found.fired_rules = graph.cover();
+    let checked = graph.checked_histories();
     paths.sort_by_key(|(requirement, ..)| *requirement);
-    complete_findings(&mut graph.interner, &mut found, paths, &coverage);
+    complete_findings(&mut graph.interner, &mut found, paths, &checked);
     found.liveness_requirements &= !served;
     // Lies about later rounds are not even listed.
     found.cut_off.rounds |= found.has_lies

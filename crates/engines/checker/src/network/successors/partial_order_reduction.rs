@@ -155,7 +155,7 @@ impl SuccessorGenerator<'_> {
     /// them. `key` holds its local state, event flags and in-flight messages.
     #[cold]
     fn find_moves(&mut self, process: u16, key: &[u32]) -> Arc<ProcessMacroSteps> {
-        let moves = self.tables.cached_moves(key).unwrap_or_else(|| {
+        self.tables.cached_moves(key).unwrap_or_else(|| {
             let who = (process, key[0]);
             let moves = self.compute_moves(who, &key[2..], true);
             let moves = moves.or_else(|| self.compute_moves(who, &key[2..], false));
@@ -164,9 +164,7 @@ impl SuccessorGenerator<'_> {
                 self.tables.cache_moves(key, &moves);
             }
             moves
-        });
-        self.cover_silent_prefixes(key[0], &moves);
-        moves
+        })
     }
 
     fn emit_compound_moves(

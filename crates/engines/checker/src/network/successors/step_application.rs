@@ -54,7 +54,6 @@ impl SuccessorGenerator<'_> {
             self.base.cut_off.rounds = true;
             return;
         }
-        self.tables.transitions[at].phases_taken |= self.base.phase;
         // Crashes and restarts are recorded, so only a step with an entry can change a verdict.
         debug_assert!(entry != 0 || !crashed && taken.step.kind != StepKind::Restart);
         let mut to_check = None;
@@ -112,7 +111,6 @@ impl SuccessorGenerator<'_> {
             return true;
         }
         if taken.deferred.is_empty() {
-            self.tables.transitions[at].phases_taken |= self.base.phase;
             sink.self_loop(step, fired_rules);
         }
         taken.deferred.is_empty()

@@ -74,11 +74,18 @@ impl SuccessorGenerator<'_> {
         let mut all = Vec::new();
         for local_state in state.local_states() {
             let timers = self.tables.state_info(*local_state).durations.iter();
-            all.extend(timers.map(|&(event, limit)| Clock { event, limit, is_timer: true }));
+            all.extend(timers.map(|&(event, limit)| Clock {
+                event,
+                limit,
+                least: limit,
+                is_timer: true,
+            }));
         }
         for event in state.messages().iter().map(|message| message & !LOSABLE) {
             if !self.base.masks.is_traitor(self.tables.event(event).to) {
-                all.push(Clock { event, limit: self.scope.delay_ticks as i64, is_timer: false });
+                let (limit, least) =
+                    (self.scope.delay_ticks as i64, self.scope.least_delay_ticks as i64);
+                all.push(Clock { event, limit, least, is_timer: false });
             }
         }
         all.sort_unstable();

@@ -40,7 +40,7 @@ impl SuccessorGenerator<'_> {
     }
 
     /// Emits all possible deliveries. Returns true if some message must still arrive.
-    fn deliveries<S: SuccessorSink>(
+    pub(super) fn deliveries<S: SuccessorSink>(
         &mut self,
         state: EncodedGlobalState<'_>,
         sink: &mut S,

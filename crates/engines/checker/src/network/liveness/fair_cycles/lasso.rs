@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use rustc_hash::FxHashMap;
 
-use super::{FairCycleFinder, FairnessSummary, Lasso, SccEdge};
+use super::{Duty, FairCycleFinder, FairnessSummary, Lasso, SccEdge};
 
 impl FairCycleFinder<'_, '_> {
     /// Returns a cycle through the first point of an SCC at which a process in `who` has a pending
@@ -42,22 +42,19 @@ impl FairCycleFinder<'_, '_> {
                 self.add_state(&mut summary, edge.from);
                 self.add_step(&mut summary, *edge);
             }
-            let Some(token) = summary.starved_tokens(self.fairness).first().copied() else { break };
-            // A token that is already renewed starves only under strong fairness, and must be
-            // taken.
-            let always_pending = !summary.renewed.contains(&token)
-                && summary.always_pending.iter().flatten().any(|one| *one == token);
-            let mut free = BTreeSet::new();
-            for at in states.iter().filter(|_| always_pending) {
-                if !self.tokens(*at).contains(&token) {
-                    free.insert(*at);
-                }
-            }
+            // A token that weak fairness starves may also be renewed or withdrawn.
+            let token = summary.starved_tokens().first().copied();
+            let Some(duty) = token.map(Duty::Take).or_else(|| summary.unmet().pop_first()) else {
+                break;
+            };
+            let mut is_free =
+                |at: &u32| token.is_some_and(|token| !self.tokens(*at).contains(&token));
+            let free: BTreeSet<u32> = states.iter().copied().filter(|at| is_free(at)).collect();
             let takes = |this: &mut Self, edge: &SccEdge| {
                 let mut one = FairnessSummary::default();
                 this.add_step(&mut one, *edge);
-                let renews = always_pending && one.renewed.contains(&token);
-                one.taken.contains(&token) || renews || free.contains(&edge.to)
+                let renews = token.is_some_and(|token| one.renewed.contains(&token));
+                one.done.contains(&duty) || renews || free.contains(&edge.to)
             };
             let detour = self.path_by(base, takes);
             let Some(last) = detour.last().copied() else { break };

@@ -1,0 +1,302 @@
+"""Measures which functions and statements of a class the steps of the engines run.
+
+Each of them is a point with a number, and a step returns its points as the bits of an `int`. The
+engines collect those, and the verdict names the points that no step has run.
+"""
+
+from __future__ import annotations
+
+import ast
+import dis
+import inspect
+import linecache
+import os
+import sys
+import types
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, NamedTuple
+
+from ._inspection import Inspection
+from ._roles import RoleClass, takes
+
+_HANDLERS = ("__init__", "start", "on_input", "on_message", "on_timer", "send", "receive")
+
+#: The statements that do something. A `raise`, a bare `return` and the like only guard others.
+_EFFECTIVE = (
+    ast.Assign,
+    ast.AugAssign,
+    ast.AnnAssign,
+    ast.Delete,
+    ast.Expr,
+    ast.Return,
+    ast.Assert,
+)
+
+
+class Point(NamedTuple):
+    """A point of the code. `declaration.rs` makes a `CodePoint` of it."""
+
+    #: One of "function", "statement", "change" and "mention".
+    kind: str
+    #: The phrase for a function, the file of a statement, or the name of an attribute.
+    text: str
+    line: int = 0
+    #: The point of the function that has this statement.
+    function: int | None = None
+
+
+class _Code(NamedTuple):
+    """The points that a code object covers, as bits."""
+
+    #: The object itself, so that its address stays taken.
+    code: types.CodeType
+    on_entry: int
+    by_offset: dict[int, int]
+    #: Whether some statement begins within a line, as the last one of `if ready: go()` does.
+    needs_opcodes: bool
+
+
+def _functions_of(thing: Any) -> Iterator[types.FunctionType]:
+    """Yields a function and those that it wraps, or the functions of a property."""
+    if isinstance(thing, types.FunctionType):
+        yield thing
+    for name in ("__wrapped__", "__func__", "fget", "fset", "func"):
+        if not isinstance(thing, type | types.ModuleType) and callable(
+            inner := getattr(thing, name, None)
+        ):
+            yield from _functions_of(inner)
+
+
+def _names(code: types.CodeType) -> set[str]:
+    """Returns the global names and the attributes in a function and in those nested in it."""
+    nested = (it for it in code.co_consts if isinstance(it, types.CodeType))
+    return {*code.co_names}.union(*map(_names, nested))
+
+
+def _statements(nodes: Iterable[ast.AST]) -> Iterator[ast.stmt]:
+    """Yields the effective statements within some nodes, but not those of nested definitions."""
+    for node in nodes:
+        if isinstance(node, _EFFECTIVE):
+            value = node.test if isinstance(node, ast.Assert) else getattr(node, "value", node)
+            is_remark = isinstance(node, ast.Expr | ast.Assert) and isinstance(value, ast.Constant)
+            if value is not None and not is_remark:
+                yield node
+        elif not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            yield from _statements(ast.iter_child_nodes(node))
+
+
+def _offsets(code: types.CodeType, statement: Any) -> list[int]:
+    """Returns the offsets of the instructions of a statement. Python 3.10 knows only lines."""
+    first = (statement.lineno, statement.col_offset)
+    end = (statement.end_lineno, statement.end_col_offset)
+    if hasattr(code, "co_positions") and any(it[2] is not None for it in code.co_positions()):
+        starts = ((2 * at, (it[0] or 0, it[2] or 0)) for at, it in enumerate(code.co_positions()))
+        return [offset for offset, start in starts if first <= start < end]
+    spans = (it for it in code.co_lines() if first[0] <= (it[2] or 0) <= end[0])
+    return [offset for start, stop, _ in spans for offset in range(start, stop, 2)]
+
+
+def _begins_line(code: types.CodeType, offset: int) -> bool:
+    """Returns true if Python reports a new line when it comes to an instruction."""
+    follows_entry = dis.opname[code.co_code[max(offset - 2, 0)]] == "RESUME"
+    return follows_entry or offset in dict(dis.findlinestarts(code))
+
+
+class Coverage:
+    """The points of the classes of a protocol, and the tracing that finds which of them run."""
+
+    def __init__(self, roles: list[RoleClass], inspection: Inspection, durable: list[str]) -> None:
+        self.points: list[Point] = []
+        self._classes, self._inspection = [role.cls for role in roles], inspection
+        self._codes: dict[int, _Code] = {}
+        self._definitions: dict[str, dict[int, ast.FunctionDef]] = {}
+        fields = sorted({*inspection.assigned, *durable})
+        for name in fields:
+            self._add(Point("change", name))
+        self._mentions = {name: self._add(Point("mention", name)) for name in fields}
+        #: The points that tell which attributes a handler mentions. They do not count at a boot.
+        self.mentions = sum(self._mentions.values())
+        #: The points of the actions. An action counts as run only if it has an effect.
+        self.actions = 0
+        marked = [getattr(role.cls, name) for role in roles for name, _ in role.actions]
+        handlers = [getattr(cls, name, None) for cls in self._classes for name in _HANDLERS]
+        for function in self._reachable([*handlers, *marked]):
+            self._add_function(function, function in marked)
+        #: The points of all that handlers may run. They do not count if a predicate runs them.
+        self.of_handlers = (1 << len(self.points)) - 1
+
+    def _add(self, point: Point) -> int:
+        self.points.append(point)
+        return 1 << len(self.points) - 1
+
+    def _reachable(self, roots: list[Any]) -> list[types.FunctionType]:
+        """Returns the user's functions that `roots` seem to call, in the order of the source."""
+        found: dict[types.CodeType, types.FunctionType] = {}
+        helpers = [
+            it
+            for it in self._inspection.classes
+            if not any(it in cls.__mro__ for cls in self._classes)
+        ]
+        while roots:
+            for function in _functions_of(roots.pop()):
+                code = function.__code__
+                if code in found or not self._inspection.is_own(code.co_filename):
+                    continue
+                found[code], names = function, _names(code)
+                owners = [
+                    *self._classes,
+                    *(
+                        it
+                        for it in helpers
+                        if it is not getattr(self._classes[0], "sequential", None)
+                    ),
+                ]
+                roots += [function.__globals__.get(name) for name in names]
+                roots += [
+                    inspect.getattr_static(cls, name, None) for cls in owners for name in names
+                ]
+                roots += self._overridden(function, names)
+        return sorted(
+            found.values(), key=lambda it: (it.__code__.co_filename, it.__code__.co_firstlineno)
+        )
+
+    def _overridden(self, function: types.FunctionType, names: set[str]) -> list[Any]:
+        """Returns the methods of base classes that a method calls, as by `super()`."""
+        methods = []
+        for cls in self._classes:
+            methods += [
+                vars(base).get(name)
+                for base in cls.__mro__
+                if base.__name__ in names
+                for name in names
+            ]
+            owner = next(
+                (
+                    it
+                    for it in cls.__mro__
+                    if any(member is function for member in vars(it).values())
+                ),
+                None,
+            )
+            if owner and "super" in names:
+                methods.append(getattr(super(owner, cls), function.__name__, None))
+        return methods
+
+    def _definition(self, function: types.FunctionType) -> ast.FunctionDef | None:
+        """Returns the syntax tree of a function, if its source can be found."""
+        code = function.__code__
+        if (file := code.co_filename) not in self._definitions:
+            linecache.checkcache(file)
+            try:
+                nodes = list(ast.walk(ast.parse("".join(linecache.getlines(file)))))
+            except (SyntaxError, ValueError):
+                nodes = []
+            functions = (it for it in nodes if isinstance(it, ast.FunctionDef))
+            self._definitions[file] = {
+                min([it.lineno, *(mark.lineno for mark in it.decorator_list)]): it
+                for it in functions
+            }
+        definition = self._definitions[file].get(code.co_firstlineno)
+        return definition if definition and definition.name == code.co_name else None
+
+    def _file(self, code: types.CodeType) -> str:
+        is_file = os.path.isfile(code.co_filename) and "ipykernel" not in code.co_filename
+        return os.path.basename(code.co_filename) if is_file else code.co_name
+
+    def _phrase(self, function: types.FunctionType) -> str:
+        code, definition = function.__code__, self._definition(function)
+        line = definition.lineno if definition else code.co_firstlineno
+        place = f"line {line}" if self._file(code) == code.co_name else f"{self._file(code)}:{line}"
+        return f"{function.__name__} ({place})"
+
+    def _add_function(self, function: types.FunctionType, is_action: bool) -> None:
+        number, definition = len(self.points), self._definition(function)
+        entry = self._add(
+            Point("function", ("the action " if is_action else "") + self._phrase(function))
+        )
+        self.actions |= entry if is_action else 0
+        entry |= sum(self._mentions.get(name, 0) for name in _names(function.__code__))
+        self._add_code(
+            function.__code__, entry, _statements(definition.body if definition else ()), number
+        )
+
+    def _add_code(
+        self, code: types.CodeType, entry: int, statements: Iterable[ast.stmt], function: int | None
+    ) -> None:
+        by_offset: dict[int, int] = {}
+        needs_opcodes = False
+        for statement in statements:
+            bit = self._add(Point("statement", self._file(code), statement.lineno, function))
+            offsets = _offsets(code, statement)
+            by_offset |= {offset: by_offset.get(offset, 0) | bit for offset in offsets}
+            needs_opcodes |= (
+                hasattr(code, "co_positions")
+                and bool(offsets)
+                and not _begins_line(code, offsets[0])
+            )
+        self._codes[id(code)] = _Code(code, entry, by_offset, needs_opcodes)
+
+    def add_predicate(self, predicate: Any) -> bool:
+        """Adds the assertions of a predicate that are under a condition. Returns true if any is."""
+        function = inspect.unwrap(predicate)
+        definition = self._definition(function) if inspect.isfunction(function) else None
+        body = definition.body if definition else []
+        nested = [it for it in _statements(body) if isinstance(it, ast.Assert) and it not in body]
+        if nested and id(function.__code__) not in self._codes:
+            self._add_code(function.__code__, 0, nested, None)
+        return bool(nested)
+
+    def add_uncalled(self, predicates: list[Any]) -> None:
+        """Adds the methods that neither a handler nor a predicate calls."""
+        others = [
+            getattr(cls, name, None)
+            for cls in self._classes
+            for name in ("lies", "rounds", "messages")
+        ]
+        used = {*self._codes, *(id(it.__code__) for it in self._reachable([*predicates, *others]))}
+        members = (
+            inspect.getattr_static(cls, name)
+            for cls in self._classes
+            for name in dir(cls)
+            if not name.startswith("__")
+        )
+        for method in dict.fromkeys(it for it in members if inspect.isfunction(it)):
+            code = method.__code__
+            if id(code) not in used and self._inspection.is_own(code.co_filename):
+                may_be_action = takes(method, 1) and hasattr(self._classes[0], "set_timer")
+                hint = "; should it be a @q.action?" if may_be_action else ""
+                text = f"{self._phrase(method)[:-1]}, which nothing calls{hint})"
+                self._codes[id(code)] = _Code(code, self._add(Point("function", text)), {}, False)
+
+    def trace(self, work: Callable[..., Any], *arguments: Any) -> tuple[Any, int]:
+        """Returns the result of a call, and the points that it has run."""
+        codes, covered = self._codes, 0
+
+        def on_call(frame: Any, event: str, argument: Any) -> Any:
+            nonlocal covered
+            if (code := codes.get(id(frame.f_code))) is None:
+                return None
+            covered |= code.on_entry
+            points_at = code.by_offset.get
+
+            def on_instruction(frame: Any, event: str, argument: Any) -> Any:
+                nonlocal covered
+                covered |= points_at(frame.f_lasti, 0)
+                return frame.f_trace
+
+            # Python 3.13 reports opcodes only if the frame has its function already.
+            frame.f_trace, frame.f_trace_opcodes = on_instruction, code.needs_opcodes
+            return frame.f_trace
+
+        usual = sys.gettrace()
+        sys.settrace(on_call)
+        try:
+            result = work(*arguments)
+        finally:
+            sys.settrace(usual)
+        return result, covered
+
+
+def as_bytes(points: int) -> bytes:
+    """Returns a set of points as the extension reads it."""
+    return points.to_bytes((points.bit_length() + 63) // 64 * 8, "little")
