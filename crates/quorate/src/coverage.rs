@@ -84,12 +84,13 @@ impl Recorder {
         }
     }
 
-    /// Returns what is recorded so far.
-    pub(crate) fn covered(&self) -> Covered {
+    /// Returns what is recorded so far, with the `rules` that the engine has seen executed.
+    pub(crate) fn covered(&self, rules: u64) -> Covered {
         let (names, bits) = (&self.properties.0, self.properties.1.load(Relaxed));
         let exercised = names.iter().zip(0..).filter(|(_, at)| bits >> at & 1 == 1);
         Covered {
             flags: self.flags.load(Relaxed),
+            rules,
             properties: exercised.map(|(name, _)| *name).collect(),
             code: self.code.iter().map(|word| word.load(Relaxed)).collect(),
             timers: self.timers.lock().unwrap_or_else(PoisonError::into_inner).clone(),
@@ -152,6 +153,8 @@ impl Coverage for Recorder {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Covered {
     flags: u64,
+    /// The numbered rules that were executed: bit k stands for rule k.
+    rules: u64,
     properties: BTreeSet<&'static str>,
     code: Vec<u64>,
     timers: BTreeMap<String, TimerUse>,
@@ -161,7 +164,8 @@ impl<'a> FromIterator<&'a Self> for Covered {
     /// Returns what any of the runs has exercised.
     fn from_iter<I: IntoIterator<Item = &'a Self>>(parts: I) -> Self {
         let mut all = Self::default();
-        for Self { flags, properties, code, timers } in parts {
+        for Self { flags, rules, properties, code, timers } in parts {
+            all.rules |= rules;
             all.flags |= flags;
             all.properties.extend(properties);
             all.code.resize(all.code.len().max(code.len()), 0);
@@ -186,6 +190,18 @@ impl Covered {
 
     pub(crate) fn has_timeout(&self) -> bool {
         self.timers.values().any(|used| *used == TimerUse::Fired { is_action: false })
+    }
+
+    /// Returns true if these runs have exercised a rule, some code or a timer that the `other` runs
+    /// have not.
+    pub(crate) fn exceeds(&self, other: &Self) -> bool {
+        let known_code = other.code.iter().chain(std::iter::repeat(&0));
+        let is_new = |(kind, used): (&String, &TimerUse)| {
+            matches!(used, TimerUse::Fired { .. }) && other.timers.get(kind) != Some(used)
+        };
+        self.rules & !other.rules != 0
+            || self.code.iter().zip(known_code).any(|(own, known)| own & !known != 0)
+            || self.timers.iter().any(is_new)
     }
 
     fn has_point(&self, at: usize) -> bool {

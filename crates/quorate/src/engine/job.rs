@@ -90,7 +90,8 @@ impl<'e> Worker<'e> {
     /// If the engine cannot honour the question, or if two engines disagree.
     pub(crate) fn run(&self, job: &Job, is_cancelled: &dyn Fn() -> bool) -> Result<Evidence> {
         let evidence = self.run_engine(job, is_cancelled)?;
-        let covered = self.experiment.recorder.as_ref().map(|recorder| recorder.covered());
+        let rules = evidence.statistics.fired_rules;
+        let covered = self.experiment.recorder.as_ref().map(|recorder| recorder.covered(rules));
         Ok(Evidence { covered, ..evidence })
     }
 

@@ -401,6 +401,7 @@ impl NetworkRunner<'_> {
             }
         });
         evidence.work = self.work_of(options, &found);
+        evidence.statistics.fired_rules = found.fired_rules;
         // An unfinished extra search must not hide the bounds of the search that has proved
         // something.
         if search.is_optional && stopped.is_some() && plans.is_empty() {
@@ -426,7 +427,6 @@ impl NetworkRunner<'_> {
         let search = SearchStatistics::of_network(&evidence, options, &found);
         evidence.statistics.search =
             Some(SearchStatistics { seconds: started.elapsed().as_secs_f64(), ..search });
-        evidence.statistics.fired_rules = found.fired_rules;
         evidence.notes = self.search_notes(options, &found);
         if plans.is_empty() && found.checkpoint_status.is_none() {
             self.cross_check(options, &found, &mut evidence)?;

@@ -121,30 +121,41 @@ impl RoundsRunner<'_> {
         Work::EVENT.times(1 + messages + done.map_or(0, |done| done.cost.bits))
     }
 
-    /// Returns the first requirement that a run violates, or an error if it leaves the model.
+    /// Returns the first requirement that a run violates, or an error if it leaves the model. Adds
+    /// the rules that it executes to `rules`.
     fn violated(
         &self,
         inputs: &[Option<AnyData>],
         faulty: &ProcessSet,
         adversary: &mut dyn RoundAdversary<AnyRounds>,
+        rules: &mut u64,
     ) -> Result<Option<usize>, String> {
         let done = run(self.arena(), &self.model, inputs, faulty.clone(), adversary, None)?;
+        *rules |= done.cited;
         Ok(done.check(&self.monitors).iter().position(|one| one.violation.is_some()))
     }
 
     /// Makes the run with independent random faults that `seed` selects.
-    pub(super) fn random_violation(&self, seed: u64) -> Result<Option<Violation>, String> {
+    pub(super) fn random_violation(
+        &self,
+        seed: u64,
+        rules: &mut u64,
+    ) -> Result<Option<Violation>, String> {
         let (mut adversary, inputs, faulty) = self.sample_setup(seed);
         let inputs = erase_inputs(&inputs);
-        let violated = self.violated(&inputs, &faulty, &mut adversary)?;
+        let violated = self.violated(&inputs, &faulty, &mut adversary, rules)?;
         Ok(violated.map(|at| (ScriptedRun { inputs, faulty, script: adversary.script }, at)))
     }
 
     /// Makes the run with splitting traitors that `seed` selects.
-    pub(super) fn split_violation(&self, seed: u64) -> Result<Option<Violation>, String> {
+    pub(super) fn split_violation(
+        &self,
+        seed: u64,
+        rules: &mut u64,
+    ) -> Result<Option<Violation>, String> {
         let mut adversary = SplittingAdversary::new(self, seed);
         let (inputs, faulty) = (erase_inputs(&adversary.inputs), adversary.traitors.clone());
-        let violated = self.violated(&inputs, &faulty, &mut adversary)?;
+        let violated = self.violated(&inputs, &faulty, &mut adversary, rules)?;
         Ok(violated.map(|at| (ScriptedRun { inputs, faulty, script: adversary.script }, at)))
     }
 
@@ -161,7 +172,9 @@ impl RoundsRunner<'_> {
         for at in (0..found.script.faults.len()).rev().take(MINIMISE_RUNS) {
             let mut script = found.script.clone();
             script.faults.remove(at);
-            if self.violated(&found.inputs, &found.faulty, &mut script) == Ok(Some(requirement)) {
+            if self.violated(&found.inputs, &found.faulty, &mut script, &mut 0)
+                == Ok(Some(requirement))
+            {
                 found.script = script;
             }
         }

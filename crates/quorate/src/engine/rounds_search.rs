@@ -211,7 +211,8 @@ impl RoundsRunner<'_> {
         let per_run = u64::from(self.experiment.group.n).pow(2) * u64::from(self.last_round).max(1);
         let messages = MESSAGES_MIN.max(transitions / TRANSITIONS_PER_MESSAGE);
         let mut seeds = 0..messages.div_ceil(per_run).min(RUNS_MAX);
-        let Some(found) = seeds.find_map(|seed| self.random_violation(seed).transpose()) else {
+        let Some(found) = seeds.find_map(|seed| self.random_violation(seed, &mut 0).transpose())
+        else {
             return Ok(());
         };
         let (run, requirement) = found.map_err(Error::Defect)?;
@@ -275,9 +276,10 @@ impl RoundsRunner<'_> {
         for run in (1..=runs).take_while(may_go_on) {
             progress.runs.store(run, Relaxed);
             evidence.statistics.runs = run;
+            let rules = &mut evidence.statistics.fired_rules;
             let found = match self.has_traitors() && run % 4 > 0 {
-                true => self.split_violation(random.bits()),
-                false => self.random_violation(random.bits()),
+                true => self.split_violation(random.bits(), rules),
+                false => self.random_violation(random.bits(), rules),
             };
             if let Some((found, requirement)) = found.map_err(Error::Defect)? {
                 let run = self.replay(&self.minimised(found, requirement))?;

@@ -121,7 +121,7 @@ fn of_length(
         Finding::Exhausted => false,
         _ => found.cut_off.timers,
     });
-    let has_timeouts = experiment.recorder.as_ref().is_some_and(|all| all.covered().has_timeout());
+    let has_timeouts = experiment.recorder.as_ref().is_some_and(|all| all.covered(0).has_timeout());
     let before = if scope.has_gst { " before GST" } else { "" };
     let timeouts = scope.timeouts_max.filter(|_| counts_timeouts);
     let retries =
@@ -149,7 +149,7 @@ fn assumptions(
 ) -> Vec<String> {
     let scope = &options.scope;
     let needs_durations = experiment.capabilities.durations == capabilities::Durations::Matter;
-    let has_timeouts = experiment.recorder.as_ref().is_some_and(|all| all.covered().has_timeout());
+    let has_timeouts = experiment.recorder.as_ref().is_some_and(|all| all.covered(0).has_timeout());
     let (least, most) = (ms_text(scope.least_delay_ticks), ms_text(scope.delay_ticks));
     let delays = match scope.least_delay_ticks {
         0 => format!("a message takes at most {most}"),

@@ -9,6 +9,7 @@ use quorate_kernel::{Faults, ProofBounds};
 use super::bounds::{with_one_parameter_changed, within};
 use super::saturated::{COUNT_MAX, Saturator};
 use super::scheduler::Scheduler;
+use crate::coverage::Covered;
 use crate::engine::NetworkRunner;
 use crate::error::Result;
 use crate::evidence::{Evidence, SaturationResult};
@@ -20,7 +21,8 @@ use crate::work::Work;
 
 /// The work of all searches together, without a budget.
 const USUAL_WORK: Work = Work::seconds(4.0);
-/// The work that no raise may use. Most raises fail, so it is kept for the first proof alone.
+/// The work that an ordinary raise may not use, since most raises fail. It is kept for the first
+/// proof, and for a raise that lets idle code run.
 const RESERVE: Work = Work::seconds(1.5);
 /// A raised bound is tried only if so many times the work of the last proof is left.
 const LEAST_GROWTH: u64 = 2;
@@ -28,11 +30,14 @@ const LEAST_GROWTH: u64 = 2;
 const LEAST_WORK: Work = Work::seconds(0.005);
 /// The work of a search that only looks for errors.
 const SIDE_WORK: Work = Work::seconds(0.4);
+/// The work of a search that only tells whether a raise lets idle code run.
+const PROBE_WORK: Work = Work::seconds(0.08);
 
 /// Raises one bound of a proof, or returns `None` if that bound has ended no run.
 type Raise = fn(ProofBounds, &SaturationResult) -> Option<ProofBounds>;
 
-/// The ways to raise a bound. They take turns, each until it has failed once.
+/// The ways to raise a bound, the largest steps first. They take turns, each until it has failed
+/// once.
 const RAISES: [Raise; 11] = [
     |old, _| Some(ProofBounds { restarts: None, ..old }),
     |old, _| Some(ProofBounds { lies: None, ..old }),
@@ -67,12 +72,13 @@ fn one_more(count: u8) -> Option<u8> {
 }
 
 /// The largest bounds within which some requirements are proved.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 struct Proof {
     bounds: ProofBounds,
     result: SaturationResult,
     /// The requirements that hold and were tested: bit k stands for requirement k.
     proved: u64,
+    covered: Covered,
 }
 
 /// The searches of one question, from the first proof on.
@@ -117,11 +123,17 @@ impl Deepening<'_> {
     /// Looks for errors within other bounds, and then raises those of the proof.
     pub(super) fn widen(mut self, scheduler: &mut Scheduler) -> Result<()> {
         self.look_for_errors(scheduler)?;
+        while self.exercise_idle_code(scheduler)? {}
         self.raise(scheduler)
     }
 
     fn may_go_on(&self, scheduler: &Scheduler) -> bool {
         scheduler.ledger.is_clean() && !self.asked.is_time_up()
+    }
+
+    /// Returns true if the best search so far has tested some requirement.
+    fn has_proof(&self) -> bool {
+        self.best.as_ref().is_some_and(|best| best.proved != 0)
     }
 
     /// Tries the bounds that the protocol declares, and then smaller ones. Those bounds are known
@@ -130,7 +142,8 @@ impl Deepening<'_> {
         let own = self.asked.descriptor.proof;
         for bounds in [&own].into_iter().chain(smaller.iter().filter(|bounds| **bounds != own)) {
             let work = self.work_left.without(self.work_left.divided_by(8));
-            if self.attempt(scheduler, "proof", *bounds, work)? || !self.may_go_on(scheduler) {
+            self.attempt(scheduler, "proof", *bounds, work)?;
+            if self.has_proof() || !self.may_go_on(scheduler) {
                 break;
             }
         }
@@ -155,7 +168,7 @@ impl Deepening<'_> {
             self.attempt(scheduler, "proof", ProofBounds::USUAL, all.divided_by(2))?;
         }
         for bounds in &smaller[1..] {
-            if self.best.is_none() && self.may_go_on(scheduler) {
+            if !self.has_proof() && self.may_go_on(scheduler) {
                 self.attempt(scheduler, "proof", *bounds, self.work_left.divided_by(2))?;
             }
         }
@@ -190,22 +203,53 @@ impl Deepening<'_> {
         Ok(())
     }
 
+    /// Returns the bounds of a proof after a raise, if they allow more runs.
+    fn raised(&self, proof: &Proof, raise: Raise) -> Option<ProofBounds> {
+        raise(proof.bounds, &proof.result).filter(|raised| {
+            self.question(*raised).is_some_and(|next| {
+                Some(next) != self.question(proof.bounds) || raised.retries != proof.bounds.retries
+            })
+        })
+    }
+
+    /// If other runs have exercised something that the proof has not, finds the smallest raise with
+    /// which a brief search does too, and gives it the work. Returns true for a new proof.
+    fn exercise_idle_code(&mut self, scheduler: &mut Scheduler) -> Result<bool> {
+        let Some(proof) = self.best.clone() else { return Ok(false) };
+        let has_more = |evidence: &Evidence| {
+            evidence.covered.as_ref().is_some_and(|covered| covered.exceeds(&proof.covered))
+        };
+        if !scheduler.ledger.evidence.iter().any(has_more) {
+            return Ok(false);
+        }
+        for raise in RAISES.into_iter().rev() {
+            let needed = proof.result.work.times(LEAST_GROWTH) + PROBE_WORK;
+            if self.work_left <= needed || !self.may_go_on(scheduler) {
+                break;
+            }
+            let Some(raised) = self.raised(&proof, raise) else { continue };
+            let probe = self.search(scheduler, "idle code", raised, PROBE_WORK)?;
+            match probe.filter(|probe| has_more(probe) || probe.is_violated()) {
+                Some(probe) if probe.findings.is_empty() => {
+                    return self.attempt(scheduler, "wider proof", raised, self.work_left);
+                }
+                Some(probe) => return Ok(self.accept(scheduler, raised, probe)),
+                None => {}
+            }
+        }
+        Ok(false)
+    }
+
     /// Raises the bounds of a proof while that is likely to succeed with the work that is left.
     fn raise(&mut self, scheduler: &mut Scheduler) -> Result<()> {
         // A raise that changes nothing now is idle until another one has succeeded.
         let (mut raises, mut idle) = (VecDeque::from(RAISES), Vec::new());
-        while let (Some(raise), Some(proof)) = (raises.pop_front(), self.best) {
+        while let (Some(raise), Some(proof)) = (raises.pop_front(), self.best.clone()) {
             let (left, last) = (self.work_left.without(RESERVE), proof.result.work);
             if left <= last.times(LEAST_GROWTH) || !self.may_go_on(scheduler) {
                 break;
             }
-            let is_wider = |raised: &ProofBounds| {
-                self.question(*raised).is_some_and(|next| {
-                    Some(next) != self.question(proof.bounds)
-                        || raised.retries != proof.bounds.retries
-                })
-            };
-            let Some(raised) = raise(proof.bounds, &proof.result).filter(is_wider) else {
+            let Some(raised) = self.raised(&proof, raise) else {
                 idle.push(raise);
                 continue;
             };
@@ -217,8 +261,7 @@ impl Deepening<'_> {
         Ok(())
     }
 
-    /// Searches within some bounds. If that proves no less than the best proof so far, or finds a
-    /// violation, its evidence takes the place of that proof. Returns true for a proof.
+    /// Searches within some bounds, and returns true if that gives a new best proof.
     fn attempt(
         &mut self,
         scheduler: &mut Scheduler,
@@ -226,26 +269,49 @@ impl Deepening<'_> {
         bounds: ProofBounds,
         work: Work,
     ) -> Result<bool> {
-        let Some(experiment) = within(self.asked, bounds) else { return Ok(false) };
-        let Ok(runner) = NetworkRunner::new(&experiment) else { return Ok(false) };
+        let evidence = self.search(scheduler, purpose, bounds, work)?;
+        Ok(evidence.is_some_and(|evidence| self.accept(scheduler, bounds, evidence)))
+    }
+
+    /// Searches within some bounds, unless the protocol refuses them.
+    fn search(
+        &mut self,
+        scheduler: &mut Scheduler,
+        purpose: &'static str,
+        bounds: ProofBounds,
+        work: Work,
+    ) -> Result<Option<Evidence>> {
+        let is_valid = |experiment: &Experiment| NetworkRunner::new(experiment).is_ok();
+        let Some(experiment) = within(self.asked, bounds).filter(is_valid) else { return Ok(None) };
         let mut evidence =
             self.saturator.attempt(scheduler, purpose, (&experiment, bounds.retries), work)?;
         // The note `RoundsUnreached` is meant for a bound that the user has given in vain.
         evidence.notes.retain(|note| !matches!(note, Note::RoundsUnreached));
         self.work_left = self.work_left.without(evidence.work.max(LEAST_WORK));
-        let Some(result) = evidence.saturation else { return Ok(false) };
-        if evidence.is_violated() {
-            self.accept_violation(scheduler, evidence);
-            return Ok(false);
+        Ok(Some(evidence))
+    }
+
+    /// Puts a search in the place of the best proof, if it proves no less or has a violation.
+    /// Returns true for a proof. One that has tested nothing is kept only to be raised.
+    fn accept(&mut self, scheduler: &mut Scheduler, bounds: ProofBounds, found: Evidence) -> bool {
+        let Some(result) = found.saturation else { return false };
+        if found.is_violated() {
+            self.accept_violation(scheduler, found);
+            return false;
         }
-        let named = runner.mask(|required| !is_no_panic(required.name));
+        let named = NetworkRunner::new(&found.experiment)
+            .map_or(0, |runner| runner.mask(|required| !is_no_panic(required.name)));
         let proved = result.holding & result.tested & named;
-        if proved == 0 || self.best.is_some_and(|best| best.proved & !proved != 0) {
-            return Ok(false);
+        let proves_less = self.best.as_ref().is_some_and(|best| best.proved & !proved != 0);
+        if result.holding & named == 0 || proves_less {
+            return false;
         }
-        scheduler.replace_saturated(evidence);
-        self.best = Some(Proof { bounds, result, proved });
-        Ok(true)
+        let covered = found.covered.clone().unwrap_or_default();
+        self.best = Some(Proof { bounds, result, proved, covered });
+        if proved != 0 {
+            scheduler.replace_saturated(found);
+        }
+        true
     }
 
     /// Accepts a violation, with a note if it has other parameters than were asked for.

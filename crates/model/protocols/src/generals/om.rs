@@ -136,7 +136,13 @@ fn to_recipients(relay: RelayedValues, view: &View<'_, Config>) -> Outgoing<Rela
 
 impl OralMessages {
     fn gather(&mut self, round: u16, inbox: &Inbox<'_, RelayedValues>, view: &View<'_, Config>) {
-        view.cite(if view.last == 1 { OBEY } else { GATHER });
+        // The last round is the innermost call of the recursion.
+        if round == view.last {
+            view.cite(OBEY);
+        }
+        if view.last > 1 {
+            view.cite(GATHER);
+        }
         let config = view.config;
         let before = config.paths(view.group, round - 1);
         let missing = match view.has_mutation(LEFT_OUT) {
