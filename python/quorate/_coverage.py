@@ -13,15 +13,18 @@ import linecache
 import os
 import sys
 import types
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from ._inspection import Inspection
+from ._inspection import Inspection, closure, instructions
 from ._roles import RoleClass, takes
 
 _HANDLERS = ("__init__", "start", "on_input", "on_message", "on_timer", "send", "receive")
 
-#: The statements that do something. A `raise`, a bare `return` and the like only guard others.
+#: The attributes by which decorators and descriptors lead to the functions that they call.
+_WRAPPED = ("__wrapped__", "__func__", "fget", "fset", "func", "dispatcher", "registry")
+
+#: The statements that are listed if they never run. A `raise` or a `pass` is not meant to matter.
 _EFFECTIVE = (
     ast.Assign,
     ast.AugAssign,
@@ -30,15 +33,18 @@ _EFFECTIVE = (
     ast.Expr,
     ast.Return,
     ast.Assert,
+    ast.Break,
+    ast.Continue,
 )
 
 
 class Point(NamedTuple):
     """A point of the code. `declaration.rs` makes a `CodePoint` of it."""
 
-    #: One of "function", "statement", "change" and "mention".
+    #: One of "function", "statement", "change", "mention" and "sensitive".
     kind: str
-    #: The phrase for a function, the file of a statement, or the name of an attribute.
+    #: The phrase for a function, the file of a statement, or the name of an attribute or of
+    #: a predicate.
     text: str
     line: int = 0
     #: The point of the function that has this statement.
@@ -57,14 +63,20 @@ class _Code(NamedTuple):
 
 
 def _functions_of(thing: Any) -> Iterator[types.FunctionType]:
-    """Yields a function and those that it wraps, or the functions of a property."""
-    if isinstance(thing, types.FunctionType):
-        yield thing
-    for name in ("__wrapped__", "__func__", "fget", "fset", "func"):
-        if not isinstance(thing, type | types.ModuleType) and callable(
-            inner := getattr(thing, name, None)
-        ):
-            yield from _functions_of(inner)
+    """Yields a function and those that it wraps, or the functions of a property or a table."""
+    things, seen = [thing], {}
+    while things:
+        thing = things.pop()
+        if id(thing) in seen or isinstance(thing, type | types.ModuleType | str | int | None):
+            continue
+        seen[id(thing)] = thing
+        if isinstance(thing, types.FunctionType):
+            yield thing
+            things += closure(thing).values()
+        if isinstance(thing, Mapping | list | tuple):
+            things += thing.values() if isinstance(thing, Mapping) else thing
+        elif callable(thing) or hasattr(type(thing), "__get__"):
+            things += [getattr(thing, name, None) for name in _WRAPPED]
 
 
 def _names(code: types.CodeType) -> set[str]:
@@ -79,7 +91,7 @@ def _statements(nodes: Iterable[ast.AST]) -> Iterator[ast.stmt]:
         if isinstance(node, _EFFECTIVE):
             value = node.test if isinstance(node, ast.Assert) else getattr(node, "value", node)
             is_remark = isinstance(node, ast.Expr | ast.Assert) and isinstance(value, ast.Constant)
-            if value is not None and not is_remark:
+            if (value is not None or isinstance(node, ast.Return)) and not is_remark:
                 yield node
         elif not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
             yield from _statements(ast.iter_child_nodes(node))
@@ -113,9 +125,13 @@ class Coverage:
         fields = sorted({*inspection.assigned, *durable})
         for name in fields:
             self._add(Point("change", name))
-        self._mentions = {name: self._add(Point("mention", name)) for name in fields}
-        #: The points that tell which attributes a handler mentions. They do not count at a boot.
+        self._mentions = {name: self._add(Point("mention", name)) for name in (*fields, "output")}
+        #: The points that tell which attributes a handler may set.
         self.mentions = sum(self._mentions.values())
+        #: Whether a boot reads durable attributes, and so may find that something has gone wrong.
+        self.recovers = not {*durable}.isdisjoint(
+            self._names_from([getattr(cls, "start", None) for cls in self._classes])
+        )
         #: The points of the actions. An action counts as run only if it has an effect.
         self.actions = 0
         marked = [getattr(role.cls, name) for role in roles for name, _ in role.actions]
@@ -128,6 +144,17 @@ class Coverage:
     def _add(self, point: Point) -> int:
         self.points.append(point)
         return 1 << len(self.points) - 1
+
+    def _names_from(self, roots: list[Any]) -> set[str]:
+        """Returns the names in some functions, and in those that they seem to call."""
+        return {name for it in self._reachable(roots) for name in _names(it.__code__)}
+
+    def may_fail(self, function: Any) -> bool:
+        """Returns true if a function, or one that it calls, has an assertion or a `raise`."""
+        codes = [it.__code__ for it in self._reachable([function])]
+        operations = (one.opname for code in codes for one, _ in instructions(code))
+        names = (name for code in codes for name in _names(code))
+        return not codes or "RAISE_VARARGS" in operations or any("assert" in it for it in names)
 
     def _reachable(self, roots: list[Any]) -> list[types.FunctionType]:
         """Returns the user's functions that `roots` seem to call, in the order of the source."""
@@ -151,7 +178,9 @@ class Coverage:
                         if it is not getattr(self._classes[0], "sequential", None)
                     ),
                 ]
-                roots += [function.__globals__.get(name) for name in names]
+                used = [function.__globals__.get(name) for name in names]
+                modules = (vars(it) for it in used if isinstance(it, types.ModuleType))
+                roots += [*used, *(module.get(name) for module in modules for name in names)]
                 roots += [
                     inspect.getattr_static(cls, name, None) for cls in owners for name in names
                 ]
@@ -182,9 +211,8 @@ class Coverage:
                 methods.append(getattr(super(owner, cls), function.__name__, None))
         return methods
 
-    def _definition(self, function: types.FunctionType) -> ast.FunctionDef | None:
+    def _definition(self, code: types.CodeType) -> ast.FunctionDef | None:
         """Returns the syntax tree of a function, if its source can be found."""
-        code = function.__code__
         if (file := code.co_filename) not in self._definitions:
             linecache.checkcache(file)
             try:
@@ -204,21 +232,25 @@ class Coverage:
         return os.path.basename(code.co_filename) if is_file else code.co_name
 
     def _phrase(self, function: types.FunctionType) -> str:
-        code, definition = function.__code__, self._definition(function)
+        code, definition = function.__code__, self._definition(function.__code__)
         line = definition.lineno if definition else code.co_firstlineno
         place = f"line {line}" if self._file(code) == code.co_name else f"{self._file(code)}:{line}"
         return f"{function.__name__} ({place})"
 
     def _add_function(self, function: types.FunctionType, is_action: bool) -> None:
-        number, definition = len(self.points), self._definition(function)
+        number = len(self.points)
         entry = self._add(
             Point("function", ("the action " if is_action else "") + self._phrase(function))
         )
         self.actions |= entry if is_action else 0
-        entry |= sum(self._mentions.get(name, 0) for name in _names(function.__code__))
-        self._add_code(
-            function.__code__, entry, _statements(definition.body if definition else ()), number
-        )
+        entry |= sum(self._mentions.get(name, 0) for name in self._names_from([function]))
+        codes = [function.__code__]
+        for code in codes:
+            codes += [it for it in code.co_consts if isinstance(it, types.CodeType)]
+            if (definition := self._definition(code)) or code is codes[0]:
+                self._add_code(
+                    code, entry, _statements(definition.body if definition else ()), number
+                )
 
     def _add_code(
         self, code: types.CodeType, entry: int, statements: Iterable[ast.stmt], function: int | None
@@ -226,25 +258,30 @@ class Coverage:
         by_offset: dict[int, int] = {}
         needs_opcodes = False
         for statement in statements:
+            # The compiler drops some statements, such as a `continue` at the end of its loop.
+            if not (offsets := _offsets(code, statement)):
+                continue
             bit = self._add(Point("statement", self._file(code), statement.lineno, function))
-            offsets = _offsets(code, statement)
             by_offset |= {offset: by_offset.get(offset, 0) | bit for offset in offsets}
-            needs_opcodes |= (
-                hasattr(code, "co_positions")
-                and bool(offsets)
-                and not _begins_line(code, offsets[0])
-            )
+            needs_opcodes |= hasattr(code, "co_positions") and not _begins_line(code, offsets[0])
         self._codes[id(code)] = _Code(code, entry, by_offset, needs_opcodes)
+        # Python 3.12 reports opcodes only if some frame has asked for them before `settrace`.
+        if needs_opcodes and sys.version_info[:2] == (3, 12):
+            sys._getframe().f_trace_opcodes = True
 
     def add_predicate(self, predicate: Any) -> bool:
         """Adds the assertions of a predicate that are under a condition. Returns true if any is."""
         function = inspect.unwrap(predicate)
-        definition = self._definition(function) if inspect.isfunction(function) else None
+        definition = self._definition(function.__code__) if inspect.isfunction(function) else None
         body = definition.body if definition else []
         nested = [it for it in _statements(body) if isinstance(it, ast.Assert) and it not in body]
         if nested and id(function.__code__) not in self._codes:
             self._add_code(function.__code__, 0, nested, None)
         return bool(nested)
+
+    def add_sensitivity(self, name: str) -> int:
+        """Returns the point which says that a single change would violate a predicate."""
+        return self._add(Point("sensitive", name))
 
     def add_uncalled(self, predicates: list[Any]) -> None:
         """Adds the methods that neither a handler nor a predicate calls."""

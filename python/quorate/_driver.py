@@ -76,7 +76,7 @@ class Driver(Handlers):
             self._audited.append((call, result))
         elif self._steps % 64 == 0:
             self._audited[self._steps // 64 % AUDITED_MAX] = (call, result)
-        if call.handler == "start":
+        if call.handler == "start" and not self.subject.coverage.recovers:
             points &= ~self.subject.coverage.mentions
         elif call.handler == "action" and result[0] == call.state and not result[1].parts():
             points &= ~(self.subject.coverage.mentions | self.subject.coverage.actions)

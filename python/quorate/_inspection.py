@@ -67,7 +67,7 @@ def _changed(handler: str, name: str, place: Place) -> ProtocolError:
     return ProtocolError(f"{handler} changed {name}, which all processes share. {_KEEP}", place)
 
 
-def _instructions(code: types.CodeType) -> Iterator[tuple[dis.Instruction, Place]]:
+def instructions(code: types.CodeType) -> Iterator[tuple[dis.Instruction, Place]]:
     """Yields the instructions of a function and of those nested in it."""
     starts, line = dict(dis.findlinestarts(code)), code.co_firstlineno
     for instruction in dis.get_instructions(code):
@@ -75,7 +75,7 @@ def _instructions(code: types.CodeType) -> Iterator[tuple[dis.Instruction, Place
         yield instruction, (code.co_filename, line)
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
-            yield from _instructions(constant)
+            yield from instructions(constant)
 
 
 class Inspection:
@@ -89,7 +89,9 @@ class Inspection:
             member for cls in classes for base in cls.__mro__ for member in vars(base).values()
         )
         own = (method for method in methods if isinstance(method, types.FunctionType))
-        own = (method for method in own if not method.__module__.startswith(f"{__package__}._"))
+        own = (
+            method for method in own if not str(method.__module__).startswith(f"{__package__}._")
+        )
         #: The files of the class, which are the user's even if they are installed.
         self.files = {method.__code__.co_filename for method in own}
         #: The lines that mention each attribute.
@@ -230,7 +232,7 @@ class Inspection:
         module: Any = None
         # The object that the last instruction has loaded, if it is known.
         loaded: Any = _UNKNOWN
-        for instruction, place in _instructions(code):
+        for instruction, place in instructions(code):
             operation, target = instruction.opname, instruction.argval
             self.can_raise |= operation == "RAISE_VARARGS"
             is_outer = "DEREF" in operation and target in code.co_freevars
@@ -296,8 +298,8 @@ def closure(function: Any) -> dict[str, Any]:
 
 def returns_value(function: Any) -> bool:
     """Returns true if a function has a `return` with something other than `None`."""
-    instructions = list(dis.get_instructions(inspect.unwrap(function)))
-    for before, it in zip(instructions[:1] + instructions, instructions, strict=False):
+    own = list(dis.get_instructions(inspect.unwrap(function)))
+    for before, it in zip(own[:1] + own, own, strict=False):
         source = it if it.opname == "RETURN_CONST" else before
         if it.opname.startswith("RETURN") and (
             "CONST" not in source.opname or source.argval is not None

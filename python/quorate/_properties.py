@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import difflib
+import enum
 import functools
 import inspect
+import itertools
 import re
 import sys
 import traceback
@@ -20,6 +22,7 @@ from ._driver import Driver
 from ._errors import ProtocolError
 from ._inspection import returns_value
 from ._roles import RoleClass
+from ._values import Process
 
 _METHOD = re.compile(r"(invariant|leads_to|eventually_always|reachable)s?(?:_(\w+))?|is_final")
 
@@ -118,6 +121,29 @@ def _names_in(functions: list[Any], subject: Declaration) -> set[str]:
     return {name for name in names if not name.startswith("__")}
 
 
+def _words_in(code: types.CodeType) -> list[str]:
+    """Returns the strings in a function, and in those nested in it."""
+    nested = (_words_in(it) for it in code.co_consts if isinstance(it, types.CodeType))
+    return [*(it for it in code.co_consts if isinstance(it, str)), *itertools.chain(*nested)]
+
+
+def _others(value: Any, words: list[str]) -> list[Any]:
+    """Returns values that a handler might put in the place of one, or else a foreign object."""
+    match value:
+        case bool():
+            return [not value]
+        case enum.Enum():
+            return list(type(value))
+        case int() | float():
+            return [value + 1]
+        case None | str():
+            return [True, *words] if value is None else [f"not {value}", *words]
+        case list() | tuple() | set() | frozenset() | dict() if not value:
+            kind = next(it for it in (list, tuple, set, frozenset, dict) if isinstance(value, it))
+            return [kind({0: 0})]
+    return [object()]
+
+
 class Property:
     """The methods with one name, such as `invariant_mutex`. `properties.rs` reads it."""
 
@@ -137,6 +163,9 @@ class Property:
         self._returning = {it for it in functions.values() if returns_value(it)}
         #: Whether it has assertions that may never be reached, so that it is traced.
         self._is_traced = any([subject.coverage.add_predicate(it) for it in functions.values()])
+        #: The point that says that it is sensitive, and whether it is, once that is known.
+        self._sensitivity = subject.coverage.add_sensitivity(self.name)
+        self._is_sensitive = None if self.kind in ("invariant", "eventually_always") else False
         seen = {name for names in self._parameters.values() for name in names}
         self.is_of_each = all("self" in names for names in self._parameters.values())
         self.sees_messages, self.sees_outputs = "messages" in seen, "outputs" in seen
@@ -165,6 +194,12 @@ class Property:
         subject = self._subject
         if sys.flags.optimize:
             raise ProtocolError("python -O skips assert, so no invariant could fail. Leave it out.")
+        for function in {*self._parameters} - self._returning:
+            if self.kind not in ("leads_to", "reachable") and not subject.coverage.may_fail(
+                function
+            ):
+                message = f"{self._method} has neither return nor assert, so it cannot fail."
+                raise ProtocolError(f"{message} Put one before its condition.", head(function))
         if len(self._parameters) > 1 and not self.is_of_each:
             message = f"Several classes define {self._method}. Give each self, or rename one."
             raise ProtocolError(message, self.place)
@@ -219,7 +254,33 @@ class Property:
                 # This makes the engines ask again, as for a dict. `widen` is called before that.
                 raise _core.OrderObserved
         self._subject.inspection.check_shared(self._method)
-        return truth, as_bytes(points)
+        if self._is_sensitive is None and truth[0] and truth[1]:
+            self._is_sensitive = self._fails_after_one_change(
+                self._drivers(n, f, settings), who, view
+            )
+        return truth, as_bytes(points | self._sensitivity * bool(self._is_sensitive))
+
+    def _fails_after_one_change(self, driver: Driver, who: int | None, view: _core.Frozen) -> bool:
+        """Returns true if one other value of one attribute, or one output, makes it fail.
+
+        Only such an invariant says something about attributes that never change.
+        """
+        states, messages, outputs = driver.codec.thaw(view)
+        codes = (getattr(inspect.unwrap(it), "__code__", None) for it in self._parameters)
+        words = [word for code in codes if code for word in _words_in(code)]
+        changed = [
+            ([*states[:me], {**state, name: other}, *states[me + 1 :]], messages, outputs)
+            for me, state in enumerate(states)
+            for name, value in (state or {}).items()
+            for other in _others(value, words)
+        ]
+        changed += [(states, messages, [(Process(0), ""), *outputs])] if self.sees_outputs else []
+        try:
+            return any(not self._truth(driver, who, it)[0][1] for it in changed)
+        except Exception:
+            return True
+        finally:
+            self._missed.clear()
 
     def _truth(self, driver: Driver, who: int | None, view: Any) -> tuple[Truth, int]:
         states, messages, outputs = view

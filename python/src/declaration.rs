@@ -67,6 +67,7 @@ impl Point {
         match &*self.kind {
             "function" => CodePoint::Function(text),
             "change" => CodePoint::Change(text),
+            "sensitive" => CodePoint::Sensitive(text),
             "mention" => CodePoint::Mention(text),
             _ => CodePoint::Statement { function: *function, file: text, line: *line },
         }

@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import sys
 
 import pytest
 from conftest import ASSIGNMENTS, ROOT, cases, quorate
@@ -218,7 +219,8 @@ def test_what_never_ran_is_named(write):
     assert q.check(load(str(file), None), n=1).never_ran == [
         "reset (protocol.py:13)",
         "the action never (protocol.py:15)",
-        "lines 8, 10, 19 of protocol.py",
+        # Python 3.10 cannot tell the statements of one line apart.
+        f"lines {'8, ' if sys.version_info >= (3, 11) else ''}10, 19 of protocol.py",
         "the timer late",
     ]
 

@@ -113,10 +113,10 @@ def exercised(monkeypatch):
 
 @pytest.mark.parametrize(("source", "name", "options"), list(protocols()))
 def test_no_mutant_is_proved_without_a_word(source, name, options, exercised, tmp_path):
-    def check(source):
+    def check(source, budget=None):
         exercised.clear()
         (file := tmp_path / f"mutant{sum(tally.values())}.py").write_text(source)
-        return q.check(load(str(file), name), **options)
+        return q.check(load(str(file), name), **options, budget=budget)
 
     tally, all_mutants = collections.Counter(), list(mutants(source))
     right = check(source)
@@ -128,7 +128,8 @@ def test_no_mutant_is_proved_without_a_word(source, name, options, exercised, tm
     tally["right"] += 1
     for kind, mutant in chosen:
         try:
-            verdict = check(mutant)
+            # A few mutants have endless states, and would be searched for minutes.
+            verdict = check(mutant, budget="4s")
         except q.ProtocolError:
             tally["refused"] += 1
             continue

@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 
 use quorate_catalogue::{CatalogueEntry, CodePoint};
 use quorate_kernel::any::{AnyData, AnyProtocol, Modality, StateProperty};
-use quorate_kernel::{Coverage, CoveragePoint, DataType, Protocol, Style, Term, Value};
+use quorate_kernel::{Coverage, CoveragePoint, DataType, Fairness, Protocol, Style, Term, Value};
 use rustc_hash::FxBuildHasher;
 
 use crate::phrase::each;
@@ -27,6 +27,7 @@ const MESSAGE: u64 = 1 << 2;
 const SELF_MESSAGE: u64 = 1 << 3;
 const OUTPUT: u64 = 1 << 4;
 const RESPONSE: u64 = 1 << 5;
+const STRONG_FAIRNESS: u64 = 1 << 6;
 
 /// What is known of one kind of timer or action.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -97,6 +98,13 @@ impl Recorder {
         }
     }
 
+    /// Forgets what is recorded, before a search is repeated with a finer abstraction.
+    pub(crate) fn clear(&self) {
+        let words = [&self.flags, &self.properties.1].into_iter().chain(&self.code);
+        words.chain(&self.recent).for_each(|word| word.store(0, Relaxed));
+        self.timers.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    }
+
     fn note_kind(&self, kind: String, used: TimerUse) {
         let mut timers = self.timers.lock().unwrap_or_else(PoisonError::into_inner);
         if timers.len() <= TIMER_KINDS_MAX {
@@ -112,6 +120,9 @@ impl Recorder {
         if slot.load(Relaxed) != hash {
             let action = AnyProtocol::as_action(timer);
             let is_action = action.is_some();
+            if action.is_some_and(|action| action.fairness == Fairness::Strong) {
+                set_bits(&self.flags, STRONG_FAIRNESS);
+            }
             let used =
                 if has_fired { TimerUse::Fired { is_action } } else { TimerUse::Set { is_action } };
             self.note_kind(timer_kind(&Term::exact(action.map_or(timer, |own| &own.id))), used);
@@ -188,6 +199,16 @@ impl Covered {
         self.flags & SELF_MESSAGE != 0
     }
 
+    pub(crate) fn has_strongly_fair_action(&self) -> bool {
+        self.flags & STRONG_FAIRNESS != 0
+    }
+
+    /// Returns the number of kinds of timers that were set.
+    pub(crate) fn timer_kinds(&self) -> usize {
+        let timers = [TimerUse::Set { is_action: false }, TimerUse::Fired { is_action: false }];
+        self.timers.values().filter(|used| timers.contains(used)).count()
+    }
+
     pub(crate) fn has_timeout(&self) -> bool {
         self.timers.values().any(|used| *used == TimerUse::Fired { is_action: false })
     }
@@ -252,13 +273,16 @@ impl Covered {
             Modality::Always | Modality::EventuallyAlways => {
                 let fields = self.unchanged(entry, property)?;
                 // A flag that a handler sets only if something goes wrong is right to stay as it
-                // is.
-                let is_mentioned = |(at, point): (usize, &CodePoint)| {
-                    matches!(point, CodePoint::Mention(name) if fields.contains(&&**name))
-                        && self.has_point(at)
+                // is. The same holds for an output.
+                let has = |is_meant: &dyn Fn(&CodePoint) -> bool| {
+                    let mut points = entry.code_points.iter().enumerate();
+                    points.any(|(at, point)| is_meant(point) && self.has_point(at))
                 };
+                let reads_outputs = property.reads().is_some_and(|reads| reads.outputs);
+                let is_read = |own: &str| fields.contains(&own) || own == "output" && reads_outputs;
                 let is_guarded = self.flags & (STATE_CHANGE | MESSAGE) != 0
-                    && entry.code_points.iter().enumerate().any(is_mentioned);
+                    && has(&|point| matches!(point, CodePoint::Mention(own) if is_read(own)))
+                    && has(&|point| matches!(point, CodePoint::Sensitive(own) if own == name));
                 let what =
                     if fields.is_empty() { "what it reads".into() } else { fields.join(" or ") };
                 (!is_guarded).then(|| format!("no step changes {what}"))

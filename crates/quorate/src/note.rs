@@ -252,6 +252,9 @@ pub enum Note {
     #[display("{} To have that proved, say with is_final where a run may end.",
         if *_0 { "No deadlock was found." } else { "Freedom from deadlock was not checked." })]
     NoFinalStates(bool),
+    #[display("Some of what never ran does run within wider bounds, which need more work: {}",
+        _0.command())]
+    IdleCode(Box<Question>),
     #[display("Also proved: {_0}")]
     VariationProved(Box<Question>),
 

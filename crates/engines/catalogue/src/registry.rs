@@ -87,8 +87,11 @@ pub enum CodePoint {
     },
     /// A step has changed the field with this name.
     Change(String),
-    /// A step other than a boot has run a handler that mentions the field with this name.
+    /// A step has run a handler that may set the field with this name, or `output`.
     Mention(String),
+    /// The predicate with this name was true, and one change at one process would have made it
+    /// false. That is so for an invariant which says that a flag for errors is never set.
+    Sensitive(String),
 }
 
 impl CatalogueEntry {

@@ -89,10 +89,11 @@ impl<'e> Worker<'e> {
     /// # Errors
     /// If the engine cannot honour the question, or if two engines disagree.
     pub(crate) fn run(&self, job: &Job, is_cancelled: &dyn Fn() -> bool) -> Result<Evidence> {
-        let evidence = self.run_engine(job, is_cancelled)?;
-        let rules = evidence.statistics.fired_rules;
-        let covered = self.experiment.recorder.as_ref().map(|recorder| recorder.covered(rules));
-        Ok(Evidence { covered, ..evidence })
+        let mut evidence = self.run_engine(job, is_cancelled)?;
+        if let (None, Some(recorder)) = (&evidence.covered, &self.experiment.recorder) {
+            evidence.covered = Some(recorder.covered(evidence.statistics.fired_rules));
+        }
+        Ok(evidence)
     }
 
     fn run_engine(&self, job: &Job, is_cancelled: &dyn Fn() -> bool) -> Result<Evidence> {

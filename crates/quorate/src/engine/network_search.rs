@@ -139,8 +139,9 @@ impl NetworkRunner<'_> {
             _ => {}
         }
         let number = |max: Max<u8>| max.count().unwrap_or(ANY);
-        scope.crashes =
-            max_crashes.map_or(if bounds.has_any_restarts() { ANY } else { scope.crashes }, number);
+        // Each restart that is asked for needs a crash.
+        let least_crashes = max_restarts.map_or(0, number);
+        scope.crashes = max_crashes.map_or(scope.crashes.max(least_crashes), number);
         scope.restarts = max_restarts.map_or(scope.restarts, number);
         if model.faults == Faults::Byzantine && (scope.crashes > 0 || scope.restarts > 0) {
             refuse!(
@@ -370,6 +371,7 @@ impl NetworkRunner<'_> {
         durations: Durations,
     ) -> Result<Evidence> {
         let (mut options, started) = (self.options(search, work, durations)?, Instant::now());
+        self.experiment.recorder.iter().for_each(|recorder| recorder.clear());
         let result = self.explore(&mut options)?;
         self.evidence_of_search(search, work.is_some(), &options, result, started)
     }
@@ -428,6 +430,8 @@ impl NetworkRunner<'_> {
         evidence.statistics.search =
             Some(SearchStatistics { seconds: started.elapsed().as_secs_f64(), ..search });
         evidence.notes = self.search_notes(options, &found);
+        // The random runs that follow go beyond the bounds before they are cut off.
+        evidence.covered = experiment.recorder.as_ref().map(|all| all.covered(found.fired_rules));
         if plans.is_empty() && found.checkpoint_status.is_none() {
             self.cross_check(options, &found, &mut evidence)?;
         }

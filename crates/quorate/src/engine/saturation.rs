@@ -54,6 +54,7 @@ impl NetworkRunner<'_> {
             is_widened,
             ..options.scope
         };
+        experiment.recorder.iter().for_each(|recorder| recorder.clear());
         let result = searching(experiment, |progress| {
             saturate_instance(&self.instance.as_dyn(), &options, progress)
         });

@@ -2,6 +2,7 @@
 
 use quorate_catalogue::capabilities;
 use quorate_checker::network::{ANY, Durations, NetworkSearchOptions, SearchFindings};
+use quorate_kernel::any::NO_DEADLOCK;
 use quorate_kernel::{Faults, Inputs, Links, Timing};
 use quorate_trace::text::ms_text;
 
@@ -149,7 +150,15 @@ fn assumptions(
 ) -> Vec<String> {
     let scope = &options.scope;
     let needs_durations = experiment.capabilities.durations == capabilities::Durations::Matter;
-    let has_timeouts = experiment.recorder.as_ref().is_some_and(|all| all.covered(0).has_timeout());
+    let covered = experiment.recorder.as_ref().map(|all| all.covered(0)).unwrap_or_default();
+    let has_timeouts = covered.has_timeout();
+    let has_clocks = scope.durations != Durations::Ignored && has_timeouts;
+    // The test for a deadlock lets every running timer fire, even one that never gets the time.
+    let may_hide_deadlock = has_clocks
+        && covered.timer_kinds() > 1
+        && experiment
+            .requirements()
+            .is_ok_and(|all| all.required.iter().any(|one| one.name == NO_DEADLOCK));
     let (least, most) = (ms_text(scope.least_delay_ticks), ms_text(scope.delay_ticks));
     let delays = match scope.least_delay_ticks {
         0 => format!("a message takes at most {most}"),
@@ -166,6 +175,9 @@ fn assumptions(
             .is_some_and(|stats| stats.trusts_declaration)
             .then(|| "the requirement is monotone as declared".into()),
         (scope.durations == Durations::Exact).then(|| delays + after),
+        (has_clocks && experiment.descriptor.has_own_problem).then(|| "clocks are exact".into()),
+        may_hide_deadlock
+            .then(|| "no deadlock hides behind a timer that is always set again".into()),
         (scope.durations == Durations::Ignored && scope.has_gst && needs_durations && has_timeouts)
             .then(|| "messages are faster than timers after GST".into()),
         scope.timer_ratio.filter(|_| has_timeouts).map(ratio),

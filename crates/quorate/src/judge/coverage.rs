@@ -64,8 +64,9 @@ pub(super) fn proves_within_bounds(
     (required, finding): (&Required, &Finding),
 ) -> bool {
     // A breadth-first search with the bounds that a protocol declares is only meant to find errors.
-    let has_timeouts =
-        matches!(&evidence.scope, Scope::Network(scope, _) if scope.timeouts_max != Some(0));
+    // Infinite runs are searched without the bound on timeouts.
+    let has_timeouts = matches!(finding, Finding::Exhausted)
+        || matches!(&evidence.scope, Scope::Network(scope, _) if scope.timeouts_max != Some(0));
     let is_wide = evidence.is_saturated()
         || asked.descriptor.has_own_problem
             && evidence
@@ -164,7 +165,7 @@ fn covers_bounds(asked: &Experiment, scope: &SearchScope, searched: &RunBounds) 
     let usual = if asked.question.bounds.has_any_restarts() {
         ANY.into()
     } else if asked.faults == Faults::Crash {
-        faulty
+        faulty.max(max_restarts.map_or(0, number).into())
     } else {
         0
     };

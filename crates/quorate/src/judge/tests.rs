@@ -57,7 +57,10 @@ fn a_proof_on_a_network_counts_only_for_its_question() {
     ];
     let wider =
         ["max-restarts = 2", "lossy-disks = true", "max-flips = 1", "timing = 'asynchronous'"];
-    let crashes = [("max-restarts = 2", "max-restarts = 2; max-crashes = 2")];
+    let crashes = [
+        ("max-restarts = 2; max-crashes = 1", "max-restarts = 2; max-crashes = 2"),
+        ("max-restarts = 2; max-crashes = 1", "max-restarts = 2"),
+    ];
     let pairs =
         [&narrower.map(|key| (key, ""))[..], &wider.map(|key| ("", key)), &crashes].concat();
     assert_only_for_its_question(Outcome::Proved, &format!("{base}; max-timeouts = 0"), &pairs);

@@ -21,8 +21,7 @@ use crate::work::Work;
 
 /// The work of all searches together, without a budget.
 const USUAL_WORK: Work = Work::seconds(4.0);
-/// The work that an ordinary raise may not use, since most raises fail. It is kept for the first
-/// proof, and for a raise that lets idle code run.
+/// The work that no raise may use. Most raises fail, so it is kept for the first proof alone.
 const RESERVE: Work = Work::seconds(1.5);
 /// A raised bound is tried only if so many times the work of the last proof is left.
 const LEAST_GROWTH: u64 = 2;
@@ -81,6 +80,13 @@ struct Proof {
     covered: Covered,
 }
 
+impl Proof {
+    /// Returns true if the runs of some evidence have exercised what those of the proof have not.
+    fn is_exceeded_by(&self, other: &Evidence) -> bool {
+        other.covered.as_ref().is_some_and(|covered| covered.exceeds(&self.covered))
+    }
+}
+
 /// The searches of one question, from the first proof on.
 pub(super) struct Deepening<'d> {
     asked: &'d Experiment,
@@ -123,8 +129,17 @@ impl Deepening<'_> {
     /// Looks for errors within other bounds, and then raises those of the proof.
     pub(super) fn widen(mut self, scheduler: &mut Scheduler) -> Result<()> {
         self.look_for_errors(scheduler)?;
-        while self.exercise_idle_code(scheduler)? {}
-        self.raise(scheduler)
+        let wider = self.exercise_idle_code(scheduler)?;
+        self.raise(scheduler)?;
+        let is_wanted = |wider: &Evidence| {
+            scheduler.ledger.is_clean()
+                && self.best.as_ref().is_some_and(|best| best.is_exceeded_by(wider))
+        };
+        if let Some(wider) = wider.filter(is_wanted) {
+            let notes = vec![Note::IdleCode(Box::new(wider.experiment.explicit()))];
+            scheduler.accept(Evidence { notes, ..Evidence::new(self.asked) });
+        }
+        Ok(())
     }
 
     fn may_go_on(&self, scheduler: &Scheduler) -> bool {
@@ -213,31 +228,34 @@ impl Deepening<'_> {
     }
 
     /// If other runs have exercised something that the proof has not, finds the smallest raise with
-    /// which a brief search does too, and gives it the work. Returns true for a new proof.
-    fn exercise_idle_code(&mut self, scheduler: &mut Scheduler) -> Result<bool> {
-        let Some(proof) = self.best.clone() else { return Ok(false) };
-        let has_more = |evidence: &Evidence| {
-            evidence.covered.as_ref().is_some_and(|covered| covered.exceeds(&proof.covered))
-        };
-        if !scheduler.ledger.evidence.iter().any(has_more) {
-            return Ok(false);
-        }
-        for raise in RAISES.into_iter().rev() {
-            let needed = proof.result.work.times(LEAST_GROWTH) + PROBE_WORK;
-            if self.work_left <= needed || !self.may_go_on(scheduler) {
+    /// which a brief search does too, and tries it first. Returns that search if its bounds are too
+    /// large for a proof.
+    fn exercise_idle_code(&mut self, scheduler: &mut Scheduler) -> Result<Option<Evidence>> {
+        let mut raises = RAISES.into_iter().rev();
+        while let (Some(raise), Some(proof)) = (raises.next(), self.best.clone()) {
+            let is_idle = scheduler.ledger.evidence.iter().any(|one| proof.is_exceeded_by(one));
+            if !is_idle || self.work_left <= PROBE_WORK || !self.may_go_on(scheduler) {
                 break;
             }
             let Some(raised) = self.raised(&proof, raise) else { continue };
             let probe = self.search(scheduler, "idle code", raised, PROBE_WORK)?;
-            match probe.filter(|probe| has_more(probe) || probe.is_violated()) {
-                Some(probe) if probe.findings.is_empty() => {
-                    return self.attempt(scheduler, "wider proof", raised, self.work_left);
-                }
-                Some(probe) => return Ok(self.accept(scheduler, raised, probe)),
-                None => {}
+            let Some(probe) = probe.filter(|one| proof.is_exceeded_by(one) || one.is_violated())
+            else {
+                continue;
+            };
+            let left = self.work_left.without(RESERVE);
+            let is_proved = if probe.findings.is_empty() {
+                left > proof.result.work.times(LEAST_GROWTH)
+                    && self.attempt(scheduler, "wider proof", raised, left)?
+            } else {
+                self.accept(scheduler, raised, probe.clone())
+            };
+            if !is_proved {
+                return Ok(Some(probe));
             }
+            raises = RAISES.into_iter().rev();
         }
-        Ok(false)
+        Ok(None)
     }
 
     /// Raises the bounds of a proof while that is likely to succeed with the work that is left.

@@ -103,12 +103,21 @@ fn on_weaker_links(
     };
     let Some(weaker) = valid(experiment, question).filter(is_weaker) else { return Ok(false) };
     let engine = Engine::Search(Search { is_optional: true, ..search });
-    let evidence =
+    let mut evidence =
         scheduler.attempt("weaker links", &weaker, engine, Some(scaled(experiment, BRIEF)))?;
     let holds =
         |(_, finding): &(_, Finding)| matches!(finding, Finding::Exhausted | Finding::CutOff(_));
     let all_hold = !evidence.findings.is_empty() && evidence.findings.iter().all(holds);
     if all_hold {
+        // What only weaker links exercise is not exercised by the runs that were asked for.
+        let engine = Engine::Search(Search {
+            any_timeouts: search.any_timeouts,
+            is_optional: true,
+            ..Search::FINITE
+        });
+        let own = scheduler.attempt("coverage", experiment, engine, Some(SHORT))?;
+        (evidence.covered, evidence.statistics.fired_rules) =
+            (own.covered, own.statistics.fired_rules);
         scheduler.accept(evidence);
     }
     Ok(all_hold)

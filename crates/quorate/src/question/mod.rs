@@ -200,7 +200,8 @@ sections! {
         /// is raised while the search stays small. With any, `rounds` is at most 2 unless it is
         /// given.
         max_timeouts: Option<Max<u8>> = "K|any",
-        /// Largest number of crashes [default: f; one more if processes restart]
+        /// Largest number of crashes [default: f; one more if processes restart, and at least
+        /// `max-restarts`]
         max_crashes: Option<Max<u8>> = "K|any",
         /// Largest number of restarts [default: 1 if processes restart, else 0]
         ///

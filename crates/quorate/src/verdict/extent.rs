@@ -188,10 +188,12 @@ impl Extent {
                 continue;
             };
             let is_strong = asked.question.search.fairness == Some(Fairness::Strong);
-            push_new(
-                &mut self.assumes,
-                format!("{} fairness", if is_strong { "strong" } else { "weak" }),
-            );
+            let fairness = match (is_strong, covered.has_strongly_fair_action()) {
+                (true, _) => "strong fairness",
+                (false, true) => "strong fairness where an action declares it, and else weak",
+                (false, false) => "weak fairness",
+            };
+            push_new(&mut self.assumes, fairness.into());
             if model.links == Links::Lossy
                 && proof.search_findings().is_some_and(|found| found.liveness.is_some())
             {

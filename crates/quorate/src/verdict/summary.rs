@@ -108,16 +108,8 @@ impl Report {
     /// Returns the lines that follow the first, in the order in which they are shown.
     pub fn lines(&self) -> Vec<Line> {
         use Outcome::{Holds, Inconclusive, NoViolation, NotTested, Proved, Violated};
-        let Extent {
-            unbounded,
-            bounds,
-            restrictions,
-            assumes,
-            idle_rules,
-            never_ran,
-            unchanged,
-            ..
-        } = &self.extent;
+        let Extent { bounds, restrictions, assumes, idle_rules, never_ran, unchanged, .. } =
+            &self.extent;
         let line = |is_essential| move |(label, text)| Line { label, text, is_essential };
         let is_shown = self.shown.is_some();
         let mut all = Vec::from_iter(self.explanation().into_iter().map(line(true)));
@@ -150,7 +142,7 @@ impl Report {
             (Vec::new(), last)
         };
         all.extend(before.into_iter().map(outcome));
-        all.extend(listed("for any", unbounded, ", ").map(line(false)));
+        all.extend(listed("for any", &self.unbounded(), ", ").map(line(false)));
         let limits = [listed("only up to", bounds, ", "), listed("only for", restrictions, ", ")];
         all.extend(limits.into_iter().flatten().map(line(true)));
         for condition in &self.extent.only_if {
@@ -171,8 +163,16 @@ impl Report {
         let constant = |(name, fields): &(&str, Vec<String>)| {
             ("unchanged", format!("{}, which is all that {name} reads", fields.join(" and ")))
         };
-        all.extend(unchanged.iter().map(constant).chain(self.definitions()).map(line(false)));
+        all.extend(unchanged.iter().map(constant).map(line(true)));
+        all.extend(self.definitions().into_iter().map(line(false)));
         all
+    }
+
+    /// Returns what the proofs cover without a bound. Inputs are taken from a few values only.
+    fn unbounded(&self) -> Vec<String> {
+        let inputs = || format!("inputs of {}", count(self.asked.domain.size, "value"));
+        let nouns = self.extent.unbounded.iter();
+        nouns.map(|&noun| if noun == "inputs" { inputs() } else { noun.into() }).collect()
     }
 
     /// Returns what is broken and how, or why the work has ended.

@@ -84,6 +84,9 @@ pub(crate) struct SuccessorGenerator<'s> {
     /// For sets of local states of correct processes, whether their timers change nothing. It is
     /// `None` unless freedom from deadlock is required.
     idle: Option<FxHashMap<Box<[u32]>, bool>>,
+    /// The events for which it is too early in the state that is being expanded. Their handlers are
+    /// not called, so that they do not count as covered.
+    early: Vec<u32>,
     /// The largest zones that were offered with each state, if smaller ones are to be left out.
     pub(crate) passed: Option<FxHashMap<Fingerprint, Vec<Arc<Zone>>>>,
 }
@@ -176,6 +179,7 @@ impl<'s> SuccessorGenerator<'s> {
             stopped: None,
             moves: 0,
             idle,
+            early: Vec::new(),
             passed: None,
         }
     }
@@ -411,6 +415,9 @@ impl<'s> SuccessorGenerator<'s> {
         event: u32,
         sink: &mut impl SuccessorSink,
     ) {
+        if self.early.contains(&event) {
+            return;
+        }
         self.apply_transitions(&state, process, kind, event, sink);
         let (crash, permanent) = self.base.crash;
         if crash && !matches!(kind, StepKind::Crash | StepKind::Flip) {

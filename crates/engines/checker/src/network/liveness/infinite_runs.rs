@@ -169,6 +169,8 @@ fn search_scope<'q, P: Protocol>(
     let (states, transitions) = (graph.len() as u64, graph.transitions());
     drop(expander);
     let mut interner = shared.into_inner().unwrap_or_else(PoisonError::into_inner);
+    // The first random choice may come only beyond the bound on timeouts.
+    found.is_randomised |= interner.is_randomised;
     // A panic beyond the bound on timeouts hides the rest of its run.
     let covers_model = is_complete && !interner.has_panicked();
     found.liveness =

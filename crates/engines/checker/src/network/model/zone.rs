@@ -127,6 +127,17 @@ impl Zone {
         self
     }
 
+    /// Returns the timers and messages that cannot have reached their least age.
+    pub(crate) fn early_events(&self) -> impl Iterator<Item = u32> {
+        let is_oldest =
+            |at: usize| at == 1 || self.clocks[at - 2].event != self.clocks[at - 1].event;
+        let is_early = move |(at, clock): &(usize, &Clock)| {
+            is_oldest(*at)
+                && self.dbm.bound(*at, 0).plus(Bound::at_most(-clock.least)) < Bound::ZERO
+        };
+        (1..).zip(&self.clocks).filter(is_early).map(|(_, clock)| clock.event)
+    }
+
     /// Returns the zone after a step that handles `event`, unless it is too early for that.
     /// `started` counts the clocks of an event that the step starts. Of the copies of a message,
     /// the youngest remain.

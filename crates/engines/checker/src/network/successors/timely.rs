@@ -53,15 +53,17 @@ impl SuccessorGenerator<'_> {
         state: EncodedGlobalState<'_>,
         sink: &mut impl SuccessorSink,
     ) -> StateExpansionResult {
-        let mut collector = Collector { sink, all: Vec::new() };
-        let result = self.expand_untimed(state, &mut collector);
-        let Collector { sink, mut all } = collector;
-        all.extend((0..state.messages().len()).filter_map(|index| self.expiry(state, index)));
         let known = self.tables.system().zones().get(state.coins());
         let zone = known.unwrap_or_else(|| {
             let first = Zone::first(self.clocks(state), self.scope.has_gst);
             Arc::new(self.waiting(state, first))
         });
+        self.early.extend(zone.early_events());
+        let mut collector = Collector { sink, all: Vec::new() };
+        let result = self.expand_untimed(state, &mut collector);
+        self.early.clear();
+        let Collector { sink, mut all } = collector;
+        all.extend((0..state.messages().len()).filter_map(|index| self.expiry(state, index)));
         for successor in all {
             if let Some(next) = self.zone_after(state, &zone, &successor) {
                 self.offer_zone(successor, next, sink);
