@@ -69,8 +69,7 @@ class Model:
             if ev[0] == "a" and not s.enabled(me, loc, ev): return
             tm, fresh, sent, outs = list(timers), {}, [], list(pre)
             for before, after, sends, tops, o, _ in ex:
-                if s.can_crash(procs, bud, me, gst) and (sends or before[1] != after[1]) and ev[0] != "first":
-                    rc = sorted({t for t, _ in sends})
+                if s.can_crash(procs, bud, me, gst) and ((rc := sorted({t for t, _ in sends} - {me})) or before[1] != after[1]) and ev[0] != "first":
                     opts = [(before[1], ())] if before[1] != after[1] else []
                     opts += [(after[1], c) for k in range(len(rc) + 1) for c in itertools.combinations(rc, k)]
                     for d, c in opts:
