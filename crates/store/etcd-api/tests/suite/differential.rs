@@ -302,9 +302,15 @@ pub(crate) async fn compare(
     let (mut generator, mut count) = (RequestGenerator::new(seed), ComparisonCounts::default());
     generator.leases = true;
     let (mut ours, mut theirs) = (one.watch_all().await, other.watch_all().await);
+    // etcd 3.5.30 has ended with a fatal error in a long comparison, so it is spared some requests.
+    let mut mixed_revisions = BTreeSet::new();
     for at in 0..requests {
         let mut call = random_request(&mut generator);
-        while other.is_cached(&call) {
+        let is_spared = |call: &ComparedRequest| match call {
+            ComparedRequest::Compact(call) => mixed_revisions.contains(&call.revision),
+            _ => false,
+        };
+        while other.is_cached(&call) || is_spared(&call) {
             call = random_request(&mut generator);
         }
         let (mut actual, expected) = tokio::join!(one.send(&call), other.send(&call));
@@ -330,6 +336,9 @@ pub(crate) async fn compare(
                 ));
             }
             count.events += actual.len() as u64;
+            if actual.iter().any(|event| event.r#type != actual[0].r#type) {
+                mixed_revisions.insert(generator.revision);
+            }
         }
         if let (ComparedRequest::Compact(call), ComparedResponse::Compact(_)) = (&call, &actual) {
             generator.compacted = call.revision;
