@@ -82,14 +82,15 @@ def draw(rng, depth, is_key=False):
     return [Vote(*keys), tuple(some), frozenset(some), some, {keys[0]: keys[1]}][kind - 1]
 
 
-def test_equality_in_a_condition_is_that_of_python():
+@pytest.mark.parametrize("half", [0, 1])
+def test_equality_in_a_condition_is_that_of_python(half):
     pairs = [(a, b) for a in LEAVES for b in LEAVES if a == b or str(a).lower() == str(b).lower()]
     for seed in seeds(short=60, full=1500):
         rng = random.Random(seed)
         held = draw(rng, seed % 3)
         others = (draw(rng, seed % 3) for _ in range(1000))
         pairs += [(held, held), (held, next(it for it in others if type(it) is type(held)))]
-    for held, other in pairs:
+    for held, other in pairs[half * len(pairs) // 2 : (half + 1) * len(pairs) // 2]:
         try:
             outcome = ask(functools.partial(copy.deepcopy, held), f"x = {other!r}")
         except q.QuestionError:

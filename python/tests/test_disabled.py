@@ -7,9 +7,11 @@ are no longer exercised, by watching their arguments and results.
 
 import ast
 import collections
+import contextlib
 import copy
 import random
 import re
+import signal
 
 import pytest
 from conftest import ROOT, python_blocks, seeds, sized
@@ -51,9 +53,10 @@ def protocols():
         block = next(it for it in blocks if f"class {name}(" in it)
         source = block[: block.index("\nassert ")] if "\nassert " in block else block
         yield pytest.param(f"import quorate as q\n{source}", name, options, id=f"guides-{name}")
-    for file in sorted(DESIGNS.glob("*.py")):
+    # The number divides the designs among the units of a soak run.
+    for at, file in enumerate(sorted(DESIGNS.glob("*.py"))):
         options = {"n": SIZES.get(file.stem, 1)}
-        yield pytest.param(file.read_text(), "Repaired", options, id=f"designs-{file.stem}")
+        yield pytest.param(file.read_text(), "Repaired", options, id=f"designs{at % 3}-{file.stem}")
 
 
 def disable(node):
@@ -89,6 +92,18 @@ def mutants(source):
                 yield kind, ast.unparse(mutant)
 
 
+@contextlib.contextmanager
+def interrupted_after(seconds):
+    """Acts like Ctrl-C after so much CPU time. A budget would change the plan of a check."""
+    usual = signal.signal(signal.SIGPROF, signal.default_int_handler)
+    signal.setitimer(signal.ITIMER_PROF, seconds)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_PROF, 0)
+        signal.signal(signal.SIGPROF, usual)
+
+
 @pytest.fixture
 def exercised(monkeypatch):
     """Collects the names of the requirements that have had something to judge."""
@@ -113,10 +128,10 @@ def exercised(monkeypatch):
 
 @pytest.mark.parametrize(("source", "name", "options"), list(protocols()))
 def test_no_mutant_is_proved_without_a_word(source, name, options, exercised, tmp_path):
-    def check(source, budget=None):
+    def check(source):
         exercised.clear()
         (file := tmp_path / f"mutant{sum(tally.values())}.py").write_text(source)
-        return q.check(load(str(file), name), **options, budget=budget)
+        return q.check(load(str(file), name), **options)
 
     tally, all_mutants = collections.Counter(), list(mutants(source))
     right = check(source)
@@ -128,8 +143,12 @@ def test_no_mutant_is_proved_without_a_word(source, name, options, exercised, tm
     tally["right"] += 1
     for kind, mutant in chosen:
         try:
+            with interrupted_after(15):
+                verdict = check(mutant)
+        except KeyboardInterrupt:
             # A few mutants have endless states, and would be searched for minutes.
-            verdict = check(mutant, budget="4s")
+            tally["too large"] += 1
+            continue
         except q.ProtocolError:
             tally["refused"] += 1
             continue
