@@ -69,8 +69,10 @@ const SAMPLE_WORK: Work = Work::EVENT.times(1_000_000);
 const SPLIT_WORK: Work = Work::STEP.times(400_000);
 /// The work of the random walks, if no search has shown any safety to hold.
 const WALKS_WORK: Work = Work::STEP.times(10_000_000);
-/// The work of the random walks if they take the place of all searches.
-const ONLY_WALKS_WORK: Work = Work::STEP.times(300_000_000);
+/// The work of the random walks if they take the place of all searches, which have about as much.
+const ONLY_WALKS_WORK: Work = Work::STEP.times(30_000_000);
+/// The share of the usual work, in per cent, from which on the walks get all of that.
+const ONLY_WALKS_PERCENT: u16 = 10;
 /// The work of the broad and deep jobs without a budget.
 const USUAL_WORK: Work = Work::STEP.times(34_000_000);
 /// If the question itself is proved, the work on its variations is divided by this.
@@ -118,7 +120,7 @@ pub(super) fn search_after<T>(
     widen: impl FnOnce(&mut Scheduler, T) -> Result<()> + Send,
 ) -> Result<()> {
     let portfolio = Portfolio::new(&scheduler.ledger, asked, false);
-    // Where the walks take the place of all searches, they are most of the work, and come last.
+    // Where the walks take the place of all searches, they are the longest job, and come last.
     let walks_last = asked.question.search.guided.is_some();
     let first = |scheduler: &mut Scheduler| {
         let proof = prove(scheduler)?;
@@ -180,7 +182,7 @@ fn walk(scheduler: &mut Scheduler, asked: &Experiment, is_proved: bool) -> Resul
         .map(|other| Target::Variation(Box::new(other)));
     let splits = own.clone().into_iter().chain(others);
     let work = walks_work(&scheduler.ledger, asked)?;
-    // Each shard takes a part of the walks, since they are most of the work.
+    // Each shard takes a part of the walks, since they are the longest job.
     let shards = asked.question.sweep.shard.unwrap_or(Shard::WHOLE).count;
     let jobs = Vec::from_iter(splits.map(|target| (Method::SplitBrain, target, SPLIT_WORK)));
     let walks = (Method::Walks, Target::Question, work.divided_by(shards));
@@ -198,8 +200,11 @@ fn walk(scheduler: &mut Scheduler, asked: &Experiment, is_proved: bool) -> Resul
 /// they mostly repeat what a proof within bounds has covered. Their work is the share of the safety
 /// requirements that are still open, and at least a quarter.
 fn walks_work(ledger: &Ledger, asked: &Experiment) -> Result<Work> {
-    if asked.question.search.guided.is_some() {
-        return Ok(Work(asked.share_of(ONLY_WALKS_WORK.0)));
+    if let Some(percent) = asked.question.search.guided {
+        // Walks find the simple errors soonest, so they are most of a short check.
+        let first = ONLY_WALKS_WORK.times(percent.min(ONLY_WALKS_PERCENT).into());
+        let first = first.divided_by(ONLY_WALKS_PERCENT.into());
+        return Ok(first.max(Work(asked.share_of(WALKS_WORK.0))));
     }
     let mut safety = asked.requirements()?.required;
     safety.retain(|required| !required.class.is_progress() && !is_no_panic(required.name));
