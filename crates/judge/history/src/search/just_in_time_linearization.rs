@@ -344,7 +344,8 @@ impl JustInTimeSearch<'_> {
             }
             let hidden = one.hidden | if overwrites { self.always_legal(one.done) } else { 0 };
             for state in self.steps(one.state, operation) {
-                if state != one.state {
+                // A write of the present value still matters if it can hide an operation in flight.
+                if state != one.state || hidden != one.hidden {
                     let used = self.uses.one_more(one.used, class);
                     let trail = self.record_move(one.trail, operation, state);
                     let next = LinearizationConfiguration {

@@ -116,6 +116,21 @@ fn thirty_clients_of_one_register_take_little_search() {
     }
 }
 
+/// The write of 0 is not seen by anybody. The only write that can have overwritten it before the
+/// cas is the one without an answer, which writes the value that the register had anyway.
+#[test]
+fn an_indeterminate_write_of_the_present_value_can_hide_another_write() {
+    let history = history(
+        "0 :invoke :write 1\n0 :info :write 1\n1 :invoke :write 1\n1 :ok :write 1\n\
+         2 :invoke :write 0\n3 :invoke :cas [1 2]\n3 :ok :cas [1 2]\n2 :ok :write 0\n\
+         4 :invoke :read nil\n4 :ok :read 2\n",
+    );
+    for depth_first_budget in [0, u64::MAX] {
+        let limits = Limits { depth_first_budget, ..Limits::NONE };
+        assert_eq!(check_linearizability(&history, limits).verdict, Verdict::Holds);
+    }
+}
+
 #[test]
 fn both_searches_agree_on_histories_that_are_too_long_for_brute_force() {
     let mut counts = [0; 2];
