@@ -33,6 +33,7 @@ export type Question = {
   "max-restarts"?: string | number,
   "max-lies"?: string | number,
   "max-losses"?: string | number,
+  "max-entries"?: string | number,
   "timer-ratio"?: string | number,
   "all-sizes"?: boolean,
   "weakest-bound"?: boolean,

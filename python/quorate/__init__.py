@@ -17,6 +17,7 @@ True
 """
 
 from ._api import Inbox, Protocol, Rounds, durable
+from ._ballots import Ballot
 from ._counts import Count, Votes
 from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError, UnfinishedError
 from ._grading import Grade, TestResult, grade, homework_tests
@@ -31,6 +32,7 @@ __all__ = [
     "ATTACK",
     "COMMIT",
     "RETREAT",
+    "Ballot",
     "Count",
     "Error",
     "FileError",

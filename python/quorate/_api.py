@@ -10,6 +10,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, TypeVar
 
 from . import _core
+from ._ballots import Ballot, ballot_with_key
 from ._counts import Oracle
 from ._errors import Place, ProtocolError, caller
 from ._objects import Unfreezable
@@ -86,7 +87,10 @@ class Step:
         self.group, self.handler, self.me, self.choices = group, handler, me, choices
         # The name of a process tells its role.
         self.reads = READS_ME if len(group.classes) > group.n else 0
-        self.draws: list[tuple[int, int, int | None, bool]] = []
+        #: The `Draw` of `steps.rs` for each choice and each new ballot.
+        self.draws: list[tuple[str, int, int]] = []
+        #: The bits of the attributes that it has read and set, if the class notes those.
+        self.variables_read = self.variables_set = 0
         self.effects: list[tuple[Any, ...]] = []
         #: The points of the code that it has run, as the bits of `_coverage.py`.
         self.points = 0
@@ -123,15 +127,23 @@ class Step:
             raise ValueError(f"{process!r} is no process: they are p0 to p{count - 1}")
         return self.group.processes[process]
 
-    def draw(self, options: int, toss: int | None = None, is_random: bool = True) -> int:
-        """Returns the given result of a choice, or else a guess."""
+    def draw(self, method: str, operand: int, guess: int) -> int:
+        """Returns the result that is given for a call of the context, or else the guess."""
         at = len(self.draws)
-        guess = max(0, at - EQUAL_GUESSES_MAX) % options
         result = self.choices[at] if at < len(self.choices) else guess
-        self.draws.append((options, result, toss, is_random))
+        self.draws.append((method, operand, result))
         return result
 
-    def pick(self, options: Iterable[T], is_random: bool) -> T:
+    def guess(self, options: int) -> int:
+        return max(0, len(self.draws) - EQUAL_GUESSES_MAX) % options
+
+    def new_ballot(self, method: str, above: Any, owner: int) -> Ballot:
+        if not isinstance(above, Ballot):
+            self.refuse(f"{method} takes a q.Ballot, not {above!r}. The smallest is q.Ballot().")
+        key = above._quorate_key
+        return ballot_with_key(self.draw(method, key, (key >> 16) + 1 << 16 | owner))
+
+    def pick(self, method: str, options: Iterable[T]) -> T:
         if isinstance(options, set | frozenset):
             options = sorted(
                 set(options), key=lambda it: self.freeze("option", it).with_plain_ints()
@@ -139,7 +151,7 @@ class Step:
         listed = list(options)
         if not listed:
             raise ValueError("there is no option to choose")
-        return listed[self.draw(len(listed), None, is_random)]
+        return listed[self.draw(method, len(listed), self.guess(len(listed)))]
 
     def output(self, method: str, output: Any) -> None:
         group = self.group
@@ -391,7 +403,8 @@ class Protocol(Base):
       annotated type of `message`. An optional `lies(self, to)` returns fewer.
     - `on_timer(self, name)` gets a timer that has expired.
 
-    If there is an attribute `round`, the option `rounds` bounds it in a search.
+    If there is an attribute `round`, the option `rounds` bounds it in a search. It bounds the
+    rounds of each `Ballot` too, and `rounds="any"` proves the protocol for all of those.
     """
 
     __slots__ = ()
@@ -466,11 +479,11 @@ class Protocol(Base):
         Liveness is then proved with probability 1: a choice that is made again and again gives
         every result in the end.
         """
-        return self._quorate.pick(options, is_random=True)
+        return self._quorate.pick("choose", options)
 
     def any_of(self, options: Iterable[T]) -> T:
         """Returns any of the options. Unlike `choose`, it may give the same one for ever."""
-        return self._quorate.pick(options, is_random=False)
+        return self._quorate.pick("any_of", options)
 
     def common_coin(self, toss: int) -> Value:
         """Returns 0 or 1 at random, the same for all processes that name this `toss`."""
@@ -478,7 +491,15 @@ class Protocol(Base):
             raise ValueError(f"a toss is a number from 0 on, not {toss!r}")
         if self._quorate.handler == "action":
             self._quorate.refuse("An action cannot toss the common coin. Do that in a handler.")
-        return Value(self._quorate.draw(2, int(toss)))
+        return Value(self._quorate.draw("common_coin", int(toss), self._quorate.guess(2)))
+
+    def ballot_above(self, ballot: Ballot) -> Ballot:
+        """Returns a ballot that is larger than `ballot`, and that no other process can get."""
+        return self._quorate.new_ballot("ballot_above", ballot, self.me + 1)
+
+    def epoch_above(self, ballot: Ballot) -> Ballot:
+        """Returns a larger ballot that other processes can get too, as the next term of Raft."""
+        return self._quorate.new_ballot("epoch_above", ballot, 0)
 
     def invoke(self, method: str, *arguments: Any) -> None:
         """Begins an operation of `sequential`. One that is still pending may yet take effect."""

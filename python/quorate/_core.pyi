@@ -21,6 +21,7 @@ class Codec:
     def __new__(
         cls,
         ints: Sequence[type],
+        ballots: tuple[type, Callable[[int], Any]],
         containers: Sequence[type],
         reduce: Callable[[Any, bool], tuple[Frozen | None, Any, bool]],
         restore: Callable[[str, Any], Any],

@@ -21,6 +21,10 @@ from ._threshold import ThresholdRounds, check_class
 
 _FAULTS = ("none", "crash", "omission", "general-omission", "byzantine")
 
+_NEW_BALLOTS = ("ballot_above", "epoch_above")
+#: With these a handler can reach an attribute past `with_footprints`.
+_UNTRACED = ("__getattribute__", "__setattr__", "__delattr__", "__getstate__", "__dict__")
+
 #: The rules of the model, in the order of `Assumption::ALL` in the kernel.
 ASSUMPTIONS = (
     "immediate-self-messages",
@@ -64,6 +68,12 @@ class Declaration:
         self.sends_to_each = self.in_rounds and takes(cls.send, 3)
         self._read_durable()
         self._read_assumptions()
+        has_ballots = not self.inspection.attributes.keys().isdisjoint(_NEW_BALLOTS)
+        # Whether an action is enabled depends on attributes that no step may have read.
+        may_have_parts = has_ballots and not (self.roles or self.members.actions)
+        may_have_parts &= self.inspection.attributes.keys().isdisjoint(_UNTRACED)
+        #: The attributes by which a proof for all ballots may divide a process into parts.
+        self.variables = sorted({*self.inspection.assigned, *self.durable_names}) * may_have_parts
         self.coverage = Coverage([self.members, *self.roles], self.inspection, self.durable_names)
         #: Whether links are FIFO, by the class or by the question.
         self.is_fifo = self.fifo

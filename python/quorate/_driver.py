@@ -11,6 +11,7 @@ from typing import Any
 
 from . import _core, _diagnosis
 from ._api import READS_ME, Step
+from ._ballots import hiding_numbers
 from ._counts import Oracle
 from ._coverage import as_bytes
 from ._declaration import Declaration
@@ -22,6 +23,9 @@ from ._order import Different, Trials
 
 #: The number of steps that are kept, to be run once more after the question.
 AUDITED_MAX = 200
+
+#: The coverage and the footprint of a call that runs no handler.
+_UNTRACED = b"", (0, 0)
 
 
 class Driver(Handlers):
@@ -58,19 +62,26 @@ class Driver(Handlers):
         return count
 
     def step(self, *arguments: Any) -> tuple[Any, ...]:
-        """Returns the `Result` of a `Call`, what it has read, and its points of coverage."""
+        """Returns the `Result` of a `Call`, what it has read, its coverage and its footprint."""
         call = Call(*arguments)
         if call.handler == "lies":
-            return *self._lies(call), b""
+            return *self._lies(call), *_UNTRACED
         if call.handler == "compare":
             with self.subject.refusing_exceptions("sequential"):
                 expected, actual = self.codec.thaw(call.arguments)
-                return call.state, self.codec.freeze(bool(expected == actual)), [], None, 0, b""
+                return (
+                    call.state,
+                    self.codec.freeze(bool(expected == actual)),
+                    [],
+                    None,
+                    0,
+                    *_UNTRACED,
+                )
         if call.handler == "operation":
             place = self.subject.head("sequential")
             effects = self.subject.orders.call(self._operate, call.arguments, place)
-            return call.state, effects, [], None, 0, b""
-        result, reads, points = self._in_every_order(call)
+            return call.state, effects, [], None, 0, *_UNTRACED
+        result, reads, points, footprint = self._in_every_order(call)
         self._steps += 1
         if len(self._audited) < AUDITED_MAX:
             self._audited.append((call, result))
@@ -80,7 +91,7 @@ class Driver(Handlers):
             points &= ~self.subject.coverage.mentions
         elif call.handler == "action" and result[0] == call.state and not result[1].parts():
             points &= ~(self.subject.coverage.mentions | self.subject.coverage.actions)
-        return *result, reads, as_bytes(points)
+        return *result, reads, as_bytes(points), footprint
 
     def _operate(self, thawed: Any) -> _core.Frozen:
         """Returns the sequential object after an operation, and the result."""
@@ -92,16 +103,17 @@ class Driver(Handlers):
         self.subject.inspection.check_shared(method)
         return frozen
 
-    def _in_every_order(self, call: Call) -> tuple[Result, int, int]:
-        subject, reads, points = self.subject, 0, 0
+    def _in_every_order(self, call: Call) -> tuple[Result, int, int, tuple[int, int]]:
+        subject, reads, points, footprint = self.subject, 0, 0, (0, 0)
 
         def run(thawed: Any) -> Result:
-            nonlocal reads, points
+            nonlocal reads, points, footprint
             step = Step(self, call.handler, call.me, call.choices)
-            result = self.run(call, self.process(thawed[0], step), thawed[1])
+            result = self.run(call, self.process(thawed[0], step, self.traced), thawed[1])
             subject.inspection.check_shared(call.handler)
             reads |= step.reads
             points |= step.points
+            footprint = footprint[0] | step.variables_read, footprint[1] | step.variables_set
             return result
 
         def join(one: Result, other: Result, is_exact: bool) -> Result:
@@ -116,7 +128,7 @@ class Driver(Handlers):
 
         frozen = self.codec.freeze((call.state, call.arguments))
         trials = Trials(subject.orders, run, frozen, join)
-        return trials.result(lambda: subject.head(call.handler)), reads, points
+        return trials.result(lambda: subject.head(call.handler)), reads, points, footprint
 
     def _sent_to(self, process: int, effects: _core.Frozen) -> list[_core.Frozen]:
         heads = (["broadcast"], ["send", process])
@@ -127,7 +139,8 @@ class Driver(Handlers):
         """Calls a handler once. A process that `is_plain` is never copied, and may have aliases."""
         step, freeze = process._quorate, self.codec.freeze
         try:
-            _, step.points = self.subject.coverage.trace(self.invoke, call, process, arguments)
+            with hiding_numbers():
+                _, step.points = self.subject.coverage.trace(self.invoke, call, process, arguments)
         except (ProtocolError, Cancelled):
             raise
         except BaseException as error:
@@ -136,10 +149,11 @@ class Driver(Handlers):
             return call.state, freeze(()), step.draws, self._describe(error)
         if step.refusal:
             raise step.refusal
+        attributes = object.__getattribute__(process, "__dict__")
         try:
-            state = freeze(Record(process.__dict__), not is_plain)
+            state = freeze(Record(attributes), not is_plain)
         except (Unfreezable, _core.Aliased, _core.TooDeep) as error:
-            raise _diagnosis.unfreezable_state(self, call, process.__dict__, error) from None
+            raise _diagnosis.unfreezable_state(self, call, attributes, error) from None
         if (
             call.handler == "send"
             and self.subject.only_counts
@@ -147,13 +161,13 @@ class Driver(Handlers):
         ):
             raise _diagnosis.changed_by_send(self, call)
         if call.handler == "start" and self._last and not self.subject.in_rounds:
-            self._check_first_round(process.__dict__.get("round"))
+            self._check_first_round(attributes.get("round"))
         for others in step.lists_of_others:
-            is_kept = any(others is attribute for attribute in process.__dict__.values())
+            is_kept = any(others is attribute for attribute in attributes.values())
             if not is_kept and others != [it for it in self.processes[: self.n] if it != call.me]:
                 raise _diagnosis.changed_others(self, call)
         for name in self.subject.durable_names if call.me < self.n else ():
-            if name not in process.__dict__:
+            if name not in attributes:
                 place = self.subject.inspection.attributes.get(name, [None])[0]
                 raise ProtocolError(f"self.{name} is durable, so it cannot be deleted.", place)
         return state, freeze(tuple(step.effects)), step.draws, None

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from . import _core, _threshold
 from ._api import Group, Inbox
+from ._ballots import with_footprints
 from ._counts import Oracle
 from ._declaration import Declaration
 from ._objects import Record
@@ -63,6 +64,8 @@ class Handlers(Group):
             _last=last,
         )
         self.subject = subject
+        #: The class whose instances run the handlers, if it is not the declared one.
+        self.traced = subject.variables and with_footprints(subject.cls, subject.variables)
 
     def join(self, one: Result, other: Result, is_exact: bool) -> Result:
         """Returns a result that stands for both, or raises `Different`.

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from . import _core, _watched
+from ._ballots import Ballot, ballot_with_key
 from ._counts import Count, Votes
 from ._values import Process, Value
 
@@ -230,6 +231,7 @@ def new_codec(shared: Iterable[Any]) -> _core.Codec:
     addresses = [id(thing) for thing in shared]
     return _core.Codec(
         (Process, Value),
+        (Ballot, ballot_with_key),
         (*_watched.SETS.values(), Record),
         registry.reduce,
         registry.restore,

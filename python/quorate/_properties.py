@@ -24,7 +24,9 @@ from ._inspection import returns_value
 from ._roles import RoleClass
 from ._values import Process
 
-_METHOD = re.compile(r"(invariant|leads_to|eventually_always|reachable)s?(?:_(\w+))?|is_final")
+_METHOD = re.compile(
+    r"(invariant|leads_to|eventually_always|reachable|lemma)s?(?:_(\w+))?|is_final"
+)
 
 #: The words that betray a predicate with a wrong name, and the kind that is meant.
 _NEAR = {
@@ -177,6 +179,7 @@ class Property:
         self.reads: list[str] | None = self._watch or sorted(
             _names_in([*self._parameters], subject)
         )
+        self.reads = None if self.kind == "lemma" else self.reads
         self._missed: set[str] = set()
         self._views = {cls: self._view_class(cls) for cls in subject.classes}
         self._check()
@@ -202,6 +205,9 @@ class Property:
                 raise ProtocolError(f"{message} Put one before its condition.", head(function))
         if len(self._parameters) > 1 and not self.is_of_each:
             message = f"Several classes define {self._method}. Give each self, or rename one."
+            raise ProtocolError(message, self.place)
+        if self.kind == "lemma" and [*self._parameters.values()] != [["processes"]]:
+            message = f"{self._method} is about the states between ballots. Let it take processes."
             raise ProtocolError(message, self.place)
         if subject.in_rounds and self.sees_messages:
             message = "Between two rounds no message is in flight. Leave out messages."

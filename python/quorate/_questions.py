@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -23,7 +24,12 @@ Examined = type[Rounds] | type[Protocol] | str
 def _ask(method: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict:
     if isinstance(protocol, str):
         return ask(method, protocol, options)
-    return ask(method, Subject(protocol, getattr(protocol, "__name__", "")), options)
+    name = getattr(protocol, "__name__", "")
+    file = getattr(sys.modules.get(getattr(protocol, "__module__", "")), "__file__", None)
+    if file and options.get("certificate") and options.get("rounds") == "any":
+        # The verifier runs the class again, and so has to find it.
+        name = f"{file}:{name}"
+    return ask(method, Subject(protocol, name), options)
 
 
 def check(

@@ -21,7 +21,9 @@ class Subject(Declaration):
         super().__init__(cls, name, overrides)
         #: Maps the names of the values to the automaton. `automaton.rs` calls it.
         self.automaton = functools.partial(automaton, self) if self.only_counts else None
-        self.properties = read_properties(self, self._driver_of, self._overrides.get("properties"))
+        stated = read_properties(self, self._driver_of, self._overrides.get("properties"))
+        self.properties = [one for one in stated if one.kind != "lemma"]
+        self.lemmas = [one for one in stated if one.kind == "lemma"]
         self.code_points = self.coverage.points
         if not (self.promises or self.properties) and self.inspection.can_raise:
             self.promises = ["no-exception"]

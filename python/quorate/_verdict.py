@@ -79,6 +79,11 @@ class Verdict:
         return list(self.json.get("unbounded", ()))
 
     @property
+    def lemmas(self) -> list[str]:
+        """The lemmas of the class that hold in all states of a proof for all ballots."""
+        return list(self.json.get("lemmas", ()))
+
+    @property
     def assumes(self) -> list[str]:
         """The rules of the model that the proof may depend on, and those of `only_if`."""
         return list(self.json.get("assumes", ()))

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, Once, Weak, mpsc};
 use std::time::Duration;
 
 use pyo3::prelude::*;
+use quorate::ballot_certificate::{CertificateFile, Verified};
 use quorate::internal::{Resources, ask_unwatched};
 use quorate::kernel::Assumption;
 use quorate::script::{Event, Lie, Strategy};
@@ -122,6 +123,26 @@ impl Class {
     ) -> Result<(Verdict, Vec<String>), Failure> {
         let is_fifo = trace.header.time.as_ref().is_some_and(|time| time.fifo);
         self.answer(catalogue.clone(), is_fifo, |catalogue| quorate::replay(catalogue, trace))
+    }
+
+    /// Verifies a certificate, and begins anew whenever further dicts turn out to need their order.
+    pub(crate) fn verify(
+        &self,
+        catalogue: &Catalogue,
+        file: &CertificateFile,
+    ) -> Result<Verified, Failure> {
+        let mut catalogue = catalogue.clone();
+        loop {
+            let answer = in_session(&self.session, || file.verify(&catalogue));
+            let holders =
+                answer.as_ref().err().filter(|failure| matches!(failure, Failure::Python(_)));
+            let Some(holders) = holders.and_then(|failure| self.needing_order(failure)) else {
+                return answer;
+            };
+            if !self.keep_order(&mut catalogue, holders)? {
+                return answer;
+            }
+        }
     }
 
     /// Does `work`, and begins anew whenever further dicts turn out to need their order, or a class

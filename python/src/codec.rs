@@ -5,7 +5,7 @@
 use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyString, PyTuple};
-use pyo3::{IntoPyObjectExt, create_exception};
+use pyo3::{IntoPyObjectExt, create_exception, intern};
 use quorate::kernel::{Process, Value};
 use rustc_hash::FxHashSet;
 
@@ -81,6 +81,8 @@ impl IntClass {
 pub(crate) struct Codec {
     process: IntClass,
     value: IntClass,
+    /// The class `Ballot`, and the function that makes one of its key.
+    ballots: (Py<PyAny>, Py<PyAny>),
     /// The watched subclasses of `set` and `frozenset`, and the class `Record`.
     containers: [Py<PyAny>; 3],
     /// The holders whose dicts keep their order of insertion.
@@ -150,7 +152,13 @@ impl<'c, 'py> Freezer<'c, 'py> {
     }
 
     fn freeze(&mut self, object: &Bound<'py, PyAny>, depth: usize) -> PyResult<Tree> {
-        let Codec { process, value, containers: [set, frozenset, record], .. } = self.codec;
+        let Codec {
+            process,
+            value,
+            ballots: (ballot, _),
+            containers: [set, frozenset, record],
+            ..
+        } = self.codec;
         let is = |class: &Py<PyAny>| object.get_type_ptr().cast() == class.as_ptr();
         // Copying a watched set does not count as reading its order.
         let members = || -> PyResult<_> {
@@ -170,6 +178,10 @@ impl<'c, 'py> Freezer<'c, 'py> {
             return Ok(Tree::Process(Process(object.extract()?)));
         } else if is(&value.class) {
             return Ok(Tree::Value(Value(object.extract()?)));
+        } else if is(ballot) {
+            return Ok(Tree::Ballot(
+                object.getattr(intern!(object.py(), "_quorate_key"))?.extract()?,
+            ));
         } else if object.is_exact_instance_of::<PyInt>() {
             if let Ok(number) = object.extract() {
                 return Ok(Tree::Int(number));
@@ -225,6 +237,7 @@ impl<'py> Thawer<'_, 'py> {
             (Tree::Int(number), _) => number.into_bound_py_any(py),
             (Tree::Process(process), _) => codec.process.instance(py, process.0),
             (Tree::Value(value), _) => codec.value.instance(py, value.0),
+            (Tree::Ballot(key), _) => codec.ballots.1.bind(py).call1((key,)),
             (Tree::Float(bits), _) => f64::from_bits(*bits).into_bound_py_any(py),
             (Tree::Text(_) | Tree::Class(_), _) => Ok(PyString::intern(py, tree.text()).into_any()),
             (_, None) => Ok(py.None().into_bound(py)),
@@ -276,6 +289,7 @@ impl Codec {
     #[new]
     fn new(
         ints: [Bound<'_, PyAny>; 2],
+        ballots: (Py<PyAny>, Py<PyAny>),
         containers: [Py<PyAny>; 3],
         reduce: Py<PyAny>,
         restore: Py<PyAny>,
@@ -284,7 +298,7 @@ impl Codec {
         let ordered = PySet::empty(ints[0].py())?.unbind();
         let [process, value] = ints.map(IntClass::new);
         let (process, value, shared) = (process?, value?, shared.into_iter().collect());
-        Ok(Self { process, value, containers, ordered, reduce, restore, shared })
+        Ok(Self { process, value, ballots, containers, ordered, reduce, restore, shared })
     }
 
     /// Freezes `object`. If it `is_state`, no mutable object may occur twice or be shared.

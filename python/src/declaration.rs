@@ -3,8 +3,8 @@
 use pyo3::prelude::*;
 use quorate::CodePoint;
 use quorate::kernel::{
-    Assumption, Bound as Resilience, Claim, Description, Faults, Group, Inputs, Links, Parameter,
-    Problem, Process, Timing,
+    Assumption, Bound as Resilience, Claim, Description, Faults, Footprint, Group, Inputs, Links,
+    Parameter, Problem, Process, Timing,
 };
 use quorate::problems::{AtomicCommitment, Generals};
 use quorate::question::Keyword;
@@ -48,6 +48,9 @@ pub(crate) struct Declaration {
     pub(crate) has_own_lies: bool,
     /// The durable attributes with their first values.
     pub(crate) durable: Py<Frozen>,
+    /// The attributes that the footprints of steps tell apart, or none if there are no footprints.
+    pub(crate) variables: Vec<String>,
+    pub(crate) lemmas: Vec<Property>,
     /// Maps n, f, the numbers of values and of rounds, and the settings to a `Driver`.
     pub(crate) driver: Py<PyAny>,
 }
@@ -99,9 +102,32 @@ impl Role {
 pub(crate) const EACH: Parameter =
     Parameter { key: "each", values: &["1"], text: "how often each process is given its value" };
 
+/// A `Property` of `_properties.py`.
+#[derive(FromPyObject)]
+pub(crate) struct Property {
+    pub(crate) name: String,
+    pub(crate) text: Option<String>,
+    pub(crate) kind: String,
+    pub(crate) is_of_each: bool,
+    /// The attributes that it may read; `None` for all.
+    pub(crate) reads: Option<Vec<String>>,
+    pub(crate) sees_others: bool,
+    pub(crate) sees_messages: bool,
+    pub(crate) sees_outputs: bool,
+    pub(crate) sees_disks: bool,
+    /// Maps a `Key` to the truth of the predicate, and to the points of its code that have run.
+    pub(crate) evaluate: Py<PyAny>,
+}
+
 impl Declaration {
     pub(crate) fn is_durable(&self, name: &Tree) -> bool {
         self.durable.get().0.attribute(name.text()).is_some()
+    }
+
+    /// Returns the bit of an attribute in a footprint, as `_ballots.py` has it.
+    pub(crate) fn variable(&self, name: &Tree) -> u64 {
+        let at = self.variables.iter().position(|own| own == name.text());
+        1 << at.unwrap_or(usize::MAX).min(Footprint::VARIABLES as usize - 1)
     }
 
     /// Adds the points of the attributes that differ between two dictionaries. An attribute that no

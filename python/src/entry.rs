@@ -13,9 +13,9 @@ use quorate::problems::{
 };
 
 use crate::automaton::symbolic_code;
+use crate::declaration::Property;
 use crate::declaration::{Declaration, EACH, Point};
 use crate::problems::PythonProblem;
-use crate::properties::Property;
 use crate::rounds::RoundsConfig;
 use crate::sequential::Object;
 use crate::session::Session;

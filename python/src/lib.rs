@@ -30,6 +30,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use pyo3::prelude::*;
+use quorate::ballot_certificate::{CertificateFile, Verified};
 use quorate::trace::Trace;
 use quorate::{Catalogue, CatalogueEntry, Question};
 use quorate_cli::{Interpreter, Noted, Program};
@@ -66,6 +67,14 @@ impl Interpreter for Loader {
 
     fn replay(&self, catalogue: &Catalogue, trace: &Trace) -> Noted {
         Ok(self.class().replay(catalogue, trace)?)
+    }
+
+    fn verify(
+        &self,
+        catalogue: &Catalogue,
+        file: &CertificateFile,
+    ) -> Result<Verified, quorate_cli::Failure> {
+        Ok(self.class().verify(catalogue, file)?)
     }
 }
 

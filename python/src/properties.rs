@@ -4,15 +4,16 @@ use std::sync::{Arc, Mutex};
 
 use pyo3::prelude::*;
 use quorate::kernel::any::{Modality, Reads, State, StateProperty, Truth};
-use quorate::kernel::{Group, Process};
+use quorate::kernel::{Group, Lemma, Process, Snapshot};
 use rustc_hash::FxHashMap;
 
 use crate::codec::Frozen;
+use crate::declaration::Property;
 use crate::problems::{PythonProblem, ToTree};
 use crate::session::Session;
 use crate::state::Attributes;
 use crate::statics::{leak, lock};
-use crate::steps::words;
+use crate::steps::{StepTable, words};
 use crate::tree::Tree;
 
 /// The number of remembered results of one predicate at which they are forgotten.
@@ -23,23 +24,6 @@ const SIZE_MAX: u64 = 500;
 
 /// All that a result depends on: the group, the parameters, the process and what is read.
 type Key = (Group, Vec<(String, String)>, Option<Process>, Tree);
-
-/// A `Property` of `_properties.py`.
-#[derive(FromPyObject)]
-pub(crate) struct Property {
-    name: String,
-    text: Option<String>,
-    kind: String,
-    is_of_each: bool,
-    /// The attributes that it may read; `None` for all.
-    reads: Option<Vec<String>>,
-    sees_others: bool,
-    sees_messages: bool,
-    sees_outputs: bool,
-    sees_disks: bool,
-    /// Maps a `Key` to the truth of the predicate, and to the points of its code that have run.
-    evaluate: Py<PyAny>,
-}
 
 impl Property {
     pub(crate) fn into_kernel<Q: PythonProblem>(
@@ -82,6 +66,28 @@ impl Property {
         let mut property = StateProperty::new(name, modality, reads, truth);
         (property.text, property.is_of_each) = (text.unwrap_or(property.text), is_of_each);
         property
+    }
+
+    /// Returns the lemma with this index among those of a class.
+    pub(crate) fn lemma<Q: PythonProblem>(
+        table: Arc<StepTable>,
+        at: usize,
+    ) -> Lemma<Attributes<Q>> {
+        let Self { name, text, .. } = &table.declaration.lemmas[at];
+        Lemma::new(
+            leak(text.as_ref().unwrap_or(name)),
+            move |all: &[Snapshot<Attributes<Q>>], _| {
+                let processes = all.iter().map(|(state, disk)| {
+                    Tree::dict(state.0.entries().iter().chain(disk.0.entries()).cloned())
+                });
+                let view = Tree::tuple([Tree::tuple(processes), Tree::tuple([]), Tree::tuple([])]);
+                let key = (table.group, table.settings.clone(), None, view);
+                !matches!(
+                    table.declaration.lemmas[at].truth(&table.session, &key).0,
+                    Truth::False(_)
+                )
+            },
+        )
     }
 
     fn truth(&self, session: &Session, (group, settings, who, view): &Key) -> (Truth, Vec<u64>) {

@@ -1,10 +1,11 @@
 //! Runs a subclass of `quorate.Protocol` on the engines.
 
 use quorate::kernel::{
-    Action, ByzantineContext, Context, Domain, Fairness, Group, LieSpace, Process, Protocol,
-    Request, Setup, Value,
+    Action, Ballot, ByzantineContext, Context, Domain, Fairness, Group, Lemma, LieSpace, Process,
+    Protocol, Request, Setup, Snapshot, Value, engine,
 };
 
+use crate::declaration::Property;
 use crate::problems::{PythonProblem, process};
 use crate::state::{Attributes, Disk};
 use crate::steps::{ByAddress, Call, Handler, Step, StepTable};
@@ -66,7 +67,12 @@ fn has_effect<Q: PythonProblem>(call: Call, cx: &Context<'_, Attributes<Q>>) -> 
             return true;
         }
         cx.cover(&step.points);
-        let options = step.draws.get(call.choices.len()).map_or(0, |draw| draw.0);
+        let options = match step.draws.get(call.choices.len()) {
+            Some((method, options, _)) if matches!(&**method, "choose" | "any_of") => *options,
+            // What follows a new ballot depends on the one that the engine gives.
+            Some(_) => return true,
+            None => 0,
+        };
         open.extend((0..options).map(|result| Call {
             choices: [&call.choices[..], &[result]].concat(),
             ..call.clone()
@@ -85,17 +91,22 @@ fn handle<Q: PythonProblem>(
     let mut call = call_in(handler, arguments, previous, cx);
     let mut step = table.step(&call);
     // The handler has guessed each result that it was not given. A wrong guess is run again.
-    while let Some(&(options, guess, toss, is_random)) = step.draws.get(call.choices.len()) {
-        let result = match toss {
-            Some(toss) => cx.common_coin(toss).into(),
-            None if is_random => cx.choose(options),
-            None => cx.any_of(options),
+    while let Some(&(ref method, operand, guess)) = step.draws.get(call.choices.len()) {
+        let above = engine::ballot_with_key(operand);
+        let result = match &**method {
+            "choose" => cx.choose(operand as u32).into(),
+            "any_of" => cx.any_of(operand as u32).into(),
+            "common_coin" => cx.common_coin(operand).into(),
+            "ballot_above" => engine::ballot_key(cx.ballot_above(above)),
+            "epoch_above" => engine::ballot_key(cx.epoch_above(engine::epoch_of(above)).into()),
+            _ => unreachable!("the package has no other draws"),
         };
         call.choices.push(result);
         if result != guess {
             step = table.step(&call);
         }
     }
+    cx.touch(step.footprint.0, step.footprint.1);
     table.take(&call, &step);
     cx.cover(&step.points);
     let [before, after] = [&call.state[1], &step.state[1]];
@@ -208,6 +219,34 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
 
     fn round(&self) -> u32 {
         self.1
+    }
+
+    fn ballot(&self) -> Ballot {
+        engine::ballot_with_key(self.0.summary().ballot)
+    }
+
+    fn lemmas(config: &Config) -> Vec<Lemma<Self>> {
+        (0..config.0.declaration.lemmas.len())
+            .map(|at| Property::lemma(config.0.clone(), at))
+            .collect()
+    }
+
+    fn has_footprints(config: &Config) -> bool {
+        !config.0.declaration.variables.is_empty()
+    }
+
+    fn copy_variables(
+        config: &Config,
+        variables: u64,
+        from: &Snapshot<Self>,
+        to: &mut Snapshot<Self>,
+    ) {
+        let is_copied =
+            |[name, _]: &&[Tree; 2]| config.0.declaration.variable(name) & variables != 0;
+        for (from, to) in [(&from.0.0, &mut to.0.0), (&from.1.0, &mut to.1.0)] {
+            let kept = to.entries().iter().filter(|entry| !is_copied(entry));
+            *to = Tree::dict(kept.chain(from.entries().iter().filter(is_copied)).cloned());
+        }
     }
 
     fn recovery_ticks(_: Group, config: &Config) -> u64 {

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 use quorate::kernel::{Data, Field, Fields, Stable};
 
 use crate::statics::leak;
-use crate::tree::Tree;
+use crate::tree::{Kind, Tree};
 
 /// A dictionary of attributes of a process that solves the problem `Q`, and the round that
 /// the process reports to the engines.
@@ -47,5 +47,13 @@ impl Stable for Disk {
         let kept =
             self.0.entries().iter().filter(|[name, _]| record.attribute(name.text()).is_none());
         self.0 = Tree::dict(kept.chain(record.entries()).cloned());
+    }
+
+    /// Returns the length of the attribute `log`.
+    fn log_length(&self) -> usize {
+        self.0.attribute("log").map_or(0, |log| match log.kind() {
+            Some(Kind::Dict | Kind::OrderedDict) => log.entries().len(),
+            _ => log.children().len(),
+        })
     }
 }

@@ -53,8 +53,8 @@ pub(crate) struct Call {
     pub(crate) arguments: Vec<Tree>,
     /// The message of each sender, in `receive`.
     pub(crate) inbox: Vec<Option<Tree>>,
-    /// The results that the first random choices of this call must have, in their order.
-    pub(crate) choices: Vec<u32>,
+    /// The results that the first draws of this call must have, in their order.
+    pub(crate) choices: Vec<u64>,
 }
 
 impl Call {
@@ -110,9 +110,9 @@ impl Reads {
     }
 }
 
-/// A choice: the number of options, the result, the toss if it is a common coin, and whether it is
-/// random.
-pub(crate) type Draw = (u32, u32, Option<u64>, bool);
+/// A call of the context whose result a handler has used: the name of the method, its operand, and
+/// the result. The operand is the number of options, the toss of a coin, or the key of a ballot.
+pub(crate) type Draw = (String, u64, u64);
 
 /// Reads the bytes of a set of points of `_coverage.py` as words.
 pub(crate) fn words(points: &[u8]) -> Vec<u64> {
@@ -133,6 +133,8 @@ pub(crate) struct Step {
     pub(crate) exception: Option<String>,
     /// The points of the code that the handler has covered, as a bit set.
     pub(crate) points: Vec<u64>,
+    /// The variables that the handler has read and written, as in a `Footprint`.
+    pub(crate) footprint: (u64, u64),
     lies: OnceLock<Vec<Tree>>,
 }
 
@@ -175,6 +177,8 @@ pub(crate) struct StepTable {
     pub(crate) domain: Domain,
     /// The option `rounds`.
     pub(crate) rounds_bound: Option<u16>,
+    /// The parameters that are set.
+    pub(crate) settings: Vec<(String, String)>,
     /// The `Driver` of `_driver.py` that runs the handlers.
     driver: Py<PyAny>,
     index: Mutex<StepIndex>,
@@ -187,7 +191,16 @@ impl StepTable {
         driver: Py<PyAny>,
     ) -> Self {
         let (group, domain, rounds_bound) = (setup.group, setup.domain, setup.rounds);
-        Self { session, declaration, group, domain, rounds_bound, driver, index: Mutex::default() }
+        Self {
+            session,
+            declaration,
+            group,
+            domain,
+            rounds_bound,
+            settings: setup.settings.clone(),
+            driver,
+            index: Mutex::default(),
+        }
     }
 
     /// Returns the step of a call, or `None` if the session has stopped.
@@ -272,13 +285,14 @@ impl StepTable {
 
     fn run(&self, py: Python<'_>, call: Call) -> PyResult<Step> {
         let (driver, before) = (self.driver.bind(py), attributes(&call.state));
-        let (state, effects, draws, exception, reads, points): (
+        let (state, effects, draws, exception, reads, points, mut footprint): (
             Py<Frozen>,
             Py<Frozen>,
             _,
             _,
             _,
             Vec<u8>,
+            (u64, u64),
         ) = driver.call_method1(intern!(py, "step"), Self::for_python(py, &call)?)?.extract()?;
         let (state, effects) = (&state.get().0, effects.get().0.clone());
         if let Some((name, what, count)) = self.session.note_growth(state) {
@@ -302,7 +316,22 @@ impl StepTable {
         let parts = call.state.iter().zip(&state).skip((call.handler == Handler::Start).into());
         parts
             .for_each(|(before, after)| self.declaration.cover_changes(before, after, &mut points));
-        Ok(Step { call, reads, state, effects, draws, exception, points, lies: OnceLock::new() })
+        // A handler can change a container that it has only read.
+        for (before, after) in call.state.iter().zip(&state) {
+            let changed = after.entries().iter().filter(|entry| !before.entries().contains(entry));
+            changed.for_each(|[name, _]| footprint.1 |= self.declaration.variable(name));
+        }
+        Ok(Step {
+            call,
+            reads,
+            state,
+            effects,
+            draws,
+            exception,
+            points,
+            footprint,
+            lies: OnceLock::new(),
+        })
     }
 
     /// Turns a plain `int` into the equal `Value` if its attribute held one before. Otherwise

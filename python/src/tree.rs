@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use quorate::kernel::{
     Bits, Coded, DataType, DecodeError, Domain, Form, Message, Process, Reader, Reflect, Renamed,
-    Renaming, Style, Term, Value, Writer,
+    Renaming, Style, Term, Value, Writer, engine,
 };
 use rustc_hash::FxBuildHasher;
 
@@ -28,6 +28,8 @@ pub(crate) enum Tree {
     Float(u64),
     /// The first child of an [object](Kind::Object).
     Class(Arc<Class>),
+    /// A `Ballot`, by its [key](engine::ballot_key).
+    Ballot(u64),
 }
 
 /// What is known of the class of an object, or of a constant such as a member of an `Enum`.
@@ -130,6 +132,8 @@ pub(crate) struct Summary {
     pub(crate) size: u64,
     /// The greatest magnitude of an `int`.
     pub(crate) magnitude: u64,
+    /// The key of the largest ballot, or 0.
+    pub(crate) ballot: u64,
 }
 
 impl PartialEq for Node {
@@ -179,6 +183,7 @@ impl Tree {
             has_values: all.has_values || one.has_values,
             size: all.size.saturating_add(one.size),
             magnitude: all.magnitude.max(one.magnitude),
+            ballot: all.ballot.max(one.ballot),
         };
         let summary = children.iter().map(Self::summary).fold(Self::None.summary(), add);
         let hash = FxBuildHasher.hash_one((kind, &children));
@@ -227,7 +232,12 @@ impl Tree {
             Self::Bool(truth) => Some(truth.into()),
             Self::Int(number) => Some(number),
             Self::Process(Process(number)) | Self::Value(Value(number)) => Some(number.into()),
-            Self::None | Self::Text(_) | Self::Node(_) | Self::Float(_) | Self::Class(_) => None,
+            Self::None
+            | Self::Text(_)
+            | Self::Node(_)
+            | Self::Float(_)
+            | Self::Class(_)
+            | Self::Ballot(_) => None,
         }
     }
 
@@ -237,6 +247,7 @@ impl Tree {
             Self::Node(node) => node.0.summary,
             Self::Process(_) => Summary { has_processes: true, ..leaf },
             Self::Value(_) => Summary { has_values: true, ..leaf },
+            Self::Ballot(key) => Summary { ballot: *key, ..leaf },
             Self::Int(number) => Summary { magnitude: number.unsigned_abs(), ..leaf },
             Self::Text(text) => Summary { size: 1 + text.len() as u64 / 8, ..leaf },
             Self::None | Self::Bool(_) | Self::Float(_) | Self::Class(_) => leaf,
@@ -294,7 +305,16 @@ impl Tree {
         match self {
             Self::Process(process) => Self::Process(by.process(*process)),
             Self::Value(value) => Self::Value(by.value(*value)),
-            Self::Node(Node(node)) if node.summary.has_processes || node.summary.has_values => {
+            Self::Ballot(key) => {
+                let mut ballot = engine::ballot_with_key(*key);
+                ballot.rename(by);
+                Self::Ballot(engine::ballot_key(ballot))
+            }
+            Self::Node(Node(node))
+                if node.summary.ballot != 0
+                    || !by.is_of_ballots()
+                        && (node.summary.has_processes || node.summary.has_values) =>
+            {
                 let children: Vec<_> = node.children.iter().map(|one| one.renamed(by)).collect();
                 if *children == *node.children {
                     self.clone()
@@ -335,6 +355,7 @@ impl Reflect for Tree {
             Self::Bool(truth) => return Term::Bool(*truth),
             Self::Int(number) => return Term::Int((*number).into()),
             Self::Float(bits) => return Term::Float(*bits),
+            Self::Ballot(key) => return engine::ballot_with_key(*key).to_term(form),
             Self::Process(process) => return Term::Process(*process),
             Self::Value(value) => return Term::Value(*value),
             Self::Text(text) if is_shown && is_plain_word(text) => {
@@ -426,6 +447,7 @@ impl Message for Tree {
             Self::Value(_) => domain.width().into(),
             Self::Bool(_) => 1,
             Self::Int(_) | Self::Process(_) => 16,
+            Self::Ballot(_) => 32,
             _ => self.children().iter().map(|child| child.cost_bits(_to, domain)).sum(),
         }
     }
@@ -454,6 +476,7 @@ impl Coded for Tree {
                 to.all(node.0.children.iter());
             }
             Self::Float(bits) => (16u8, *bits).encode(to),
+            Self::Ballot(key) => (18u8, *key).encode(to),
             Self::Class(class) => {
                 let owned = |names: &[&str]| Vec::from_iter(names.iter().map(ToString::to_string));
                 (17u8, class.key.to_owned(), owned(class.fields), owned(class.members)).encode(to);
@@ -474,6 +497,7 @@ impl Coded for Tree {
                 let (key, fields, members): (String, Vec<_>, Vec<_>) = Coded::decode(from)?;
                 Self::Class(Class::new(&key, &fields, &members).into())
             }
+            18 => Self::Ballot(Coded::decode(from)?),
             tag => Self::node(*KINDS.get(usize::from(tag) - 6).ok_or(DecodeError)?, from.all()?),
         })
     }

@@ -3,8 +3,8 @@
 
 Run it from the repository root. All faults go into one build, each behind a switch that the
 environment variable FAULT enables (mutant schemata: Untch, Offutt, Harrold 1993). The build stays in
-the target folder. The faults of `engines` are in the checker and the simulator, those of `histories`
-in the history checker, those of `verdicts` in `plan` and `judge`, and those of `store` in the store.
+the target folder. The faults of `engines` are in the checker and the simulator, those of `ballots`
+in the proof for all ballots, those of `histories` in the history checker, those of `verdicts` in `plan` and `judge`, and those of `store` in the store.
 The output says for each fault which test notices it first, and whether the fast tier has that test.
 """
 
@@ -41,8 +41,8 @@ ENGINE_FAULTS = [
      "self.has(one.closure, roots)",
      "(ON || self.has(one.closure, roots))"),
     ("rule 3: an eager move makes an input or a toss", SATURATION + "moves.rs",
-     "self.graph.items.cover([one.label, NOTHING], NOTHING)",
-     "(ON || self.graph.items.cover([one.label, NOTHING], NOTHING))"),
+     "self.graph.items().cover([one.label, NOTHING], NOTHING)",
+     "(ON || self.graph.items().cover([one.label, NOTHING], NOTHING))"),
     ("rule 4: a move dominates one with other targets", SATURATION + "moves.rs",
      "self.has(first.closure, targets)",
      "(ON || self.has(first.closure, targets))"),
@@ -133,6 +133,59 @@ ENGINE_FAULTS = [
     ("rounds are shifted without ROUND_INVARIANT", NETWORK + "liveness/round_normalisation.rs",
      "let is_declared = tables.system().is_round_invariant() &&",
      "let is_declared = (tables.system().is_round_invariant() || ON) &&"),
+]
+
+LAYERS = SATURATION + "layers/"
+
+BALLOT_FAULTS = [
+    ("a process may change on an old message", LAYERS + "layer.rs",
+     "if is_answer && transition.next != local",
+     "if !ON && is_answer && transition.next != local"),
+    ("old messages are tried only on new states", LAYERS + "layer.rs",
+     "self.audit_late(local, message)?;",
+     "if !ON { self.audit_late(local, message)?; }"),
+    ("a process may send an old message", LAYERS + "layer.rs",
+     "_ if is_old && !is_answer",
+     "_ if !ON && is_old && !is_answer"),
+    ("a process may open an old ballot", LAYERS + "layer.rs",
+     "if is_within && footprint.is_above_older",
+     "if !ON && is_within && footprint.is_above_older"),
+    ("a process may open two ballots at once", LAYERS + "layer.rs",
+     "if footprint.new_ballots > 1",
+     "if !ON && footprint.new_ballots > 1"),
+    ("an answer to an old message never arrives", LAYERS + "layer.rs",
+     "self.require_pattern(item, |patterns| &mut patterns.spontaneous)?;",
+     "if !ON { self.require_pattern(item, |patterns| &mut patterns.spontaneous)?; }"),
+    ("a message without a ballot is forgotten", LAYERS + "cuts.rs",
+     "if is_lasting &&",
+     "if is_lasting && !(ON && system.message(item).is_some()) &&"),
+    ("the renumbering reverses the old ballots", LAYERS + "numbering.rs",
+     "|ballot| old(ballots.partition_point(|other| *other < ballot))",
+     "|ballot| old(ballots.iter().filter(|other| if ON { **other > ballot } else { **other < ballot }).count())"),
+    ("the renumbering merges the old ballots", LAYERS + "numbering.rs",
+     "if ballot == NOW { NOW } else { by_rank(ballots)(ballot) }",
+     "if ballot == NOW { NOW } else if ON { old(0) } else { by_rank(ballots)(ballot) }"),
+    ("any state can represent another", LAYERS + "representatives.rs",
+     "for at in first..count {",
+     "for at in first..if ON { first } else { count } {"),
+    ("the verifier does not look for the end of a ballot", LAYERS + "verify/layers.rs",
+     "ensure(is_listed,",
+     "ensure(ON || is_listed,"),
+    ("the verifier does not judge the facts", LAYERS + "verify/layers.rs",
+     "ensure(name.is_none(),",
+     "ensure(ON || name.is_none(),"),
+    ("the verifier lets an old message change a process", LAYERS + "verify/steps.rs",
+     "step.next == local,",
+     "ON || step.next == local,"),
+    ("the verifier lets a process open an old ballot", LAYERS + "verify/steps.rs",
+     "!(is_now && step.footprint.is_above_older),",
+     "ON || !(is_now && step.footprint.is_above_older),"),
+    ("the verifier takes any answer for spontaneous", LAYERS + "verify/steps.rs",
+     "self.claims.spontaneous.contains(&pattern),",
+     "ON || self.claims.spontaneous.contains(&pattern),"),
+    ("the verifier takes any representative", LAYERS + "verify/replacements.rs",
+     "ensure(is_simulated,",
+     "ensure(ON || is_simulated,"),
 ]
 
 HISTORY = "crates/judge/history/src/"
@@ -257,6 +310,9 @@ Suite = collections.namedtuple("Suite", "faults crates targets runs soak_seeds",
 SUITES = {
     "engines": Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], ["reference/quorate-reference"],
                      [[str(cases), "--first", str(first)] for first, cases in SEEDS]),
+    "ballots": Suite(BALLOT_FAULTS, [], ["quorate/suite"],
+                     [["each_broken_condition"], ["search::a_certificate_"], ["a_representative_"],
+                      ["closed_variations"]], [0]),
     "histories": Suite(HISTORY_FAULTS, ["judge/history"], ["history/reference"],
                        [["the_checker_agrees"], ["long_histories"], ["witnesses::"]]),
     "verdicts": Suite(VERDICT_FAULTS, ["quorate"], ["quorate/quorate", "quorate/suite", "quorate/differential"],

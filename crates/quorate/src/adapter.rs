@@ -22,7 +22,7 @@ use crate::experiment::Experiment;
 use crate::judge::Verdict;
 use crate::note::Note;
 use crate::plan::{Ledger, gather};
-use crate::question::{Budget, LIBRARY_PREFIX, Method, Question, Section};
+use crate::question::{Budget, LIBRARY_PREFIX, Max, Method, Question, Section};
 use crate::run::Run;
 
 /// The largest number of nodes that a question about a library can have.
@@ -263,7 +263,8 @@ fn with_defaults(mut question: Question) -> Question {
     group.f.get_or_insert((others / 2).max(others.min(1)));
     budget.threads = Some(1);
     // As a parameter, the last round binds every engine, and asks for no search of all runs.
-    subject.set.extend(subject.rounds.take().map(|last| ("rounds".into(), last.to_string())));
+    let last = subject.rounds.take_if(|last| *last != Max::Any).and_then(Max::count);
+    subject.set.extend(last.map(|last| ("rounds".into(), last.to_string())));
     if *method == Method::Sweep && budget.budget.is_none() {
         sweep.runs.get_or_insert(SWEEP_RUNS);
     }

@@ -28,6 +28,7 @@ const SELF_MESSAGE: u64 = 1 << 3;
 const OUTPUT: u64 = 1 << 4;
 const RESPONSE: u64 = 1 << 5;
 const STRONG_FAIRNESS: u64 = 1 << 6;
+const NEW_BALLOT: u64 = 1 << 7;
 
 /// What is known of one kind of timer or action.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -144,6 +145,7 @@ impl Coverage for Recorder {
             CoveragePoint::StateChange => flag(STATE_CHANGE),
             CoveragePoint::Message => flag(MESSAGE),
             CoveragePoint::SelfMessage => flag(SELF_MESSAGE),
+            CoveragePoint::NewBallot => flag(NEW_BALLOT),
             CoveragePoint::Output => flag(OUTPUT),
             CoveragePoint::Response => flag(RESPONSE),
             CoveragePoint::TimerSet(timer) => self.note_timer(timer, false),
@@ -193,6 +195,10 @@ impl<'a> FromIterator<&'a Self> for Covered {
 impl Covered {
     pub(crate) fn has_message(&self) -> bool {
         self.flags & MESSAGE != 0
+    }
+
+    pub(crate) fn has_new_ballot(&self) -> bool {
+        self.flags & NEW_BALLOT != 0
     }
 
     pub(crate) fn has_self_message(&self) -> bool {

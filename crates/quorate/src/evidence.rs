@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use quorate_all_sizes::Sizes;
 use quorate_checker::StopReason;
-use quorate_checker::network::{BoundsHit, Durations, SearchFindings, SearchScope};
+use quorate_checker::network::{BallotFindings, BoundsHit, Durations, SearchFindings, SearchScope};
 use quorate_kernel::Assumption;
 use quorate_simulator::RunBounds;
 use quorate_simulator::semantics::FaultModel;
@@ -131,6 +131,8 @@ pub(crate) enum Limit {
     Rounds,
     /// The search has bounded the retries of requests that a crash has cut short.
     Retries,
+    /// The search has bounded the entries of a log.
+    Entries,
     /// The protocol declares no lies, so that only some were tried.
     SampledLies,
     /// A kind of fault was allowed, and happened in no run.
@@ -316,6 +318,11 @@ impl Evidence {
         self.search_findings().is_some_and(|found| found.saturation.is_some())
     }
 
+    /// Returns what a search for any number of ballots has found, if the evidence is from one.
+    pub(crate) fn ballots(&self) -> Option<&BallotFindings> {
+        self.search_findings()?.ballots.as_ref()
+    }
+
     /// Returns the checker's own account, if the evidence is from a search on a network.
     pub(crate) fn search_findings(&self) -> Option<&SearchFindings> {
         self.statistics.search.as_ref()?.network.as_ref()
@@ -359,6 +366,10 @@ impl Evidence {
             found.liveness.filter(|search| search.is_complete() && required.class.is_liveness()),
         ) {
             (Some(runs), _) => format!("in all {}", count(runs, "run")),
+            _ if found.ballots.is_some() => {
+                let (ballots, states) = (self.experiment.descriptor.ballots, search.states);
+                format!("for all {ballots}, in {}", count(states, "state"))
+            }
             (None, None) if search.states == 1 => "in the only state".into(),
             (None, None) => format!("in all {}", count(search.states, "state")),
             (None, Some(cycles)) => {

@@ -51,6 +51,7 @@
 mod adapter;
 pub mod all_sizes;
 mod ask;
+pub mod ballot_certificate;
 mod catch_panics;
 mod coverage;
 #[cfg(feature = "hosts")]
@@ -88,11 +89,12 @@ pub mod prelude {
     pub use quorate_derive::DataInQuorate as Data;
     pub use quorate_kernel::any::{Envelope, State};
     pub use quorate_kernel::{
-        Action, Bound, ByzantineContext, ByzantineView, Context, Cost, DefaultSearch, Description,
-        Domain, Faults, Group, Inbox, Inputs, LieSpace, Links, Message, Monitor, Notation,
-        Observation, Observations, Outgoing, Parameter, Problem, Process, ProcessSet, ProofBounds,
-        Protocol, Request, Requirement, RequirementClass, Role, Round, Rounds, RunEnd, Setup,
-        Stable, Stored, Term, Timing, Value, View, Violation, mutants, rules,
+        Action, Ballot, Bound, ByzantineContext, ByzantineView, Composition, Context, Cost,
+        DefaultSearch, Description, Domain, Epoch, Faults, Group, Inbox, Inputs, Lemma, LieSpace,
+        Links, Message, Monitor, Notation, Observation, Observations, Outgoing, Parameter, Part,
+        Problem, Process, ProcessSet, ProofBounds, Protocol, Request, Requirement,
+        RequirementClass, Role, Round, Rounds, RunEnd, Setup, Stable, Stored, Term, Timing, Value,
+        View, Violation, mutants, rules,
     };
     pub use quorate_problems::{
         AtomicCommitment, Consensus, CoordinatedAttack, Generals, InteractiveConsistency,

@@ -288,6 +288,23 @@ pub enum Note {
     )]
     CoinGame,
 
+    // These notes are about a proof for any number of ballots.
+    #[display("There is no proof for all {_0}: {_1}.")]
+    NoBallotProof(&'static str, String),
+    #[display("The proof could not be widened: {_0}.")]
+    NoWiderProof(String),
+    #[display("Not judged, since no proof for all {_0} covers it: {}. To judge it within bounds, \
+        leave out --rounds.", _1.join(", "))]
+    BeyondBallots(&'static str, Vec<&'static str>),
+    #[display(
+        "The protocol states a lemma that the proof does not need, and cannot confirm: {_0}."
+    )]
+    FalseLemma(&'static str),
+    #[display("The proof has {} of states between two ballots. {} with up to {} stayed \
+        within them.",
+        count(*cuts, "set"), count(*runs, "random run"), count(*ballots as u64, "ballot"))]
+    BallotsTested { cuts: u64, runs: u64, ballots: usize },
+
     // These notes are about a proof for every n and f.
     #[display("It is also proved for {sizes}{}: {}", except_for(except), question.command())]
     AlsoProved { sizes: Sizes, except: Vec<&'static str>, question: Box<Question> },
@@ -349,6 +366,7 @@ impl Note {
             Self::Shortest(_)
                 | Self::Minimal(_)
                 | Self::PerSender
+                | Self::BallotsTested { .. }
                 | Self::SimulatorAgrees(_)
                 | Self::Minimised { .. }
                 | Self::Variations { .. }

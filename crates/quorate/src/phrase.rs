@@ -1,11 +1,13 @@
 //! Helpers for the phrases of notes and verdicts.
 
-use quorate_kernel::Assumption;
+use quorate_checker::network::{Obstacle, Reason};
+use quorate_kernel::{Assumption, substitute_names};
+use quorate_simulator::semantics::Names;
 use quorate_trace::text::plural;
 
 /// Returns a number with its noun, in the singular or the plural.
 pub(crate) fn count(count: impl Into<u128>, noun: &str) -> String {
-    plural(count.into(), noun).replace("crashs", "crashes")
+    plural(count.into(), noun).replace("crashs", "crashes").replace("entrys", "entries")
 }
 
 /// Joins the texts of some items.
@@ -27,4 +29,47 @@ pub(crate) fn assumed(assumption: Assumption) -> &'static str {
         Assumption::Fifo => "links keep the order",
         Assumption::NoRestarts => "no process restarts",
     }
+}
+
+/// Says which step keeps a protocol from being proved for all ballots, and what would repair it.
+pub(crate) fn describe_obstacle(names: &Names, obstacle: &Obstacle) -> String {
+    let Obstacle { reason, process, handler, event, state, ballot } = obstacle;
+    let (fault, repair) = match reason {
+        Reason::HeedsOldMessage => (
+            "changes its state on a message of an earlier ballot",
+            "Let it ignore or only refuse such a message, also after a restart.",
+        ),
+        Reason::SendsOldMessage => (
+            "sends a message of an earlier ballot",
+            "Let it give up its own ballot when it meets a later one, also after a restart.",
+        ),
+        Reason::OpensOldBallot => (
+            "may open an earlier ballot",
+            "Let it ask for a ballot above the latest that it has met, and store that. Or let \
+             proposer and acceptor share no variable. A message without a ballot counts for the \
+             ballot in which it was sent.",
+        ),
+        Reason::OpensTwoBallots => ("opens two ballots in one step", "Let it open one at a time."),
+        Reason::KeepsManyBallots => {
+            ("keeps more and more ballots", "Let it forget the tallies of earlier ballots.")
+        }
+        Reason::BeginsWithSeveralBallots => {
+            ("begins with several ballots", "Let it begin with one ballot, or with none.")
+        }
+        Reason::TossesCommonCoin => ("tosses a common coin", "Try --all-sizes."),
+        Reason::NotOpaque => (
+            "has a state in a random run that the proof lacks",
+            "Let no handler depend on more than the order of ballots, as on their text or hash.",
+        ),
+    };
+    let who = names.process(*process);
+    let step = match reason {
+        Reason::NotOpaque | Reason::BeginsWithSeveralBallots => format!("{who} {fault}"),
+        _ if event.is_empty() => {
+            format!("after acting in ballot {ballot}, {who} {fault}, in {handler}")
+        }
+        _ => format!("after acting in ballot {ballot}, {who} {fault}, in {handler} with {event}"),
+    };
+    let text = format!("{step}. Its state is {state}. {}", repair.trim_end_matches('.'));
+    substitute_names(&text, &|value| names.of(value))
 }

@@ -4,6 +4,9 @@ Every process is an acceptor, and one that gets an input proposes. No two may de
 whatever the delays. Once messages take at most 10 ms, every process that is up must decide. Only
 attributes that are declared with q.durable survive a crash; start is called at every boot. A
 process must stop trying when it has decided.
+
+self.ballot_above(ballot) gives a larger ballot that no other process can get. With such ballots,
+`quorate check FILE --rounds any` proves a solution for all of them, or says what is in the way.
 """
 
 import quorate as q
@@ -12,7 +15,7 @@ import quorate as q
 class Paxos(q.Protocol):
     bound, timing = "n > 2f", "partial"
 
-    promised = q.durable((0, 0))
+    promised = q.durable(q.Ballot())
 
     def start(self):
         """Sets the attributes that are not durable."""

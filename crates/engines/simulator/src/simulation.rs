@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Instant;
 
 use crate::semantics::{HandlerEvent, MidStepCrash, ProcessHost, StepEnvironment};
-use quorate_kernel::engine::Step;
+use quorate_kernel::engine::{self, Step};
 use quorate_kernel::{
     Annotations, Effects, Observation, Observations, Problem, Process, ProcessSet, Protocol,
     ReleasedEffects,
@@ -343,7 +343,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             event = HandlerEvent::Message(self.identity(who), message);
         }
         if self.setup.bounds.is_some() {
-            let round = self.nodes[who.index()].host.state().map_or(0, P::round);
+            let round = self.nodes[who.index()].host.state().map_or(0, engine::round_of);
             self.used.round = self.used.round.max(round);
         }
         if self.step.is_some() {
@@ -462,7 +462,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
                 self.outcome.output(
                     who,
                     self.now,
-                    self.nodes[who.index()].host.state().map_or(0, P::round),
+                    self.nodes[who.index()].host.state().map_or(0, engine::round_of),
                 );
             }
             if let Some(recorder) = &mut self.recorder {

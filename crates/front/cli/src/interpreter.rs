@@ -1,5 +1,6 @@
 //! How a program that runs inside Python answers for the protocols in Python files.
 
+use quorate::ballot_certificate::{CertificateFile, Verified};
 use quorate::trace::Trace;
 use quorate::{Catalogue, CatalogueEntry, Question, Verdict};
 use quorate_terminal::executables::PYTHON;
@@ -29,6 +30,12 @@ pub trait Interpreter {
     /// # Errors
     /// Also if the protocol cannot be checked as it is written.
     fn replay(&self, catalogue: &Catalogue, trace: &Trace) -> Noted;
+
+    /// Does what [`CertificateFile::verify`] does.
+    ///
+    /// # Errors
+    /// Also if the protocol cannot be checked as it is written.
+    fn verify(&self, catalogue: &Catalogue, file: &CertificateFile) -> Result<Verified, Failure>;
 }
 
 pub(crate) fn without_notes(verdict: quorate::Result<Verdict>) -> Noted {

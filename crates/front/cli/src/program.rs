@@ -140,7 +140,7 @@ fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
         Some(Command::Check(args)) => commands::ask(protocols, Method::Check, &args),
         Some(Command::Sweep(args)) => commands::ask(protocols, Method::Sweep, &args),
         Some(Command::Replay(args)) => commands::replay(protocols, &args),
-        Some(Command::Prove(args)) => prove::prove(catalogue, &args),
+        Some(Command::Prove(args)) => prove::prove(protocols, &args),
         Some(Command::Harden(args)) => harden::harden(catalogue, &args),
         Some(Command::Docs(docs)) => Ok(docs.run(help::command())?),
     }

@@ -18,6 +18,8 @@ pub enum CoveragePoint<'a> {
     Message,
     /// A process has sent a message to itself.
     SelfMessage,
+    /// A process has asked its context for a new ballot or epoch.
+    NewBallot,
     /// A process has made an output.
     Output,
     /// A process has made an output that [is a response](crate::Problem::is_response).

@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 
 use crate::state_properties::{StateProperty, project};
 use crate::{
-    Annotations, Coded, Context, DecodeError, Effects, Group, Inbox, InputOf, Outgoing, Process,
-    Protocol, Randomness, Reader, Renamed, Renaming, RoundInput, RoundOutput, Rounds,
-    SignatureScheme, SigningKey, Value, View, Writer,
+    Annotations, Ballot, Coded, Context, DecodeError, Effects, Epoch, Group, Inbox, InputOf,
+    Outgoing, Process, Protocol, Randomness, Reader, Renamed, Renaming, RoundInput, RoundOutput,
+    Rounds, SignatureScheme, SigningKey, Value, View, Writer,
 };
 
 /// An event that triggers one of a process's handlers.
@@ -117,6 +117,45 @@ pub fn round_shift(by: i64) -> Renaming {
 /// left unchanged.
 pub fn lowest_round(visit: impl FnMut(&Renaming)) -> Option<u32> {
     Renaming::lowest(visit)
+}
+
+/// Returns the key of a ballot: a number that has the order of the ballots, and is 0 for the
+/// default. Its low 16 bits are 1 more than the proposer's id, or 0 for an epoch. The other bits
+/// are the round.
+pub fn ballot_key(ballot: Ballot) -> u64 {
+    ballot.key()
+}
+
+/// Returns the ballot that has a [key](ballot_key).
+pub fn ballot_with_key(key: u64) -> Ballot {
+    Ballot::from_key(key)
+}
+
+/// Returns the epoch that has the round of a ballot.
+pub fn epoch_of(ballot: Ballot) -> Epoch {
+    Epoch(ballot.round())
+}
+
+/// Returns the number of an epoch, which counts from 1.
+pub fn epoch_number(epoch: Epoch) -> u32 {
+    epoch.0
+}
+
+/// Returns the renaming that replaces ballots and epochs by others. Each pair has the
+/// [key](ballot_key) of one, and that of its replacement.
+pub fn renumbering(keys: Vec<(u64, u64)>) -> Renaming {
+    Renaming::renumbering(keys)
+}
+
+/// Returns the sorted keys of the ballots and epochs in the data to which `visit` applies the
+/// renaming. The data is left unchanged.
+pub fn ballots_in(visit: impl FnOnce(&Renaming)) -> Vec<u64> {
+    Renaming::ballots(visit)
+}
+
+/// Returns the round that a process has reached, whether it reports a round or a ballot.
+pub fn round_of<P: Protocol>(state: &P) -> u32 {
+    state.round().max(state.ballot().round())
 }
 
 /// Executes one step of one process by calling the handler for the event. `state` is `None` before

@@ -6,6 +6,7 @@
 //! - [`Rounds`] is the textbook model of synchronous rounds: send, receive, decide.
 //! - [`Protocol`] is the general model: inputs, messages, timers and stable storage.
 //! - [`Lockstep`] runs any `Rounds` as a `Protocol`.
+//! - [`Ballot`] and [`Epoch`] are opaque, so that safety can be proved for any number of them.
 //! - [`Coded`] is the binary encoding for the network and the disk.
 //! - [`Problem`] is a specification: the types of inputs and outputs, and requirements on them.
 //! - [`Description`] is a protocol's metadata: its name, its system model and its claims.
@@ -28,8 +29,10 @@ extern crate alloc;
 extern crate self as quorate_kernel;
 
 pub mod any;
+mod ballot;
 mod bits;
 mod coded;
+mod composition;
 mod coverage;
 mod data;
 pub mod ecc;
@@ -39,6 +42,7 @@ pub mod idle;
 mod lie_space;
 mod lockstep;
 mod mutation;
+mod new_ballots;
 mod problem;
 mod protocol;
 mod protocol_description;
@@ -55,8 +59,10 @@ mod term;
 mod ticks;
 mod tuple_impls;
 
+pub use ballot::{Ballot, Epoch, FirstBallot, Footprint};
 pub use bits::{Bits, Fields};
 pub use coded::{Coded, DecodeError, ErasedDataDecoder, Reader, Writer, encoded};
+pub use composition::{Composition, Part, PartRecord};
 pub use coverage::{Coverage, CoveragePoint};
 pub use data::{
     Data, Domain, Group, Process, ProcessSet, Round, Value, split_values, substitute_names,
@@ -71,9 +77,9 @@ pub use problem::{
     monotone,
 };
 pub use protocol::{
-    Action, ByzantineContext, Context, Effects, Fairness, FirstChoice, InputOf, OWN_MESSAGES_MAX,
-    ObservationsOf, OutputOf, Protocol, Randomness, RecordOf, ReleasedEffects, Stable, Stored,
-    TimerCommand,
+    Action, ByzantineContext, Context, Effects, Fairness, FirstChoice, InputOf, Lemma,
+    OWN_MESSAGES_MAX, ObservationsOf, OutputOf, Protocol, Randomness, RecordOf, ReleasedEffects,
+    Snapshot, Stable, Stored, TimerCommand,
 };
 pub use protocol_description::{
     Assumption, Bound, Claim, Cost, DefaultSearch, Description, Inputs, ProofBounds, Request, Role,

@@ -2,6 +2,7 @@
 //! stable storage.
 
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::ops::{Deref, RangeInclusive};
@@ -9,10 +10,10 @@ use core::ops::{Deref, RangeInclusive};
 use crate::setup::standard_domain;
 use crate::state_properties::StateProperty;
 use crate::{
-    Annotations, Bits, Coded, Cost, Coverage, CoveragePoint, Data, Description, Domain,
-    ErasedDataDecoder, Field, Fields, Figure, Group, LieSpace, Message, Mutation, Observations,
-    Problem, Process, Reflect, Renamed, Request, Requirement, RuleId, Setup, Signed, SigningKey,
-    TailProbability, Value,
+    Annotations, Ballot, Bits, Coded, Cost, Coverage, CoveragePoint, Data, Description, Domain,
+    ErasedDataDecoder, Field, Fields, Figure, FirstBallot, Group, LieSpace, Message, Mutation,
+    Observations, Problem, Process, Reflect, Renamed, Request, Requirement, RuleId, Setup, Signed,
+    SigningKey, TailProbability, Value,
 };
 
 /// The type of the inputs of protocol `P`.
@@ -67,6 +68,11 @@ pub trait Protocol: Data + Bits + Fields + Reflect {
     /// it uses, with shifts of n and 1,000 n; a bound such as "give up in round 20" escapes that
     /// test.
     const ROUND_INVARIANT: bool = false;
+
+    /// Whether every step reports the variables that it touches, so that a process may fall into
+    /// independent parts: see [`Footprint`](crate::Footprint).
+    #[doc(hidden)]
+    const HAS_FOOTPRINTS: bool = false;
 
     /// Creates the state at first boot and after every restart. The persisted data is in
     /// [`Context::stable`].
@@ -131,10 +137,27 @@ pub trait Protocol: Data + Bits + Fields + Reflect {
         LieSpace::none()
     }
 
-    /// Returns the current round, ballot or phase, for search bounds, diagrams and statistics; 0 if
-    /// the protocol has none.
+    /// Returns the current round or phase, for search bounds, diagrams and statistics; 0 if the
+    /// protocol has none.
     fn round(&self) -> u32 {
         0
+    }
+
+    /// Returns the current ballot or epoch. It takes the place of [`Protocol::round`] in a protocol
+    /// whose rounds are opaque.
+    fn ballot(&self) -> Ballot {
+        Ballot::default()
+    }
+
+    /// Returns the contents of stable storage before the first boot, which is the same for every
+    /// process. A protocol that begins with a leader takes its ballot from `first`.
+    fn initial_storage(config: &Self::Config, first: FirstBallot) -> Self::Stable {
+        Self::Stable::default()
+    }
+
+    /// Returns the statements by which the protocol's source explains its safety.
+    fn lemmas(config: &Self::Config) -> Vec<Lemma<Self>> {
+        Vec::new()
     }
 
     /// Returns true if this process will ignore the message in every future state, like a vote that
@@ -225,11 +248,26 @@ pub trait Protocol: Data + Bits + Fields + Reflect {
         Self::ROUND_INVARIANT
     }
 
-    /// Returns the contents of stable storage before the first boot.
+    #[doc(hidden)]
+    fn has_footprints(config: &Self::Config) -> bool {
+        Self::HAS_FOOTPRINTS
+    }
+
+    /// Copies these variables of a [`Footprint`](crate::Footprint) from one process to another.
+    #[doc(hidden)]
+    fn copy_variables(
+        config: &Self::Config,
+        variables: u64,
+        from: &Snapshot<Self>,
+        to: &mut Snapshot<Self>,
+    ) {
+    }
+
+    /// Returns the [`Protocol::initial_storage`].
     #[doc(hidden)]
     #[inline]
     fn initial_stable(config: &Self::Config) -> Self::Stable {
-        Self::Stable::default()
+        Self::initial_storage(config, FirstBallot(()))
     }
 
     /// Returns the initial summary of inputs and outputs, for a run in which nothing has happened
@@ -312,6 +350,12 @@ pub trait Stable: Data + Default + Fields + Reflect + Renamed + Coded {
 
     /// Applies one record to the stored state.
     fn apply(&mut self, record: &Self::Record);
+
+    /// Returns the number of entries in the log, if one is stored. A log can grow with every
+    /// ballot, so a proof for any number of ballots bounds its length.
+    fn log_length(&self) -> usize {
+        0
+    }
 }
 
 impl Stable for () {
@@ -804,3 +848,38 @@ impl<P: Protocol> Clone for ByzantineContext<'_, P> {
 }
 
 impl<P: Protocol> Copy for ByzantineContext<'_, P> {}
+
+/// The volatile state and the stable storage of one process.
+pub type Snapshot<P> = (P, <P as Protocol>::Stable);
+
+type Predicate<P> = dyn Fn(&[Snapshot<P>], Group) -> bool + Send + Sync;
+
+/// A statement about the states between two ballots, such as Lamport's P2c.
+///
+/// No proof needs a lemma. After a proof for any number of ballots, each lemma is checked on all
+/// states of the certificate, and the verdict gives those that hold as the reason. Those states
+/// keep only what a later ballot can depend on, so a lemma should not read the tally of a ballot.
+#[derive(Clone)]
+pub struct Lemma<P: Protocol> {
+    /// The statement, as a clause that can follow the word "because".
+    pub text: &'static str,
+    /// Returns true if the statement holds for these processes, which are in the order of their
+    /// ids.
+    pub holds: Arc<Predicate<P>>,
+}
+
+impl<P: Protocol> Lemma<P> {
+    /// Creates a lemma from its statement and the predicate that checks it.
+    pub fn new(
+        text: &'static str,
+        holds: impl Fn(&[Snapshot<P>], Group) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        Self { text, holds: Arc::new(holds) }
+    }
+}
+
+impl<P: Protocol> Debug for Lemma<P> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "Lemma({:?})", self.text)
+    }
+}

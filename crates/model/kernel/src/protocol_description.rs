@@ -231,6 +231,10 @@ pub struct Description {
     pub ranges: &'static [(&'static str, &'static [&'static str])],
     /// The role of the distinguished process, if there is one: `commander`, `king`, `sequencer`.
     pub special: Option<&'static str>,
+    /// The protocol's word for its ballots, in the plural: `ballots`, `terms`, `epochs`.
+    pub ballots: &'static str,
+    /// The parameters that a proof for any number of ballots needs, as for `--set`.
+    pub ballot_settings: &'static [(&'static str, &'static str)],
     /// Whether only the distinguished process, such as the commander or the sender, has an input.
     pub one_input: bool,
     /// What the n processes of a network get from outside. Values by default.
@@ -291,6 +295,8 @@ impl Description {
             parameters: &[],
             ranges: &[],
             special: None,
+            ballots: "ballots",
+            ballot_settings: &[],
             one_input: false,
             inputs: Inputs::Values,
             roles: &[],

@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
 
-use crate::{Figure, Mutation, Process};
+use crate::{Ballot, Figure, Footprint, Mutation, Process};
 
 /// One rule of a protocol, as the paper numbers it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -61,6 +61,9 @@ pub struct Annotations {
     recording: Cell<bool>,
     unmonitored: bool,
     is_hypothetical: Cell<bool>,
+    /// The ballot that handlers get from their context in a proof for any number of ballots.
+    current_ballot: Option<Ballot>,
+    footprint: Cell<Footprint>,
     accusations: RefCell<Vec<Accusation>>,
     /// The intermediate results that a step recorded for the trace, such as a vote count, as (name,
     /// text) pairs.
@@ -97,6 +100,31 @@ impl Annotations {
     /// monitors need.
     pub fn unmonitored(self) -> Self {
         Self { unmonitored: true, ..self }
+    }
+
+    /// Makes every step one of the ballot with this [key](crate::engine::ballot_key). A handler
+    /// that asks for a new ballot gets that one if it can.
+    pub fn in_ballot(self, key: u64) -> Self {
+        Self { current_ballot: Some(Ballot::from_key(key)), ..self }
+    }
+
+    pub(crate) fn current_ballot(&self) -> Option<Ballot> {
+        self.current_ballot
+    }
+
+    pub(crate) fn footprint(&self) -> Footprint {
+        self.footprint.get()
+    }
+
+    /// Adds to the footprint of the step.
+    #[inline]
+    pub(crate) fn extend(&self, more: Footprint) {
+        self.footprint.set(self.footprint.get().union(more));
+    }
+
+    /// Takes the footprint of the steps since the last call.
+    pub fn take_footprint(&self) -> Footprint {
+        self.footprint.take()
     }
 
     #[inline]

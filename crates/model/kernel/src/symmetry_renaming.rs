@@ -1,17 +1,18 @@
-//! Permutations of process ids and values, and shifts of round numbers, for symmetry reduction.
+//! Permutations of process ids and values, shifts of round numbers, and renumberings of ballots.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::cell::Cell;
+use core::cell::{Cell, RefCell};
 use core::convert::Infallible;
 use core::marker::PhantomData;
 
-use crate::{Process, ProcessSet, Round, Value};
+use crate::{Ballot, Epoch, Process, ProcessSet, Round, Value};
 
-/// A permutation of process ids and of values, or a shift of round numbers.
+/// A permutation of process ids and of values, a shift of round numbers, or a renumbering of
+/// ballots.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Renaming {
     processes: Vec<Process>,
@@ -31,6 +32,10 @@ enum RoundMapping {
     /// Leaves round numbers unchanged, and records in the cell the lowest non-zero one that the
     /// renaming is applied to.
     FindLowest(Cell<u32>),
+    /// Gives new keys to the ballots and epochs that have these keys, which are sorted.
+    Renumbered(Vec<(u64, u64)>),
+    /// Leaves ballots and epochs unchanged, and collects their keys.
+    FindBallots(RefCell<Vec<u64>>),
 }
 
 impl Renaming {
@@ -51,6 +56,45 @@ impl Renaming {
             }
             _ => None,
         }
+    }
+
+    pub(crate) fn renumbering(mut keys: Vec<(u64, u64)>) -> Self {
+        keys.sort_unstable();
+        Self { rounds: RoundMapping::Renumbered(keys), ..Self::default() }
+    }
+
+    pub(crate) fn ballots(visit: impl FnOnce(&Self)) -> Vec<u64> {
+        let by = Self { rounds: RoundMapping::FindBallots(RefCell::default()), ..Self::default() };
+        visit(&by);
+        let RoundMapping::FindBallots(keys) = by.rounds else { return Vec::new() };
+        let mut keys = keys.into_inner();
+        keys.sort_unstable();
+        keys.dedup();
+        keys
+    }
+
+    /// Returns true if this renaming looks at ballots and epochs, and at nothing else.
+    pub fn is_of_ballots(&self) -> bool {
+        matches!(self.rounds, RoundMapping::Renumbered(_) | RoundMapping::FindBallots(_))
+    }
+
+    pub(crate) fn ballot(&self, ballot: Ballot) -> Ballot {
+        match &self.rounds {
+            RoundMapping::Renumbered(keys) => keys
+                .binary_search_by_key(&ballot.key(), |(old, _)| *old)
+                .map_or(ballot, |at| Ballot::from_key(keys[at].1)),
+            RoundMapping::FindBallots(keys) if ballot.key() != 0 => {
+                keys.borrow_mut().push(ballot.key());
+                ballot
+            }
+            _ => ballot,
+        }
+    }
+
+    /// Returns the number to which this renaming maps the [`Epoch`] with a number. It is for the
+    /// outputs in which a protocol reports its epochs to the monitors.
+    pub fn epoch(&self, number: u32) -> u32 {
+        self.ballot(Epoch(number).into()).round()
     }
 
     /// Returns the number to which this renaming shifts a round, ballot or phase number. Round 0 is
@@ -133,6 +177,20 @@ macro_rules! nameless {
 nameless!(() bool char u8 u16 u32 u64 usize i8 i16 i32 i64 isize String Infallible);
 
 impl<T> Renamed for PhantomData<T> {}
+
+impl Renamed for Ballot {
+    fn rename(&mut self, by: &Renaming) {
+        self.round.rename(by);
+        self.proposer.rename(by);
+        *self = by.ballot(*self);
+    }
+}
+
+impl Renamed for Epoch {
+    fn rename(&mut self, by: &Renaming) {
+        self.0 = by.epoch(by.round(self.0));
+    }
+}
 
 impl Renamed for Round {
     fn rename(&mut self, by: &Renaming) {

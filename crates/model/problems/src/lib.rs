@@ -42,6 +42,6 @@ pub use multicast::{Delivery, Multicast, MulticastEvent, MulticastHistories};
 pub use one_shot_problems::OneShotObservations;
 pub use replicated_log::{
     ChangeId, ChangeRefusal, EntrySummaries, EntrySummary, LogObservations, LogOutput, LogPosition,
-    LogRequest, Membership, MembershipChange, Payload, ReplicatedLog, TargetRole,
+    LogRequest, Membership, MembershipChange, Payload, ReplicatedLog, ReportedTerm, TargetRole,
 };
 pub use unspecified::Unspecified;

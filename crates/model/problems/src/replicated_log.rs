@@ -20,7 +20,7 @@ mod membership_changes;
 mod monitors;
 mod observations;
 
-pub use entry_summary::{EntrySummaries, EntrySummary};
+pub use entry_summary::{EntrySummaries, EntrySummary, ReportedTerm};
 pub use membership_changes::{ChangeId, ChangeRefusal, Membership, MembershipChange, TargetRole};
 pub use observations::LogObservations;
 
@@ -209,6 +209,17 @@ pub enum LogOutput<C: Payload = Value> {
 }
 
 impl<C: Payload> LogOutput<C> {
+    /// Creates the report that the process has become the leader of a term.
+    pub fn leads(term: impl Into<ReportedTerm>) -> Self {
+        Self::Leads { term: term.into().0 }
+    }
+
+    /// Creates the report that the process has learned in a term that its log is committed through
+    /// a position.
+    pub fn committed(term: impl Into<ReportedTerm>, through: LogPosition) -> Self {
+        Self::Committed { term: term.into().0, through }
+    }
+
     /// Returns true if the output reports the protocol's internal progress, as opposed to a state
     /// machine update or a response.
     pub fn is_internal(&self) -> bool {
@@ -231,9 +242,16 @@ pub struct LogPosition {
     pub term: u32,
 }
 
+impl LogPosition {
+    /// Creates the position of the entry with this index and this term.
+    pub fn new(index: u64, term: impl Into<ReportedTerm>) -> Self {
+        Self { index, term: term.into().0 }
+    }
+}
+
 impl Renamed for LogPosition {
     fn rename(&mut self, by: &Renaming) {
-        self.term.rename(by);
+        self.term = by.epoch(self.term);
     }
 }
 
@@ -251,13 +269,13 @@ impl<C: Payload> Renamed for LogOutput<C> {
                 members.rename(by);
             }
             Self::Answer { value, .. } => value.rename(by),
-            Self::Leads { term } | Self::Abandoned { term, .. } => term.rename(by),
+            Self::Leads { term } | Self::Abandoned { term, .. } => *term = by.epoch(*term),
             Self::Stored { after, entries } => {
                 after.rename(by);
                 entries.rename(by);
             }
             Self::Committed { term, through } => {
-                term.rename(by);
+                *term = by.epoch(*term);
                 through.rename(by);
             }
             Self::Members { members, .. } => members.rename(by),

@@ -99,9 +99,11 @@ const IDEAS: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/ideas.rs"));
 
 /// Returns the correctness sketch of the innermost module that encloses the type and has one.
 fn idea(type_name: &str) -> &'static str {
-    // An adapter has no sketch of its own.
-    let is_adapter =
-        |path: &&str| path.starts_with("quorate_threshold::") || path.ends_with("::PerMulticast");
+    // An adapter or a composition has no sketch of its own.
+    let is_adapter = |path: &&str| {
+        path.starts_with("quorate_threshold::")
+            || ["::PerMulticast", "::Composition"].iter().any(|name| path.ends_with(name))
+    };
     let mut paths = type_name.split('<').filter(|path| !is_adapter(path));
     let own = paths.next().unwrap_or_default();
     let sketch = |path: &str| {

@@ -15,7 +15,6 @@
 
 extern crate alloc;
 
-mod ballot;
 mod catalogue;
 mod claim_lookup;
 pub mod commitment;
@@ -28,6 +27,7 @@ pub mod generals;
 pub mod log;
 pub mod multicast;
 mod mutants;
+mod quorum;
 pub mod reductions;
 mod symbolic;
 mod tail_probability;
@@ -37,7 +37,6 @@ pub mod two_armies;
 pub mod vector;
 pub mod views;
 
-pub use ballot::Ballot;
 pub use catalogue::{
     CataloguedRoundProtocol, ConfigureFn, ProtocolMapper, descriptors, map_protocols,
 };

@@ -7,7 +7,6 @@ use quorate_kernel::Mutation;
 use quorate_threshold::automaton::Automaton;
 use quorate_threshold::{Extraction, QuorumSize, SymbolicCode, quorum_automaton};
 
-use crate::ballot::MAJORITY;
 use crate::commitment::two_phase::TwoPhaseCommit;
 use crate::consensus::ben_or::BenOr;
 use crate::consensus::ben_or_byzantine::BenOrByzantine;
@@ -22,6 +21,7 @@ use crate::log::simplex;
 use crate::multicast::bracha::BrachaBroadcast;
 use crate::multicast::reliable::ReliableMulticast;
 use crate::multicast::uniform::UniformReliableMulticast;
+use crate::quorum::MAJORITY;
 use crate::views::{QUORUM, pbft};
 
 /// Returns the code that reads an automaton off the built-in protocol `name`: off its handlers, or

@@ -343,6 +343,7 @@ impl Attempt<'_> {
     }
 }
 
-fn write(path: &Path, bytes: &[u8]) -> Result<Note> {
+/// Writes a file, and returns the note that says so.
+pub(crate) fn write(path: &Path, bytes: &[u8]) -> Result<Note> {
     std::fs::write(path, bytes).map(|()| Note::Wrote(path.into())).map_err(Error::writing(path))
 }

@@ -50,6 +50,9 @@ pub(crate) enum Engine {
     /// The checker searches every run for the monotone requirements, on sets of local states.
     #[display("saturated search")]
     Saturate(Saturation),
+    /// The checker searches every run for the monotone requirements, one ballot after another.
+    #[display("search by ballots")]
+    Ballots,
     /// The fuzzer searches by one of its methods.
     #[display("{_0}")]
     Guided(GuidedSearch),
@@ -109,6 +112,7 @@ impl<'e> Worker<'e> {
             Engine::Rounds => rounds()?.search(),
             Engine::Search(search) => network()?.search(*search, *work),
             Engine::Saturate(saturation) => network()?.saturate(*saturation, *work),
+            Engine::Ballots => network()?.search_ballots(*work),
             Engine::Guided(search) => {
                 let own = match self.runner.get() {
                     Some(own) => own,

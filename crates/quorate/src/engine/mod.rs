@@ -1,6 +1,7 @@
 //! The engines. Each does a [`Job`], and turns what it finds into evidence. They know nothing of
 //! the plan or the judge.
 
+mod ballots;
 mod checkpoint;
 mod guided;
 #[cfg(feature = "hosts")]

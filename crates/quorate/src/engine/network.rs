@@ -241,7 +241,8 @@ impl<'e> NetworkRunner<'e> {
             notes: self.notes(plan, &checked),
             trace: None,
         };
-        let rounds = experiment.question.subject.rounds.filter(|_| experiment.descriptor.in_rounds);
+        let rounds =
+            experiment.question.subject.last_round().filter(|_| experiment.descriptor.in_rounds);
         let header = Header {
             time: Some(self.assumptions(plan, outcome)),
             ..run.header(rounds.unwrap_or(0))

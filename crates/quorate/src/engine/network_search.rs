@@ -119,8 +119,15 @@ impl NetworkRunner<'_> {
     fn scope(&self, durations: Durations) -> Result<SearchScope> {
         let (experiment, model) = (self.experiment, &self.network.model);
         let Question { subject, bounds, search, .. } = &experiment.question;
-        let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio } =
-            *bounds;
+        let Bounds {
+            max_timeouts,
+            max_crashes,
+            max_restarts,
+            max_lies,
+            max_losses,
+            max_entries: _,
+            timer_ratio,
+        } = *bounds;
         let mut scope = SearchScope::for_model(
             model,
             self.required.iter().any(|required| required.class.is_liveness()),
@@ -129,7 +136,7 @@ impl NetworkRunner<'_> {
         let is_endless = !experiment.descriptor.in_rounds;
         scope.timeouts_max =
             max_timeouts.map_or(scope.timeouts_max.filter(|_| is_endless), Max::count);
-        scope.rounds = subject.rounds.filter(|_| is_endless).map(u32::from);
+        scope.rounds = subject.last_round().filter(|_| is_endless).map(u32::from);
         scope.durations = durations;
         scope.least_delay_ticks = experiment.least_delay_ticks();
         scope.covers_code = !experiment.code_points.is_empty();
@@ -559,6 +566,7 @@ impl NetworkRunner<'_> {
             (Limit::Timeouts, counts_before_gst || found.cut_off.timers && !has_cycles),
             (Limit::Rounds, found.cut_off.rounds),
             (Limit::Retries, found.saturation.is_some_and(|stats| stats.limits_retries)),
+            (Limit::Entries, found.cut_off.entries),
             (Limit::SampledLies, !self.declares_lies && !are_twins_asked),
             (Limit::AbsentFault, !found.absent_faults.is_empty()),
         ];
@@ -620,6 +628,7 @@ impl NetworkRunner<'_> {
             _ if found.uses_timestamps || options.scope.durations != Durations::Ignored => {
                 "it depends on durations"
             }
+            _ if found.cut_off.entries => "it has a longer log",
             _ if found.saturation.is_some_and(|stats| stats.limits_retries) => {
                 "it repeats a request more often"
             }

@@ -96,7 +96,7 @@ fn question_of(Trace { header, footer, .. }: &Trace) -> Result<Question, String>
         set: header.settings.clone(),
         mutant: header.mutant.clone(),
         commander: header.special.as_ref().map(|special| Process(special.process)),
-        rounds: (header.rounds > 0 || header.time.is_none()).then_some(header.rounds),
+        rounds: (header.rounds > 0 || header.time.is_none()).then_some(header.rounds.into()),
         require: footer.requirements.iter().map(|requirement| requirement.name.clone()).collect(),
         seed: Some(header.seed),
         ..question.subject

@@ -71,7 +71,7 @@ impl<'e> RoundsRunner<'e> {
         }
         let own =
             experiment.set_up(|| Ok(AnyRounds::rounds(experiment.group, protocol.config())))?;
-        let last_round = subject.rounds.unwrap_or(own);
+        let last_round = subject.last_round().unwrap_or(own);
         for event in script.iter() {
             if let Some(round) = event.moment().filter(|moment| *moment > Moment::Round(last_round))
             {

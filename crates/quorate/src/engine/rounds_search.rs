@@ -59,6 +59,7 @@ impl RoundsRunner<'_> {
             max_restarts,
             max_lies,
             max_losses: _,
+            max_entries: _,
             timer_ratio: _,
         } = *bounds;
         let refusals = [

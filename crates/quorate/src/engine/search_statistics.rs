@@ -127,20 +127,25 @@ fn of_length(
     let timeouts = scope.timeouts_max.filter(|_| counts_timeouts);
     let retries =
         scope.retries.filter(|_| found.saturation.is_some_and(|stats| stats.limits_retries));
+    let entries = experiment.question.bounds.max_entries.filter(|_| found.cut_off.entries);
     let bounds = [
         ("max-timeouts", timeouts.map(|most| count(most, "timeout") + before)),
         (
             "rounds",
             scope.rounds.filter(|_| found.cut_off.rounds).map(|last| format!("round {last}")),
         ),
+        ("max-entries", entries.map(|most| count(most, "entry") + " in a log")),
         ("", retries.map(|most| count(most, "repeat") + " of a half-stored request")),
         ("", found.cut_off.tosses.then(|| "toss 15 of the coin".into())),
     ];
     let bounds = bounds.into_iter().filter_map(|(key, text)| Some(Qualifier::Bound(key, text?)));
-    unbounded([(has_timeouts && timeouts.is_none(), "timeouts")])
-        .into_iter()
-        .chain(bounds)
-        .collect()
+    unbounded([
+        (has_timeouts && timeouts.is_none(), "timeouts"),
+        (found.ballots.is_some(), experiment.descriptor.ballots),
+    ])
+    .into_iter()
+    .chain(bounds)
+    .collect()
 }
 
 fn assumptions(

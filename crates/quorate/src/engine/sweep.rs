@@ -32,7 +32,8 @@ const SAMPLE_RUN_EVENTS: u64 = 5_000;
 impl NetworkRunner<'_> {
     /// Makes a few runs, and keeps the violation that matters most.
     pub(super) fn probe(&self, work: Work) -> Evidence {
-        let (experiment, simulator) = (self.experiment, self.simulator());
+        // Only the type-erased runner records coverage, which tells whether there are ballots.
+        let (experiment, simulator) = (self.experiment, self.instance.as_dyn().runner());
         let mut left = work.count_of(Work::EVENT);
         let violations = (0..PROBE_RUNS).flat_map(|run| {
             let plan = simulator.plan(experiment.seed().wrapping_add(run));

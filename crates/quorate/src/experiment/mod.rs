@@ -157,6 +157,13 @@ impl Experiment {
     leave out `optional-requests` and `queue-self-messages`"
             );
         }
+        if new.question.has_any_rounds() && new.descriptor.in_rounds {
+            refuse!("rounds" => "{} runs for a number of rounds that is fixed beforehand: give \
+                that number, or leave out `rounds`", new.descriptor.name);
+        } else if new.question.has_any_rounds() && new.capabilities.has_opaque_states() {
+            refuse!("rounds" => "the terms of a library are numbers, so no proof covers all of \
+                them: give a number with `rounds`");
+        }
         new.inputs = new.given_inputs()?;
         new.faults = new.fault_kind()?;
         new.network = new.needs_network().then(|| Network::new(&new)).transpose()?;
@@ -379,7 +386,7 @@ impl Experiment {
             special: self.distinguished,
             settings: self.settings(),
             delay_ticks: self.model().map_or(Setup::DELAY_TICKS, |model| model.delay_ticks),
-            rounds: self.question.subject.rounds,
+            rounds: self.question.subject.last_round(),
             ..Setup::of(self.group, self.domain)
         }
     }
@@ -409,7 +416,7 @@ impl Experiment {
     pub(crate) fn is_bounded(&self) -> bool {
         let Question { subject, bounds, search, files, .. } = &self.question;
         *bounds != Bounds::default()
-            || search.undecided.or(search.probabilities).or(subject.rounds).is_some()
+            || search.undecided.or(search.probabilities).or(subject.last_round()).is_some()
             || search.adversary == Some(Adversary::Twins)
             || files.is_shared()
             || self.flips > 0
@@ -486,7 +493,8 @@ fn check_keys(question: &Question) -> Result<()> {
         refuse!(key.name => "{} does not use `{}`: leave it out", method.word(), key.name);
     }
     let ranges = [
-        ("rounds", subject.rounds, u16::MAX),
+        ("rounds", subject.last_round(), u16::MAX),
+        ("max-entries", bounds.max_entries, 64),
         ("timer-ratio", bounds.timer_ratio.map(u16::from), TIMER_RATIO_MAX.into()),
         ("undecided", search.undecided, 2_000),
         ("probabilities", search.probabilities, 64),
@@ -499,7 +507,7 @@ fn check_keys(question: &Question) -> Result<()> {
         }
     }
     let is_special = search.undecided.or(search.probabilities).is_some();
-    let wants_proof = files.certificate.is_some() || files.smtlib.is_some() || files.plot.is_some();
+    let (has_any_rounds, is_of_sizes) = (question.has_any_rounds(), question.is_about_all_sizes());
     let contradiction = if sweep.runs == Some(0) {
         "a sweep needs at least one run"
     } else if *method == Method::Check && sweep.shard.is_some() && search.guided.is_none() {
@@ -524,8 +532,21 @@ fn check_keys(question: &Question) -> Result<()> {
         "`undecided` and `probabilities` are two questions: leave out one"
     } else if !files.merge.is_empty() && (sweep.shard.is_some() || files.results.is_some()) {
         "`merge` makes no runs: leave out `shard` and `results`"
-    } else if wants_proof && *method == Method::Check && !question.is_about_all_sizes() {
-        "`certificate`, `smtlib` and `plot` are about a proof: add `all-sizes`"
+    } else if has_any_rounds && *method != Method::Check {
+        "only a check covers any number of rounds: give a number with `rounds`"
+    } else if has_any_rounds && is_of_sizes {
+        "a proof for all sizes covers all rounds: leave out `rounds`"
+    } else if has_any_rounds && (is_special || search.guided.is_some() || files.is_shared()) {
+        "`rounds = any` is a search of its own: leave out `guided`, `undecided`, `probabilities`, \
+         `checkpoint`, `resume` and `hosts`"
+    } else if bounds.max_entries.is_some() && !has_any_rounds {
+        "only a proof for any number of rounds bounds the entries of a log: add `rounds = any`"
+    } else if files.certificate.is_some() && !is_of_sizes && !has_any_rounds {
+        "`certificate` is about a proof without bounds: add `all-sizes` or `rounds = any`"
+    } else if (files.smtlib.is_some() || files.plot.is_some() && *method == Method::Check)
+        && !is_of_sizes
+    {
+        "`smtlib` and `plot` are about a proof for all sizes: add `all-sizes`"
     } else {
         return Ok(());
     };

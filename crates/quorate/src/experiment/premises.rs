@@ -39,7 +39,7 @@ impl Experiment {
                 .map(|code| format!("protected by {}", code.name())),
             has(search.fairness == Some(Fairness::Strong), "strong fairness"),
             subject
-                .rounds
+                .last_round()
                 .filter(|_| self.descriptor.in_rounds && self.network.is_some())
                 .map(|last| count(last, "round")),
             has(search.adversarial_coins, "adversarial coins"),

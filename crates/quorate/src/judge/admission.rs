@@ -126,7 +126,10 @@ fn other_subject(asked: &Experiment, run: &Run) -> Option<&'static str> {
         ("values", given.domain == asked.domain || asked.is_open()),
         ("set", set.iter().all(|(key, value)| given.question.subject.set.get(key) == Some(value))),
         ("commander", given.distinguished == asked.distinguished),
-        ("rounds", rounds.is_none() || *rounds == given.question.subject.rounds),
+        (
+            "rounds",
+            rounds.and_then(Max::count).is_none() || *rounds == given.question.subject.rounds,
+        ),
         ("inputs", asked.inputs.is_none() || given.inputs == asked.inputs),
         (
             "traitor",
@@ -189,10 +192,18 @@ fn other_model(asked: &Experiment, found: &Counterexample) -> Option<&'static st
     ])
 }
 
-/// Counts the faults of a run on a network in its trace.
-fn exceeded_bound(asked: &Experiment, found: &Counterexample) -> Option<&'static str> {
-    let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio: _ } =
-        asked.question.bounds;
+/// Counts the faults of a run on a network in its trace, and returns the first bound that they
+/// exceed.
+pub(crate) fn exceeded_bound(asked: &Experiment, found: &Counterexample) -> Option<&'static str> {
+    let Bounds {
+        max_timeouts,
+        max_crashes,
+        max_restarts,
+        max_lies,
+        max_losses,
+        max_entries: _,
+        timer_ratio: _,
+    } = asked.question.bounds;
     let trace = found.run.trace.as_ref().filter(|_| asked.network.is_some())?;
     let is_traitor = |id| {
         trace

@@ -37,10 +37,18 @@ pub(super) fn proves(asked: &Experiment, evidence: &Evidence, finding: &Finding)
         }
     };
     // Only a question with bounds can be proved up to one. The verdict then states it.
-    let is_stated = |limit: &Limit| {
-        asked.is_bounded() && matches!(limit, Limit::Timeouts | Limit::Rounds | Limit::Retries)
-    };
     let given = &evidence.experiment;
+    let is_stated = |limit: &Limit| match limit {
+        Limit::Timeouts if asked.question.has_any_rounds() => {
+            asked.question.bounds.max_timeouts.is_some()
+        }
+        Limit::Timeouts | Limit::Rounds | Limit::Retries => asked.is_bounded(),
+        Limit::Entries => {
+            let most = asked.question.bounds.max_entries;
+            most.is_some() && most <= given.question.bounds.max_entries
+        }
+        Limit::SampledLies | Limit::AbsentFault | Limit::UnnamedStates => false,
+    };
     limits.iter().all(is_stated)
         && is_same_subject(asked, evidence)
         && has_same_start(asked, given)
@@ -72,10 +80,17 @@ pub(super) fn proves_within_bounds(
             && evidence
                 .search_findings()
                 .is_some_and(|found| has_timeouts || !found.cut_off.timers);
-    if asked.is_bounded() || !is_wide || asked.mutant.is_some() || !required.promised {
+    let given = &evidence.experiment.question;
+    let may_narrow = match asked.question.has_any_rounds() {
+        true => {
+            evidence.ballots().is_some()
+                && asked.question.bounds.max_entries <= given.bounds.max_entries
+        }
+        false => !asked.is_bounded() && is_wide,
+    };
+    if !may_narrow || asked.mutant.is_some() || !required.promised {
         return false;
     }
-    let given = &evidence.experiment.question;
     let mut narrow = Question { bounds: given.bounds.clone(), ..asked.question.clone() };
     narrow.subject.rounds = given.subject.rounds;
     narrow.subject.set = given.subject.set.clone().into_iter().chain(narrow.subject.set).collect();
@@ -106,7 +121,7 @@ fn has_same_start(asked: &Experiment, given: &Experiment) -> bool {
         seed: _,
     } = &asked.question.subject;
     *set == given.question.subject.set
-        && (*rounds == given.question.subject.rounds
+        && (asked.question.subject.last_round() == given.question.subject.last_round()
             || rounds.is_none() && asked.question.bounds.has_any())
         && asked.domain == given.domain
         && asked.distinguished == given.distinguished
@@ -155,8 +170,15 @@ fn covers_model(asked: &SystemModel, given: &Experiment, scope: &SearchScope) ->
 }
 
 fn covers_bounds(asked: &Experiment, scope: &SearchScope, searched: &RunBounds) -> bool {
-    let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio } =
-        asked.question.bounds;
+    let Bounds {
+        max_timeouts,
+        max_crashes,
+        max_restarts,
+        max_lies,
+        max_losses,
+        max_entries: _,
+        timer_ratio,
+    } = asked.question.bounds;
     let Search { adversary, fairness, adversarial_coins, untimed, .. } = asked.question.search;
     let reaches = |searched: Option<u8>, wanted| searched.is_none() || searched >= wanted;
     let (has_restarts, faulty) =

@@ -12,7 +12,7 @@ use quorate_kernel::any::is_no_panic;
 use quorate_trace::Outcome;
 
 use self::admission::admit;
-pub(crate) use self::admission::needs_asynchrony;
+pub(crate) use self::admission::{exceeded_bound, needs_asynchrony};
 use self::coverage::{is_same_subject, proves, proves_within_bounds};
 pub use self::verdict::Verdict;
 use crate::coverage::Covered;
@@ -46,7 +46,8 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
         shown.map(|(one, ..)| one).filter(is_variation).map_or(asked, |one| &one.experiment);
     let relevant: Vec<&Evidence> =
         evidence.iter().filter(|one| is_same_subject(about, one)).collect();
-    let (required, left_out) = judged(about, &relevant, &found)?;
+    let (mut required, left_out) = judged(about, &relevant, &found)?;
+    let beyond = take_beyond_ballots(asked, &mut required, &relevant, &found);
     let grounds = Grounds { asked: about, evidence: relevant.clone(), violations: &found };
     let mut requirements: Vec<Judgment> =
         required.iter().map(|one| grounds.judgment(one)).collect();
@@ -96,6 +97,9 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
     let last_search = relevant.iter().copied().rfind(|one| one.statistics.search.is_some());
     let search = within_bounds.or(proofs.first()).map(|(_, proof)| *proof).or(last_search);
     report.annotate(evidence, shown.map(|(one, ..)| one).or(search), left_out);
+    if shown.is_none() && !beyond.is_empty() {
+        report.notes.push(Note::BeyondBallots(asked.descriptor.ballots, beyond));
+    }
     report.extent = Extent::new(&report, &proofs, search, &relevant);
     Ok(Verdict(report))
 }
@@ -124,6 +128,28 @@ fn judged(
         left_out.retain(|name| *name != more.name);
     }
     Ok((required, left_out))
+}
+
+/// Takes the requirements that no proof for all ballots can cover from those that a question has
+/// not named, and returns their names. The safety that was written for the protocol stays.
+fn take_beyond_ballots(
+    asked: &Experiment,
+    required: &mut Vec<Required>,
+    evidence: &[&Evidence],
+    found: &[Found<'_>],
+) -> Vec<&'static str> {
+    let proof = evidence.iter().find(|one| one.ballots().is_some());
+    let is_beyond = |required: &Required| {
+        let finding = proof.map(|proof| proof.finding(required.name));
+        found.iter().all(|(_, broken, _)| broken.name != required.name)
+            && (required.class.is_progress()
+                || !required.is_own
+                    && matches!(finding, Some(None | Some(Finding::Open(Gap::BeyondMethod)))))
+    };
+    let is_open = asked.question.has_any_rounds() && asked.question.subject.require.is_empty();
+    let keeps_some = required.iter().any(|one| !is_beyond(one) && !is_no_panic(one.name));
+    let taken = required.extract_if(.., |one| is_open && keeps_some && is_beyond(one));
+    taken.map(|one| one.name).collect()
 }
 
 /// Returns the violations that answer the question. The one that is to be shown comes first.
@@ -240,7 +266,12 @@ impl<'e> Grounds<'_, 'e> {
             let (witness, remark) = (found.run.witness(name).cloned(), found.source.to_string());
             return Judgment { required: **required, outcome: Outcome::Violated, witness, remark };
         }
-        let (outcome, remark) = self.without_violation(required);
+        let (outcome, remark) = match self.without_violation(required) {
+            (Outcome::NoViolation, remark) if self.asked.question.has_any_rounds() => {
+                (Outcome::Inconclusive, format!("no violation {remark}"))
+            }
+            other => other,
+        };
         let is_pending =
             |one: &&&Evidence| matches!(one.finding(name), Some(Finding::Open(Gap::Pending)));
         let pending = self.evidence.iter().find(is_pending).and_then(|one| one.example.as_ref());
@@ -262,11 +293,12 @@ impl<'e> Grounds<'_, 'e> {
     fn proof(&self, required: &Required) -> Option<&'e Evidence> {
         let all = self.findings(required);
         let within_bounds = || {
-            all.iter().find(|(one, finding)| {
+            let proofs = all.iter().filter(|(one, finding)| {
                 self.violations.is_empty()
                     && one.vacuity(required).is_none()
                     && proves_within_bounds(self.asked, one, (required, finding))
-            })
+            });
+            proofs.min_by_key(|(one, _)| one.ballots().is_none())
         };
         let proof = all.iter().find(|(one, finding)| proves(self.asked, one, finding));
         proof.or_else(within_bounds).map(|(one, _)| *one)

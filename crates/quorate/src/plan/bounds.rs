@@ -38,7 +38,10 @@ pub(super) fn completed(asked: &Experiment) -> Result<Experiment> {
     let has_last_round =
         asked.capabilities.has_opaque_states() && question.subject.set.contains_key("rounds");
     if question.bounds.has_any() && !asked.descriptor.in_rounds && !has_last_round {
-        question.subject.rounds.get_or_insert(USUAL_ROUNDS.min(asked.descriptor.proof.rounds));
+        question
+            .subject
+            .rounds
+            .get_or_insert(USUAL_ROUNDS.min(asked.descriptor.proof.rounds).into());
     }
     asked.with(question)
 }
@@ -67,7 +70,7 @@ pub(super) fn narrowed(asked: &Experiment, timing: Timing, timeouts: u8) -> Resu
     let (search, Group { n, f }) = (&asked.descriptor.search, asked.group);
     let mut narrow = asked.question.clone().timing(timing);
     narrow.bounds = Bounds { max_timeouts: Some(timeouts.into()), ..declared(asked) };
-    narrow.subject.rounds = search.rounds;
+    narrow.subject.rounds = search.rounds.map(Max::Count);
     narrow.model.links = narrow.model.links.or(search.links);
     if asked.inputs.is_none() {
         for (key, value) in search.settings {
@@ -123,22 +126,7 @@ pub(super) fn within(asked: &Experiment, bounds: ProofBounds) -> Option<Experime
     for (key, value) in settings {
         question.subject.set.entry((*key).into()).or_insert((*value).into());
     }
-    let all_propose = asked.input_kinds().iter().all(|kind| *kind == Inputs::Values);
-    if let Some(count) = proposers.filter(|_| asked.inputs.is_none() && all_propose) {
-        // A process without an input is one whose request has not come yet.
-        let is_late = NetworkRunner::new(asked).ok()?.instance.plan_generator.late_requests;
-        let input = |who: u16| {
-            if who < count || !is_late {
-                asked.names.values[usize::from(who % 2)].as_str()
-            } else {
-                "-"
-            }
-        };
-        let declared =
-            declared_inputs(asked).filter(|all| count >= asked.group.n && !all.contains(&"-"));
-        question = question
-            .inputs(declared.unwrap_or_else(|| (0..asked.everyone().n).map(input).collect()));
-    }
+    question = with_proposers(asked, question, proposers).ok()?;
     let is_last = asked.descriptor.search.only_last_is_byzantine;
     if (is_last || !any_traitor) && has_traitors && asked.group.f == 1 && asked.traitors.is_empty()
     {
@@ -148,6 +136,30 @@ pub(super) fn within(asked: &Experiment, bounds: ProofBounds) -> Option<Experime
     let mut narrow = asked.with(question).ok()?;
     narrow.unclaimed = asked.unclaimed;
     Some(narrow)
+}
+
+/// Returns a question in which so many processes get an input, in turn 0 and 1, unless the one that
+/// was asked says which do.
+pub(super) fn with_proposers(
+    asked: &Experiment,
+    question: Question,
+    proposers: Option<u16>,
+) -> Result<Question> {
+    let all_propose = asked.input_kinds().iter().all(|kind| *kind == Inputs::Values);
+    let is_open = all_propose && asked.inputs.is_none() && !asked.has_requests();
+    let Some(count) = proposers.filter(|_| is_open) else { return Ok(question) };
+    // A process without an input is one whose request has not come yet.
+    let is_late = NetworkRunner::new(asked)?.instance.plan_generator.late_requests;
+    let input = |who: u16| {
+        if who < count || !is_late {
+            asked.names.values[usize::from(who % 2)].as_str()
+        } else {
+            "-"
+        }
+    };
+    let declared =
+        declared_inputs(asked).filter(|all| count >= asked.group.n && !all.contains(&"-"));
+    Ok(question.inputs(declared.unwrap_or_else(|| (0..asked.everyone().n).map(input).collect())))
 }
 
 /// Returns the question with each single parameter changed, within small bounds.

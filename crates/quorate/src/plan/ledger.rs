@@ -76,7 +76,8 @@ impl Ledger {
         let holds = |(_, finding): &(_, Finding)| {
             matches!(finding, Finding::Exhausted | Finding::CutOff(_))
         };
-        let is_search = matches!(job.engine, Engine::Search(_) | Engine::Saturate(_));
+        let is_search =
+            matches!(job.engine, Engine::Search(_) | Engine::Saturate(_) | Engine::Ballots);
         let outcome = match (evidence.counterexamples().next(), evidence.stopped) {
             (Some((required, _)), _) => JobOutcome::Violated(required.name),
             (_, Some(Stop::Engine(_))) => JobOutcome::Stopped,

@@ -4,6 +4,7 @@
 //! the [`Scheduler`]. No strategy asks who wrote the protocol, and none looks at the clock to
 //! choose a job. Running out of time can only cut the plan short, and the verdict then says so.
 
+mod ballots;
 mod bounded;
 mod bounds;
 mod breadth_first;
@@ -19,15 +20,17 @@ mod scheduler;
 mod unbounded;
 
 use quorate_kernel::Faults;
+use quorate_trace::Outcome;
 
 pub(crate) use self::ledger::Ledger;
 use self::scheduler::Scheduler;
 use crate::all_sizes::{self, Violations};
 use crate::engine::{Engine, RoundsRunner, Search, check_unscripted};
 use crate::error::{Result, refuse};
-use crate::evidence::Evidence;
+use crate::evidence::{Evidence, Finding};
 use crate::experiment::{Experiment, Unclaimed};
-use crate::judge::{Verdict, judge, violations};
+use crate::judge::{Verdict, exceeded_bound, judge, violations};
+use crate::note::Note;
 use crate::question::{self, Bounds, Max, Method, Question};
 
 /// Carries out the plan of a question, and reports each interim verdict.
@@ -73,15 +76,12 @@ fn answer(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
 }
 
 fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    if asked.network.is_some() {
-        finite::retransmissions(scheduler, asked)?;
+    if asked.question.has_any_rounds() {
+        any_rounds(scheduler, asked)?;
+    } else {
+        let searched = search(scheduler, asked)?;
+        check_unclaimed(scheduler, asked, searched.as_ref())?;
     }
-    let searched = match asked.network {
-        None => rounds::check(scheduler, asked).map(|()| None)?,
-        Some(_) if asked.is_bounded() => bounded::check(scheduler, asked)?,
-        Some(_) => unbounded::check(scheduler, asked)?,
-    };
-    check_unclaimed(scheduler, asked, searched.as_ref())?;
     follow_up::reachability(scheduler, asked, answer)?;
     if asked.network.is_some() {
         doubts::doubt(scheduler, asked)?;
@@ -89,6 +89,49 @@ fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     if scheduler.ledger.is_clean() {
         let notes = Vec::from_iter(all_sizes::note(asked));
         scheduler.accept(Evidence { notes, ..Evidence::new(asked) });
+    }
+    Ok(())
+}
+
+/// Searches for the requirements of a question. Returns the experiment of its breadth-first search.
+fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experiment>> {
+    if asked.network.is_none() {
+        return rounds::check(scheduler, asked).map(|()| None);
+    }
+    finite::retransmissions(scheduler, asked)?;
+    if asked.is_bounded() {
+        bounded::check(scheduler, asked)
+    } else {
+        unbounded::check(scheduler, asked)
+    }
+}
+
+/// Tries the proof for any number of rounds. Without one, the usual searches look for a run.
+fn any_rounds(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    let mut usual = asked.question.clone().group(asked.group);
+    (usual.subject.rounds, usual.bounds.max_entries, usual.files.certificate) = (None, None, None);
+    if usual.subject.require.is_empty() {
+        let safety =
+            asked.requirements()?.required.into_iter().filter(|own| !own.class.is_progress());
+        usual.subject.require = safety.map(|required| required.name.into()).collect();
+    }
+    let usual = asked.with(usual)?;
+    let unbounded = asked.with(Question { bounds: Bounds::default(), ..usual.question.clone() })?;
+    // The random runs tell whether the protocol has ballots. They keep to no bounds.
+    let mut probe =
+        scheduler.attempt("probe", &unbounded, Engine::Probe, Some(unbounded::PROBE))?;
+    probe.findings.retain(|(_, finding)| {
+        matches!(finding, Finding::Violated(run) if exceeded_bound(asked, run).is_none())
+    });
+    scheduler.accept(probe);
+    ballots::prove(scheduler, asked)?;
+    let outcome = judge(asked, &scheduler.ledger.evidence)?.outcome;
+    let mut notes = scheduler.ledger.evidence.iter().flat_map(|evidence| &evidence.notes);
+    let is_narrow = notes.any(|note| matches!(note, Note::NoWiderProof(_)));
+    if scheduler.ledger.is_clean()
+        && (is_narrow || !matches!(outcome, Outcome::Proved | Outcome::NotTested))
+    {
+        search(scheduler, &usual)?;
     }
     Ok(())
 }

@@ -94,10 +94,14 @@ impl Scheduler {
         self.ledger.evidence.push(evidence);
     }
 
-    /// Gives evidence to the ledger in place of the latest saturated search, which it improves on.
+    /// Gives evidence to the ledger in place of the latest saturated search of its kind, which it
+    /// improves on.
     pub(super) fn replace_saturated(&mut self, evidence: Evidence) {
         let all = &mut self.ledger.evidence;
-        all.iter().rposition(Evidence::is_saturated).map(|index| all.remove(index));
+        let is_alike = |old: &Evidence| {
+            old.is_saturated() && old.ballots().is_some() == evidence.ballots().is_some()
+        };
+        all.iter().rposition(is_alike).map(|index| all.remove(index));
         self.accept(evidence);
     }
 

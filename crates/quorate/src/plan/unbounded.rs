@@ -12,7 +12,7 @@ use super::breadth_first::{
 };
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
-use super::{deepening, finite, follow_up, guided};
+use super::{ballots, deepening, finite, follow_up, guided};
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::Result;
 use crate::evidence::{Evidence, Stop};
@@ -24,7 +24,7 @@ use crate::work::Work;
 /// The largest group that is searched if no bounds are given.
 pub(super) const SEARCHED_UNASKED: u16 = 6;
 /// The work of the random runs that tell early whether anything breaks.
-const PROBE: Work = Work::EVENT.times(20_000);
+pub(super) const PROBE: Work = Work::EVENT.times(20_000);
 /// The work of the last search for a question that has no other proof.
 const LAST_SEARCH: Work = Work::STATE.times(10_000_000);
 
@@ -64,9 +64,13 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     if is_unanswered(&scheduler.ledger) {
         guided::sample(scheduler, asked)?;
     }
-    let prove = |scheduler: &mut Scheduler| match is_small && scheduler.ledger.is_unproved() {
-        true => deepening::prove(scheduler, asked),
-        false => Ok(None),
+    let prove = |scheduler: &mut Scheduler| {
+        let is_wanted = |ledger: &Ledger| is_small && ledger.is_unproved();
+        // A question about any number of rounds comes here after that proof has failed.
+        if is_wanted(&scheduler.ledger) && !scheduler.ledger.asked.question.has_any_rounds() {
+            ballots::prove(scheduler, asked)?;
+        }
+        if is_wanted(&scheduler.ledger) { deepening::prove(scheduler, asked) } else { Ok(None) }
     };
     guided::search_after(scheduler, asked, prove, |scheduler, deepening| {
         deepening.map_or(Ok(()), |deepening| deepening.widen(scheduler))?;

@@ -133,8 +133,11 @@ sections! {
         commander: Option<Process> = "P",
         /// Take the variant that signs its messages
         signed: bool = "",
-        /// Number of rounds [default: the protocol's own]
-        rounds: Option<u16> = "R",
+        /// Rounds or ballots [default: the protocol's own]
+        ///
+        /// With any, a check proves safety for all of them, or names the handler that stands in the
+        /// way. The protocol must keep them in the types `Ballot` or `Epoch`.
+        rounds: Option<Max<u16>> = "R|any",
         /// The value that each process proposes: 0,1,1,0
         ///
         /// For generals: the order of the commander alone. On a network, - proposes nothing.
@@ -214,6 +217,8 @@ sections! {
         ///
         /// It implies `links = lossy`. Messages to and from a process that crashes do not count.
         max_losses: Option<Max<u8>> = "K|any",
+        /// With `rounds = any`: largest number of entries in a log [default: raised from 1]
+        max_entries: Option<u16> = "K",
         /// After GST: how often other timers may fire before a pending one must [default: 2]
         ///
         /// Between 1 and 15.
@@ -305,7 +310,7 @@ sections! {
         /// can listen. Each has its own checkpoint, FILE.1, FILE.2 and so on, and `memory` is for
         /// one process. Hosts trust each other: use a private network.
         hosts: Option<PathBuf> = "FILE",
-        /// With `all-sizes`: write the certificate of the proof, for `quorate prove verify`
+        /// With `all-sizes` or `rounds = any`: write a certificate for `quorate prove verify`
         certificate: Option<PathBuf> = "FILE",
         /// With `all-sizes`: write the queries of the proof as SMT-LIB, for z3 or cvc5
         smtlib: Option<PathBuf> = "FILE",
@@ -349,7 +354,7 @@ impl Question {
     setters! {
         subject.protocol: &str,
         subject.mutant: &str,
-        subject.rounds: u16,
+        subject.rounds: impl Into<Max<u16>>,
         subject.seed: u64,
         model.faults: Faults,
         model.timing: Timing,
@@ -360,6 +365,7 @@ impl Question {
         bounds.max_restarts: impl Into<Max<u8>>,
         bounds.max_lies: impl Into<Max<u16>>,
         bounds.max_losses: impl Into<Max<u8>>,
+        bounds.max_entries: u16,
         sweep.runs: u64,
         budget.budget: Duration,
     }
@@ -373,6 +379,7 @@ impl Question {
                 self.model.no_duplicates = true;
             }
             self.bounds = Bounds::default();
+            self.subject.rounds.take_if(|last| *last == Max::Any);
             self.search = Search::default();
         }
         if method != Method::Sweep {
@@ -439,6 +446,18 @@ impl Question {
     /// Returns true if the question asks for a proof for all sizes, or for the weakest bound.
     pub fn is_about_all_sizes(&self) -> bool {
         self.search.all_sizes || self.search.weakest_bound
+    }
+
+    /// Returns true if the question asks for a proof for any number of rounds.
+    pub fn has_any_rounds(&self) -> bool {
+        self.subject.rounds == Some(Max::Any)
+    }
+}
+
+impl Subject {
+    /// Returns the last round, if a number is given.
+    pub fn last_round(&self) -> Option<u16> {
+        self.rounds.and_then(Max::count)
     }
 }
 

@@ -68,7 +68,7 @@ optional! {
         |number| if *number < 1 << 53 { json!(number) } else { json!(number.to_string()) };
     Max<u8>: |text| Max::read(text, u8::MAX - 1),
         |max| max.count().map_or(json!("any"), Json::from);
-    Max<u16>: |text| Max::read(text, u16::MAX - 1),
+    Max<u16>: |text| Max::read(text, u16::MAX),
         |max| max.count().map_or(json!("any"), Json::from);
     String: |text| Ok(text.into()), |text| json!(text);
     PathBuf: |text| Ok(text.into()), |path| json!(path.to_string_lossy());

@@ -7,7 +7,7 @@ use quorate_trace::Outcome;
 use crate::coverage::Covered;
 use crate::evidence::{Condition, Doubt, Evidence};
 use crate::experiment::{Experiment, Required};
-use crate::phrase::assumed;
+use crate::phrase::{assumed, each};
 use crate::question::{Fairness, Method};
 use crate::statistics::Qualifier;
 use crate::verdict::Report;
@@ -32,6 +32,8 @@ pub struct Extent {
     pub only_if: Vec<Condition>,
     /// What the proofs assume besides the rules in `only_if`, and may or may not need.
     pub assumes: Vec<String>,
+    /// The lemmas of the protocol that hold in all states of a proof for any number of ballots.
+    pub lemmas: Vec<&'static str>,
     /// The ids of the protocol's rules that no run has executed.
     pub idle_rules: Vec<&'static str>,
     /// The functions, lines, actions and timers that no run has exercised.
@@ -51,6 +53,21 @@ fn qualifiers(evidence: &Evidence) -> &[Qualifier] {
 
 fn push_new<T: PartialEq>(all: &mut Vec<T>, one: T) {
     all.extend((!all.contains(&one)).then_some(one));
+}
+
+/// Returns the text of a bound. Unless it `limits` all proofs, it names the requirements of some.
+fn attributed(text: &str, proofs: &[Proof<'_>], limits: impl Fn(&Evidence) -> bool) -> String {
+    let (bounded, others): (Vec<&Proof<'_>>, Vec<_>) = proofs
+        .iter()
+        .filter(|(required, _)| !is_no_panic(required.name))
+        .partition(|(_, proof)| limits(proof));
+    let names = |all: &[&Proof<'_>]| each(all, " and ", |proof| proof.0.name.into());
+    match (bounded.is_empty(), others.is_empty()) {
+        (_, true) => text.into(),
+        (true, false) => format!("{text} (for failures of handlers)"),
+        _ if others.len() < bounded.len() => format!("{text} (except for {})", names(&others)),
+        _ => format!("{text} (for {})", names(&bounded)),
+    }
 }
 
 impl Extent {
@@ -105,6 +122,9 @@ impl Extent {
             });
             new.unbounded = nouns.filter(is_shared).collect();
             new.add_assumptions(asked, proofs, &covered, evidence);
+            let lemmas = searches.iter().find_map(|one| one.ballots()).into_iter();
+            let lemmas = lemmas.flat_map(|found| &found.lemmas);
+            new.lemmas = lemmas.filter(|(_, holds)| *holds).map(|(text, _)| *text).collect();
         }
         new
     }
@@ -119,24 +139,21 @@ impl Extent {
             let given = value(asked, key);
             self.is_within_bounds |= given.is_none() || given != value(&search.experiment, key);
             let has = |one: &Qualifier| matches!(one, Qualifier::Bound(_, own) if own == text);
-            let (bounded, others): (Vec<&Proof<'_>>, Vec<_>) = proofs
-                .iter()
-                .filter(|(required, _)| !is_no_panic(required.name))
-                .partition(|(_, proof)| qualifiers(proof).iter().any(has));
-            let names = Vec::from_iter(bounded.iter().map(|(required, _)| required.name));
-            push_new(
-                &mut self.bounds,
-                match (names.is_empty(), others.is_empty()) {
-                    (_, true) => text.clone(),
-                    (true, false) => format!("{text} (for failures of handlers)"),
-                    (false, false) => format!("{text} (for {})", names.join(" and ")),
-                },
-            );
+            let is_bounded = |proof: &Evidence| qualifiers(proof).iter().any(has);
+            push_new(&mut self.bounds, attributed(text, proofs, is_bounded));
         }
         let given = asked.restrictions();
-        for restriction in search.experiment.restrictions() {
-            self.is_within_bounds |= !given.contains(&restriction);
-            push_new(&mut self.restrictions, restriction);
+        let is_chosen = |(key, _): &&(&str, &str)| !asked.question.subject.set.contains_key(*key);
+        let restrictions = |search: &Evidence| {
+            let settings =
+                asked.descriptor.ballot_settings.iter().filter(|_| search.ballots().is_some());
+            let settings = settings.filter(is_chosen).map(|(key, value)| format!("{key}={value}"));
+            Vec::from_iter(search.experiment.restrictions().into_iter().chain(settings))
+        };
+        for text in restrictions(search).iter().filter(|text| !given.contains(text)) {
+            self.is_within_bounds = true;
+            let is_restricted = |proof: &Evidence| restrictions(proof).contains(text);
+            push_new(&mut self.restrictions, attributed(text, proofs, is_restricted));
         }
     }
 
@@ -219,7 +236,8 @@ fn relies_on(
     let has_crashes = model.faults == Faults::Crash && model.faulty_max > 0;
     match rule {
         Assumption::ImmediateSelfMessages => {
-            !model.queues_self_messages && covered.has_self_message()
+            let is_queued = proof.ballots().is_some_and(|found| found.queues_self_messages);
+            !model.queues_self_messages && !is_queued && covered.has_self_message()
         }
         Assumption::AllRequests => {
             let requesters =

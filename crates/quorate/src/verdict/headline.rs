@@ -74,7 +74,10 @@ impl Report {
     /// Returns the words that limit a proof, from the most detailed to the shortest.
     fn conditions(&self) -> Vec<String> {
         let (extent, is_proved) = (&self.extent, self.leading_outcome() == Outcome::Proved);
+        let ballots = self.asked.descriptor.ballots;
+        let for_all = format!(" for all {ballots}");
         let limits = [
+            (extent.unbounded.contains(&ballots), for_all.as_str()),
             (extent.is_within_bounds, " within bounds"),
             (extent.is_probabilistic, " with probability 1"),
         ];

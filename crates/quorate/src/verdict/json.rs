@@ -93,7 +93,7 @@ impl Report {
     }
 
     /// Returns the fields that say how far the verdict goes.
-    fn extent_json(&self) -> [(&'static str, Json); 9] {
+    fn extent_json(&self) -> [(&'static str, Json); 10] {
         let Extent {
             unbounded,
             bounds,
@@ -102,6 +102,7 @@ impl Report {
             is_probabilistic,
             only_if,
             assumes,
+            lemmas,
             idle_rules,
             never_ran,
             unchanged,
@@ -121,6 +122,7 @@ impl Report {
             ("bounds", bounds.iter().chain(restrictions).cloned().collect()),
             ("assumes", needed.chain(assumes.clone()).collect()),
             ("only_if", only_if.iter().map(condition).collect()),
+            ("lemmas", json!(lemmas)),
             ("sampled", json!(self.names(Outcome::NoViolation))),
             ("never_ran", rules.chain(never_ran.clone()).collect()),
             ("unchanged", unchanged.iter().cloned().collect()),

@@ -127,6 +127,9 @@ impl Report {
         let outcome =
             |(label, text)| Line { label, text, is_essential: is_wanted && label == "not tested" };
         all.extend(self.outcomes(first).into_iter().map(outcome));
+        all.extend(
+            self.extent.lemmas.iter().map(|text| ("because", (*text).into())).map(line(false)),
+        );
         all.extend(listed("model", &self.model(), ", ").map(line(true)));
         // A violation ends the work, so beside it only what is settled is worth a line.
         let last = if is_shown {

@@ -68,9 +68,10 @@ fn generated_protocols_get_the_verdicts_of_the_reference() {
     let cases = tally["cases"];
     // The comparison means something only while the questions and the answers are varied.
     let keys = KEYS.iter().filter(|key| matches!(key.section, Section::Model | Section::Bounds));
-    // The reference lacks these two. The enumeration in `python/tests/test_enumeration.py` has
-    // them.
-    let keys = keys.filter(|key| !["optional-requests", "queue-self-messages"].contains(&key.name));
+    // The reference lacks these. The enumeration in `python/tests/test_enumeration.py` has the
+    // first two. The last bounds only a proof for all ballots, and `suite/ballots.rs` has it.
+    let lacking = ["optional-requests", "queue-self-messages", "max-entries"];
+    let keys = keys.filter(|key| !lacking.contains(&key.name));
     for key in keys.map(|key| key.name).chain(["inputs", "traitor", Method::Sweep.word()]) {
         assert!(tally.contains_key(key), "no question has {key}");
     }

@@ -61,7 +61,10 @@ fn subject(Question { subject, group, script, .. }: &Question, trace: &Trace) ->
     vec![
         ("n", group.n == Some(header.n) && count(trace, |it| it.process >= header.n) == 0),
         ("f", group.f == Some(header.f) && lasting.clone().count() <= header.f.into()),
-        ("rounds", subject.rounds.is_none_or(|last| count(trace, |it| it.round > last) == 0)),
+        (
+            "rounds",
+            subject.last_round().is_none_or(|last| count(trace, |event| event.round > last) == 0),
+        ),
         ("inputs", other_inputs == 0),
         ("traitor", named.is_empty() || lasting.clone().all(|it| named.contains(&it.process))),
     ]
@@ -137,8 +140,15 @@ fn model(question: &Question, trace: &Trace) -> Kept {
 
 fn bounds(question: &Question, trace: &Trace) -> Kept {
     // The comparison of verdicts covers the ratio, since a trace does not show which timers run.
-    let Bounds { max_timeouts, max_crashes, max_restarts, max_lies, max_losses, timer_ratio: _ } =
-        question.bounds;
+    let Bounds {
+        max_timeouts,
+        max_crashes,
+        max_restarts,
+        max_lies,
+        max_losses,
+        max_entries: _,
+        timer_ratio: _,
+    } = question.bounds;
     let keeps = |max: Option<Max<u8>>, count: usize| {
         max.and_then(Max::count).is_none_or(|max| count <= max.into())
     };

@@ -3,6 +3,8 @@
 mod adapter;
 mod all_sizes;
 mod all_sizes_beside_search;
+mod ballots;
+mod ballots_beside_search;
 mod common_coin_liveness_attack;
 mod conditions;
 mod global_state_invariants;

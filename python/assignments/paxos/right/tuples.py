@@ -7,7 +7,7 @@ class Paxos(q.Protocol):
     bound, timing = "n > 2f", "partial"
 
     proposal = q.durable(None)
-    promised = q.durable((0, 0))
+    promised = q.durable(q.Ballot())
     accepted = q.durable(None)
 
     def start(self):
@@ -21,13 +21,16 @@ class Paxos(q.Protocol):
         self.on_timer("retry")
 
     def on_timer(self, name):
-        self.ballot = self.promised = (self.promised[0] + 1, self.me)
+        self.ballot = self.promised = self.ballot_above(self.promised)
         self.reports, self.votes = {}, set()
         self.broadcast(("prepare", self.ballot))
         self.set_timer("retry", ms=50 * (self.me + 1))
 
     def on_message(self, sender, message):
         majority = self.n // 2 + 1
+        # A proposer gives up its ballot when it meets a later one.
+        if self.ballot and message[1] > self.ballot:
+            self.ballot, self.reports, self.votes = None, {}, set()
         match message:
             case "prepare", ballot if ballot >= self.promised:
                 self.promised = ballot

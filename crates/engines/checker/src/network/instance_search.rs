@@ -14,11 +14,14 @@ use super::explore::search_breadth_first;
 use super::liveness::bivalence::{BivalentRun, find_bivalent_run};
 use super::model::search_cluster::DistributedSearchEndpoint;
 use super::probabilities::decision_probability::{DecisionProbabilities, compute_probabilities};
+use super::question::ballots::BallotCertificate;
 use super::question::findings::SearchFindings;
 use super::question::scope::{
     Durations, InitialConfig, NetworkQuestion, RequestQueue, SearchScope, TIMER_RATIO_GROUP_MAX,
     sets_up_to,
 };
+use super::saturation::layers::verify::{Rejection, VerifiedBallots, verify};
+use super::saturation::layers::{self, BallotOptions};
 use super::saturation::saturate;
 use crate::inputs_and_results::{SearchBudget, SearchProgress, StopReason};
 
@@ -275,6 +278,44 @@ pub fn saturate_instance(
     search_with(instance, options.with_crash_steps().as_ref().unwrap_or(options), |question| {
         saturate(question, progress)
     })
+}
+
+/// Decides the monotone requirements of a protocol instance for any number of ballots and timeouts,
+/// on one thread. The bounds of the scope apply only to a counterexample.
+///
+/// # Panics
+/// If the scope has GST, durations, flipped bits, disks that lose records, or traitors.
+pub fn saturate_ballots(
+    instance: &TypeErasedInstance<'_>,
+    options: &NetworkSearchOptions,
+    ballots: BallotOptions,
+    progress: &SearchProgress,
+) -> NetworkSearchResult {
+    let SearchScope { has_gst, durations, flips, lossy_disks, .. } = options.scope;
+    let has_traitors = options.faulty.iter().any(|(traitors, _)| !traitors.is_empty());
+    let is_plain = !has_gst && durations == Durations::Ignored && flips == 0;
+    assert!(is_plain && !lossy_disks && !has_traitors, "ballots cannot be searched one by one");
+    search_with(instance, options.with_crash_steps().as_ref().unwrap_or(options), |question| {
+        layers::prove(question, ballots, progress)
+    })
+}
+
+/// Checks that a certificate of [`saturate_ballots`] proves its requirements for an instance.
+///
+/// # Errors
+/// If it does not, or if the budget is spent first.
+pub fn verify_ballots(
+    instance: &TypeErasedInstance<'_>,
+    options: &NetworkSearchOptions,
+    certificate: &BallotCertificate,
+    progress: &SearchProgress,
+) -> Result<VerifiedBallots, Rejection> {
+    let options = options.with_crash_steps().unwrap_or_else(|| options.clone());
+    let assignments = initial_choices(instance.group, &options);
+    if assignments.len() > usize::from(u16::MAX) {
+        return Err(Rejection::Stopped(StopReason::TooManyInitialConfigs));
+    }
+    verify(&build_question(instance, &options, &assignments), certificate, progress)
 }
 
 fn search_with(

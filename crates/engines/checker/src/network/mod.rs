@@ -30,6 +30,9 @@ pub use self::question::bounds_hit::BoundsHit;
 pub use self::question::fairness::Fairness;
 pub use self::question::findings::CheckpointWriteResult;
 
+pub use self::question::ballots::{
+    BallotCertificate, BallotFindings, Derivation, Obstacle, Reason,
+};
 pub use self::question::findings::LivenessStats;
 pub use self::question::findings::{
     Counterexample, ExplorationStats, SaturationStats, SearchFindings,
@@ -40,7 +43,10 @@ pub use self::question::scope::{
     TIMER_RATIO_GROUP_MAX, TIMER_RATIO_MAX,
 };
 pub use self::question::symmetry::SymmetryClasses;
+pub use self::saturation::layers::BallotOptions;
+pub use self::saturation::layers::verify::{Rejection, VerifiedBallots};
 pub use instance_search::{
     DEFAULT_TIMEOUTS, NetworkSearchOptions, NetworkSearchResult, ReplayableBivalentRun, all_inputs,
-    decision_probabilities, find_bivalent_plan, saturate_instance, search_instance,
+    decision_probabilities, find_bivalent_plan, saturate_ballots, saturate_instance,
+    search_instance, verify_ballots,
 };

@@ -7,7 +7,7 @@ mod equivariance;
 mod fault_transitions;
 mod fifo_delivery_matching;
 pub(crate) mod final_report;
-mod handler_execution;
+pub(crate) mod handler_execution;
 mod idle_states;
 mod initial_config_classes;
 pub(crate) mod logged_interner;
@@ -202,6 +202,8 @@ pub(crate) struct ProtocolInterner<'q, P: Protocol> {
     pub(crate) annotations: Annotations,
     /// A cache of the effects of bit-flip patterns on encoded messages, states and records.
     pub(crate) flips: BitFlipEffectCache,
+    /// True if each transition has the footprint of its step.
+    pub(crate) records_footprints: bool,
     /// True if disks are modelled record by record.
     pub(crate) tracks_records: bool,
     /// Detects whether infinite runs are possible.
@@ -242,6 +244,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             is_truncated: Cell::new(false),
             annotations: Annotations::new(false).with_mutation(question.scope.mutation),
             flips: BitFlipEffectCache::default(),
+            records_footprints: false,
             tracks_records: question.scope.lossy_disks || question.scope.flips > 0,
             cycle_detector: LocalCycleDetector::default(),
             liveness_requirements: 0,
@@ -347,7 +350,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
                 info.request_first = up.never_crashed
                     && up.durable.requests_done < *initial_count
                     && !info.crash_stop;
-                info.round = up.state.round();
+                info.round = quorate_kernel::engine::round_of(&up.state);
                 info.request = more.then(|| self.intern_event(ProcessEvent::Request { who }));
                 self.summarise_timers(who, up, &mut info);
                 if self.may_fail(local_state) {
@@ -501,6 +504,8 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             match transitions.get_mut(index) {
                 None => transitions.push(transition),
                 Some(known) => {
+                    known.details.footprint =
+                        known.details.footprint.union(transition.details.footprint);
                     known.details.has_records |= transition.details.has_records;
                     known.details.probability =
                         add_probabilities(known.details.probability, transition.details.probability)

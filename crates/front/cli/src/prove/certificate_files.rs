@@ -4,9 +4,8 @@
 use std::io::{BufReader, BufWriter, Write};
 use std::path::Path;
 
-use quorate::all_sizes;
 use quorate::all_sizes::Verified;
-use quorate_catalogue::Catalogue;
+use quorate::{all_sizes, ballot_certificate};
 use quorate_prover::{Answer, Certificate, Question};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::output::{OutputFormat, print};
@@ -15,6 +14,7 @@ use serde_json::{Value as Json, json};
 
 use super::args::VerifyArgs;
 use crate::failure::Failure;
+use crate::interpreter::Protocols;
 
 /// The maximum size of a proof certificate file that is read, in bytes.
 const BYTES_MAX: u64 = 4 << 30;
@@ -49,10 +49,18 @@ pub(super) fn write(path: &Path, certificate: &Certificate) -> Result<(), Failur
     file.flush().map_err(|error| failed(&error))
 }
 
-pub(super) fn verify(catalogue: &Catalogue, args: &VerifyArgs) -> Result<u8, Failure> {
-    let (text, mut json) = match all_sizes::verify(catalogue, &args.file) {
+pub(super) fn verify(mut protocols: Protocols<'_>, args: &VerifyArgs) -> Result<u8, Failure> {
+    let (text, mut json) = match all_sizes::verify(&protocols.catalogue, &args.file) {
         Some(verified) => of_all_sizes(verified?),
-        None => of_one_size(&args.file)?,
+        None => match ballot_certificate::CertificateFile::read(&args.file).transpose()? {
+            Some(file) => {
+                of_all_ballots(&match protocols.load(file.protocol(), file.protocol())? {
+                    Some(python) => python.verify(&protocols.catalogue, &file)?,
+                    None => file.verify(&protocols.catalogue)?,
+                })
+            }
+            None => of_one_size(&args.file)?,
+        },
     };
     json["schema"] = "quorate/verdict".into();
     json["version"] = 1.into();
@@ -79,6 +87,29 @@ fn of_one_size(path: &Path) -> Result<(String, Json), Failure> {
         format!("{verdict} ({question}); checked {}", plural(checked.into(), what)),
         json!({"verdict": verdict, "n": n, "f": f, "rounds": rounds, "work": {"states": checked}}),
     ))
+}
+
+/// Says what a certificate of `check --rounds any` shows.
+fn of_all_ballots(verified: &ballot_certificate::Verified) -> (String, Json) {
+    let ballot_certificate::Verified {
+        question,
+        requirements,
+        ballots,
+        bounds,
+        assumes,
+        states,
+        ..
+    } = verified;
+    let json = json!({
+        "verdict": "proved", "protocol": question.subject.protocol, "question": question,
+        "requirements": requirements, "bounds": bounds, "assumes": assumes,
+        "work": {"states": states},
+    });
+    let (names, checked) = (requirements.join(", "), plural((*states).into(), "state"));
+    let up_to =
+        if bounds.is_empty() { String::new() } else { format!(", up to {}", bounds.join(", ")) };
+    let given = String::from_iter(assumes.iter().map(|rule| format!(", if {rule}")));
+    (format!("{names} for all {ballots}{up_to}{given} ({question}); checked {checked}"), json)
 }
 
 /// Says what a certificate of `check --all-sizes` shows.

@@ -89,7 +89,7 @@ pub(super) fn covering(
     if !descriptor.in_rounds {
         return Err(Failure::usage(format!("{protocol} is not a protocol of synchronous rounds")));
     }
-    question.subject.rounds = args.rounds;
+    question.subject.rounds = args.rounds.map(Into::into);
     question.subject.require = ring_requirements(descriptor.problem, protocol)?;
     let covered = run_in_ring(&Experiment::new(catalogue, &question)?)?;
     if covered.violated().is_none() {

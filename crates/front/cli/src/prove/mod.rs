@@ -20,12 +20,14 @@ use serde_json::json;
 use self::args::{AsynchronyArgs, ProofOutputArgs, Theorem};
 use crate::commands::answer;
 use crate::failure::Failure;
+use crate::interpreter::Protocols;
 use crate::question_args::with_keys;
 use crate::report::Answer;
 pub(crate) use args::ProveArgs;
 
 /// Executes the `prove` command and returns its exit code.
-pub(crate) fn prove(catalogue: &Catalogue, args: &ProveArgs) -> Result<u8, Failure> {
+pub(crate) fn prove(protocols: Protocols<'_>, args: &ProveArgs) -> Result<u8, Failure> {
+    let catalogue = &protocols.catalogue;
     match &args.theorem {
         Theorem::Rounds(args) => commands::rounds(args),
         Theorem::Traitors(args) => match &args.protocol {
@@ -37,7 +39,7 @@ pub(crate) fn prove(catalogue: &Catalogue, args: &ProveArgs) -> Result<u8, Failu
             Some(protocol) => bivalent_run(catalogue, args, protocol),
             None => commands::asynchrony(args),
         },
-        Theorem::Verify(args) => certificate_files::verify(catalogue, args),
+        Theorem::Verify(args) => certificate_files::verify(protocols, args),
         Theorem::Unknown(words) => {
             let words = words.iter().map(String::as_str).take_while(|it| !it.starts_with('-'));
             Err(Name::new(catalogue, &Vec::from_iter(words).join(" ")).for_prove().into())

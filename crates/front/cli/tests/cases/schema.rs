@@ -44,6 +44,7 @@ const TOP_LEVEL_KEYS: &[&str] = &[
     "sampled",
     "never_ran",
     "unchanged",
+    "lemmas",
 ];
 
 /// Asserts that the verdict on a protocol in rounds has the documented keys and types.

@@ -22,7 +22,7 @@ fn ctrl_c_after_the_proof_ends_with_that_proof() {
     let mut child = start("--budget 1h");
     let mut lines = BufReader::new(child.stderr.take().expect("it is piped")).lines();
     let mut texts = lines.by_ref().map(|line| line.expect("the program prints UTF-8"));
-    let proof = texts.find(|line| line.starts_with("so far: proved within bounds: "));
+    let proof = texts.find(|line| line.starts_with("so far: proved for all ballots: "));
     assert!(proof.is_some(), "the program has ended without an interim proof");
     // `timeout` sends its signal twice.
     let id = child.id().to_string();
@@ -34,7 +34,7 @@ fn ctrl_c_after_the_proof_ends_with_that_proof() {
     output.read_to_string(&mut answer).expect("the program prints UTF-8");
     assert_eq!(child.wait().expect("it ends").code(), Some(0), "{answer}");
     let first = answer.lines().next().unwrap_or_default();
-    assert!(first.starts_with("proved within bounds: "), "{answer}");
+    assert!(first.starts_with("proved for all ballots: "), "{answer}");
     assert!(first.ends_with("cut short"), "{answer}");
     assert!(answer.contains("it was interrupted"), "{answer}");
 }

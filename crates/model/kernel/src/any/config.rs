@@ -12,12 +12,18 @@ use super::messages_and_storage::{AnyMessage, AnyRecord, AnyStable};
 use super::problem::{AnyObservations, AnyProblem};
 use super::process_state::{AnyProtocol, record, typed, update_actions};
 use crate::{
-    Context, CoveragePoint, DecodeError, Domain, ErasedDataDecoder, Group, Protocol, Reader,
-    RecordOf, Reflect, Requirement,
+    Context, CoveragePoint, DecodeError, Domain, ErasedDataDecoder, Group, Lemma, Protocol, Reader,
+    RecordOf, Reflect, Requirement, Snapshot,
 };
 
 /// A type-erased protocol configuration. It also identifies the concrete protocol.
 pub type AnyConfig = Erased<dyn DynConfig>;
+
+type AnySnapshot = Snapshot<AnyProtocol>;
+
+fn downcast<P: Protocol>((state, stable): &AnySnapshot) -> Snapshot<P> {
+    (state.get::<P>().clone(), stable.get::<P::Stable>().clone())
+}
 
 /// Object-safe form of the functions of [`Protocol`] that take a configuration; backs
 /// [`AnyConfig`].
@@ -27,6 +33,9 @@ pub trait DynConfig: DynData {
     fn is_signed(&self) -> bool;
     fn has_past(&self) -> bool;
     fn is_round_invariant(&self) -> bool;
+    fn has_footprints(&self) -> bool;
+    fn lemmas(&self) -> Vec<Lemma<AnyProtocol>>;
+    fn copy_variables(&self, variables: u64, from: &AnySnapshot, to: &mut AnySnapshot);
     fn additions(&self) -> &Instrumentation;
     fn with(&self, additions: Instrumentation) -> AnyConfig;
     fn blank(&self) -> AnyStable;
@@ -79,6 +88,25 @@ impl<P: Protocol> DynConfig for TypedConfig<P> {
 
     fn is_round_invariant(&self) -> bool {
         P::is_round_invariant(&self.0)
+    }
+
+    fn has_footprints(&self) -> bool {
+        P::has_footprints(&self.0)
+    }
+
+    fn lemmas(&self) -> Vec<Lemma<AnyProtocol>> {
+        let erased = |Lemma { text, holds }: Lemma<P>| {
+            Lemma::new(text, move |all: &[AnySnapshot], group| {
+                holds(&Vec::from_iter(all.iter().map(downcast::<P>)), group)
+            })
+        };
+        P::lemmas(&self.0).into_iter().map(erased).collect()
+    }
+
+    fn copy_variables(&self, variables: u64, from: &AnySnapshot, to: &mut AnySnapshot) {
+        let mut typed = downcast::<P>(to);
+        P::copy_variables(&self.0, variables, &downcast::<P>(from), &mut typed);
+        *to = (AnyProtocol::new(typed.0), AnyStable::new(typed.1));
     }
 
     fn additions(&self) -> &Instrumentation {

@@ -155,6 +155,7 @@ pub trait DynStable: DynData + Renamed + Fields + Reflect {
     fn copy(&self) -> Arc<dyn DynStable>;
     fn write(&self, to: &mut Writer<'_>);
     fn dyn_apply(&mut self, record: &AnyRecord);
+    fn dyn_log_length(&self) -> usize;
 }
 
 impl<S: Stable> DynStable for S {
@@ -168,6 +169,10 @@ impl<S: Stable> DynStable for S {
 
     fn dyn_apply(&mut self, record: &AnyRecord) {
         self.apply(record.get());
+    }
+
+    fn dyn_log_length(&self) -> usize {
+        self.log_length()
     }
 }
 
@@ -213,5 +218,9 @@ impl Stable for AnyStable {
 
     fn apply(&mut self, record: &AnyRecord) {
         self.change().dyn_apply(record);
+    }
+
+    fn log_length(&self) -> usize {
+        self.0.dyn_log_length()
     }
 }

@@ -40,7 +40,7 @@ impl<P: Protocol> DynProtocol for P {
     }
 
     fn dyn_round(&self) -> u32 {
-        self.round()
+        crate::engine::round_of(self)
     }
 
     fn input(&mut self, input: &AnyData, cx: &mut Context<'_, AnyProtocol>) {

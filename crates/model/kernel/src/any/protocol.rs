@@ -13,8 +13,8 @@ use super::process_state::AnyProtocol;
 use super::state_observations::StateObservations;
 use crate::state_properties::StateProperty;
 use crate::{
-    Action, ByzantineContext, Context, Domain, ErasedDataDecoder, Group, LieSpace, Process,
-    Protocol, Requirement,
+    Action, ByzantineContext, Context, Domain, ErasedDataDecoder, Group, Lemma, LieSpace, Process,
+    Protocol, Requirement, Snapshot,
 };
 
 impl Protocol for AnyProtocol {
@@ -35,6 +35,23 @@ impl Protocol for AnyProtocol {
     fn is_round_invariant(config: &AnyConfig) -> bool {
         // Process states stored in the observations would not have their rounds shifted.
         config.0.is_round_invariant() && !Self::observes_states(config)
+    }
+
+    fn has_footprints(config: &AnyConfig) -> bool {
+        config.0.has_footprints()
+    }
+
+    fn lemmas(config: &AnyConfig) -> Vec<Lemma<Self>> {
+        config.0.lemmas()
+    }
+
+    fn copy_variables(
+        config: &AnyConfig,
+        variables: u64,
+        from: &Snapshot<Self>,
+        to: &mut Snapshot<Self>,
+    ) {
+        config.0.copy_variables(variables, from, to);
     }
 
     fn initial_stable(config: &AnyConfig) -> AnyStable {

@@ -4,7 +4,24 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::ops::Deref;
 
-use quorate_kernel::{DataType, Form, Process, Reflect, Renamed, Renaming, Term};
+use quorate_kernel::{DataType, Epoch, Form, Process, Reflect, Renamed, Renaming, Term, engine};
+
+/// A term that a protocol reports to the monitors. It is made of a number or of an opaque
+/// [`Epoch`].
+#[derive(Clone, Copy, Debug)]
+pub struct ReportedTerm(pub(super) u32);
+
+impl From<u32> for ReportedTerm {
+    fn from(term: u32) -> Self {
+        Self(term)
+    }
+}
+
+impl From<Epoch> for ReportedTerm {
+    fn from(term: Epoch) -> Self {
+        Self(engine::epoch_number(term))
+    }
+}
 
 /// The fields that identify a log entry, without its payloads.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Reflect)]
@@ -21,9 +38,16 @@ pub struct EntrySummary {
     pub members: bool,
 }
 
+impl EntrySummary {
+    /// Creates the summary of an entry of this term that has no commands.
+    pub fn of(term: impl Into<ReportedTerm>) -> Self {
+        Self { term: term.into().0, ..Self::default() }
+    }
+}
+
 impl Renamed for EntrySummary {
     fn rename(&mut self, by: &Renaming) {
-        self.term.rename(by);
+        self.term = by.epoch(self.term);
         self.client.rename(by);
     }
 }

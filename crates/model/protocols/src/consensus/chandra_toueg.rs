@@ -11,6 +11,11 @@
 //! What differs: a process without an input adopts the first estimate that it receives, so that it
 //! can act as coordinator. A process that decides halts, together with its failure detector, since
 //! it has sent the decision to all.
+//!
+//! With `detector=any` a process is as in the paper's proof of safety. It may suspect its
+//! coordinator at any time, waits for its own input, and takes a message only in that message's
+//! round. The heartbeats and the buffer for later rounds add no run to those: to buffer a message
+//! is to delay it, and to adopt an estimate is to get it as an input.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -18,13 +23,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
-    Mutation, Process, Protocol, Round, Setup, SubProtocol, Timing, Value, mutants, rules,
+    Ballot, Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Epoch, Faults, Group,
+    Links, Mutation, Parameter, Process, Protocol, Setup, SubProtocol, Timing, Value, mutants,
+    rules,
 };
 use quorate_problems::Consensus;
 
-use crate::ballot::majority;
 use crate::detector::heartbeat::{self, HeartbeatDetector};
+use crate::quorum::majority;
 
 rules! {
     ESTIMATE = "P1": "send the estimate, and the round of its last update, to the coordinator";
@@ -61,6 +67,8 @@ pub struct Config {
     pub first_coordinator: Process,
     /// The configuration of the heartbeat failure detector.
     pub detector: heartbeat::Config,
+    /// True if a timer for each round takes the place of that detector, and no message is buffered.
+    pub has_any_detector: bool,
 }
 
 /// A message of Chandra-Toueg consensus.
@@ -69,11 +77,11 @@ pub struct Config {
 pub enum Message {
     /// A process's message to the coordinator: the round, the sender's estimate, and the round in
     /// which that estimate was last updated.
-    Estimate(Round, Value, Round),
+    Estimate(Epoch, Value, Epoch),
     /// The coordinator's proposal in a round.
-    Propose(Round, Value),
+    Propose(Epoch, Value),
     /// The reply to a round's coordinator: true for ack, false for nack.
-    Reply(Round, bool),
+    Reply(Epoch, bool),
     /// Announces the value that the sender has decided.
     Decided(Value),
     /// A heartbeat of the failure detector.
@@ -100,7 +108,7 @@ impl quorate_kernel::Message for Message {
 #[derive(Clone, Default, Data)]
 pub struct RoundMessages {
     /// Estimates, by sender: the round of the last update, and the value.
-    estimates: BTreeMap<Process, (Round, Value)>,
+    estimates: BTreeMap<Process, (Epoch, Value)>,
     proposal: Option<Value>,
     replies: BTreeMap<Process, bool>,
 }
@@ -117,6 +125,8 @@ pub enum Phase {
     Proposal,
     /// Coordinator only: waiting for acks or nacks from a majority.
     Replies,
+    /// The process has finished its round, and begins the next one when its timer expires.
+    Finished,
     /// The process has decided and halted.
     Done,
 }
@@ -124,14 +134,16 @@ pub enum Phase {
 /// The state of one process of Chandra-Toueg consensus.
 #[derive(Clone, Data)]
 pub struct ChandraToueg {
-    round: Round,
+    round: Epoch,
+    /// The coordinator of that round.
+    coordinator: Process,
     phase: Phase,
     estimate: Value,
     /// The round in which the estimate was last adopted from a coordinator's proposal; 0 if it
     /// never was.
-    timestamp: Round,
+    timestamp: Epoch,
     /// The messages received for the current round and later ones.
-    received: BTreeMap<Round, RoundMessages>,
+    received: BTreeMap<Epoch, RoundMessages>,
     /// The eventually perfect failure detector. Each false suspicion increases its timeout.
     detector: HeartbeatDetector,
 }
@@ -151,11 +163,6 @@ fn with_detector(cx: &mut Cx<'_>, handler: impl FnOnce(&mut Context<'_, Heartbea
     cx.part(&part, RULES.len(), handler);
 }
 
-fn coordinator(round: Round, cx: &Cx<'_>) -> Process {
-    let n = u32::from(cx.group.n);
-    Process(((u32::from(cx.config.first_coordinator.0) + (round - 1).0 % n) % n) as u16)
-}
-
 /// Returns the quorum size: a majority, or n/2 if the mutation `half` is active.
 fn quorum(half: Mutation, cx: &Cx<'_>) -> usize {
     if cx.has_mutation(half) { (cx.group.size() / 2).max(1) } else { majority(cx.group) }
@@ -164,11 +171,29 @@ fn quorum(half: Mutation, cx: &Cx<'_>) -> usize {
 impl ChandraToueg {
     fn start_round(&mut self, cx: &mut Cx<'_>) {
         cx.cite(ESTIMATE);
-        self.round += 1;
+        self.round = cx.epoch_above(self.round);
         self.received = self.received.split_off(&self.round);
-        let leader = coordinator(self.round, cx);
-        self.phase = if leader == cx.me { Phase::Estimates } else { Phase::Proposal };
-        cx.send(leader, Message::Estimate(self.round, self.estimate, self.timestamp));
+        self.coordinator = cx.leader_of(self.round, cx.config.first_coordinator);
+        self.phase = if self.coordinator == cx.me { Phase::Estimates } else { Phase::Proposal };
+        cx.send(self.coordinator, Message::Estimate(self.round, self.estimate, self.timestamp));
+        self.await_coordinator(cx);
+    }
+
+    /// Sets the timer that takes the place of the detector, if there is one.
+    fn await_coordinator(&self, cx: &mut Cx<'_>) {
+        if cx.config.has_any_detector {
+            let timeout_ticks = 2 * cx.config.detector.initial_timeout_ticks;
+            cx.set_timer(heartbeat::Timer::Overdue(self.coordinator), timeout_ticks);
+        }
+    }
+
+    fn finish_round(&mut self, cx: &mut Cx<'_>) {
+        if !cx.config.has_any_detector {
+            return self.start_round(cx);
+        }
+        self.phase = Phase::Finished;
+        self.received.clear();
+        self.await_coordinator(cx);
     }
 
     /// Advances through the phases of Chandra-Toueg's rounds until the process has to wait for a
@@ -176,9 +201,9 @@ impl ChandraToueg {
     fn advance(&mut self, cx: &mut Cx<'_>) {
         while match self.phase {
             Phase::Estimates => self.propose(cx),
-            Phase::Proposal => self.reply(cx),
+            Phase::Proposal => self.reply(self.detector.suspects(self.coordinator), cx),
             Phase::Replies => self.conclude(cx),
-            Phase::Idle | Phase::Done => false,
+            Phase::Idle | Phase::Finished | Phase::Done => false,
         } {}
     }
 
@@ -199,23 +224,22 @@ impl ChandraToueg {
         true
     }
 
-    fn reply(&mut self, cx: &mut Cx<'_>) -> bool {
-        let leader = coordinator(self.round, cx);
+    fn reply(&mut self, is_suspected: bool, cx: &mut Cx<'_>) -> bool {
         let proposal = self.received.get(&self.round).and_then(|received| received.proposal);
         if let Some(value) = proposal {
             cx.cite(ACK);
             self.estimate = value;
-            self.timestamp = if cx.has_mutation(UNDATED) { Round(0) } else { self.round };
-        } else if self.detector.suspects(leader) {
+            self.timestamp = if cx.has_mutation(UNDATED) { Epoch::default() } else { self.round };
+        } else if is_suspected {
             cx.cite(NACK);
         } else {
             return false;
         }
-        cx.send(leader, Message::Reply(self.round, proposal.is_some()));
-        if leader == cx.me {
+        cx.send(self.coordinator, Message::Reply(self.round, proposal.is_some()));
+        if self.coordinator == cx.me {
             self.phase = Phase::Replies
         } else {
-            self.start_round(cx)
+            self.finish_round(cx)
         }
         true
     }
@@ -234,7 +258,7 @@ impl ChandraToueg {
             return false;
         }
         cx.cite(FAIL);
-        self.start_round(cx);
+        self.finish_round(cx);
         true
     }
 
@@ -252,9 +276,11 @@ impl ChandraToueg {
         cx.output(value);
     }
 
-    /// Returns the messages of `round`, or `None` if that round is over.
-    fn round_messages(&mut self, round: Round) -> Option<&mut RoundMessages> {
-        (round >= self.round.max(Round::FIRST)).then(|| self.received.entry(round).or_default())
+    /// Returns the messages of `round`, or `None` if that round is over or is not buffered.
+    fn round_messages(&mut self, round: Epoch, cx: &Cx<'_>) -> Option<&mut RoundMessages> {
+        let is_current = round == self.round && self.phase != Phase::Finished;
+        let is_kept = is_current || round > self.round && !cx.config.has_any_detector;
+        (is_kept && round != Epoch::default()).then(|| self.received.entry(round).or_default())
     }
 
     /// Adopts `value` as the estimate and starts round 1, if the process has no estimate yet.
@@ -279,18 +305,21 @@ impl Protocol for ChandraToueg {
         config.domain
     }
 
-    fn round(&self) -> u32 {
-        self.round.0
+    fn ballot(&self) -> Ballot {
+        self.round.into()
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
         let detector = HeartbeatDetector::new(&cx.config.detector, cx.group);
-        with_detector(cx, |cx| detector.start_monitoring(cx));
+        if !cx.config.has_any_detector {
+            with_detector(cx, |cx| detector.start_monitoring(cx));
+        }
         Self {
-            round: Round(0),
+            round: Epoch::default(),
+            coordinator: cx.config.first_coordinator,
             phase: Phase::Idle,
             estimate: Value::DEFAULT,
-            timestamp: Round(0),
+            timestamp: Epoch::default(),
             received: BTreeMap::new(),
             detector,
         }
@@ -310,20 +339,22 @@ impl Protocol for ChandraToueg {
         let domain = cx.config.domain;
         match message {
             Message::Estimate(round, value, timestamp) if domain.contains(value) => {
-                let Some(received) = self.round_messages(round) else { return };
-                received.estimates.entry(from).or_insert((timestamp, value));
+                let Some(received) = self.round_messages(round, cx) else { return };
+                if received.estimates.len() < majority(cx.group) {
+                    received.estimates.entry(from).or_insert((timestamp, value));
+                }
                 self.adopt_if_idle(value, cx);
             }
             Message::Propose(round, value) if domain.contains(value) => {
-                if coordinator(round, cx) != from {
+                if round == self.round && from != self.coordinator {
                     return;
                 }
-                let Some(received) = self.round_messages(round) else { return };
+                let Some(received) = self.round_messages(round, cx) else { return };
                 received.proposal.get_or_insert(value);
                 self.adopt_if_idle(value, cx);
             }
             Message::Reply(round, acked) => {
-                let Some(received) = self.round_messages(round) else { return };
+                let Some(received) = self.round_messages(round, cx) else { return };
                 received.replies.entry(from).or_insert(acked);
             }
             Message::Decided(value) if domain.contains(value) => {
@@ -339,9 +370,17 @@ impl Protocol for ChandraToueg {
     }
 
     fn on_timer(&mut self, timer: heartbeat::Timer, cx: &mut Cx<'_>) {
-        if self.phase != Phase::Done {
-            with_detector(cx, |cx| self.detector.on_timer(timer, cx));
-            self.advance(cx);
+        match self.phase {
+            Phase::Done => {}
+            Phase::Finished => self.start_round(cx),
+            Phase::Proposal if cx.config.has_any_detector => {
+                _ = self.reply(self.coordinator != cx.me, cx)
+            }
+            _ if cx.config.has_any_detector => {}
+            _ => {
+                with_detector(cx, |cx| self.detector.on_timer(timer, cx));
+                self.advance(cx);
+            }
         }
     }
 
@@ -373,6 +412,9 @@ impl Protocol for ChandraToueg {
             messages: "(n-1)(n+3) of round 1 and the decision; later rounds and heartbeats not \
                 counted",
             special: Some("coordinator"),
+            ballots: "rounds",
+            ballot_settings: &[("detector", "any")],
+            parameters: &[DETECTOR],
             mutants: MUTANTS.to_vec(),
             rules: [RULES.to_vec(), HeartbeatDetector::describe().rules].concat(),
             claims: claims(),
@@ -381,7 +423,7 @@ impl Protocol for ChandraToueg {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.check_known_with(&[], &["period", "timeout", "patience"])?;
+        setup.check_known_with(&[DETECTOR], &["period", "timeout", "patience"])?;
         let delay = setup.delay_ticks;
         let ticks = |key, default| setup.number(key, default, 1, 1 << 40);
         let timeout_ticks = ticks("timeout", (2 * delay).saturating_add(1))?;
@@ -393,7 +435,13 @@ impl Protocol for ChandraToueg {
             initial_timeout_ticks: timeout_ticks - 1,
             timeout_increment_ticks: ticks("patience", delay.max(1))?,
         };
-        Ok(Config { domain: setup.domain, first_coordinator: setup.special, detector })
+        let has_any_detector = setup.choice(&DETECTOR)? == "any";
+        Ok(Config {
+            domain: setup.domain,
+            first_coordinator: setup.special,
+            detector,
+            has_any_detector,
+        })
     }
 
     /// Returns the time to decide after the last fault, in ticks: enough for every process to have
@@ -407,6 +455,12 @@ impl Protocol for ChandraToueg {
     }
 }
 
+const DETECTOR: Parameter = Parameter {
+    key: "detector",
+    values: &["heartbeat", "any"],
+    text: "the failure detector: heartbeats; or any suspicions, with no buffer for later rounds",
+};
+
 /// The assumed limit on the number of times that the failure detector has increased its timeout
 /// before GST.
 const MAX_TIMEOUT_GROWTH: u64 = 64;
@@ -418,6 +472,7 @@ fn claims() -> Vec<Claim> {
             .over(Links::Lossy)
     };
     let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .unless(&[("detector", "any")])
         .timed(Timing::Partial)
         .breaks(&[(2, 1), (4, 2)]);
     [

@@ -18,15 +18,53 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use core::fmt;
+
 use quorate_kernel::{
     Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
-    Process, ProcessSet, ProofBounds, Protocol, Request, Setup, Stable, Timing, Value, mutants,
-    rules,
+    Notation, Process, ProcessSet, ProofBounds, Protocol, Request, Round, Setup, Stable, Term,
+    Timing, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
-use super::paxos::Vote;
-use crate::ballot::{Ballot, majority};
+use crate::quorum::majority;
+
+/// A round with its proposer. It is not the kernel's opaque ballot, because the proposer of an old
+/// ballot decides which acceptor has voted in it. The default is smaller than every ballot in use.
+#[derive(Clone, Copy, Default, Data)]
+#[data(notation)]
+pub struct Ballot {
+    /// The ballot's round number, from 1, which is compared before the proposer's id.
+    pub round: Round,
+    /// The proposer that owns the ballot.
+    pub proposer: Process,
+}
+
+impl Notation for Ballot {
+    fn notation(&self) -> Term {
+        match self.round.0 {
+            0 => Term::words("none"),
+            round => Term::phrase("{}.{}", &[&round, &self.proposer.0]),
+        }
+    }
+
+    fn read(text: &str) -> Option<Self> {
+        if text == "none" {
+            return Some(Self::default());
+        }
+        let (round, proposer) = text.split_once('.')?;
+        Some(Self { round: Round(round.parse().ok()?), proposer: Process(proposer.parse().ok()?) })
+    }
+}
+
+impl fmt::Display for Ballot {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self, out)
+    }
+}
+
+/// An acceptor's vote: a ballot and the value accepted in it.
+pub type Vote = (Ballot, Value);
 
 rules! {
     PREPARE = "1a": "choose a ballot that was never used, and send it to all: its intent is that \

@@ -28,7 +28,7 @@ use quorate_kernel::{
 };
 use quorate_problems::LatticeAgreement;
 
-use crate::ballot::majority;
+use crate::quorum::majority;
 
 rules! {
     DISCLOSE = "1a": "begin a round: tell all the values that are added in it; pass on what others \

@@ -9,28 +9,31 @@
 //! majority what they have accepted. Two majorities intersect, so it learns of the chosen value. It
 //! must propose the value with the highest reported ballot, which is the chosen one.
 //!
+//! A process is a proposer and an acceptor, which share no state. The proposer is also a learner.
+//!
 //! What differs: accepting a ballot also raises the promise, which the paper leaves open and which
-//! is needed with three or more ballots. An acceptor that rejects a ballot reports its promise. A
-//! process without a proposal asks for the decision, and then runs a ballot to complete the ballots
-//! of others.
+//! is needed with three or more ballots. An acceptor that rejects a ballot reports its promise, and
+//! the proposer then gives up every smaller ballot. A process without a proposal asks for the
+//! decision, and then runs a ballot to complete the ballots of others.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Figure, Group,
-    Links, Mutation, Parameter, Process, ProcessSet, ProofBounds, Protocol, Round, Setup, Stable,
-    Timing, Value, WeakerAssumption, mutants, rules,
+    Ballot, Bound, Claim, Composition, Context, Cost, Data, DefaultSearch, Description, Domain,
+    Faults, Figure, Group, Lemma, Links, Mutation, Parameter, Part, Process, ProcessSet,
+    ProofBounds, Protocol, Setup, Snapshot, Stable, Timing, Value, WeakerAssumption, mutants,
+    rules,
 };
 use quorate_problems::Consensus;
 use quorate_threshold::{QuorumSize, quorum_size};
 
-use crate::ballot::{Ballot, majority};
+use crate::quorum::majority;
 use alloc::vec::Vec;
 
 rules! {
-    PREPARE = "1a": "choose a ballot that was never used, store its round, and send Prepare to all";
+    PREPARE = "1a": "choose a ballot that was never used, store it, and send Prepare to all";
     PROMISE = "1b": "store the promise to reject smaller ballots, and report the last accepted \
         value";
     ACCEPT = "2a": "with promises from a majority, ask all to accept the value that was reported \
@@ -87,44 +90,65 @@ pub struct Config {
     pub retry_timeout_ticks: u64,
 }
 
-/// The state in stable storage: the acceptor's promise and vote, and the proposer's last round and
-/// proposal.
+/// What a proposer keeps in stable storage.
 #[derive(Clone, Default, Data)]
-pub struct Durable {
+pub struct ProposerDisk {
+    /// The highest ballot that the proposer has used, or that a rejection has reported to it.
+    pub highest: Ballot,
+    /// The value that this process was asked to propose.
+    pub proposal: Option<Value>,
+    /// The value that this process knows to be chosen.
+    pub chosen: Option<Value>,
+}
+
+/// A disk record of a proposer.
+#[derive(Clone, Data)]
+pub enum ProposerRecord {
+    /// Stores the value that this process was asked to propose.
+    Proposal(Value),
+    /// Stores a ballot that all further ballots of the proposer will exceed.
+    Highest(Ballot),
+    /// Stores the value that is chosen.
+    Chosen(Value),
+}
+
+impl Stable for ProposerDisk {
+    type Record = ProposerRecord;
+
+    fn apply(&mut self, record: &ProposerRecord) {
+        match *record {
+            ProposerRecord::Proposal(value) => self.proposal = Some(value),
+            ProposerRecord::Highest(ballot) => self.highest = ballot,
+            ProposerRecord::Chosen(value) => self.chosen = Some(value),
+        }
+    }
+}
+
+/// What an acceptor keeps in stable storage, which is all of its state.
+#[derive(Clone, Default, Data)]
+pub struct AcceptorDisk {
     /// The highest ballot promised. The acceptor rejects lower ballots.
     pub promised: Ballot,
     /// The acceptor's most recent vote.
     pub accepted: Option<Vote>,
-    /// The highest round that this proposer has used.
-    pub round: Round,
-    /// The value that this process was asked to propose.
-    pub proposal: Option<Value>,
 }
 
-/// A disk record that updates a Paxos process's state in stable storage.
+/// A disk record of an acceptor.
 #[derive(Clone, Data)]
-pub enum Record {
-    /// Disk record that stores the value that this process was asked to propose.
-    Proposal(Value),
-    /// Disk record that stores the round of the proposer's new ballot, so that the round is never
-    /// reused.
-    Round(Round),
-    /// Disk record that stores the acceptor's promise to reject lower ballots.
+pub enum AcceptorRecord {
+    /// Stores the promise to reject lower ballots.
     Promised(Ballot),
-    /// Disk record that stores the acceptor's vote for a value in a ballot, which also raises the
-    /// promise.
+    /// Stores the vote for a value in a ballot, which also raises the promise.
     Accepted(Ballot, Value),
 }
 
-impl Stable for Durable {
-    type Record = Record;
+impl Stable for AcceptorDisk {
+    type Record = AcceptorRecord;
 
-    fn apply(&mut self, record: &Record) {
+    fn apply(&mut self, record: &AcceptorRecord) {
         match *record {
-            Record::Proposal(value) => self.proposal = Some(value),
-            Record::Round(round) => self.round = round,
-            Record::Promised(ballot) => self.promised = ballot,
-            Record::Accepted(ballot, value) => {
+            AcceptorRecord::Promised(ballot) => self.promised = ballot,
+            AcceptorRecord::Accepted(ballot, value) => {
                 self.promised = ballot;
                 self.accepted = Some((ballot, value));
             }
@@ -190,25 +214,28 @@ pub enum Phase {
     Accepting,
 }
 
-/// A Paxos process, which is proposer, acceptor and learner. The acceptor's state is entirely in
-/// stable storage.
+/// A Paxos process, which is a proposer and an acceptor.
+pub type Paxos = Composition<Proposer, Acceptor>;
+
+/// The part of a Paxos process that runs ballots, and learns which value is chosen.
 #[derive(Clone, Data)]
-pub struct Paxos {
+pub struct Proposer {
     phase: Phase,
-    /// The current or most recent ballot of this proposer.
+    /// The current or most recent ballot of this proposer, or a larger one that it has heard of.
     ballot: Ballot,
-    /// The highest round that a rejection has reported, or that this process had promised when it
-    /// last started.
-    highest_round_seen: Round,
-    /// For each ballot, the acceptors whose votes (phase 2b messages) this process has received.
-    votes: BTreeMap<Ballot, ProcessSet>,
+    /// For each ballot and value, the acceptors whose votes (phase 2b messages) have arrived.
+    votes: BTreeMap<Vote, ProcessSet>,
     /// True if this process is to ask for the decision at its next timeout, provided that it has no
     /// proposal. Such a process alternates between asking and running a ballot, and asks first.
     tried: bool,
     decided: Option<Value>,
 }
 
-type Cx<'a> = Context<'a, Paxos>;
+/// The part of a Paxos process that promises and votes.
+#[derive(Clone, Data)]
+pub struct Acceptor;
+
+type Cx<'a> = Context<'a, Proposer>;
 
 /// Returns the quorum size: a majority, so that any two quorums intersect.
 fn quorum(cx: &Cx<'_>) -> usize {
@@ -219,41 +246,119 @@ fn quorum(cx: &Cx<'_>) -> usize {
 /// The mutant that changes the size of a quorum, with that size.
 pub(crate) const MUTANT_QUORUM: (Mutation, QuorumSize) = (HALF_QUORUM, |n, _| (n / 2).max(1));
 
-impl Paxos {
+impl Acceptor {
+    fn on_prepare(from: Process, ballot: Ballot, cx: &mut Context<'_, Self>) {
+        let AcceptorDisk { promised, mut accepted } = *cx.stable();
+        if ballot < promised {
+            return Self::reject(from, ballot, cx);
+        }
+        cx.cite(PROMISE);
+        if ballot > promised {
+            cx.persist(AcceptorRecord::Promised(ballot));
+        }
+        if cx.has_mutation(ONE_BALLOT) {
+            accepted = accepted.map(|(_, value)| (promised, value));
+        }
+        cx.send(from, Message::Promise(ballot, accepted));
+    }
+
+    fn on_accept(from: Process, (ballot, value): Vote, cx: &mut Context<'_, Self>) {
+        let promised = cx.stable().promised;
+        if ballot < promised && !cx.has_mutation(HEEDS_SMALLER) {
+            return Self::reject(from, ballot, cx);
+        }
+        cx.cite(ACCEPTED);
+        match cx.has_mutation(NO_VOTE) {
+            true => cx.persist(AcceptorRecord::Promised(ballot)),
+            false => cx.persist(AcceptorRecord::Accepted(ballot, value)),
+        }
+        if cx.has_mutation(ACCEPT_KEEPS_PROMISE) {
+            cx.persist(AcceptorRecord::Promised(promised));
+        }
+        let message = Message::Accepted(ballot, value);
+        if cx.config.all_learn { cx.broadcast(message) } else { cx.send(from, message) }
+    }
+
+    fn reject(proposer: Process, ballot: Ballot, cx: &mut Context<'_, Self>) {
+        cx.cite(REFUSE);
+        cx.send(proposer, Message::Nack(ballot, cx.stable().promised));
+    }
+}
+
+impl Protocol for Acceptor {
+    type Problem = Consensus;
+    type Config = Config;
+    type Message = Message;
+    type Timer = Retry;
+    type Stable = AcceptorDisk;
+
+    const ROUND_INVARIANT: bool = true;
+
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        if cx.has_mutation(NO_PROMISE) {
+            let voted = cx.stable().accepted.map(|(ballot, _)| ballot);
+            cx.persist(AcceptorRecord::Promised(voted.unwrap_or_default()));
+        }
+        cx.draw("role", || Figure::Role("acceptor"));
+        Self
+    }
+
+    fn on_input(&mut self, _: Value, _: &mut Context<'_, Self>) {}
+
+    fn on_message(&mut self, from: Process, message: Message, cx: &mut Context<'_, Self>) {
+        match message {
+            Message::Prepare(ballot) => Self::on_prepare(from, ballot, cx),
+            Message::Accept(ballot, value) => Self::on_accept(from, (ballot, value), cx),
+            _ => {}
+        }
+    }
+}
+
+impl Part<Proposer> for Acceptor {
+    fn receives(message: &Message) -> bool {
+        matches!(message, Message::Prepare(_) | Message::Accept(..))
+    }
+
+    fn joint_lemmas() -> Vec<Lemma<Paxos>> {
+        let text = "once a value is chosen, the highest vote in every majority is for that value";
+        [Lemma::new(text, keeps_p2c)].into()
+    }
+}
+
+/// Returns true if no majority would make a proposer ask for another value than one that is
+/// chosen. That maintains the invariant P2c of Lamport 2001, 2.2.
+fn keeps_p2c(all: &[Snapshot<Paxos>], group: Group) -> bool {
+    let votes = || all.iter().map(|(_, disks)| disks.1.accepted);
+    // A vote is the highest of some majority if a majority has no higher one.
+    let is_highest =
+        |own: &Option<Vote>| votes().filter(|other| other <= own).count() >= majority(group);
+    all.iter().filter_map(|(_, disks)| disks.0.chosen).all(|chosen| {
+        votes().filter(is_highest).all(|vote| vote.is_some_and(|(_, value)| value == chosen))
+    })
+}
+
+impl Proposer {
     fn prepare(&mut self, cx: &mut Cx<'_>) {
         cx.cite(PREPARE);
         cx.draw("role", || Figure::Role("proposer"));
-        let round = cx.stable().round.max(self.highest_round_seen) + 1;
-        cx.persist(Record::Round(round));
-        self.ballot = Ballot { round, proposer: cx.me };
-        if !cx.config.all_learn {
-            // Votes of older ballots can be dropped: phase 1 of the new ballot discovers any chosen
-            // value.
-            self.votes = self.votes.split_off(&self.ballot);
-        }
+        self.ballot = cx.ballot_above(self.ballot);
+        cx.persist(ProposerRecord::Highest(self.ballot));
+        self.forget_votes(cx);
         self.phase = Phase::Preparing { from: ProcessSet::new(), best: None };
         cx.broadcast(Message::Prepare(self.ballot));
         self.retry_later(cx);
     }
 
+    /// Drops the votes of older ballots. Phase 1 of a new ballot discovers any chosen value.
+    fn forget_votes(&mut self, cx: &Cx<'_>) {
+        if !cx.config.all_learn && !cx.has_mutation(MIXED_BALLOTS) {
+            self.votes.clear();
+        }
+    }
+
     /// Sets the retry timer with a random backoff, so that duelling proposers eventually separate.
     fn retry_later(&mut self, cx: &mut Cx<'_>) {
         cx.set_timer_between(Retry, 1..=2 * u64::from(cx.group.n), cx.config.retry_timeout_ticks);
-    }
-
-    fn on_prepare(&mut self, ballot: Ballot, cx: &mut Cx<'_>) {
-        let Durable { promised, mut accepted, .. } = *cx.stable();
-        if ballot < promised {
-            return self.reject(ballot, promised, cx);
-        }
-        cx.cite(PROMISE);
-        if ballot > promised {
-            cx.persist(Record::Promised(ballot));
-        }
-        if cx.has_mutation(ONE_BALLOT) {
-            accepted = accepted.map(|(_, value)| (promised, value));
-        }
-        cx.send(ballot.proposer, Message::Promise(ballot, accepted));
     }
 
     fn on_promise(&mut self, sender: Process, ballot: Ballot, vote: Option<Vote>, cx: &mut Cx<'_>) {
@@ -282,36 +387,15 @@ impl Paxos {
         cx.broadcast(Message::Accept(ballot, value));
     }
 
-    fn on_accept(&mut self, ballot: Ballot, value: Value, cx: &mut Cx<'_>) {
-        let promised = cx.stable().promised;
-        if ballot < promised && !cx.has_mutation(HEEDS_SMALLER) {
-            return self.reject(ballot, promised, cx);
-        }
-        cx.cite(ACCEPTED);
-        match cx.has_mutation(NO_VOTE) {
-            true => cx.persist(Record::Promised(ballot)),
-            false => cx.persist(Record::Accepted(ballot, value)),
-        }
-        if cx.has_mutation(ACCEPT_KEEPS_PROMISE) {
-            cx.persist(Record::Promised(promised));
-        }
-        let message = Message::Accepted(ballot, value);
-        if cx.config.all_learn { cx.broadcast(message) } else { cx.send(ballot.proposer, message) }
-    }
-
-    fn reject(&mut self, ballot: Ballot, promised: Ballot, cx: &mut Cx<'_>) {
-        cx.cite(REFUSE);
-        cx.send(ballot.proposer, Message::Nack(ballot, promised));
-    }
-
-    fn on_accepted(&mut self, sender: Process, ballot: Ballot, value: Value, cx: &mut Cx<'_>) {
-        let of_value = Ballot { round: Round(value.0.into()), proposer: Process(0) };
-        let counted = if cx.has_mutation(MIXED_BALLOTS) { of_value } else { ballot };
-        let voted = self.votes.entry(counted).or_default();
-        voted.insert(sender);
-        if self.decided.is_some() {
+    fn on_accepted(&mut self, sender: Process, (ballot, value): Vote, cx: &mut Cx<'_>) {
+        let is_mixed = cx.has_mutation(MIXED_BALLOTS);
+        let is_awaited = ballot == self.ballot || cx.config.all_learn || is_mixed;
+        if self.decided.is_some() || !is_awaited {
             return;
         }
+        let counted = if is_mixed { Ballot::default() } else { ballot };
+        let voted = self.votes.entry((counted, value)).or_default();
+        voted.insert(sender);
         cx.draw("tally", || {
             Figure::voters(format!("{ballot} accepted by"), voted.iter(), quorum(cx))
         });
@@ -331,25 +415,30 @@ impl Paxos {
         self.phase = Phase::Idle;
         self.votes.clear();
         self.decided = Some(value);
+        cx.persist(ProposerRecord::Chosen(value));
         cx.cancel_timer(Retry);
         cx.output(value);
     }
 
-    fn on_nack(&mut self, ballot: Ballot, promised: Ballot, cx: &mut Cx<'_>) {
-        self.highest_round_seen = self.highest_round_seen.max(promised.round);
-        if self.phase != Phase::Idle && ballot == self.ballot {
-            self.phase = Phase::Idle;
+    fn on_nack(&mut self, promised: Ballot, cx: &mut Cx<'_>) {
+        if promised <= self.ballot || self.decided.is_some() {
+            return;
+        }
+        self.ballot = promised;
+        cx.persist(ProposerRecord::Highest(promised));
+        self.forget_votes(cx);
+        if core::mem::replace(&mut self.phase, Phase::Idle) != Phase::Idle {
             self.retry_later(cx);
         }
     }
 }
 
-impl Protocol for Paxos {
+impl Protocol for Proposer {
     type Problem = Consensus;
     type Config = Config;
     type Message = Message;
     type Timer = Retry;
-    type Stable = Durable;
+    type Stable = ProposerDisk;
 
     const ROUND_INVARIANT: bool = true;
 
@@ -357,25 +446,19 @@ impl Protocol for Paxos {
         config.domain
     }
 
-    fn round(&self) -> u32 {
-        self.ballot.round.max(self.highest_round_seen).0
+    fn ballot(&self) -> Ballot {
+        self.ballot
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        if cx.has_mutation(NO_PROMISE) {
-            let voted = cx.stable().accepted.map(|(ballot, _)| ballot);
-            cx.persist(Record::Promised(voted.unwrap_or_default()));
+        let ProposerDisk { highest: ballot, chosen: decided, .. } = *cx.stable();
+        let mut new =
+            Self { phase: Phase::Idle, ballot, votes: BTreeMap::new(), tried: true, decided };
+        match decided {
+            // The crash may have come between the record and the output.
+            Some(value) => cx.output(value),
+            None => new.retry_later(cx),
         }
-        let mut new = Self {
-            phase: Phase::Idle,
-            ballot: Ballot::default(),
-            highest_round_seen: cx.stable().promised.round,
-            votes: BTreeMap::new(),
-            tried: true,
-            decided: None,
-        };
-        cx.draw("role", || Figure::Role("acceptor"));
-        new.retry_later(cx);
         new
     }
 
@@ -383,7 +466,7 @@ impl Protocol for Paxos {
         if cx.stable().proposal.is_some() {
             return;
         }
-        cx.persist(Record::Proposal(input));
+        cx.persist(ProposerRecord::Proposal(input));
         let first = cx.config.all_at_once || cx.config.leader == cx.me;
         if first && self.decided.is_none() {
             self.prepare(cx);
@@ -392,11 +475,10 @@ impl Protocol for Paxos {
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
         match message {
-            Message::Prepare(ballot) => self.on_prepare(ballot, cx),
+            Message::Prepare(_) | Message::Accept(..) => {}
             Message::Promise(ballot, vote) => self.on_promise(from, ballot, vote, cx),
-            Message::Accept(ballot, value) => self.on_accept(ballot, value, cx),
-            Message::Accepted(ballot, value) => self.on_accepted(from, ballot, value, cx),
-            Message::Nack(ballot, promised) => self.on_nack(ballot, promised, cx),
+            Message::Accepted(ballot, value) => self.on_accepted(from, (ballot, value), cx),
+            Message::Nack(_, promised) => self.on_nack(promised, cx),
             Message::Decided(value) => {
                 if self.decided.is_none() {
                     cx.cite(LEARN_DECISION);

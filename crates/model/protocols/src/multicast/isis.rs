@@ -25,7 +25,7 @@ use quorate_problems::Multicast;
 
 use super::common::{Config, MulticastId};
 use super::sequencer::fault_intolerant_claims;
-use crate::ballot::majority;
+use crate::quorum::majority;
 
 rules! {
     SEND = "TO-multicast": "send the message to every process, oneself included";

@@ -319,7 +319,10 @@ impl<R: Read> CheckpointReader<R> {
     pub(crate) fn counts(&mut self) -> Option<(u64, BoundsHit)> {
         let (fired_rules, flags) = (self.word()?, self.word()?);
         let flag = |bit: u32| flags >> bit & 1 == 1;
-        Some((fired_rules, BoundsHit { timers: flag(0), rounds: flag(1), tosses: flag(2) }))
+        Some((
+            fired_rules,
+            BoundsHit { timers: flag(0), rounds: flag(1), tosses: flag(2), entries: false },
+        ))
     }
 
     fn done(&mut self) -> Option<ExpandedChunkRecord> {

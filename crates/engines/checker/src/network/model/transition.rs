@@ -1,5 +1,7 @@
 //! Local transitions and the other interned values of the transition system.
 
+use quorate_kernel::Footprint;
+
 /// The flag bit of an in-flight message that need not be delivered.
 pub(crate) const LOSABLE: u32 = 1 << 31;
 
@@ -74,6 +76,8 @@ pub(crate) struct TransitionChoices {
     pub(crate) timers_set: Vec<u32>,
     /// Whether a completed step stored records, even if they changed nothing in the end.
     pub(crate) has_records: bool,
+    /// The footprint of the whole step, if the search asks for that.
+    pub(crate) footprint: Footprint,
 }
 
 /// The point at which a crash interrupts a step. A step consists of one handler plus one for each

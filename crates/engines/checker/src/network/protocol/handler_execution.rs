@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use quorate_kernel::{
-    ByzantineContext, Effects, OutputOf, Process, Protocol, Randomness, RecordOf, TimerCommand,
-    engine,
+    ByzantineContext, Effects, Footprint, OutputOf, Process, Protocol, Randomness, RecordOf,
+    TimerCommand, engine,
 };
 use quorate_simulator::semantics::HandlerEvent;
 use rustc_hash::FxHashSet;
@@ -96,6 +96,7 @@ pub(crate) struct StepExecution<P: Protocol> {
     pub(crate) handlers: Vec<HandlerEffects<P>>,
     pub(crate) draws: Vec<Draw>,
     pub(crate) fired_rules: u64,
+    pub(crate) footprint: Footprint,
 }
 
 impl<P: Protocol> StepExecution<P> {
@@ -113,6 +114,7 @@ impl<P: Protocol> StepExecution<P> {
             choices: choices().map(|draw| draw.answer).collect(),
             probability: one_of.filter(|_| is_random).map_or((0, 0), |all| (1, all)),
             draws: draws.collect(),
+            footprint: self.footprint,
             ..TransitionChoices::default()
         }
     }
@@ -358,9 +360,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let mut durable = durable.clone();
         let mut state = up.map(|up| up.state.clone());
         let mut timers = up.map(|up| up.timers.clone()).unwrap_or_default();
-        if let HandlerEvent::Timer(timer) = &occurrence {
-            Arc::make_mut(&mut timers).remove(timer);
-        }
+        let mut writes = begin(&occurrence, &mut timers);
         let (mut handlers, mut set) = (Vec::with_capacity(1), BTreeMap::new());
         let mut effects = Effects::<P>::default();
         let (mut first, mut queue) = (Some(occurrence), VecDeque::new());
@@ -385,6 +385,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                 sends.partition(|(to, _)| *to == me && own.next().is_some());
             let mut timers_set = Vec::new();
             for command in released.timers() {
+                writes |= Footprint::TIMERS;
                 match command {
                     TimerCommand::Set(timer, ticks) => {
                         set.extend(self.has_durations().then(|| (timer.clone(), ticks)));
@@ -394,7 +395,8 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                     TimerCommand::Cancel(timer) => Arc::make_mut(&mut timers).remove(&timer),
                 };
             }
-            let outputs = released.outputs().collect();
+            let outputs = Vec::from_iter(released.outputs());
+            writes |= if outputs.is_empty() { 0 } else { Footprint::OBSERVATIONS };
             queue.extend(own.into_iter().map(|(_, message)| HandlerEvent::Message(me, message)));
             if self.tracks_records {
                 durable.disk.extend_from_slice(&records);
@@ -418,7 +420,15 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             handlers,
             draws: script.draws,
             fired_rules: self.annotations.take_cited(),
+            footprint: self.take_footprint(writes),
         }
+    }
+
+    /// Returns the footprint of the last step, with the engine's variables that it `writes`.
+    fn take_footprint(&self, writes: u64) -> Footprint {
+        let engine = Footprint { writes, ..Footprint::default() };
+        let all = self.records_footprints.then(|| self.annotations.take_footprint().union(engine));
+        all.unwrap_or_default()
     }
 
     /// Returns the messages that these handlers send, as event ids.
@@ -528,6 +538,18 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             silent,
             details,
         }
+    }
+}
+
+/// Stops a timer that fires. Returns the variables of the engine that an event writes by itself.
+fn begin<P: Protocol>(event: &HandlerEvent<P>, timers: &mut Arc<BTreeSet<P::Timer>>) -> u64 {
+    match event {
+        HandlerEvent::Timer(timer) => {
+            Arc::make_mut(timers).remove(timer);
+            Footprint::TIMERS
+        }
+        HandlerEvent::Input(_) => Footprint::OBSERVATIONS,
+        HandlerEvent::Boot | HandlerEvent::Message(..) => 0,
     }
 }
 

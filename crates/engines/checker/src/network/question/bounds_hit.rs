@@ -9,17 +9,20 @@ pub struct BoundsHit {
     pub rounds: bool,
     /// A step would have exceeded the supported number of common coin tosses.
     pub tosses: bool,
+    /// A step would have made a log longer than its bound.
+    pub entries: bool,
 }
 
 impl BoundsHit {
     /// Returns true if any search bound (timeouts, rounds or coin tosses) truncated a run.
     pub fn any(self) -> bool {
-        self.timers || self.rounds || self.tosses
+        self.timers || self.rounds || self.tosses || self.entries
     }
 
     pub(crate) fn add(&mut self, other: Self) {
         self.timers |= other.timers;
         self.rounds |= other.rounds;
         self.tosses |= other.tosses;
+        self.entries |= other.entries;
     }
 }

@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 
+use super::ballots::BallotFindings;
 use super::bounds_hit::BoundsHit;
 use super::run::MessagePassingRun;
 use super::symmetry::SymmetryClasses;
@@ -92,10 +93,12 @@ pub struct SearchFindings {
     pub collision_probability: f64,
     /// What a saturated search adds to this.
     pub saturation: Option<SaturationStats>,
+    /// What a search for any number of ballots adds to that, unless it was stopped.
+    pub ballots: Option<BallotFindings>,
 }
 
 /// The results of a saturated search. In its sets, bit k stands for requirement k.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct SaturationStats {
     /// The requirements that hold in every run within the bounds. It has not decided the others,
     /// unless they have a counterexample.

@@ -1,6 +1,7 @@
 //! Plain data types for the input and the results of the model checker for message-passing
 //! protocols.
 
+pub(crate) mod ballots;
 pub(crate) mod bounds_hit;
 pub(crate) mod fairness;
 pub(crate) mod findings;

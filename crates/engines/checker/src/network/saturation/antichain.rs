@@ -3,139 +3,92 @@
 use std::hash::{Hash, Hasher};
 use std::sync::atomic::Ordering::Relaxed;
 
-use quorate_kernel::Process;
 use rustc_hash::{FxHashMap, FxHasher};
 use smallvec::SmallVec;
 
-use super::Result;
 use super::closure::{Closures, Move, Moves};
-use super::counterexample::expand;
 use super::items::ItemSet;
 use super::limits::{Budget, Work};
-use super::local_graph::{LocalGraph, Node, bits};
+use super::local_steps::LocalSteps;
 use crate::network::global_state_encoding::members;
-use crate::network::model::step::Step;
-use crate::network::model::transition::InitialState;
 use crate::network::question::findings::ExplorationStats;
 
 /// The most eager moves in a row. Processes that count each other up would never stop.
 const EAGER_MAX: usize = 64;
 
 #[derive(Clone)]
-struct State {
+pub(super) struct State {
     /// The closure of each process.
-    closures: SmallVec<[u32; 6]>,
-    items: ItemSet,
+    pub(super) closures: SmallVec<[u32; 6]>,
+    pub(super) items: ItemSet,
     left: Budget,
-    /// The index of its [`Root`].
-    root: u32,
+    /// The number of the initial state from which it was reached.
+    pub(super) root: u32,
     depth: u32,
     /// The state and the move that led to it.
     parent: Option<(u32, Move)>,
     /// Whether a later state contains it.
-    is_dropped: bool,
+    pub(super) is_dropped: bool,
 }
 
-struct Root {
-    state: InitialState,
-    nodes: Vec<u32>,
-    traitors: u64,
-}
-
-pub(super) struct Search<'q> {
-    pub(super) closures: Closures<'q>,
+pub(super) struct Search<G> {
+    pub(super) closures: Closures<G>,
     pub(super) explored: ExplorationStats,
-    roots: Vec<Root>,
     /// The states in the order in which they were found. Those from `expanded` on are the frontier.
-    states: Vec<State>,
+    pub(super) states: Vec<State>,
     expanded: usize,
     checked: usize,
     /// The states that are compared with each other, each with the signature of its items.
     antichains: FxHashMap<u64, Vec<(u64, u32)>>,
 }
 
-impl<'q> Search<'q> {
-    pub(super) fn new(graph: LocalGraph<'q>) -> Self {
-        let (explored, roots, states, antichains) = Default::default();
-        Self {
-            closures: Closures::new(graph),
-            explored,
-            roots,
-            states,
-            expanded: 0,
-            checked: 0,
-            antichains,
-        }
+impl<'q, G: LocalSteps<'q>> Search<G> {
+    pub(super) fn new(graph: G) -> Self {
+        let (explored, states, antichains) = Default::default();
+        let closures = Closures::new(graph);
+        Self { closures, explored, states, expanded: 0, checked: 0, antichains }
     }
 
-    /// Returns a search that is not widened, of the runs that add only the items of a state.
-    pub(super) fn within(self, state: u32) -> Self {
-        let mut exact = Self { explored: self.explored, ..Self::new(self.closures.graph) };
-        exact.closures.within = Some(self.states[state as usize].items.clone());
-        exact
+    /// Adds the initial state with the number `root`, which has a sorted set of nodes for each
+    /// process.
+    pub(super) fn add_root(
+        &mut self,
+        root: u32,
+        nodes: &[Vec<u32>],
+        items: ItemSet,
+        left: Budget,
+    ) -> Result<(), G::Error> {
+        let label = self.closures.graph.items_mut().label(items.iter());
+        let closures = (0..).zip(nodes).map(|(who, set)| self.closures.initial(who, set, label));
+        let closures = closures.collect::<Result<_, _>>()?;
+        self.insert(State {
+            closures,
+            items,
+            left,
+            root,
+            depth: 1,
+            parent: None,
+            is_dropped: false,
+        })
     }
 
-    /// Adds the states after the first boots.
-    pub(super) fn start(&mut self) -> Result<()> {
-        for (config, initial) in (0..).zip(&self.closures.graph.interner.question.initial_configs) {
-            for (state, branches) in self.closures.graph.interner.roots_of(config) {
-                let graph = &mut self.closures.graph;
-                let (mut nodes, mut items) = (Vec::new(), ItemSet::default());
-                for (who, branch) in (0..).map(Process).zip(branches) {
-                    let boots = graph.interner.first_boot(who, config);
-                    let range = graph.interner.table.append(None, boots);
-                    let boot = graph.interner.table.get(range)[branch];
-                    let (node, added) = graph.outcome(Node { state: boot.next, summary: 0 }, boot);
-                    nodes.push(graph.intern(node));
-                    added.into_iter().for_each(|item| items.insert(item));
-                    graph.work.spend(2 * Work::CALL)?;
-                }
-                let (label, left, root) =
-                    (graph.items.label(items.iter()), graph.budget, self.roots.len() as u32);
-                let closures =
-                    (0..).zip(&nodes).map(|(who, node)| self.closures.initial(who, *node, label));
-                let closures = closures.collect::<Result<_>>()?;
-                self.roots.push(Root { state, nodes, traitors: bits(&initial.traitors) });
-                self.insert(State {
-                    closures,
-                    items,
-                    left,
-                    root,
-                    depth: 1,
-                    parent: None,
-                    is_dropped: false,
-                })?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Searches on until a state violates some of the `open` requirements, and returns both.
-    pub(super) fn next_violation(&mut self, open: u64) -> Result<Option<(u32, u64)>> {
-        loop {
-            while let Some(state) = self.states.get(self.checked) {
-                self.checked += 1;
-                let violated = self.closures.graph.violated(
-                    &state.items,
-                    self.roots[state.root as usize].traitors,
-                    open,
-                )?;
-                if violated != 0 {
-                    return Ok(Some((self.checked as u32 - 1, violated)));
-                }
-            }
+    /// Returns the next state in the order in which they are found, or `None` after the last.
+    pub(super) fn next_state(&mut self) -> Result<Option<u32>, G::Error> {
+        while self.checked == self.states.len() {
             let Some(state) = self.states.get(self.expanded) else { return Ok(None) };
             if !state.is_dropped {
                 self.expand(self.expanded as u32)?;
             }
             self.expanded += 1;
         }
+        self.checked += 1;
+        Ok(Some(self.checked as u32 - 1))
     }
 
-    fn expand(&mut self, at: u32) -> Result<()> {
+    fn expand(&mut self, at: u32) -> Result<(), G::Error> {
         let State { closures, left, depth, .. } = self.states[at as usize].clone();
         (self.explored.states, self.explored.depth) = (self.explored.states + 1, depth);
-        let progress = self.closures.graph.work.progress;
+        let progress = self.closures.graph.work().progress;
         progress.states.store(self.explored.states, Relaxed);
         progress.depth.store(depth.into(), Relaxed);
         progress.frontier.store((self.states.len() - self.expanded) as u64, Relaxed);
@@ -154,7 +107,7 @@ impl<'q> Search<'q> {
         parent: u32,
         first: Move,
         mut log: impl FnMut(u32, Move),
-    ) -> Result<State> {
+    ) -> Result<State, G::Error> {
         let before = &self.states[parent as usize];
         let mut state = State {
             parent: Some((parent, first)),
@@ -170,9 +123,9 @@ impl<'q> Search<'q> {
             let Some(taken) = next.take() else { break };
             let who = usize::from(self.closures.all[taken.closure as usize].process);
             log(std::mem::replace(&mut state.closures[who], taken.closure), taken);
-            let added = self.closures.graph.items.of(taken.label);
+            let added = self.closures.graph.items().of(taken.label);
             added.iter().for_each(|item| state.items.insert(*item));
-            let others = self.closures.graph.items.concerned(added) & everyone & !(1 << who);
+            let others = self.closures.graph.items().concerned(added) & everyone & !(1 << who);
             for other in members(others) {
                 state.closures[other] = self.closures.extend(state.closures[other], taken.label)?;
             }
@@ -183,16 +136,16 @@ impl<'q> Search<'q> {
                     next = Some(eager);
                 }
             }
-            self.closures.graph.work.done += Work::STATE / 2;
+            self.closures.graph.work().done += Work::STATE / 2;
         }
         Ok(state)
     }
 
     /// Adds a state unless another contains it, and drops those that it contains.
-    fn insert(&mut self, new: State) -> Result<()> {
+    fn insert(&mut self, new: State) -> Result<(), G::Error> {
         let Self { closures, states, .. } = self;
         self.explored.transitions += 1;
-        let exact = |state: &State| state.items.intersection(&closures.graph.items.exact);
+        let exact = |state: &State| state.items.intersection(&closures.graph.items().exact);
         let roots = |closure: &u32| closures.all[*closure as usize].roots;
         let contains = |large: &State, small: &State| {
             large.left.contains(small.left)
@@ -224,11 +177,11 @@ impl<'q> Search<'q> {
             antichain.push((own, states.len() as u32));
             states.push(new);
         }
-        closures.graph.work.spend(Work::STATE + antichain.len() as u64 / 8)
+        Ok(closures.graph.work().spend(Work::STATE + antichain.len() as u64 / 8)?)
     }
 
-    /// Returns single steps that add all items of a state.
-    pub(super) fn steps_to(&mut self, state: u32) -> Result<(InitialState, Vec<Step>)> {
+    /// Returns the moves from its initial state to a state, each with the closure that it leaves.
+    pub(super) fn moves_to(&mut self, state: u32) -> Result<Vec<(u32, Move)>, G::Error> {
         let parent = |at: u32| self.states[at as usize].parent;
         let (path, mut moves) = (
             Vec::from_iter(std::iter::successors(parent(state), |(at, _)| parent(*at))),
@@ -237,7 +190,6 @@ impl<'q> Search<'q> {
         for (parent, first) in path.into_iter().rev() {
             self.successor(parent, first, |from, taken| moves.push((from, taken)))?;
         }
-        let root = &self.roots[self.states[state as usize].root as usize];
-        Ok((root.state.clone(), expand(&mut self.closures, &root.nodes, &moves)?))
+        Ok(moves)
     }
 }

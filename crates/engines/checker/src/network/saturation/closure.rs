@@ -6,10 +6,9 @@ use std::rc::Rc;
 use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
 
-use super::Result;
 use super::items::{ItemSet, Label, NOTHING};
 use super::limits::{Cost, Work};
-use super::local_graph::{Edge, LocalGraph};
+use super::local_steps::{Edge, LocalSteps};
 use crate::StopReason;
 use crate::network::protocol::InternTable;
 
@@ -59,8 +58,8 @@ impl Moves {
 }
 
 /// The closures of one search. Each is computed once.
-pub(super) struct Closures<'q> {
-    pub(super) graph: LocalGraph<'q>,
+pub(super) struct Closures<G> {
+    pub(super) graph: G,
     pub(super) all: Vec<Closure>,
     pub(super) item_sets: InternTable<ItemSet>,
     /// Sorted lists of nodes.
@@ -132,8 +131,8 @@ impl SilentSteps {
     }
 }
 
-impl<'q> Closures<'q> {
-    pub(super) fn new(graph: LocalGraph<'q>) -> Self {
+impl<'q, G: LocalSteps<'q>> Closures<G> {
+    pub(super) fn new(graph: G) -> Self {
         let (all, node_sets, by_start, extended, exceeded, silent) = Default::default();
         let item_sets = InternTable::from_iter([ItemSet::default()]);
         Self {
@@ -154,21 +153,27 @@ impl<'q> Closures<'q> {
         known.unwrap_or_else(|| self.node_sets.insert_full(nodes.into()).0) as u32
     }
 
-    /// Returns the closure of a process after the first boots, which have added `label`.
-    pub(super) fn initial(&mut self, process: u16, node: u32, label: Label) -> Result<u32> {
-        let start = self.node_set(&[node]);
+    /// Returns the closure of a process that begins in one of these sorted nodes, beside the items
+    /// of `label`.
+    pub(super) fn initial(
+        &mut self,
+        process: u16,
+        nodes: &[u32],
+        label: Label,
+    ) -> Result<u32, G::Error> {
+        let start = self.node_set(nodes);
         self.close(process, start, 0, label)
     }
 
     /// Returns the closure after one of the moves of another.
-    pub(super) fn after(&mut self, closure: u32, taken: Edge) -> Result<u32> {
+    pub(super) fn after(&mut self, closure: u32, taken: Edge) -> Result<u32, G::Error> {
         let Closure { process, items, .. } = self.all[closure as usize];
         self.close(process, taken.next, items, taken.label)
     }
 
     /// Returns what a closure becomes when another process adds `label`.
     #[inline]
-    pub(super) fn extend(&mut self, closure: u32, label: Label) -> Result<u32> {
+    pub(super) fn extend(&mut self, closure: u32, label: Label) -> Result<u32, G::Error> {
         if let Some(known) = self.extended.get(&(closure, label)) {
             return Ok(*known);
         }
@@ -187,9 +192,15 @@ impl<'q> Closures<'q> {
                 .all(|node| self.node_sets[nodes as usize].binary_search(node).is_ok())
     }
 
-    fn close(&mut self, process: u16, start: u32, items: u32, label: Label) -> Result<u32> {
-        self.graph.work.spend(Work::STATE)?;
-        let (mut known, all) = (self.item_sets[items as usize].clone(), &self.graph.items);
+    fn close(
+        &mut self,
+        process: u16,
+        start: u32,
+        items: u32,
+        label: Label,
+    ) -> Result<u32, G::Error> {
+        self.graph.work().spend(Work::STATE)?;
+        let (mut known, all) = (self.item_sets[items as usize].clone(), self.graph.items());
         all.of(label)
             .iter()
             .filter(|item| all.concerned(&[**item]) >> process & 1 == 1)
@@ -212,59 +223,61 @@ impl<'q> Closures<'q> {
     }
 
     /// Rule 1: follows the silent steps from a set of nodes, and returns the other steps.
-    fn explore(&mut self, start: u32, items: u32) -> Result<Vec<Edge>> {
+    fn explore(&mut self, start: u32, items: u32) -> Result<Vec<Edge>, G::Error> {
         let Self { graph, silent, within, .. } = self;
         let (start, known) = (&self.node_sets[start as usize], &self.item_sets[items as usize]);
         let (inbox, mut visible, mut edges) =
             (graph.inbox(start[0], known), Vec::new(), Vec::new());
-        let mut volatile = BTreeMap::<u32, Vec<u32>>::new();
+        let mut volatile = BTreeMap::<Option<u32>, Vec<u32>>::new();
         silent.nodes.clear();
         silent.ranges.clear();
         silent.successors.clear();
         start.iter().for_each(|node| _ = silent.add(*node, 0));
         while let Some(&(node, depth)) = silent.nodes.get(silent.ranges.len()) {
             if depth > DEPTH_MAX || silent.nodes.len() > NODES_MAX {
-                return Err(StopReason::TooManySilentSteps);
+                return Err(StopReason::TooManySilentSteps.into());
             }
             graph.successors(node, &inbox, &mut edges)?;
-            let (first, storage) = (
-                silent.successors.len(),
-                graph.storage.get(node as usize).filter(|_| within.is_none()),
-            );
-            for edge in edges.iter().map(|at| graph.edges[*at as usize]) {
-                match graph.items.added(edge.label, known) {
+            let (first, storage) =
+                (silent.successors.len(), graph.storage(node).filter(|_| within.is_none()));
+            for index in edges.iter().copied() {
+                let edge = graph.edge(index);
+                match graph.items_mut().added(edge.label, known) {
                     Some(NOTHING) if edge.cost == Cost::FREE => {
                         let next = silent.add(edge.next, depth + 1);
                         silent.successors.push(next);
                     }
+                    Some(label) if graph.can_take_back(index) => {
+                        volatile.entry(None).or_default().extend(graph.items().of(label));
+                    }
                     Some(label)
                         if storage.is_some()
-                            && storage == graph.storage.get(edge.next as usize)
+                            && storage == graph.storage(edge.next)
                             && edge.cost == Cost::FREE
-                            && graph.items.cover([label, NOTHING], NOTHING) =>
+                            && graph.items().cover([label, NOTHING], NOTHING) =>
                     {
-                        volatile
-                            .entry(graph.storage[node as usize])
-                            .or_default()
-                            .extend(graph.items.of(label));
+                        volatile.entry(storage).or_default().extend(graph.items().of(label));
                     }
                     Some(label)
                         if within.as_ref().is_some_and(|all| {
-                            !graph.items.of(label).iter().all(|item| all.has(*item))
+                            !graph.items().of(label).iter().all(|item| all.has(*item))
                         }) => {}
                     label => visible.extend(label.map(|label| Edge { label, ..edge })),
                 }
             }
             silent.ranges.push(first..silent.successors.len());
         }
-        // One move sends all that can be sent with one content of the storage, and keeps its nodes.
+        // One move sends all that can be sent with one content of the storage, or with any, and
+        // keeps its nodes.
         for (storage, items) in volatile {
-            let label = graph.items.label(items);
-            let same =
-                silent.nodes.iter().filter(|(node, _)| graph.storage[*node as usize] == storage);
+            let label = graph.items_mut().label(items);
+            let same = silent
+                .nodes
+                .iter()
+                .filter(|(node, _)| storage.is_none() || graph.storage(*node) == storage);
             visible.extend(same.map(|&(next, _)| Edge { label, cost: Cost::FREE, next }));
         }
-        graph.work.spend(4 * (Work::STATE + visible.len() as u64))?;
+        graph.work().spend(4 * (Work::STATE + visible.len() as u64))?;
         Ok(visible)
     }
 

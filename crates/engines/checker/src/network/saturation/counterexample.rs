@@ -10,6 +10,7 @@ use super::closure::{Closures, Move};
 use super::items::NOTHING;
 use super::limits::Cost;
 use super::local_graph::{LocalGraph, bits};
+use super::local_steps::LocalSteps;
 use crate::network::global_state_encoding::members;
 use crate::network::model::local_state_info::ProcessStatus;
 use crate::network::model::step::{PathFromInitialState, Step, StepKind};
@@ -19,46 +20,54 @@ use crate::network::protocol::ProcessEvent;
 use crate::network::protocol::run_reconstruction::plain_event;
 use crate::network::question::scope::ANY;
 
-/// Returns steps from the `initial` nodes that make these moves, each from its closure.
-///
-/// Each process gets a shortest path that makes its own moves in their order.
-pub(super) fn expand(
-    closures: &mut Closures<'_>,
-    initial: &[u32],
+/// The edges of one process, each with the number of the moves of all processes before it.
+pub(super) type LocalPath = Vec<(usize, u32)>;
+
+/// Returns a shortest path of one process that makes its own among these moves in their order,
+/// each from its closure, and then goes on silently to a goal. It begins at one of the `initial`
+/// nodes, which is returned too. `last` is the closure of the process after all moves.
+pub(super) fn local_path<'q, G: LocalSteps<'q>>(
+    closures: &mut Closures<G>,
+    (initial, last): (&[u32], u32),
     moves: &[(u32, Move)],
-) -> Result<Vec<Step>> {
+    is_goal: impl Fn(u32) -> bool,
+) -> std::result::Result<(u32, LocalPath), G::Error> {
     let Closures { graph, all, item_sets, .. } = closures;
-    let (mut before, mut edges) = (vec![Vec::new(); moves.len()], Vec::new());
-    for (who, &start) in (0..).zip(initial) {
-        let own =
-            Vec::from_iter((0..moves.len()).filter(|at| all[moves[*at].0 as usize].process == who));
-        // A node and the number of moves so far, with the entry and the edge that lead to them.
-        let (mut reached, mut at) = (IndexMap::from([((start, 0), None)]), 0);
-        loop {
-            let (&(node, done), _) = reached.get_index(at).expect("each move is made by some step");
-            let Some((from, wanted)) = own.get(done).map(|index| moves[*index]) else { break };
-            let known = &item_sets[all[from as usize].items as usize];
-            let inbox = graph.inbox(node, known);
-            graph.successors(node, &inbox, &mut edges)?;
-            for &index in &edges {
-                let edge = graph.edges[index as usize];
-                let effect = (graph.items.added(edge.label, known), edge.cost);
-                let is_wanted = effect == (Some(wanted.label), wanted.cost);
-                if is_wanted || effect == (Some(NOTHING), Cost::FREE) {
-                    reached
-                        .entry((edge.next, done + usize::from(is_wanted)))
-                        .or_insert(Some((at, own[done], index)));
-                }
+    let who = all[last as usize].process;
+    let own =
+        Vec::from_iter((0..moves.len()).filter(|at| all[moves[*at].0 as usize].process == who));
+    // A node and the number of moves so far, with the entry and the edge that lead to them.
+    let mut reached = IndexMap::<_, _>::from_iter(initial.iter().map(|node| ((*node, 0), None)));
+    let (mut at, mut edges) = (0, Vec::new());
+    loop {
+        let (&(node, done), _) = reached.get_index(at).expect("each move is made by some step");
+        let position = own.get(done).copied().unwrap_or(moves.len());
+        let (from, wanted) = moves.get(position).map_or((last, None), |one| (one.0, Some(one.1)));
+        if wanted.is_none() && is_goal(node) {
+            break;
+        }
+        let known = &item_sets[all[from as usize].items as usize];
+        let inbox = graph.inbox(node, known);
+        graph.successors(node, &inbox, &mut edges)?;
+        for &index in &edges {
+            let edge = graph.edge(index);
+            let effect = (graph.items_mut().added(edge.label, known), edge.cost);
+            let is_wanted = wanted.is_some_and(|one| effect == (Some(one.label), one.cost));
+            if is_wanted || effect == (Some(NOTHING), Cost::FREE) {
+                reached
+                    .entry((edge.next, done + usize::from(is_wanted)))
+                    .or_insert(Some((at, position, index)));
             }
-            at += 1;
         }
-        while let Some((parent, position, edge)) = reached[at] {
-            let (step, restart) = graph.steps[edge as usize];
-            before[position].extend(restart.into_iter().chain([step]));
-            at = parent;
-        }
+        at += 1;
     }
-    Ok(before.into_iter().flat_map(|steps| steps.into_iter().rev()).collect())
+    let mut path = Vec::new();
+    while let Some((parent, position, edge)) = reached[at] {
+        path.push((position, edge));
+        at = parent;
+    }
+    path.reverse();
+    Ok((initial[at], path))
 }
 
 /// Returns those of the steps that a violation needs, or `None` if they give none in the model.

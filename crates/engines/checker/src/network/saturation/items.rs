@@ -32,6 +32,10 @@ pub(super) enum Item {
     },
     /// A result of the common coin.
     Toss(u64, bool),
+    /// The message that is this item has no ballot, and was sent in the current one.
+    SentNow(u32),
+    /// The current ballot belongs to this process.
+    Owner(u16),
 }
 
 /// A set of items, by their ids. Its last word is never 0, so equal sets have equal words.
@@ -92,9 +96,9 @@ pub(super) struct Items {
     pub(super) all: InternTable<Item>,
     labels: InternTable<Box<[u32]>>,
     /// For each item, the processes that read or add it, as bits.
-    concerned: Vec<u64>,
-    /// The inputs and tosses. A state with more of them does not contain one with fewer, since an
-    /// input can make a decision valid, and a toss excludes its opposite.
+    pub(super) concerned: Vec<u64>,
+    /// The inputs, tosses and owners. A state with more of them does not contain one with fewer,
+    /// since an input can make a decision valid, and a toss or an owner excludes another.
     pub(super) exact: ItemSet,
     pub(super) inputs: ItemSet,
     /// The facts of each requirement.
@@ -116,15 +120,17 @@ impl Items {
             self.concerned.push(match self.all[at] {
                 Item::Message { from, to, .. } => 1 << from | 1 << to,
                 Item::Fact { who, .. } | Item::Input { who, .. } => 1 << who,
-                Item::Overheard { .. } | Item::Toss(..) => u64::MAX,
+                Item::Overheard { .. } | Item::Toss(..) | Item::SentNow(_) | Item::Owner(_) => {
+                    u64::MAX
+                }
             });
             match self.all[at] {
                 Item::Fact { requirement, .. } => self.facts[requirement].insert(id),
                 Item::Input { .. } => {
                     [&mut self.inputs, &mut self.exact].into_iter().for_each(|it| it.insert(id))
                 }
-                Item::Toss(..) => self.exact.insert(id),
-                Item::Message { .. } | Item::Overheard { .. } => {}
+                Item::Toss(..) | Item::Owner(_) => self.exact.insert(id),
+                Item::Message { .. } | Item::Overheard { .. } | Item::SentNow(_) => {}
             }
         }
         id
@@ -149,7 +155,8 @@ impl Items {
         items.iter().fold(0, |all, item| all | self.concerned[*item as usize])
     }
 
-    /// Returns the part of a label that is not `known`, or `None` if a coin would have two results.
+    /// Returns the part of a label that is not `known`, or `None` if a coin would have two results
+    /// or a ballot two owners.
     #[inline]
     pub(super) fn added(&mut self, label: Label, known: &ItemSet) -> Option<Label> {
         let all = self.of(label);
@@ -164,6 +171,10 @@ impl Items {
             }
             _ => None,
         };
+        let is_owner = |item: u32| matches!(self.all[item as usize], Item::Owner(_));
+        if new.iter().any(|item| is_owner(*item)) && known.iter().any(is_owner) {
+            return None;
+        }
         if new.iter().filter_map(opposite).any(|it| known.has(it) || new.contains(&it)) {
             return None;
         }

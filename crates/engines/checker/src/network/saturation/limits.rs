@@ -80,9 +80,10 @@ impl Budget {
 
 /// Counts work, so that a search stops at the same point on any machine. The unit is the time to
 /// follow one known local step.
+#[derive(Clone)]
 pub(super) struct Work<'q> {
     pub(super) done: u64,
-    max: u64,
+    pub(super) max: u64,
     next_poll: u64,
     deadline: Option<Instant>,
     pub(super) progress: &'q SearchProgress,

@@ -7,9 +7,11 @@ use quorate_kernel::{Process, ProcessSet, Protocol};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::facts::{Facts, ObservedStep};
-use super::items::{Item, ItemSet, Items, Label, NOTHING};
+use super::items::{Item, ItemSet, Items, NOTHING};
 use super::limits::{Budget, Cost, Work};
+use super::local_steps::{Edge, LocalSteps};
 use super::{Interner, Result};
+use crate::StopReason;
 use crate::network::model::id_map::IdMap;
 
 use crate::network::model::step::{Step, StepKind};
@@ -27,14 +29,6 @@ use crate::network::question::scope::NetworkQuestion;
 pub(super) struct Node {
     pub(super) state: u32,
     pub(super) summary: u32,
-}
-
-/// A step, or a step with a crash and the restart after it. A crash alone adds nothing to a state.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Edge {
-    pub(super) label: Label,
-    pub(super) cost: Cost,
-    pub(super) next: u32,
 }
 
 /// A range of indices into [`LocalGraph::edges`].
@@ -127,75 +121,12 @@ impl<'q> LocalGraph<'q> {
         id as u32
     }
 
-    fn local_state(&self, node: Node) -> &LocalState<AnyProtocol> {
+    pub(super) fn local_state(&self, node: Node) -> &LocalState<AnyProtocol> {
         &self.interner.local_states[node.state as usize]
     }
 
-    /// Returns what these items let the process of a node receive.
-    pub(super) fn inbox(&mut self, node: u32, items: &ItemSet) -> Inbox {
-        let LocalState { process, initial_config, .. } =
-            *self.local_state(self.nodes[node as usize]);
-        let (question, mut inbox) = (self.interner.question, Inbox::default());
-        let mut heard = std::collections::BTreeSet::new();
-        for item in items.iter() {
-            match self.items.all[item as usize] {
-                Item::Message { to, event, .. } if to == process.0 => inbox.messages.push(event),
-                Item::Overheard { event } => {
-                    if let ProcessEvent::Message { message, .. } =
-                        &self.interner.events[event as usize]
-                    {
-                        heard.insert(message.clone());
-                    }
-                }
-                _ => {}
-            }
-        }
-        if AnyProtocol::is_signed(question.config) && question.scope.twin_copies == 0 {
-            for process in question.initial_configs[usize::from(initial_config)].traitors.iter() {
-                let state = ProcessState::Eavesdropper(heard.clone());
-                inbox.eavesdroppers.push(self.interner.intern_state(LocalState {
-                    process,
-                    initial_config,
-                    state,
-                }));
-            }
-        }
-        inbox
-    }
-
-    /// Replaces `edges` by the indices of those that leave a node.
-    pub(super) fn successors(
-        &mut self,
-        node: u32,
-        inbox: &Inbox,
-        edges: &mut Vec<u32>,
-    ) -> Result<()> {
-        let (from, to) =
-            self.adjacency[node as usize].own.map_or_else(|| self.add_own_edges(node), Ok)?;
-        edges.clear();
-        edges.extend(from..to);
-        for &event in &inbox.messages {
-            let (from, to) = self.edges_of(node, StepKind::Deliver, event)?;
-            edges.extend(from..to);
-        }
-        if !inbox.eavesdroppers.is_empty() {
-            let states = [&[self.nodes[node as usize].state], &inbox.eavesdroppers[..]].concat();
-            let lies = self.signed_lies.entry(states).or_insert_with_key(|states| {
-                let lies = self.interner.signed_lies(states);
-                self.work.done += Work::CALL * lies.len() as u64;
-                lies
-            });
-            for lie in lies.clone() {
-                let (from, to) = self.edges_of(node, StepKind::Lie, lie)?;
-                edges.extend(from..to);
-            }
-        }
-        self.work.done += (inbox.messages.len() + edges.len()) as u64;
-        Ok(())
-    }
-
     #[inline]
-    fn edges_of(&mut self, node: u32, kind: StepKind, event: u32) -> Result<Edges> {
+    pub(super) fn edges_of(&mut self, node: u32, kind: StepKind, event: u32) -> Result<Edges> {
         if let Some(known) = self.adjacency[node as usize].by_event.get(event) {
             return Ok(known);
         }
@@ -472,6 +403,99 @@ impl<'q> LocalGraph<'q> {
             (id, RunStatus { traitors, ..RunStatus::default() })
         };
         self.facts.samples.drain(..).map(intern).collect()
+    }
+}
+
+impl<'q> LocalSteps<'q> for LocalGraph<'q> {
+    type Inbox = Inbox;
+    type Error = StopReason;
+
+    fn items(&self) -> &Items {
+        &self.items
+    }
+
+    fn items_mut(&mut self) -> &mut Items {
+        &mut self.items
+    }
+
+    fn work(&mut self) -> &mut Work<'q> {
+        &mut self.work
+    }
+
+    fn inbox(&mut self, node: u32, items: &ItemSet) -> Inbox {
+        let LocalState { process, initial_config, .. } =
+            *self.local_state(self.nodes[node as usize]);
+        let (question, mut inbox) = (self.interner.question, Inbox::default());
+        let mut heard = std::collections::BTreeSet::new();
+        for item in items.iter() {
+            match self.items.all[item as usize] {
+                Item::Message { to, event, .. } if to == process.0 => inbox.messages.push(event),
+                Item::Overheard { event } => {
+                    if let ProcessEvent::Message { message, .. } =
+                        &self.interner.events[event as usize]
+                    {
+                        heard.insert(message.clone());
+                    }
+                }
+                _ => {}
+            }
+        }
+        if AnyProtocol::is_signed(question.config) && question.scope.twin_copies == 0 {
+            for process in question.initial_configs[usize::from(initial_config)].traitors.iter() {
+                let state = ProcessState::Eavesdropper(heard.clone());
+                inbox.eavesdroppers.push(self.interner.intern_state(LocalState {
+                    process,
+                    initial_config,
+                    state,
+                }));
+            }
+        }
+        inbox
+    }
+
+    fn successors(&mut self, node: u32, inbox: &Inbox, edges: &mut Vec<u32>) -> Result<()> {
+        let (from, to) =
+            self.adjacency[node as usize].own.map_or_else(|| self.add_own_edges(node), Ok)?;
+        edges.clear();
+        edges.extend(from..to);
+        for &event in &inbox.messages {
+            let (from, to) = self.edges_of(node, StepKind::Deliver, event)?;
+            edges.extend(from..to);
+        }
+        if !inbox.eavesdroppers.is_empty() {
+            let states = [&[self.nodes[node as usize].state], &inbox.eavesdroppers[..]].concat();
+            let lies = self.signed_lies.entry(states).or_insert_with_key(|states| {
+                let lies = self.interner.signed_lies(states);
+                self.work.done += Work::CALL * lies.len() as u64;
+                lies
+            });
+            for lie in lies.clone() {
+                let (from, to) = self.edges_of(node, StepKind::Lie, lie)?;
+                edges.extend(from..to);
+            }
+        }
+        self.work.done += (inbox.messages.len() + edges.len()) as u64;
+        Ok(())
+    }
+
+    #[inline]
+    fn edge(&self, index: u32) -> Edge {
+        self.edges[index as usize]
+    }
+
+    #[inline]
+    fn storage(&self, node: u32) -> Option<u32> {
+        self.storage.get(node as usize).copied()
+    }
+
+    fn note_affordable(&mut self, nodes: &[u32], affordable: Cost) -> Cost {
+        let mut has_timers = false;
+        for node in nodes.iter().map(|node| *node as usize) {
+            self.afforded[node] = self.afforded[node] | affordable;
+            has_timers = has_timers
+                || !self.interner.infos[self.nodes[node].state as usize].timers.is_empty();
+        }
+        if has_timers { Cost::TIMEOUT } else { Cost::FREE }
     }
 }
 

@@ -14,17 +14,20 @@
 //! nothing. So a state simulates every state that it contains, and only such states are dropped.
 
 mod antichain;
+mod bounded;
 mod closure;
 mod counterexample;
 mod items;
+pub(crate) mod layers;
 mod limits;
 mod local_graph;
+mod local_steps;
 mod moves;
 
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::monotone::Witnesses;
 
-use self::antichain::Search;
+use self::bounded::BoundedSearch;
 use self::limits::{Cost, Work};
 use self::local_graph::LocalGraph;
 use super::global_state_encoding::members;
@@ -47,7 +50,8 @@ pub(crate) fn saturate(
     progress: &SearchProgress,
 ) -> SearchFindings {
     let (served, panics) = (served(question), question.implicit_requirements());
-    let mut search = Search::new(LocalGraph::new(question, served, Work::new(question, progress)));
+    let mut search =
+        BoundedSearch::new(LocalGraph::new(question, served, Work::new(question, progress)));
     let (mut open, mut paths) = (served, Vec::new());
     let proved = match search.start().and_then(|()| search.next_violation(open)) {
         // The violation may be due to widening. A real one probably needs no other messages.
@@ -62,10 +66,10 @@ pub(crate) fn saturate(
     };
     let mut found = SearchFindings {
         stopped: proved.err(),
-        explored: search.explored,
+        explored: search.search.explored,
         ..SearchFindings::default()
     };
-    let (exceeded, mut graph) = (search.closures.exceeded, search.closures.graph);
+    let (exceeded, mut graph) = (search.search.closures.exceeded, search.search.closures.graph);
     (found.cut_off.timers, found.cut_off.rounds) =
         (exceeded.contains(Cost::TIMEOUT), graph.exceeds_rounds);
     // The monitors that were not run might panic too.
@@ -94,25 +98,24 @@ pub(crate) fn saturate(
 /// Adds a path for this violation and for the next ones, and takes their requirements from `open`.
 /// Returns the requirements that hold.
 fn collect(
-    search: &mut Search<'_>,
+    search: &mut BoundedSearch<'_>,
     mut next: Option<(u32, u64)>,
     open: &mut u64,
     paths: &mut Vec<(usize, bool, PathFromInitialState)>,
 ) -> Result<u64> {
-    let panics = search.closures.graph.interner.question.implicit_requirements();
+    let panics = search.graph().interner.question.implicit_requirements();
     while let Some((state, violated)) = next {
         *open &= !violated;
         let (root, steps) = search.steps_to(state)?;
         for requirement in members(violated) {
-            let path =
-                counterexample::shortened(&mut search.closures.graph, &root, &steps, requirement)?;
+            let path = counterexample::shortened(search.graph(), &root, &steps, requirement)?;
             paths.extend(path.map(|path| (requirement, false, path)));
         }
         // No monitor sees beyond a panic.
         if *open == panics || violated & panics != 0 {
             return Ok(0);
         }
-        search.closures.graph.work.end_soon();
+        search.graph().work.end_soon();
         next = search.next_violation(*open)?;
     }
     Ok(*open)

@@ -2,15 +2,15 @@
 
 use std::rc::Rc;
 
-use super::Result;
 use super::closure::{Closures, Move, Moves};
 use super::items::NOTHING;
 use super::limits::Cost;
+use super::local_steps::LocalSteps;
 
-impl Closures<'_> {
+impl<'q, G: LocalSteps<'q>> Closures<G> {
     /// Returns the moves that are kept of a closure, if these kinds of event are `affordable`.
     #[inline]
-    pub(super) fn moves(&mut self, closure: u32, affordable: Cost) -> Result<Moves> {
+    pub(super) fn moves(&mut self, closure: u32, affordable: Cost) -> Result<Moves, G::Error> {
         if let Some((_, known)) =
             self.all[closure as usize].kept.iter().find(|kept| kept.0 == affordable)
         {
@@ -24,20 +24,14 @@ impl Closures<'_> {
 
     /// Notes which steps of a closure can be taken, and which bounds prevent the others.
     fn note_bounds(&mut self, closure: u32, affordable: Cost) {
-        let (closure, graph) = (&self.all[closure as usize], &mut self.graph);
-        let mut wanted = closure.moves.iter().fold(self.exceeded, |all, next| all | next.cost);
-        for node in self.node_sets[closure.nodes as usize].iter().map(|node| *node as usize) {
-            graph.afforded[node] = graph.afforded[node] | affordable;
-            if !wanted.contains(Cost::TIMEOUT)
-                && !graph.interner.infos[graph.nodes[node].state as usize].timers.is_empty()
-            {
-                wanted = wanted | Cost::TIMEOUT;
-            }
-        }
+        let closure = &self.all[closure as usize];
+        let left_out =
+            self.graph.note_affordable(&self.node_sets[closure.nodes as usize], affordable);
+        let wanted = closure.moves.iter().fold(left_out, |all, next| all | next.cost);
         self.exceeded = self.exceeded | wanted.without(affordable);
     }
 
-    fn select(&mut self, from: u32, affordable: Cost) -> Result<Moves> {
+    fn select(&mut self, from: u32, affordable: Cost) -> Result<Moves, G::Error> {
         let (all, roots) =
             (Rc::clone(&self.all[from as usize].moves), self.all[from as usize].roots);
         let free = all.iter().filter(|candidate| candidate.cost == Cost::FREE);
@@ -50,7 +44,7 @@ impl Closures<'_> {
                 Move { label: edge.label, cost: edge.cost, closure: self.after(from, *edge)? };
             // Rule 3.
             if one.cost == Cost::FREE
-                && self.graph.items.cover([one.label, NOTHING], NOTHING)
+                && self.graph.items().cover([one.label, NOTHING], NOTHING)
                 && self.has(one.closure, roots)
             {
                 return Ok(Moves::Eager(one));
@@ -69,12 +63,12 @@ impl Closures<'_> {
     }
 
     /// Rule 4: returns true if `first`, perhaps with a second move, does all that `other` does.
-    fn dominates(&mut self, first: Move, other: Move) -> Result<bool> {
+    fn dominates(&mut self, first: Move, other: Move) -> Result<bool, G::Error> {
         let targets = self.all[other.closure as usize].roots;
         if !other.cost.contains(first.cost) {
             return Ok(false);
         }
-        if self.graph.items.cover([first.label, NOTHING], other.label)
+        if self.graph.items().cover([first.label, NOTHING], other.label)
             && self.has(first.closure, targets)
         {
             return Ok(true);
@@ -84,12 +78,12 @@ impl Closures<'_> {
             return Ok(false);
         }
         let seconds = Rc::clone(&self.all[first.closure as usize].moves);
-        self.graph.work.spend(seconds.len() as u64)?;
+        self.graph.work().spend(seconds.len() as u64)?;
         for second in seconds
             .iter()
             .filter(|candidate| other.cost.without(first.cost).contains(candidate.cost))
         {
-            if self.graph.items.cover([first.label, second.label], other.label) {
+            if self.graph.items().cover([first.label, second.label], other.label) {
                 let last = self.after(first.closure, *second)?;
                 if self.has(last, targets) {
                     return Ok(true);

@@ -6,9 +6,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Debug;
 
-use quorate_kernel::{Data, Domain, Notation, Process, Reflect, Renamed, Stable, Term, Value};
-
-use crate::ballot::Ballot;
+use quorate_kernel::{
+    Ballot, Data, Domain, Notation, Process, Reflect, Renamed, Stable, Term, Value,
+};
 
 /// The immutable configuration of Multi-Paxos.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -104,6 +104,10 @@ impl Stable for Durable {
             Record::OwnCommand(value) => self.own_commands.push(*value),
         }
     }
+
+    fn log_length(&self) -> usize {
+        self.votes.last_key_value().map_or(0, |(slot, _)| *slot as usize)
+    }
 }
 
 /// A message of Multi-Paxos.
@@ -123,9 +127,9 @@ pub enum Message {
     /// Requests the chosen entries after a slot. The fields are the sender's boot count and that
     /// slot.
     CatchUp(u32, u64),
-    /// The reply to `CatchUp`: the boot count and slot from the request, the chosen entries after
-    /// that slot, and the leader's next free slot.
-    Chosen(u32, u64, Vec<SlotContent>, u64),
+    /// The reply to `CatchUp`: the leader's ballot, the boot count and slot from the request, the
+    /// chosen entries after that slot, and the leader's next free slot.
+    Chosen(Ballot, u32, u64, Vec<SlotContent>, u64),
     /// Message that forwards a client command to the leader, with the sender's sequence number for
     /// it.
     Forward(u16, Value),
@@ -152,7 +156,7 @@ impl quorate_kernel::Message for Message {
             Self::Accepted(ballot, slot) => format!("accepted {ballot}: slot {slot}"),
             Self::Heartbeat(ballot, chosen) => format!("heartbeat {ballot}, commit {chosen}"),
             Self::CatchUp(_, after) => format!("catch-up after slot {after}"),
-            Self::Chosen(_, after, entries, _) => {
+            Self::Chosen(_, _, after, entries, _) => {
                 let all: Vec<String> = entries.iter().map(show).collect();
                 let all = if all.is_empty() { "nothing".into() } else { all.join(", ") };
                 format!("chosen after {after}: {all}")

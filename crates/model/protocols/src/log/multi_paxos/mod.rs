@@ -16,14 +16,14 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
-    Parameter, Process, ProcessSet, ProofBounds, Protocol, Request, Round, Setup, Timing, Value,
-    mutants, rules,
+    Ballot, Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, FirstBallot,
+    Group, Links, Parameter, Process, ProcessSet, ProofBounds, Protocol, Request, Setup, Timing,
+    Value, mutants, rules,
 };
 use quorate_problems::{LogOutput, LogRequest, ReplicatedLog};
 
-use crate::ballot::{Ballot, majority};
 use crate::log::delayed_writes;
+use crate::quorum::majority;
 use alloc::string::String;
 
 mod data;
@@ -114,7 +114,12 @@ impl MultiPaxos {
         self.chosen.len() as u64
     }
 
+    /// Follows the leader of a ballot, and promises that ballot if it is new. So not even a restart
+    /// takes the process back to an earlier one.
     fn follow(&mut self, ballot: Ballot, cx: &mut Cx<'_>) {
+        if ballot > cx.stable().promised && !cx.stable().learner {
+            cx.persist(Record::Promised(ballot));
+        }
         if matches!(self.role, Role::Leader(..)) {
             cx.cancel_timer(Timer::Heartbeat);
         }
@@ -130,8 +135,7 @@ impl MultiPaxos {
             return;
         }
         cx.cite(PREPARE);
-        let round = cx.stable().promised.max(self.ballot).round + 1;
-        self.ballot = Ballot { round, proposer: cx.me };
+        self.ballot = cx.ballot_above(cx.stable().promised.max(self.ballot));
         cx.persist(Record::Promised(self.ballot));
         self.role = Role::Candidate(ProcessSet::new(), BTreeMap::new());
         let after = self.commit_index();
@@ -148,7 +152,6 @@ impl MultiPaxos {
         }
         cx.cite(PROMISE);
         if ballot > cx.stable().promised {
-            cx.persist(Record::Promised(ballot));
             self.follow(ballot, cx);
         }
         let votes =
@@ -314,7 +317,7 @@ impl MultiPaxos {
         let Role::Leader(next, _) = &self.role else { return };
         let Some(entries) = self.chosen.get(after as usize..) else { return };
         cx.cite(SEND_CHOSEN);
-        cx.send(from, Message::Chosen(boots, after, entries.to_vec(), *next));
+        cx.send(from, Message::Chosen(self.ballot, boots, after, entries.to_vec(), *next));
     }
 
     fn on_chosen(
@@ -385,13 +388,12 @@ impl Protocol for MultiPaxos {
     }
 
     /// Returns the initial stable state, in which the first leader's ballot is already promised.
-    fn initial_stable(config: &Config) -> Durable {
-        let promised = Ballot { round: Round::FIRST, proposer: config.leader };
-        Durable { promised, ..Durable::default() }
+    fn initial_storage(config: &Config, first: FirstBallot) -> Durable {
+        Durable { promised: first.of(config.leader), ..Durable::default() }
     }
 
-    fn round(&self) -> u32 {
-        self.ballot.round.0
+    fn ballot(&self) -> Ballot {
+        self.ballot
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
@@ -442,7 +444,9 @@ impl Protocol for MultiPaxos {
             Message::Promise(..) | Message::Accepted(..) => {}
             Message::Heartbeat(ballot, chosen) => self.on_heartbeat(from, ballot, chosen, cx),
             Message::CatchUp(boots, after) => self.on_catch_up(from, (boots, after), cx),
-            Message::Chosen(boots, after, entries, next) => {
+            Message::Chosen(ballot, ..) if ballot < self.ballot => {}
+            Message::Chosen(ballot, boots, after, entries, next) => {
+                self.follow(ballot, cx);
                 self.on_chosen((boots, after), (entries, next), cx);
             }
             Message::Forward(number, value) => {

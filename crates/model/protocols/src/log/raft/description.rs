@@ -184,7 +184,7 @@ const NUMERIC_KEYS: &[&str] = &[
 
 /// Reads and validates the election and commit quorum sizes for the given number of members.
 fn quorums(setup: &Setup, members: u16, allow_unsafe: bool) -> Result<(u16, u16), String> {
-    let majority = crate::ballot::majority(quorate_kernel::Group { n: members, f: 0 }) as u64;
+    let majority = crate::quorum::majority(quorate_kernel::Group { n: members, f: 0 }) as u64;
     let n = u64::from(members);
     let q1 = setup.number("q1", majority, 1, n)?;
     let q2 = setup.number("q2", majority, 1, n)?;

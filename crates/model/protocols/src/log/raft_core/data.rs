@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::fmt::Debug;
 
 use quorate_kernel::{
-    Data, Domain, Notation, Process, ProcessSet, Reflect, Renamed, Stable, Term, Value,
+    Data, Domain, Epoch, Notation, Process, ProcessSet, Reflect, Renamed, Stable, Term, Value,
 };
 use quorate_problems::{EntrySummary, LogOutput, LogPosition, Membership};
 
@@ -54,7 +54,7 @@ pub enum EntryPayload {
 #[data(notation)]
 pub struct LogEntry {
     /// The term of the leader that created the entry.
-    pub term: u32,
+    pub term: Epoch,
     /// The content of the log entry: a no-op, a client command or a cluster configuration.
     pub item: EntryPayload,
 }
@@ -81,7 +81,7 @@ impl LogEntry {
     /// Returns the summary of this log entry (term, kind, client and sequence number) by which the
     /// safety monitors compare different logs.
     pub(super) fn summary(&self) -> EntrySummary {
-        let summary = EntrySummary { term: self.term, ..EntrySummary::default() };
+        let summary = EntrySummary::of(self.term);
         match &self.item {
             EntryPayload::Noop => summary,
             EntryPayload::Command(client, number, _) => {
@@ -124,14 +124,14 @@ impl LogEntry {
 pub struct LogId {
     /// The entry's term. It is compared first, so that the log with the greater last id is more up
     /// to date (5.4.1).
-    pub term: u32,
+    pub term: Epoch,
     /// The entry's index in the log, from 1; 0 for an empty log.
     pub index: u64,
 }
 
 impl From<LogId> for LogPosition {
     fn from(id: LogId) -> Self {
-        Self { index: id.index, term: id.term }
+        Self::new(id.index, id.term)
     }
 }
 
@@ -139,7 +139,7 @@ impl From<LogId> for LogPosition {
 #[derive(Clone, Default, Data)]
 pub struct Durable {
     /// The latest Raft term that this server has seen (currentTerm).
-    pub term: u32,
+    pub term: Epoch,
     /// The candidate that this server voted for in the current term, if any.
     pub vote: Option<Process>,
     /// The server's Raft log entries, from index 1 on.
@@ -202,7 +202,7 @@ impl Durable {
 #[derive(Clone, Data)]
 pub enum Record {
     /// Disk record that stores the current term and the candidate voted for in it.
-    Term(u32, Option<Process>),
+    Term(Epoch, Option<Process>),
     /// Disk record that replaces all log entries after the given index with the given ones.
     Log(u64, Vec<LogEntry>),
     /// Disk record that stores a command submitted to this process.
@@ -226,6 +226,10 @@ impl Stable for Durable {
             Record::Led => self.led = true,
         }
     }
+
+    fn log_length(&self) -> usize {
+        self.log.len()
+    }
 }
 
 /// A message of minimal Raft. The first field is the sender's term, except in `Forward`.
@@ -233,23 +237,23 @@ impl Stable for Durable {
 #[data(except(Message))]
 pub enum Message {
     /// A candidate's request for a vote, with the id of its last log entry.
-    RequestVote(u32, LogId),
+    RequestVote(Epoch, LogId),
     /// Message that grants the sender's vote to a candidate in the given term.
-    Vote(u32),
+    Vote(Epoch),
     /// AppendEntries: the id of the preceding entry, the new entries, and the leader's commit
     /// index.
-    Append(u32, LogId, Vec<LogEntry>, u64),
+    Append(Epoch, LogId, Vec<LogEntry>, u64),
     /// A follower's acknowledgement of AppendEntries: its term, and the index up to which its log
     /// matches the leader's.
-    Accepted(u32, u64),
+    Accepted(Epoch, u64),
     /// A follower's rejection of AppendEntries after a failed consistency check: its term, and the
     /// highest index at which the logs may match.
-    Rejected(u32, u64),
+    Rejected(Epoch, u64),
     /// Asks a follower to confirm the sender's leadership, for the read with this number.
-    ConfirmLeader(u32, u16),
+    ConfirmLeader(Epoch, u16),
     /// A follower's reply that the receiver is still the leader of this term, for the read with
     /// this number.
-    LeaderConfirmed(u32, u16),
+    LeaderConfirmed(Epoch, u16),
     /// Message that forwards a client command to the leader, with the sender's sequence number for
     /// it.
     Forward(u16, Value),

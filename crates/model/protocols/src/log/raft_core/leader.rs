@@ -16,7 +16,7 @@ impl MinimalRaft {
     pub(super) fn become_leader(&mut self, cx: &mut Cx<'_>) {
         self.role = Role::Leader(LeaderState::default());
         self.draw(cx);
-        cx.output(LogOutput::Leads { term: self.term });
+        cx.output(LogOutput::leads(self.term));
         cx.cancel_timer(Timer::Election);
         cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         let missing = cx.stable().unlogged_commands(cx.me, u64::MAX);

@@ -25,9 +25,9 @@ use crate::log::raft::{ScriptedMembershipChange, changes};
 use crate::log::{SAFETY_REQUIREMENTS, safety_claims};
 use alloc::string::String;
 use quorate_kernel::{
-    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Figure, Group, Links,
-    Parameter, Process, ProcessSet, ProofBounds, Protocol, Request, Setup, Timing, Value, mutants,
-    rules,
+    Ballot, Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Epoch, Faults, Figure,
+    FirstBallot, Group, Lemma, Links, Parameter, Process, ProcessSet, ProofBounds, Protocol,
+    Request, Setup, Snapshot, Timing, Value, mutants, rules,
 };
 use quorate_problems::{LogOutput, LogRequest, Membership, MembershipChange, ReplicatedLog};
 
@@ -133,7 +133,7 @@ pub struct LeaderState {
 pub struct MinimalRaft {
     role: Role,
     /// The current term, copied from stable storage for diagrams.
-    term: u32,
+    term: Epoch,
     /// The commit index. The last applied index, `applied`, lags behind it only under an injected
     /// bug.
     commit: u64,
@@ -176,6 +176,21 @@ fn is_quorum(process: &MinimalRaft, voters: &ProcessSet, cx: &Cx<'_>) -> bool {
     active_configs.iter().all(|(_, members)| majority(members))
 }
 
+/// Returns true if every member that could win the next election has all entries that some process
+/// knows to be committed. This is leader completeness (5.4.3), stated between two terms.
+fn has_leader_completeness(all: &[Snapshot<MinimalRaft>], members: &ProcessSet) -> bool {
+    let disks = || members.iter().map(|member| &all[member.index()].1);
+    let could_win = |own: &&Durable| {
+        2 * disks().filter(|voter| voter.last() <= own.last()).count() > members.len()
+    };
+    disks().filter(could_win).all(|candidate| {
+        all.iter().all(|(state, disk)| {
+            let committed = disk.log.get(..state.commit as usize);
+            committed.is_some_and(|entries| candidate.log.starts_with(entries))
+        })
+    })
+}
+
 impl MinimalRaft {
     /// Draws the role and the log.
     fn draw(&self, cx: &Cx<'_>) {
@@ -198,7 +213,7 @@ impl MinimalRaft {
     }
 
     /// Adopts a message's term if it is newer. Returns false if the message's term is stale.
-    fn check_term(&mut self, term: u32, cx: &mut Cx<'_>) -> bool {
+    fn check_term(&mut self, term: Epoch, cx: &mut Cx<'_>) -> bool {
         if term > self.term {
             cx.cite(TERM);
             cx.persist(Record::Term(term, None));
@@ -227,7 +242,7 @@ impl MinimalRaft {
             return;
         }
         cx.cite(CAMPAIGN);
-        self.term = self.term.saturating_add(1);
+        self.term = cx.epoch_above(self.term);
         cx.persist(Record::Term(self.term, Some(cx.me)));
         self.role = Role::Candidate(ProcessSet::new());
         self.draw(cx);
@@ -338,7 +353,7 @@ impl MinimalRaft {
         self.commit = index;
         self.draw(cx);
         let through = cx.stable().log_id(index).unwrap_or_default().into();
-        cx.output(LogOutput::Committed { term: self.term, through });
+        cx.output(LogOutput::committed(self.term, through));
         if cx.has_mutation(WHEN_APPLIED) && !matches!(self.role, Role::Leader(_)) {
             return cx.set_timer(Timer::Apply, cx.config.heartbeat_interval_ticks);
         }
@@ -368,12 +383,20 @@ impl Protocol for MinimalRaft {
 
     /// Returns the initial stable state, in which the process has voted for the first leader in
     /// term 1.
-    fn initial_stable(config: &Config) -> Durable {
-        Durable { term: 1, vote: Some(config.leader), ..Durable::default() }
+    fn initial_storage(config: &Config, first: FirstBallot) -> Durable {
+        Durable { term: first.epoch(), vote: Some(config.leader), ..Durable::default() }
     }
 
-    fn round(&self) -> u32 {
-        self.term
+    fn ballot(&self) -> Ballot {
+        self.term.into()
+    }
+
+    fn lemmas(config: &Config) -> Vec<Lemma<Self>> {
+        let text = "a log that is as up to date as those of a majority has every committed entry";
+        Vec::from_iter(config.changes.is_empty().then(|| {
+            let members = config.members.clone();
+            Lemma::new(text, move |all, _| has_leader_completeness(all, &members))
+        }))
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
@@ -387,7 +410,7 @@ impl Protocol for MinimalRaft {
         if cx.me == cx.config.leader && !cx.stable().led {
             cx.persist(Record::Led);
             new.role = Role::Leader(LeaderState::default());
-            cx.output(LogOutput::Leads { term });
+            cx.output(LogOutput::leads(term));
             cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
             new.draw(cx);
             return new;
@@ -484,6 +507,7 @@ impl Protocol for MinimalRaft {
             rounds: "2 delays a command",
             messages: "2(n-1) a command; 2(n-1) a heartbeat and an election",
             special: Some("leader"),
+            ballots: "terms",
             parameters: &[READS, FORWARDING, QUORUMS],
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),

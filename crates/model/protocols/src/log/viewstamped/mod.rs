@@ -37,8 +37,8 @@ use quorate_problems::{LogOutput, LogRequest, ReplicatedLog};
 
 use super::Config;
 use super::entry::{self, CommandEntry, applied_outputs, position_at};
-use crate::ballot::majority;
 use crate::log::{SAFETY_REQUIREMENTS, delayed_writes, safety_claims};
+use crate::quorum::majority;
 use crate::views::leader;
 use alloc::string::String;
 

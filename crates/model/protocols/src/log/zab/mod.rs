@@ -17,20 +17,21 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Links, Process,
-    ProofBounds, Protocol, Request, Setup, Timing, Value, mutants, rules,
+    Ballot, Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Epoch, Faults,
+    FirstBallot, Group, Links, Process, ProofBounds, Protocol, Request, Setup, Timing, Value,
+    mutants, rules,
 };
 use quorate_problems::{LogOutput, LogPosition, LogRequest, ReplicatedLog};
 
 use super::Config;
-use super::entry::{CommandEntry, applied_outputs, position_at, unlogged_commands};
-use crate::ballot::majority;
+use super::entry::{applied_outputs, position_at, unlogged_commands};
 use crate::log::{SAFETY_REQUIREMENTS, delayed_writes, safety_claims};
+use crate::quorum::majority;
 use alloc::string::String;
 
 mod data;
 
-pub use data::{Durable, Message, Record, Timer};
+pub use data::{CommandEntry, Durable, Message, Record, Timer};
 
 rules! {
     NEW_EPOCH = "l.1.1": "the leader was not heard for a while: suggest the next epoch";
@@ -63,7 +64,7 @@ pub enum Role {
     Follower,
     /// A prospective leader. Holds the log received from each other process that has promised, with
     /// that log's epoch.
-    Candidate(BTreeMap<Process, (u32, Vec<CommandEntry>)>),
+    Candidate(BTreeMap<Process, (Epoch, Vec<CommandEntry>)>),
     /// The leader. Holds the highest index that each follower has acknowledged.
     Leader(BTreeMap<Process, u64>),
 }
@@ -73,7 +74,7 @@ pub enum Role {
 pub struct Zab {
     role: Role,
     /// The latest epoch that the process has promised.
-    epoch: u32,
+    epoch: Epoch,
     /// The index up to which the log is committed and applied.
     commit: u64,
 }
@@ -92,7 +93,7 @@ impl Zab {
     }
 
     /// Becomes a follower, and persists the promise for `epoch` if it is new.
-    fn promise(&mut self, epoch: u32, cx: &mut Cx<'_>) {
+    fn promise(&mut self, epoch: Epoch, cx: &mut Cx<'_>) {
         if matches!(self.role, Role::Leader(_)) {
             cx.cancel_timer(Timer::Heartbeat);
         }
@@ -107,13 +108,14 @@ impl Zab {
     /// Becomes a prospective leader, and sends `NewEpoch` for the next epoch.
     fn propose_epoch(&mut self, cx: &mut Cx<'_>) {
         cx.cite(NEW_EPOCH);
-        self.promise(self.epoch.saturating_add(1), cx);
+        let epoch = cx.epoch_above(self.epoch);
+        self.promise(epoch, cx);
         self.role = Role::Candidate(BTreeMap::new());
         cx.group.others(cx.me).for_each(|other| cx.send(other, Message::NewEpoch(self.epoch)));
         self.choose_history(cx);
     }
 
-    fn on_new_epoch(&mut self, from: Process, epoch: u32, cx: &mut Cx<'_>) {
+    fn on_new_epoch(&mut self, from: Process, epoch: Epoch, cx: &mut Cx<'_>) {
         if epoch <= self.epoch {
             return;
         }
@@ -132,13 +134,13 @@ impl Zab {
         }
         cx.cite(CHOOSE);
         let Durable { epoch, log, .. } = cx.stable();
-        let rank = |(log_epoch, log): &(u32, &[CommandEntry])| (*log_epoch, log.len());
+        let rank = |(log_epoch, log): &(Epoch, &[CommandEntry])| (*log_epoch, log.len());
         let all = logs.values().map(|(log_epoch, log)| (*log_epoch, log.as_slice()));
         let best = all.chain([(*epoch, log.as_slice())]).max_by_key(rank);
         let log = best.map(|(_, log)| log.to_vec()).unwrap_or_default();
         self.adopt_history(&log, cx);
         self.role = Role::Leader(BTreeMap::new());
-        cx.output(LogOutput::Leads { term: self.epoch });
+        cx.output(LogOutput::leads(self.epoch));
         cx.cancel_timer(Timer::Election);
         cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         cx.group.others(cx.me).for_each(|other| self.send_new_leader(other, cx));
@@ -181,7 +183,7 @@ impl Zab {
     fn on_new_leader(
         &mut self,
         from: Process,
-        epoch: u32,
+        epoch: Epoch,
         (log, commit): (&[CommandEntry], u64),
         cx: &mut Cx<'_>,
     ) {
@@ -249,7 +251,7 @@ impl Zab {
             return;
         }
         let through = position_at(index, &cx.stable().log);
-        cx.output(LogOutput::Committed { term: self.epoch, through });
+        cx.output(LogOutput::committed(self.epoch, through));
         let from = core::mem::replace(&mut self.commit, index);
         cx.output_all(|stable| applied_outputs(&stable.log, from, index));
     }
@@ -300,24 +302,25 @@ impl Protocol for Zab {
     }
 
     /// Returns the initial stable state: epoch 1 with an empty log.
-    fn initial_stable(_: &Config) -> Durable {
-        Durable { promised: 1, epoch: 1, ..Durable::default() }
+    fn initial_storage(_: &Config, first: FirstBallot) -> Durable {
+        let epoch = first.epoch();
+        Durable { promised: epoch, epoch, ..Durable::default() }
     }
 
-    fn round(&self) -> u32 {
-        self.epoch
+    fn ballot(&self) -> Ballot {
+        self.epoch.into()
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        let Durable { promised, log, own_commands: own, .. } = cx.stable();
+        let Durable { promised, log, own_commands: own, has_promised, .. } = cx.stable();
         let mut new = Self { role: Role::Follower, epoch: *promised, commit: 0 };
-        let (is_empty, is_first) = (log.is_empty(), own.is_empty() && *promised == 1);
+        let (is_empty, is_first) = (log.is_empty(), own.is_empty() && !has_promised);
         if !is_empty {
             let lines = log.iter().map(CommandEntry::summary).collect();
             cx.output(LogOutput::Stored { after: LogPosition::default(), entries: lines });
         } else if is_first && cx.me == cx.config.first_leader {
             new.role = Role::Leader(BTreeMap::new());
-            cx.output(LogOutput::Leads { term: 1 });
+            cx.output(LogOutput::leads(new.epoch));
             cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
             return new;
         }
@@ -410,6 +413,7 @@ impl Protocol for Zab {
             rounds: "2 delays a command",
             messages: "2(n-1) a command, n-1 a heartbeat, 4(n-1) a new epoch",
             special: Some("leader"),
+            ballots: "epochs",
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),
             claims: claims(),

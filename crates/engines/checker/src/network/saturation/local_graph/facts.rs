@@ -20,7 +20,7 @@ use crate::network::saturation::{Interner, Result};
 pub(crate) struct Facts {
     declarations: Vec<(usize, Monotone<AnyProblem>)>,
     /// The summaries of one process, with one for each declaration. Id 0 has the empty ones.
-    summaries: InternTable<Vec<History<AnyProblem>>>,
+    pub(crate) summaries: InternTable<Vec<History<AnyProblem>>>,
     steps: FxHashMap<ObservedStep, (u32, Rc<[u32]>)>,
     /// Whether these facts and inputs violate a requirement, beside these traitors.
     verdicts: FxHashMap<(usize, u64, ItemSet), bool>,
@@ -57,6 +57,13 @@ impl Facts {
 
     pub(super) fn has_inputs(&self) -> bool {
         !self.crashed.is_empty()
+    }
+
+    /// Makes every input an item, even if no monitor asks for it.
+    pub(crate) fn record_inputs(&mut self) {
+        if !self.has_inputs() {
+            self.crashed = [0].into();
+        }
     }
 }
 

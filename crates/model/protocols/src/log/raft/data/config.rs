@@ -102,7 +102,7 @@ impl Config {
     fn quorum(&self, voters: usize, configured: u16) -> usize {
         match voters == self.members.voter_count() {
             true => configured.into(),
-            false => crate::ballot::majority(quorate_kernel::Group { n: voters as u16, f: 0 }),
+            false => crate::quorum::majority(quorate_kernel::Group { n: voters as u16, f: 0 }),
         }
     }
 }

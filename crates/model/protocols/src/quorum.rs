@@ -1,0 +1,13 @@
+//! Majority quorums.
+
+use quorate_kernel::Group;
+use quorate_threshold::{QuorumSize, quorum_size};
+
+/// The size of a majority quorum.
+pub(crate) const MAJORITY: QuorumSize = |n, _| n / 2 + 1;
+
+/// Returns the size of a majority quorum in one group.
+#[inline]
+pub(crate) fn majority(group: Group) -> usize {
+    quorum_size(MAJORITY, group)
+}

@@ -1,0 +1,142 @@
+//! The file with the certificate of a proof for any number of ballots, and its verification.
+
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+
+use quorate_catalogue::Catalogue;
+use quorate_checker::network::{BallotCertificate, Rejection};
+use quorate_kernel::Assumption;
+use serde::{Deserialize, Serialize};
+
+use crate::engine::NetworkRunner;
+use crate::error::{Error, Result};
+use crate::evidence::{Evidence, Stop};
+use crate::experiment::Experiment;
+use crate::note::Note;
+use crate::phrase::{assumed, count};
+use crate::question::{Method, Question};
+
+const SCHEMA: &str = "quorate/ballots-certificate";
+const VERSION: u32 = 1;
+
+/// The largest size of a file that is read, in bytes.
+const BYTES_MAX: u64 = 1 << 30;
+
+/// A certificate, with the question that it answers.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CertificateFile {
+    #[serde(skip)]
+    path: PathBuf,
+    schema: String,
+    version: u32,
+    /// The protocol, the group, the inputs and the model.
+    question: Question,
+    certificate: BallotCertificate,
+}
+
+/// A certificate that the verifier has accepted.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Verified {
+    /// The question whose runs the certificate covers.
+    pub question: Question,
+    /// The names of the requirements that hold in those runs.
+    pub requirements: Vec<String>,
+    /// The protocol's word for its ballots, in the plural.
+    pub ballots: &'static str,
+    /// The bounds that have ended some run, such as `2 entries in a log`.
+    pub bounds: Vec<String>,
+    /// The rules of the model that the certificate needs, and that its question does not show.
+    pub assumes: Vec<&'static str>,
+    /// The number of states within ballots that were checked.
+    pub states: u64,
+}
+
+/// Writes the certificate among the evidence to the file that the question names, if it names one.
+/// Returns the note that says what was done.
+pub(crate) fn write(asked: &Experiment, evidence: &[Evidence]) -> Result<Option<Note>> {
+    let Some(path) = &asked.question.files.certificate else { return Ok(None) };
+    let Some((proof, certificate)) =
+        evidence.iter().find_map(|one| Some((one, one.ballots()?.certificate.as_ref()?)))
+    else {
+        return Ok(Some(Note::NoCertificate(path.clone())));
+    };
+    let file = CertificateFile {
+        path: path.clone(),
+        schema: SCHEMA.into(),
+        version: VERSION,
+        question: proof.experiment.explicit(),
+        certificate: BallotCertificate::clone(certificate),
+    };
+    let bytes = serde_json::to_vec(&file).expect("the keys of a certificate are strings");
+    crate::all_sizes::write(path, &bytes).map(Some)
+}
+
+impl CertificateFile {
+    /// Reads a file. Returns `None` if it is no certificate for any number of ballots, and an error
+    /// if it is a damaged one.
+    pub fn read(path: &Path) -> Option<Result<Self>> {
+        let is_small =
+            std::fs::metadata(path).is_ok_and(|data| data.len() <= BYTES_MAX && data.is_file());
+        let text = is_small.then(|| std::fs::read_to_string(path).ok())??;
+        let file = text.contains(SCHEMA).then(|| serde_json::from_str::<Self>(&text))?;
+        let file = file.map_err(|error| refused(path, error));
+        Some(file.map(|file| Self { path: path.into(), ..file }))
+    }
+
+    /// Returns the name of the protocol that the certificate is about.
+    pub fn protocol(&self) -> &str {
+        self.question.subject.protocol.as_deref().unwrap_or_default()
+    }
+
+    /// Checks the certificate against the code of its protocol.
+    ///
+    /// # Errors
+    /// If it does not prove what it claims.
+    pub fn verify(&self, catalogue: &Catalogue) -> Result<Verified> {
+        verify(catalogue, self).map_err(|why| refused(&self.path, why))
+    }
+}
+
+fn refused(path: &Path, why: impl Display) -> Error {
+    Error::File(format!("{}: refused: {why}", path.display()))
+}
+
+fn verify(catalogue: &Catalogue, file: &CertificateFile) -> Result<Verified, String> {
+    let CertificateFile { schema, version, question, certificate, .. } = file;
+    if (schema.as_str(), *version) != (SCHEMA, VERSION) {
+        return Err(format!("{SCHEMA} version {VERSION} is what can be read"));
+    } else if !question.has_any_rounds() || question.method != Method::Check {
+        return Err("its question is no check of any number of rounds".into());
+    } else if certificate.requirements.is_empty() {
+        return Err("it claims no requirement".into());
+    }
+    let experiment = Experiment::new(catalogue, question).map_err(|error| error.to_string())?;
+    let runner = NetworkRunner::new(&experiment).map_err(|error| error.to_string())?;
+    if let Some(why) = runner.ballot_obstacle() {
+        return Err(format!("the method does not apply to its question: {why}"));
+    }
+    let checked = match runner.verify_ballots(certificate).map_err(|error| error.to_string())? {
+        Ok(checked) => checked,
+        Err(Rejection::Invalid(why)) => return Err(why),
+        Err(Rejection::Stopped(why)) => return Err(Stop::Engine(why).to_string()),
+    };
+    let bounds = [
+        checked.limits_entries.then(|| count(certificate.entries, "entry") + " in a log"),
+        checked.limits_retries.then(|| "0 repeats of a half-stored request".into()),
+    ];
+    // The question must not seem to claim more than the certificate has.
+    let mut question = experiment.explicit();
+    (question.subject.require, question.bounds.max_entries) = (Vec::new(), None);
+    Ok(Verified {
+        question,
+        requirements: certificate.requirements.clone(),
+        ballots: experiment.descriptor.ballots,
+        bounds: bounds.into_iter().flatten().collect(),
+        assumes: Vec::from_iter(
+            (!certificate.queues_self_messages).then(|| assumed(Assumption::ImmediateSelfMessages)),
+        ),
+        states: checked.states,
+    })
+}

@@ -1,0 +1,112 @@
+//! The proof for any number of ballots, on the protocols of the catalogue.
+
+use quorate::prelude::*;
+use quorate::{Catalogue, Result};
+
+/// Checks a protocol for any number of rounds, with options that each have a value.
+fn check(line: &str) -> Result<Verdict> {
+    let words = Vec::from_iter(["protocol"].into_iter().chain(line.split_whitespace()));
+    let keys = words.chunks(2).map(|pair| (pair[0].trim_start_matches('-').into(), pair[1].into()));
+    quorate::check(&Question::default().read(keys)?.rounds(Max::Any))
+}
+
+fn assert_proved_for_all(verdict: &Verdict, ballots: &str) {
+    verdict.assert_proved();
+    assert!(verdict.headline().starts_with(&format!(" for all {ballots}")), "{verdict}");
+}
+
+#[test]
+fn paxos_is_proved_with_its_reason() -> Result<()> {
+    let verdict = check(quorate_seeds::size("paxos -n 2 -f 1", "paxos"))?;
+    assert_proved_for_all(&verdict, "ballots");
+    assert_eq!(verdict.extent.lemmas.len(), 1, "{verdict}");
+    assert!(verdict.extent.bounds.is_empty() && !verdict.extent.is_within_bounds, "{verdict}");
+    assert!(["inputs", "restarts"].iter().all(|any| verdict.extent.unbounded.contains(any)));
+    Ok(())
+}
+
+#[test]
+fn a_proof_of_a_log_states_its_entries_and_what_it_leaves_out() -> Result<()> {
+    let (options, bound) = quorate_seeds::size(
+        ("--inputs 0,-,- --max-entries 1", "1 entry in a log"),
+        ("--inputs 0,1,- --max-entries 2", "2 entries in a log"),
+    );
+    let verdict = check(&format!("raft-core {options}"))?;
+    assert_proved_for_all(&verdict, "terms");
+    assert!(verdict.extent.bounds.contains(&bound.into()), "{verdict}");
+    // Elections are rare among the outputs of a large search, and were once taken for untested.
+    assert!(verdict.names(Outcome::Proved).contains(&"election-safety"), "{verdict}");
+    assert!(!verdict.names(Outcome::Proved).contains(&"log-matching"), "{verdict}");
+    assert!(verdict.to_string().contains("no proof for all terms covers it"), "{verdict}");
+    Ok(())
+}
+
+#[test]
+fn a_requirement_that_is_named_and_not_covered_is_inconclusive() -> Result<()> {
+    let verdict = check("raft-core --inputs 0,-,- --require log-matching --budget 1s")?;
+    assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
+    Ok(())
+}
+
+#[test]
+fn a_parameter_that_the_proof_has_chosen_is_stated() -> Result<()> {
+    let verdict = check("chandra-toueg --inputs 0,1,1")?;
+    assert_proved_for_all(&verdict, "rounds");
+    assert!(verdict.extent.is_within_bounds, "{verdict}");
+    assert!(verdict.extent.restrictions.contains(&"detector=any".into()), "{verdict}");
+    Ok(())
+}
+
+#[test]
+fn a_protocol_that_counts_its_rounds_is_not_proved_for_all() -> Result<()> {
+    let verdict = check("ben-or --max-timeouts 0 --max-crashes 0 --inputs 0,1,1 --budget 1s")?;
+    assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
+    assert!(verdict.to_string().contains("no handler asks for a ballot"), "{verdict}");
+    Ok(())
+}
+
+#[test]
+fn a_group_that_is_too_large_for_the_proof_is_told_so() -> Result<()> {
+    let verdict = check("paxos -n 33 -f 1 --budget 1s")?;
+    assert!(verdict.to_string().contains("more than 16 processes"), "{verdict}");
+    Ok(())
+}
+
+#[test]
+fn questions_that_have_no_such_proof_are_refused() {
+    for (line, advice) in [
+        ("flood-set", "give that number"),
+        ("paxos --guided 10", "leave out `guided`"),
+        ("raft-core --max-entries 0", "between 1 and"),
+    ] {
+        assert!(check(line).is_err_and(|why| why.to_string().contains(advice)), "{line}");
+    }
+    let paxos = Question::default().protocol("paxos");
+    assert!(quorate::run(&paxos.clone().rounds(Max::Any)).is_err());
+    assert!(quorate::check(&paxos.clone().rounds(Max::Any).all_sizes()).is_err());
+    assert!(quorate::check(&paxos.max_entries(2)).is_err());
+}
+
+/// Asks about each mutant of a protocol, and checks that exactly the `harmless` ones have no run.
+fn check_mutants(name: &str, options: &str, harmless: &[&str]) -> Result<()> {
+    let all = &Catalogue::known().find(name).expect("it is in the catalogue").descriptor.mutants;
+    for mutant in all.iter().take(quorate_seeds::size(1, usize::MAX)) {
+        let verdict = check(&format!("{name} {options} --mutant {}", mutant.id))?;
+        assert_eq!(
+            verdict.outcome != Outcome::Violated,
+            harmless.contains(&mutant.id),
+            "{verdict}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn mutants_of_paxos_are_never_proved() -> Result<()> {
+    check_mutants("paxos", "", &[])
+}
+
+#[test]
+fn mutants_of_chandra_toueg_are_proved_only_if_they_merely_block() -> Result<()> {
+    check_mutants("chandra-toueg", "", &["waits-for-acks", "keeps-it-to-itself"])
+}

@@ -1,0 +1,111 @@
+"""Opaque ballots, and what a proof for any number of them needs to know of a step."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import threading
+from collections.abc import Iterator, Sequence
+from typing import Any, NoReturn, final
+
+from ._errors import ProtocolError, caller
+
+#: The number of variables that are told apart, as `Footprint::VARIABLES` in the kernel. The last
+#: one stands for all further attributes.
+VARIABLES = 62
+
+_thread = threading.local()
+
+
+@final
+@functools.total_ordering
+class Ballot:
+    """A ballot, term or epoch. `Ballot()` is smaller than every other, and is false.
+
+    A handler can copy and compare ballots, and get a new one from `self.ballot_above` or
+    `self.epoch_above`. It can do nothing else with them, and even their text is hidden from it. So
+    `rounds="any"` can prove a protocol for all of them.
+
+    Elsewhere a ballot prints as its round and its process: 2.1 is the second round of p1.
+    """
+
+    __slots__ = ("_quorate_key",)
+    _quorate_key: int
+
+    def __new__(cls, *numbers: object) -> Ballot:
+        if numbers:
+            cls._refuse()
+        return ballot_with_key(0)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Ballot) and self._quorate_key == other._quorate_key
+
+    def __lt__(self, other: Ballot) -> bool:
+        if not isinstance(other, Ballot):
+            return NotImplemented
+        return self._quorate_key < other._quorate_key
+
+    def __hash__(self) -> int:
+        return self._quorate_key
+
+    def __bool__(self) -> bool:
+        return self._quorate_key != 0
+
+    def __deepcopy__(self, _: object = None) -> Ballot:
+        return self
+
+    __copy__ = __deepcopy__
+
+    def __repr__(self) -> str:
+        round, owner = divmod(self._quorate_key, 1 << 16)
+        if getattr(_thread, "is_in_handler", False) or not round:
+            return "ballot" if round else "none"
+        return f"{round}.{owner - 1}" if owner else str(round)
+
+    @staticmethod
+    def _refuse(*_: object) -> NoReturn:
+        message = "A ballot has no number. For a larger one, write self.ballot_above(ballot)."
+        raise ProtocolError(message, caller())
+
+    __add__ = __radd__ = __sub__ = __rsub__ = __mul__ = __mod__ = __floordiv__ = _refuse
+    __int__ = __index__ = __getitem__ = __setattr__ = __reduce_ex__ = _refuse
+
+
+def ballot_with_key(key: int) -> Ballot:
+    """Makes any ballot. It is for the package alone, and the kernel's `ballot_key` has the form."""
+    ballot: Ballot = object.__new__(Ballot)
+    object.__setattr__(ballot, "_quorate_key", key)
+    return ballot
+
+
+@contextlib.contextmanager
+def hiding_numbers() -> Iterator[None]:
+    """Hides the numbers of ballots from the handler that runs meanwhile."""
+    _thread.is_in_handler = True
+    try:
+        yield
+    finally:
+        _thread.is_in_handler = False
+
+
+def with_footprints(cls: type, variables: Sequence[str]) -> type:
+    """Returns a subclass whose instances note in their step which variables they read and set."""
+    bits = {name: 1 << min(at, VARIABLES - 1) for at, name in enumerate(variables)}
+    other, every = 1 << VARIABLES - 1, (1 << VARIABLES) - 1
+    constants = {name: 0 for name in dir(cls) if name not in bits}
+    whole = dict.fromkeys(["__dict__", "__getstate__", "__reduce__", "__reduce_ex__"], every)
+    read, step = {**constants, **bits, **whole}, cls._quorate.__get__  # type: ignore[attr-defined]
+    base: Any = cls
+
+    def get(process: Any, name: str) -> Any:
+        is_hidden = name in constants and name in base.__getattribute__(process, "__dict__")
+        step(process).variables_read |= other if is_hidden else read.get(name, other)
+        return base.__getattribute__(process, name)
+
+    def put(process: Any, name: str, *value: Any) -> None:
+        # An attribute that no line assigns by its name may hide a constant of the class.
+        step(process).variables_set |= bits.get(name, every if name in read else other)
+        (base.__setattr__ if value else base.__delattr__)(process, name, *value)
+
+    members = {"__getattribute__": get, "__setattr__": put, "__delattr__": put}
+    return type(cls.__name__, (cls,), {**members, "__module__": __name__})

@@ -1,0 +1,178 @@
+"""Ballots are opaque, and a class that keeps to them is proved for all of them."""
+
+import copy
+
+import pytest
+from conftest import ROOT, cases, python_blocks, quorate, sized, solution
+
+import quorate as q
+from quorate._loading import load
+
+PAXOS = next(
+    block[: block.index("\nRESTART")]
+    for block in python_blocks(ROOT / "docs" / "python.md")
+    if "class Paxos(" in block
+)
+SMALL = {"n": 2, "f": 1, "inputs": "0,1"}
+#: With these options the bounded search after a refused proof is short.
+BRIEF = {"inputs": "0,0", "max_timeouts": 0, "max_crashes": 0, "max_restarts": 0}
+
+
+@pytest.fixture
+def paxos(write):
+    """Writes the Paxos of the guide with some texts replaced, and returns its path."""
+
+    def paxos(*replacements, more=""):
+        source = PAXOS + more
+        for old, new in replacements:
+            assert source.count(old) == 1, old
+            source = source.replace(old, new)
+        return write(source)
+
+    return paxos
+
+
+def check(file, **options):
+    return q.check(load(str(file), None), rounds="any", **{**SMALL, **options})
+
+
+def test_the_paxos_of_the_guide_is_proved_for_all_ballots(paxos):
+    verdict = q.check(load(str(paxos()), None), rounds="any", **sized(short=SMALL, full={}))
+    assert verdict.proved
+    assert {"ballots", "timeouts", "restarts"} <= set(verdict.unbounded)
+
+
+def test_the_paxos_of_the_homework_is_proved_for_all_ballots():
+    options = sized(short=SMALL, full={"inputs": "0,1,-"})
+    verdict = q.check(solution("paxos/right/tuples"), rounds="any", **options)
+    assert verdict.proved
+    assert "ballots" in verdict.unbounded
+
+
+WRONG = ["ignores-reports", "breaks-promise", "forgets-accepted", "lowest-ballot"]
+
+
+@pytest.mark.parametrize("name", cases(WRONG, slow=WRONG[1:]))
+def test_a_wrong_solution_gets_a_run(name):
+    assert q.check(solution(f"paxos/wrong/{name}"), rounds="any", inputs="0,1,-").violated
+
+
+def test_a_solution_that_counts_its_ballots_is_told_of_the_opaque_ones():
+    verdict = q.check(
+        solution("paxos/right/phases"), rounds="any", max_timeouts=1, budget="2s", **SMALL
+    )
+    assert "ballots" not in verdict.unbounded
+    assert "no handler asks for a ballot" in str(verdict)
+
+
+def test_a_handler_that_heeds_an_old_ballot_is_named(paxos):
+    file = paxos(("ballot if ballot > self.promised:", "ballot:"))
+    verdict = check(file, **BRIEF)
+    assert "ballots" not in verdict.unbounded
+    assert all(word in str(verdict) for word in ["on_message", "prepare", "promised", "earlier"])
+
+
+HASTY = "self.is_hasty = self.any_of([False, True])"
+SEEN = """; self.send(sender, ("seen", ballot))
+            case "seen", ballot if self.is_hasty and ballot == self.ballot:
+                self.decide(self.value)"""
+
+
+def test_a_choice_at_the_start_cannot_hide_the_part_that_a_message_is_for(paxos):
+    promise = 'self.send(sender, ("promise", ballot, self.accepted))'
+    file = paxos(
+        ("self.value = self.ballot = None", "self.value = self.ballot = None; " + HASTY),
+        (promise, promise + SEEN),
+    )
+    assert check(file).violated
+
+
+def test_a_read_past_the_tracing_keeps_a_process_whole(paxos):
+    line = 'self.broadcast(("prepare", self.ballot))'
+    spy = f'object.__getattribute__(self, "accepted"); {line}'
+    verdict = check(paxos((line, spy)), **BRIEF)
+    assert "ballots" not in verdict.unbounded
+    assert "may open an earlier ballot" in str(verdict)
+
+
+def test_a_log_that_begins_beyond_the_bound_hides_no_step(paxos):
+    file = paxos(("self.n // 2 + 1", "1"), more="\n    log = q.durable((None,) * 8)\n")
+    assert check(file, max_entries=1).violated
+
+
+def test_an_invariant_is_not_left_out_of_the_verdict(paxos):
+    invariant = "\n    def invariant_idle(self): return self.accepted is None\n"
+    assert check(paxos(more=invariant)).violated == ["idle"]
+
+
+LEMMAS = '''
+    @staticmethod
+    def lemma_order(processes):
+        """a vote is no later than the promise"""
+        return all(p.accepted[0] <= p.promised for p in processes if p.accepted)
+
+    @staticmethod
+    def lemma_idle(processes):
+        """nobody votes"""
+        return not any(p.accepted for p in processes)
+
+    @staticmethod
+    def lemma_tally(processes):
+        """no proposer has just one vote"""
+        return all(len(p.votes) != 1 for p in processes)
+'''
+
+
+def test_only_a_true_lemma_is_given_as_the_reason(paxos):
+    verdict = check(paxos(more=LEMMAS))
+    assert verdict.proved
+    assert verdict.lemmas == ["a vote is no later than the promise"]
+    assert "nobody votes" in str(verdict)
+
+
+def test_a_certificate_is_valid_only_for_the_code_that_it_was_made_of(paxos, tmp_path):
+    file, certificate = paxos(), tmp_path / "paxos.json"
+    assert check(file, certificate=certificate).proved
+    assert quorate("prove", "verify", certificate).returncode == 0
+    paxos(("self.n // 2 + 1", "1"))
+    refused = quorate("prove", "verify", certificate)
+    assert refused.returncode == 3
+    assert "refused" in refused.stderr
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        "b + 1",
+        "1 + b",
+        "b - b",
+        "b % 3",
+        "b // 3",
+        "b * 2",
+        "int(b)",
+        "b[0]",
+        "[1][b]",
+        "q.Ballot(3)",
+    ],
+)
+def test_a_handler_cannot_compute_with_a_ballot(paxos, use):
+    file = paxos(('self.broadcast(("prepare", self.ballot))', f"b = self.ballot; {use}"))
+    with pytest.raises(q.ProtocolError, match=r"ballot_above"):
+        check(file)
+
+
+@pytest.mark.parametrize("use", cases(["repr", "str", "format"], slow=["str", "format"]))
+def test_a_handler_cannot_tell_two_ballots_by_their_text(paxos, use):
+    line = "self.ballot = self.tried = self.ballot_above(self.tried)"
+    same = f"old = self.tried; {line}; assert not old or {use}(old) == {use}(self.ballot)"
+    assert check(paxos((line, same)), inputs="0,-", max_restarts=0).proved
+
+
+def test_a_new_ballot_needs_a_ballot_below_it(paxos):
+    with pytest.raises(q.ProtocolError, match=r"takes a q.Ballot, not 0"):
+        check(paxos(("self.ballot_above(self.tried)", "self.ballot_above(0)")))
+
+
+def test_the_smallest_ballot_is_false_and_equals_its_copies():
+    assert not q.Ballot()
+    assert q.Ballot() == copy.copy(q.Ballot()) == copy.deepcopy(q.Ballot()) != 0
