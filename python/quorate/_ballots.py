@@ -14,6 +14,9 @@ from ._errors import ProtocolError, caller
 #: one stands for all further attributes.
 VARIABLES = 62
 
+#: The text that a handler gets of a ballot. A string that has it is no data.
+HIDDEN = "<ballot>"
+
 _thread = threading.local()
 
 
@@ -59,7 +62,7 @@ class Ballot:
     def __repr__(self) -> str:
         round, owner = divmod(self._quorate_key, 1 << 16)
         if getattr(_thread, "is_in_handler", False) or not round:
-            return "ballot" if round else "none"
+            return HIDDEN if round else "none"
         return f"{round}.{owner - 1}" if owner else str(round)
 
     @staticmethod

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from . import _core, _watched
-from ._ballots import Ballot, ballot_with_key
+from ._ballots import HIDDEN, Ballot, ballot_with_key
 from ._counts import Count, Votes
 from ._values import Process, Value
 
@@ -33,6 +33,9 @@ class Unfreezable(Exception):
         self.advice = "Use int, str, tuple, list, set, dict, an Enum or a dataclass."
         if isinstance(thing, float):
             self.what, self.advice = "a NaN", "It does not equal itself. Use None."
+        elif isinstance(thing, str) and HIDDEN in thing:
+            self.what = "the text of a ballot"
+            self.advice = "That is the same for all ballots. Keep the ballot itself, as in a tuple."
         elif isinstance(thing, collections.defaultdict):
             self.what = "a defaultdict whose factory uses outer variables"
             self.advice = "Use a dict with setdefault."
@@ -85,6 +88,8 @@ class _Registry:
 
     def reduce(self, thing: Any, keeps_order: bool) -> Reduced:
         cls = type(thing)
+        if cls is str and HIDDEN in thing:
+            raise Unfreezable(thing)
         if keeps_order and cls in _watched.DICTS.values():
             thing._report()
         if cls not in self.reducers:

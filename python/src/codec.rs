@@ -23,6 +23,9 @@ create_exception!(
 /// The holder of all that is in no attribute, such as a message. See `_order.py`.
 pub(crate) const MESSAGES: &str = "";
 
+/// The text that a handler gets of a ballot, as `HIDDEN` in `_ballots.py`.
+const HIDDEN_BALLOT: &str = "<ballot>";
+
 /// The greatest depth of a tree.
 const DEPTH_MAX: usize = 200;
 
@@ -169,7 +172,9 @@ impl<'c, 'py> Freezer<'c, 'py> {
         if object.is_none() {
             return Ok(Tree::None);
         } else if let Ok(text) = object.cast_exact::<PyString>() {
-            if let Ok(text) = text.to_str() {
+            if let Ok(text) = text.to_str()
+                && !text.contains(HIDDEN_BALLOT)
+            {
                 return Ok(Tree::Text(text.into()));
             }
         } else if let Ok(truth) = object.cast_exact::<PyBool>() {

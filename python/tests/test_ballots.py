@@ -1,6 +1,7 @@
 """Ballots are opaque, and a class that keeps to them is proved for all of them."""
 
 import copy
+import re
 
 import pytest
 from conftest import ROOT, cases, python_blocks, quorate, sized, solution
@@ -72,6 +73,52 @@ def test_a_handler_that_heeds_an_old_ballot_is_named(paxos):
     assert all(word in str(verdict) for word in ["on_message", "prepare", "promised", "earlier"])
 
 
+def test_a_handler_that_fails_on_an_old_ballot_is_named(paxos):
+    late = '            case "accepted", ballot if self.ballot:\n'
+    file = paxos(more=late + "                assert ballot >= self.ballot\n")
+    assert "fails on a message of an earlier ballot" in str(check(file, **BRIEF))
+
+
+def test_a_process_that_keeps_all_ballots_is_told_so(paxos):
+    file = paxos(
+        ("self.value = self.ballot = None", "self.value = self.ballot = None; self.seen = ()"),
+        ("self.promised = ballot\n", "self.promised = ballot; self.seen += (ballot,)\n"),
+    )
+    assert all(word in str(check(file, **BRIEF)) for word in ["more and more ballots", "seen"])
+
+
+TELLS = ("self.decide(self.value)", 'self.broadcast(("decided", self.value))')
+LEARNS = '            case "decided", value:\n                self.decide(value)\n'
+
+
+def test_a_decision_that_is_told_is_named_as_the_obstacle(paxos):
+    verdict = check(paxos(TELLS, more=LEARNS), **BRIEF)
+    assert "ballots" not in verdict.unbounded
+    assert re.search(r"without a ballot, such as .*decided.* store that", str(verdict))
+
+
+def test_a_decision_that_is_told_and_stored_is_no_obstacle(paxos):
+    stores = "                self.is_over, self.ballot = True, None\n"
+    file = paxos(
+        TELLS,
+        ("def on_timer(self, name):", "def on_timer(self, name):\n        if self.is_over: return"),
+        more=LEARNS + stores + "\n    is_over = q.durable(False)\n",
+    )
+    verdict = check(file)
+    assert verdict.proved
+    assert "ballots" in verdict.unbounded
+
+
+def test_an_obstacle_at_a_longer_log_is_stated_beside_the_narrow_proof(paxos):
+    file = paxos(
+        ("if ballot > self.promised:", "if ballot > self.promised or len(self.log) > 1:"),
+        ("self.promised = ballot\n", "self.promised, self.log = ballot, (0, *self.log)[:2]\n"),
+        more="\n    log = q.durable(())\n",
+    )
+    verdict = check(file, inputs="0,-", max_timeouts=1, max_restarts=0)
+    assert "The proof could not be widened" in str(verdict)
+
+
 HASTY = "self.is_hasty = self.any_of([False, True])"
 SEEN = """; self.send(sender, ("seen", ballot))
             case "seen", ballot if self.is_hasty and ballot == self.ballot:
@@ -93,6 +140,16 @@ def test_a_read_past_the_tracing_keeps_a_process_whole(paxos):
     verdict = check(paxos((line, spy)), **BRIEF)
     assert "ballots" not in verdict.unbounded
     assert "may open an earlier ballot" in str(verdict)
+
+
+def test_an_attribute_that_hides_a_constant_keeps_a_process_whole(paxos):
+    line = 'self.broadcast(("prepare", self.ballot))'
+    file = paxos(
+        (line, f"self.mood; {line}"),
+        ("self.promised = ballot\n", 'self.promised = ballot; setattr(self, "mo" + "od", 1)\n'),
+        more="\n    mood = 0\n",
+    )
+    assert "may open an earlier ballot" in str(check(file, **BRIEF))
 
 
 def test_a_log_that_begins_beyond_the_bound_hides_no_step(paxos):
@@ -166,6 +223,15 @@ def test_a_handler_cannot_tell_two_ballots_by_their_text(paxos, use):
     line = "self.ballot = self.tried = self.ballot_above(self.tried)"
     same = f"old = self.tried; {line}; assert not old or {use}(old) == {use}(self.ballot)"
     assert check(paxos((line, same)), inputs="0,-", max_restarts=0).proved
+
+
+@pytest.mark.parametrize(
+    "use", ["self.reports[str(b)] = 0", "self.broadcast(f'{b}!')", "self.set_timer(repr([b]), ms=1)"]
+)
+def test_the_text_of_a_ballot_is_no_data(paxos, use):
+    file = paxos(('self.broadcast(("prepare", self.ballot))', f"b = self.ballot; {use}"))
+    with pytest.raises(q.ProtocolError, match=r"the text of a ballot"):
+        check(file)
 
 
 def test_a_new_ballot_needs_a_ballot_below_it(paxos):

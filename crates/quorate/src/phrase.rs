@@ -33,11 +33,15 @@ pub(crate) fn assumed(assumption: Assumption) -> &'static str {
 
 /// Says which step keeps a protocol from being proved for all ballots, and what would repair it.
 pub(crate) fn describe_obstacle(names: &Names, obstacle: &Obstacle) -> String {
-    let Obstacle { reason, process, handler, event, state, ballot } = obstacle;
+    let Obstacle { reason, process, handler, event, state, ballot, entered_by } = obstacle;
     let (fault, repair) = match reason {
         Reason::HeedsOldMessage => (
             "changes its state on a message of an earlier ballot",
             "Let it ignore or only refuse such a message, also after a restart.",
+        ),
+        Reason::FailsOnOldMessage => (
+            "fails on a message of an earlier ballot",
+            "Let it ignore or only refuse such a message, even one that no run would deliver.",
         ),
         Reason::SendsOldMessage => (
             "sends a message of an earlier ballot",
@@ -46,8 +50,7 @@ pub(crate) fn describe_obstacle(names: &Names, obstacle: &Obstacle) -> String {
         Reason::OpensOldBallot => (
             "may open an earlier ballot",
             "Let it ask for a ballot above the latest that it has met, and store that. Or let \
-             proposer and acceptor share no variable. A message without a ballot counts for the \
-             ballot in which it was sent.",
+             proposer and acceptor share no variable.",
         ),
         Reason::OpensTwoBallots => ("opens two ballots in one step", "Let it open one at a time."),
         Reason::KeepsManyBallots => {
@@ -64,12 +67,21 @@ pub(crate) fn describe_obstacle(names: &Names, obstacle: &Obstacle) -> String {
     };
     let who = names.process(*process);
     let step = match reason {
-        Reason::NotOpaque | Reason::BeginsWithSeveralBallots => format!("{who} {fault}"),
+        Reason::NotOpaque | Reason::BeginsWithSeveralBallots | Reason::KeepsManyBallots => {
+            format!("{who} {fault}")
+        }
         _ if event.is_empty() => {
             format!("after acting in ballot {ballot}, {who} {fault}, in {handler}")
         }
         _ => format!("after acting in ballot {ballot}, {who} {fault}, in {handler} with {event}"),
     };
-    let text = format!("{step}. Its state is {state}. {}", repair.trim_end_matches('.'));
+    let mut text = format!("{step}. Its state is {state}. {}", repair.trim_end_matches('.'));
+    if let Some(message) = entered_by {
+        text += &format!(
+            ". A message without a ballot, such as {message}, counts for the ballot in which it \
+             was sent. If it tells of a decision, let the proposer store that, and then neither \
+             open a ballot nor count an answer"
+        );
+    }
     substitute_names(&text, &|value| names.of(value))
 }

@@ -158,6 +158,9 @@ impl<'v> Answer<'v> {
             paragraphs.extend(is_verbose.then(|| details::ledger(verdict)));
             paragraphs.push(notes.join("\n"));
             paragraphs.extend((!verdict.is_clean()).then(|| self.commands(is_verbose)));
+        } else if verdict.outcome == Outcome::Inconclusive {
+            let is_reason = |note: &&Note| matches!(note, Note::NoBallotProof(..));
+            paragraphs.extend(verdict.notes.iter().filter(is_reason).map(Note::to_string));
         }
         paragraphs.insert(0, head.join("\n"));
         let paragraphs: Vec<&str> = paragraphs

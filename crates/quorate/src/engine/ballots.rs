@@ -13,7 +13,7 @@ use crate::engine::network_search::Search;
 use crate::error::Result;
 use crate::evidence::Evidence;
 use crate::note::Note;
-use crate::phrase::describe_obstacle;
+use crate::phrase::{describe_obstacle, each};
 use crate::progress::searching;
 use crate::work::Work;
 
@@ -68,16 +68,21 @@ impl NetworkRunner<'_> {
         let (stats, found) = (result.findings.saturation, result.findings.ballots.clone());
         let work = Work(stats.map_or(0, |stats| stats.work));
         let misorders = |plan| experiment.is_timed() && self.record(plan).misorders_timers;
-        let is_unconfirmed =
-            stats.is_some_and(|stats| stats.alarms != 0) && result.plans.is_empty();
+        let runs = result.findings.counterexamples.iter().zip(&result.plans);
+        let alarms = runs.filter(|(_, plan)| misorders(plan)).fold(
+            stats.filter(|_| result.plans.is_empty()).map_or(0, |stats| stats.alarms),
+            |all, (run, _)| all | 1 << run.requirement,
+        );
+        let unconfirmed = self.required.iter().enumerate().filter(|(at, _)| alarms >> at & 1 == 1);
         let note = match found.as_ref().and_then(|found| found.obstacle.as_ref()) {
             Some(obstacle) => Some(describe_obstacle(&experiment.names, obstacle)),
-            None if is_unconfirmed || result.plans.iter().any(misorders) => Some(
-                "it has met a violation that may need worse links or clocks than these, or a \
-                 ballot that no process would choose"
-                    .into(),
-            ),
-            None => None,
+            None => (alarms != 0).then(|| {
+                format!(
+                    "it has met a violation of {} that may need worse links or clocks than these, \
+                     or a ballot that no process would choose",
+                    each(unconfirmed, " and ", |(_, required)| required.name.into())
+                )
+            }),
         };
         if let Some(why) = note {
             let notes = vec![Note::NoBallotProof(experiment.descriptor.ballots, why)];

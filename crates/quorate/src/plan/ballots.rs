@@ -81,7 +81,8 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<&'stat
             evidence = Evidence { notes, ..Evidence::new(asked) };
         }
         let Some(found) = evidence.search_findings() else {
-            let is_out_of_work = last.is_none() && evidence.notes.is_empty();
+            let is_out_of_work =
+                last.is_none() && evidence.notes.is_empty() && evidence.stopped.is_none();
             for note in &mut evidence.notes {
                 let Note::NoBallotProof(_, why) = note else { continue };
                 if !is_asked {

@@ -157,19 +157,18 @@ fn random(asked: &Experiment, job: u64) -> Random {
 /// Runs the strategy `first`, and then the share of `count` jobs that the question's shard has.
 fn run_shard(
     scheduler: &mut Scheduler,
-    purpose: &'static str,
+    (purpose, asked): (&'static str, &Experiment),
     first: impl FnOnce(&mut Scheduler) -> Result<bool> + Send,
     count: u64,
     job: impl Fn(u64) -> (GuidedSearch, Work) + Sync,
 ) -> Result<Vec<Evidence>> {
-    let asked = scheduler.ledger.asked.clone();
     let Shard { number, count: shards } = asked.question.sweep.shard.unwrap_or(Shard::WHOLE);
     let job = &|index| {
         let (search, work) = job(index * shards + number - 1);
         Job { experiment: asked.clone(), engine: Engine::Guided(search), work: Some(work) }
     };
     let count = (count + shards - number) / shards;
-    scheduler.run_batch(first, &Batch { purpose, count, job })
+    scheduler.run_batch(first, &Batch { purpose, experiment: asked, count, job })
 }
 
 /// Splits each tight group in two, and gives the question random walks unless it `is_proved`.
@@ -191,7 +190,7 @@ fn walk(scheduler: &mut Scheduler, asked: &Experiment, is_proved: bool) -> Resul
         let (method, target, work) = jobs.get(index as usize).unwrap_or(&walks).clone();
         (GuidedSearch { method, random: random(asked, !index), target, vacuous: Vec::new() }, work)
     };
-    let all = run_shard(scheduler, "walks", |_| Ok(true), count, job)?;
+    let all = run_shard(scheduler, ("walks", asked), |_| Ok(true), count, job)?;
     scheduler.accept(without_count(combined(asked, all)));
     Ok(())
 }
@@ -250,7 +249,8 @@ impl<'p> Portfolio<'p> {
 
     fn run_early(&self, scheduler: &mut Scheduler) -> Result<()> {
         let job = |index| self.job(1 + index, &self.pass);
-        let all = run_shard(scheduler, "guided", |_| Ok(true), self.early_jobs(), job)?;
+        let all =
+            run_shard(scheduler, ("guided", self.asked), |_| Ok(true), self.early_jobs(), job)?;
         scheduler.accept(without_count(combined(self.asked, all)));
         Ok(())
     }
@@ -270,7 +270,7 @@ impl<'p> Portfolio<'p> {
             let index = if index == 0 { 0 } else { index + early };
             self.job(index, if index < drawn { &self.pass } else { &SCENES })
         };
-        let all = run_shard(scheduler, "guided", first, count - early, job)?;
+        let all = run_shard(scheduler, ("guided", self.asked), first, count - early, job)?;
         // A short budget plans fewer jobs than a plain check has.
         let is_short = !all.is_empty() && drawn < self.jobs_within(self.work(None));
         let mut evidence = combined(self.asked, all);
@@ -336,7 +336,7 @@ pub(super) fn in_passes(scheduler: &mut Scheduler, asked: &Experiment) -> Result
             Job { experiment: asked.clone(), engine: Engine::Guided(search), work: Some(work) }
         });
         let job = &|index| jobs[index as usize].clone();
-        let batch = Batch { purpose: "guided", count: PASS.len() as u64, job };
+        let batch = Batch { purpose: "guided", experiment: asked, count: PASS.len() as u64, job };
         all.extend(scheduler.run_batch(|_| Ok(true), &batch)?);
         let has_ended = |last: &Evidence| last.stopped.is_some() || last.is_violated();
         if all.last().is_some_and(has_ended) || scheduler.ledger.is_interrupted() {

@@ -27,10 +27,11 @@ pub(super) struct Scheduler {
     interim: Option<(String, usize)>,
 }
 
-/// Jobs about the question itself that do not depend on each other. They are made on demand, since
+/// Jobs about one experiment that do not depend on each other. They are made on demand, since
 /// a long budget asks for millions.
 pub(super) struct Batch<'b> {
     pub(super) purpose: &'static str,
+    pub(super) experiment: &'b Experiment,
     pub(super) count: u64,
     pub(super) job: &'b (dyn Fn(u64) -> Job + Sync),
 }
@@ -145,18 +146,17 @@ impl Scheduler {
         first: impl FnOnce(&mut Self) -> Result<bool> + Send,
         batch: &Batch<'_>,
     ) -> Result<Vec<Evidence>> {
-        let asked = self.ledger.asked.clone();
         let state = BatchState { end: batch.count.into(), ..BatchState::default() };
         let mut is_wanted = Ok(false);
         let leader = Some((&mut *self, first, &mut is_wanted));
-        let others = (1..asked.question.budget.threads()).map(|_| None);
+        let others = (1..batch.experiment.question.budget.threads()).map(|_| None);
         let finished = run_in_parallel([leader].into_iter().chain(others), |leader| {
             let Some((scheduler, first, is_wanted)) = leader else {
-                return state.work(&asked, batch);
+                return state.work(batch);
             };
             *is_wanted = first(scheduler);
             if matches!(is_wanted, Ok(true)) && scheduler.report_verdict() {
-                return simulating(&state.progress, batch.count, || state.work(&asked, batch));
+                return simulating(&state.progress, batch.count, || state.work(batch));
             }
             state.progress.stop.store(true, Relaxed);
             Vec::new()
@@ -217,8 +217,8 @@ impl Scheduler {
 
 impl BatchState {
     /// Takes jobs from the batch until none is left that is needed.
-    fn work(&self, asked: &Experiment, batch: &Batch<'_>) -> Vec<Finished> {
-        let recorded = asked.recorded();
+    fn work(&self, batch: &Batch<'_>) -> Vec<Finished> {
+        let recorded = batch.experiment.recorded();
         let (worker, mut finished) = (Worker::new(&recorded), Vec::new());
         loop {
             let index = self.next.fetch_add(1, Relaxed);

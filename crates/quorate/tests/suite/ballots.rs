@@ -72,6 +72,100 @@ fn a_group_that_is_too_large_for_the_proof_is_told_so() -> Result<()> {
     Ok(())
 }
 
+/// The guided searches once judged all that the protocol claims, and answered with termination.
+#[test]
+fn the_searches_after_a_failed_proof_judge_only_safety() -> Result<()> {
+    let line = "paxos -n 2 -f 1 --set learn=all --inputs 0,1";
+    let verdict = check(&format!("{line} {}", quorate_seeds::size("--budget 2s", "")))?;
+    assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
+    assert!(verdict.to_string().contains("a message of an earlier ballot"), "{verdict}");
+    Ok(())
+}
+
+#[derive(Clone, Data)]
+struct Prepare(Ballot);
+
+/// A proposer that opens ballots without regard to the acceptor beside it.
+#[derive(Clone, Data)]
+struct Opener;
+
+/// An acceptor that stores the largest ballot. With `wakes=1` it sets a timer at a later boot.
+#[derive(Clone, Data)]
+struct Keeper;
+
+impl Protocol for Opener {
+    type Problem = Consensus;
+    type Message = Prepare;
+    type Config = bool;
+    type Timer = ();
+    type Stable = Stored<Ballot>;
+
+    fn describe() -> Description {
+        Description { restarts: true, promises: &["agreement"], ..Description::new("parts") }
+    }
+
+    fn configure(setup: &Setup) -> std::result::Result<bool, String> {
+        Ok(setup.number("wakes", 0, 0, 1)? == 1)
+    }
+
+    fn domain(_: &bool) -> Domain {
+        Domain::BINARY
+    }
+
+    fn start(_: &mut Context<'_, Self>) -> Self {
+        Self
+    }
+
+    fn on_input(&mut self, _: Value, cx: &mut Context<'_, Self>) {
+        let ballot = cx.ballot_above(cx.stable().0);
+        cx.persist(ballot);
+        cx.broadcast(Prepare(ballot));
+        cx.output(Value(0));
+    }
+
+    fn on_message(&mut self, _: Process, _: Prepare, _: &mut Context<'_, Self>) {}
+}
+
+impl Protocol for Keeper {
+    type Problem = Consensus;
+    type Message = Prepare;
+    type Config = bool;
+    type Timer = ();
+    type Stable = Stored<Ballot>;
+
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        if *cx.config && cx.stable().0 != Ballot::default() {
+            cx.set_timer((), 1_000);
+        }
+        Self
+    }
+
+    fn on_input(&mut self, _: Value, _: &mut Context<'_, Self>) {}
+
+    fn on_message(&mut self, _: Process, Prepare(ballot): Prepare, cx: &mut Context<'_, Self>) {
+        cx.persist(ballot.max(cx.stable().0));
+    }
+}
+
+impl Part<Opener> for Keeper {
+    fn receives(_: &Prepare) -> bool {
+        true
+    }
+}
+
+/// The first part gets all timers. Searched by itself, it would never get those of the second.
+#[test]
+fn a_timer_of_the_second_part_keeps_a_composition_whole() -> Result<()> {
+    for wakes in [0, 1] {
+        let question = Question::new(2, 1).inputs([0, 0]).set("wakes", wakes).rounds(Max::Any);
+        let question = question.max_timeouts(1).max_restarts(1);
+        let verdict = protocol::<Composition<Opener, Keeper>>().check(&question)?;
+        let is_whole = verdict.to_string().contains("may open an earlier ballot");
+        assert_eq!(is_whole, wakes == 1, "{verdict}");
+    }
+    Ok(())
+}
+
 #[test]
 fn questions_that_have_no_such_proof_are_refused() {
     for (line, advice) in [

@@ -398,6 +398,7 @@ fn each_broken_condition_is_named_by_the_search_and_by_the_verifier() -> Result<
         (Change::OutbidsOnlyItself, "may open an earlier ballot", "may open an earlier ballot"),
         (Change::RepeatsOldVote, "sends a message of an earlier ballot", ""),
         (Change::SkipsABallot, "opens two ballots in one step", ""),
+        (Change::RemembersAllBallots, "keeps more and more ballots", ""),
     ]) {
         let attempt = attempt(set_of(&[change]), "open")?;
         assert!(!attempt.is_proved(), "{change:?}: {}", attempt.verdict);

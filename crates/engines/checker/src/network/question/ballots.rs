@@ -42,6 +42,8 @@ pub struct Obstacle {
     pub state: String,
     /// The number of the latest ballot in which the process has acted.
     pub ballot: usize,
+    /// A message without a ballot, with its sender, by which the process can have entered that one.
+    pub entered_by: Option<String>,
 }
 
 /// A condition of communication closure (Elrad, Francez 1982) that a step can break.
@@ -49,6 +51,8 @@ pub struct Obstacle {
 pub enum Reason {
     /// The process changes its state on a message of an earlier ballot than it has acted in.
     HeedsOldMessage,
+    /// The handler of such a message panics, or raises an exception.
+    FailsOnOldMessage,
     /// The process sends a message of an earlier ballot than it has acted in.
     SendsOldMessage,
     /// The process may open an earlier ballot than it has acted in.

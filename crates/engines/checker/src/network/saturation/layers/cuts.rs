@@ -176,11 +176,8 @@ impl<'k, 'q> CutSearch<'k, 'q> {
             let is_in_ballot = match system.local_ballots(start).len() {
                 count @ (0 | 1) => count == 1,
                 _ => {
-                    return Err(system.obstacle(
-                        Reason::BeginsWithSeveralBallots,
-                        (start, None),
-                        None,
-                    ));
+                    let reason = Reason::BeginsWithSeveralBallots;
+                    return Err(system.obstacle(reason, (start, None), None).into());
                 }
             };
             let start = system.renumber(Datum::Local(start), |_| NOW);

@@ -10,13 +10,13 @@ use indexmap::{IndexMap, IndexSet};
 use quorate_kernel::monotone::Witnesses;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
-use super::numbering::{BALLOTS_MAX, Ballots, NOW, old, old_by_rank};
+use super::numbering::{Ballots, NOW, old, old_by_rank};
 use super::patterns::{Arrival, Instances, Patterns};
 use super::report::{Interruption, Result};
 use super::system::{Datum, Response, System, Transition};
 use crate::network::model::step::Step;
 use crate::network::protocol::InternTable;
-use crate::network::question::ballots::Reason;
+use crate::network::question::ballots::{Obstacle, Reason};
 use crate::network::saturation::items::{Item, ItemSet, Items, Label};
 use crate::network::saturation::limits::{Cost, Work};
 use crate::network::saturation::local_steps::{Edge, LocalSteps};
@@ -220,6 +220,24 @@ impl<'q> Knowledge<'q> {
         Ok(())
     }
 
+    /// Describes a step that breaks a condition. Where its state does not hold the current ballot, a
+    /// message without a ballot may have brought it there, which its author would not suspect.
+    fn obstacle(
+        &mut self,
+        reason: Reason,
+        (local, trigger): (u32, Trigger),
+        transition: &Transition,
+    ) -> Obstacle {
+        let system = &mut self.system;
+        let entering = self.patterns[usize::from(system.local(local).agent)].entering.first();
+        let entering = entering.filter(|_| !system.local_ballots(local).contains(&NOW));
+        let entered_by = entering.and_then(|message| system.message_text(*message));
+        Obstacle {
+            entered_by,
+            ..system.obstacle(reason, (local, trigger.message()), Some(transition))
+        }
+    }
+
     /// Returns the items that a transition adds, or `None` if it is no step of the current ballot.
     /// Fails if it is one, and breaks a condition.
     fn items_of(
@@ -228,15 +246,15 @@ impl<'q> Knowledge<'q> {
         trigger: Trigger,
         transition: &Transition,
     ) -> Result<Option<Vec<u32>>> {
-        let obstacle = |system: &mut System<'_>, reason| {
-            Err(system.obstacle(reason, (local, trigger.message()), Some(transition)))
+        let obstacle = |known: &mut Self, reason| {
+            Err(known.obstacle(reason, (local, trigger), transition).into())
         };
         let (footprint, system) = (transition.footprint, &mut self.system);
         let is_within = stage == Stage::Entered || trigger.is_current();
         if footprint.new_ballots > 1 {
-            return obstacle(system, Reason::OpensTwoBallots);
+            return obstacle(self, Reason::OpensTwoBallots);
         } else if is_within && footprint.is_above_older {
-            return obstacle(system, Reason::OpensOldBallot);
+            return obstacle(self, Reason::OpensOldBallot);
         } else if transition.highest > NOW {
             // The step belongs to the ballot that it opens, in which its message is late.
             let timed = trigger.message().filter(|item| system.highest(Datum::Item(*item)) > 0);
@@ -253,10 +271,12 @@ impl<'q> Knowledge<'q> {
         let is_answer = is_late && stage == Stage::Entered;
         let after = system.ballots(Datum::Local(transition.next));
         if is_answer && transition.next != local || is_invented && after.iter().any(is_foreign) {
-            return obstacle(system, Reason::HeedsOldMessage);
-        } else if after.len() > BALLOTS_MAX {
-            return obstacle(system, Reason::KeepsManyBallots);
+            return match system.panics(transition) {
+                true => obstacle(self, Reason::FailsOnOldMessage),
+                false => obstacle(self, Reason::HeedsOldMessage),
+            };
         }
+        system.check_ballot_count(transition.next)?;
         let mut items = Vec::from_iter(
             footprint.owner.map(|who| system.graph.items.intern(Item::Owner(who.0))),
         );
@@ -264,10 +284,10 @@ impl<'q> Knowledge<'q> {
             let ballots = self.system.ballots(Datum::Item(item));
             let is_old = ballots.last().is_some_and(|highest| *highest < NOW);
             match *self.system.item(item) {
-                Item::Toss(..) => return obstacle(&mut self.system, Reason::TossesCommonCoin),
+                Item::Toss(..) => return obstacle(self, Reason::TossesCommonCoin),
                 Item::Fact { requirement, .. } => self.note_fact(item, requirement, &ballots)?,
                 _ if is_old && !is_answer => {
-                    return obstacle(&mut self.system, Reason::SendsOldMessage);
+                    return obstacle(self, Reason::SendsOldMessage);
                 }
                 _ if is_old || is_invented && ballots.iter().any(is_foreign) => {
                     self.require_pattern(item, |patterns| &mut patterns.spontaneous)?;

@@ -66,6 +66,7 @@ impl RandomRun {
             |one: &&Transition| may_crash || one.steps.is_none_or(|(_, restart)| restart.is_none());
         let allowed = Vec::from_iter(all.iter().filter(is_allowed));
         let Some(taken) = allowed.get(self.below(allowed.len())) else { return Ok(()) };
+        real.check_ballot_count(taken.next)?;
         self.locals[agent] = taken.next;
         self.ballots.push(taken.highest);
         for item in real.graph.items.of(taken.label).to_vec() {
@@ -115,7 +116,8 @@ impl<'q> CutSearch<'_, 'q> {
                 }
                 lemmas.check(real, &Vec::from_iter(run.locals.chunks(1)))?;
                 if !self.has(real, &run)? {
-                    return Err(real.obstacle(Reason::NotOpaque, (run.locals[agent], None), None));
+                    let local = (run.locals[agent], None);
+                    return Err(real.obstacle(Reason::NotOpaque, local, None).into());
                 }
             }
             most = most.max(union([&run.ballots[..]]).len() - 1);
@@ -137,13 +139,6 @@ impl<'q> CutSearch<'_, 'q> {
             let mut options = Vec::new();
             for &local in &ranked {
                 let held = known.system.ballots(Datum::Local(local));
-                if held.len() > BALLOTS_MAX {
-                    return Err(known.system.obstacle(
-                        Reason::KeepsManyBallots,
-                        (local, None),
-                        None,
-                    ));
-                }
                 let normal = known.system.renumber(Datum::Local(local), by_rank(&held));
                 let found = match self.representatives.of.get(&normal) {
                     Some(found) if !is_thorough => vec![*found],

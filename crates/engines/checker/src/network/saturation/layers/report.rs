@@ -25,6 +25,12 @@ impl From<StopReason> for Interruption {
     }
 }
 
+impl From<Obstacle> for Interruption {
+    fn from(obstacle: Obstacle) -> Self {
+        Self::Obstacle(Box::new(obstacle))
+    }
+}
+
 pub(super) type Result<T> = std::result::Result<T, Interruption>;
 
 /// Returns the fields of a process as `name: value`, those on disk first.
