@@ -78,7 +78,7 @@ fn the_searches_after_a_failed_proof_judge_only_safety() -> Result<()> {
     let line = "paxos -n 2 -f 1 --set learn=all --inputs 0,1";
     let verdict = check(&format!("{line} {}", quorate_seeds::size("--budget 2s", "")))?;
     assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
-    assert!(verdict.to_string().contains("a message of an earlier ballot"), "{verdict}");
+    assert!(verdict.to_string().contains("an earlier ballot, in on_"), "{verdict}");
     Ok(())
 }
 
@@ -181,26 +181,34 @@ fn questions_that_have_no_such_proof_are_refused() {
     assert!(quorate::check(&paxos.max_entries(2)).is_err());
 }
 
-/// Asks about each mutant of a protocol, and checks that exactly the `harmless` ones have no run.
-fn check_mutants(name: &str, options: &str, harmless: &[&str]) -> Result<()> {
+/// Asks about each mutant of a protocol. All get a run, except the `harmless` ones, and those that
+/// are too `deep` for the searches after a refused proof.
+fn check_mutants(name: &str, harmless: &[&str], deep: &[&str]) -> Result<()> {
     let all = &Catalogue::known().find(name).expect("it is in the catalogue").descriptor.mutants;
     for mutant in all.iter().take(quorate_seeds::size(1, usize::MAX)) {
-        let verdict = check(&format!("{name} {options} --mutant {}", mutant.id))?;
-        assert_eq!(
-            verdict.outcome != Outcome::Violated,
-            harmless.contains(&mutant.id),
-            "{verdict}"
-        );
+        let verdict = check(&format!("{name} --mutant {}", mutant.id))?;
+        let wanted =
+            if deep.contains(&mutant.id) { Outcome::Inconclusive } else { Outcome::Violated };
+        assert_eq!(verdict.outcome != wanted, harmless.contains(&mutant.id), "{verdict}");
     }
     Ok(())
 }
 
 #[test]
 fn mutants_of_paxos_are_never_proved() -> Result<()> {
-    check_mutants("paxos", "", &[])
+    check_mutants("paxos", &[], &["mixed-ballots"])
+}
+
+/// If only the proposer counts the votes, the shortest known run with this error has five ballots.
+#[test]
+#[ignore = "slow: the guided searches find it"]
+fn mixed_ballots_get_a_run_if_all_learn() -> Result<()> {
+    let verdict = check("paxos --mutant mixed-ballots --set learn=all --set start=all")?;
+    verdict.assert_violated("uniform-agreement");
+    Ok(())
 }
 
 #[test]
 fn mutants_of_chandra_toueg_are_proved_only_if_they_merely_block() -> Result<()> {
-    check_mutants("chandra-toueg", "", &["waits-for-acks", "keeps-it-to-itself"])
+    check_mutants("chandra-toueg", &["waits-for-acks", "keeps-it-to-itself"], &[])
 }

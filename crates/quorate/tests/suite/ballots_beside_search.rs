@@ -332,10 +332,12 @@ fn changes_of(seed: u64) -> u64 {
     ((random % (1 << HARMLESS)) | other(random >> 8) | other(random >> 24)) % (1 << CHANGES)
 }
 
-#[test]
-fn a_proof_has_a_valid_certificate_and_no_violation_within_four_ballots() -> Result<()> {
-    for changes in quorate_seeds::seeds(1, 40).map(changes_of) {
-        let attempt = attempt(changes, "generated")?;
+/// Checks that each proof has a valid certificate, and no violation within four ballots. The seeds
+/// are divided into three parts, since a soak unit has no time for all.
+fn compare_generated(part: usize) -> Result<()> {
+    for changes in quorate_seeds::seeds(1, 42).skip(part).step_by(3).map(changes_of) {
+        println!("changes {changes:b}");
+        let attempt = attempt(changes, &format!("generated-{part}"))?;
         let context = format!("changes {changes:b}: {}", attempt.verdict);
         assert!(attempt.obstacle().is_none_or(|why| !why.contains("random run")), "{context}");
         if attempt.is_proved() {
@@ -346,6 +348,23 @@ fn a_proof_has_a_valid_certificate_and_no_violation_within_four_ballots() -> Res
         }
     }
     Ok(())
+}
+
+#[test]
+fn generated_variations_0() -> Result<()> {
+    compare_generated(0)
+}
+
+#[test]
+#[ignore = "slow: the fast tier has only the first seed"]
+fn generated_variations_1() -> Result<()> {
+    compare_generated(1)
+}
+
+#[test]
+#[ignore = "slow: the fast tier has only the first seed"]
+fn generated_variations_2() -> Result<()> {
+    compare_generated(2)
 }
 
 #[test]
