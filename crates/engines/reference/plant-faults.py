@@ -4,7 +4,8 @@
 Run it from the repository root. All faults go into one build, each behind a switch that the
 environment variable FAULT enables (mutant schemata: Untch, Offutt, Harrold 1993). The build stays in
 the target folder. The faults of `engines` are in the checker and the simulator, those of `ballots`
-in the proof for all ballots, those of `histories` in the history checker, those of `verdicts` in `plan` and `judge`, and those of `store` in the store.
+in the proof for all ballots, those of `histories` in the history checker, those of `verdicts` in
+`plan` and `judge`, and those of `store` in the store.
 The output says for each fault which test notices it first, and whether the fast tier has that test.
 """
 
@@ -137,55 +138,74 @@ ENGINE_FAULTS = [
 
 LAYERS = SATURATION + "layers/"
 
+CONDITIONS = "each_broken_condition"
+
+# These tests are slow without optimisation, so each fault names the one that must notice it.
 BALLOT_FAULTS = [
     ("a process may change on an old message", LAYERS + "layer.rs",
      "if is_answer && transition.next != local",
-     "if !ON && is_answer && transition.next != local"),
+     "if !ON && is_answer && transition.next != local",
+     CONDITIONS),
     ("old messages are tried only on new states", LAYERS + "layer.rs",
      "self.audit_late(local, message)?;",
-     "if !ON { self.audit_late(local, message)?; }"),
+     "if !ON { self.audit_late(local, message)?; }",
+     CONDITIONS),
     ("a process may send an old message", LAYERS + "layer.rs",
      "_ if is_old && !is_answer",
-     "_ if !ON && is_old && !is_answer"),
+     "_ if !ON && is_old && !is_answer",
+     CONDITIONS),
     ("a process may open an old ballot", LAYERS + "layer.rs",
      "if is_within && footprint.is_above_older",
-     "if !ON && is_within && footprint.is_above_older"),
+     "if !ON && is_within && footprint.is_above_older",
+     CONDITIONS),
     ("a process may open two ballots at once", LAYERS + "layer.rs",
      "if footprint.new_ballots > 1",
-     "if !ON && footprint.new_ballots > 1"),
+     "if !ON && footprint.new_ballots > 1",
+     CONDITIONS),
     ("an answer to an old message never arrives", LAYERS + "layer.rs",
      "self.require_pattern(item, |patterns| &mut patterns.spontaneous)?;",
-     "if !ON { self.require_pattern(item, |patterns| &mut patterns.spontaneous)?; }"),
+     "if !ON { self.require_pattern(item, |patterns| &mut patterns.spontaneous)?; }",
+     "closed_variations"),
     ("a message without a ballot is forgotten", LAYERS + "cuts.rs",
      "if is_lasting &&",
-     "if is_lasting && !(ON && system.message(item).is_some()) &&"),
+     "if is_lasting && !(ON && system.message(item).is_some()) &&",
+     "closed_variations"),
     ("the renumbering reverses the old ballots", LAYERS + "numbering.rs",
      "|ballot| old(ballots.partition_point(|other| *other < ballot))",
-     "|ballot| old(ballots.iter().filter(|other| if ON { **other > ballot } else { **other < ballot }).count())"),
+     "|ballot| old(ballots.iter().filter(|other| if ON { **other > ballot } else { **other < ballot }).count())",
+     CONDITIONS),
     ("the renumbering merges the old ballots", LAYERS + "numbering.rs",
      "if ballot == NOW { NOW } else { by_rank(ballots)(ballot) }",
-     "if ballot == NOW { NOW } else if ON { old(0) } else { by_rank(ballots)(ballot) }"),
+     "if ballot == NOW { NOW } else if ON { old(0) } else { by_rank(ballots)(ballot) }",
+     CONDITIONS),
     ("any state can represent another", LAYERS + "representatives.rs",
      "for at in first..count {",
-     "for at in first..if ON { first } else { count } {"),
+     "for at in first..if ON { first } else { count } {",
+     "a_certificate_that_lacks"),
     ("the verifier does not look for the end of a ballot", LAYERS + "verify/layers.rs",
      "ensure(is_listed,",
-     "ensure(ON || is_listed,"),
+     "ensure(ON || is_listed,",
+     "a_certificate_that_lacks"),
     ("the verifier does not judge the facts", LAYERS + "verify/layers.rs",
      "ensure(name.is_none(),",
-     "ensure(ON || name.is_none(),"),
+     "ensure(ON || name.is_none(),",
+     "a_certificate_of_a_wrong"),
     ("the verifier lets an old message change a process", LAYERS + "verify/steps.rs",
      "step.next == local,",
-     "ON || step.next == local,"),
+     "ON || step.next == local,",
+     CONDITIONS),
     ("the verifier lets a process open an old ballot", LAYERS + "verify/steps.rs",
      "!(is_now && step.footprint.is_above_older),",
-     "ON || !(is_now && step.footprint.is_above_older),"),
+     "ON || !(is_now && step.footprint.is_above_older),",
+     CONDITIONS),
     ("the verifier takes any answer for spontaneous", LAYERS + "verify/steps.rs",
      "self.claims.spontaneous.contains(&pattern),",
-     "ON || self.claims.spontaneous.contains(&pattern),"),
+     "ON || self.claims.spontaneous.contains(&pattern),",
+     "a_certificate_that_lacks"),
     ("the verifier takes any representative", LAYERS + "verify/replacements.rs",
      "ensure(is_simulated,",
-     "ensure(ON || is_simulated,"),
+     "ensure(ON || is_simulated,",
+     "a_representative_"),
 ]
 
 HISTORY = "crates/judge/history/src/"
@@ -311,8 +331,7 @@ SUITES = {
     "engines": Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], ["reference/quorate-reference"],
                      [[str(cases), "--first", str(first)] for first, cases in SEEDS]),
     "ballots": Suite(BALLOT_FAULTS, [], ["quorate/suite"],
-                     [["each_broken_condition"], ["search::a_certificate_"], ["a_representative_"],
-                      ["closed_variations"]], [0]),
+                     [[test] for test in sorted({fault[4] for fault in BALLOT_FAULTS})], [0]),
     "histories": Suite(HISTORY_FAULTS, ["judge/history"], ["history/reference"],
                        [["the_checker_agrees"], ["long_histories"], ["witnesses::"]]),
     "verdicts": Suite(VERDICT_FAULTS, ["quorate"], ["quorate/quorate", "quorate/suite", "quorate/differential"],
@@ -337,7 +356,7 @@ def copy_with_faults():
     names = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], text=True).splitlines()
     files = {name: Path(name).read_bytes() for name in names if Path(name).is_file()}
     for kind, suite in SUITES.items():
-        for number, (what, name, right, wrong) in enumerate(suite.faults, 1):
+        for number, (what, name, right, wrong, *_) in enumerate(suite.faults, 1):
             if files[name].count(right.encode()) != 1:
                 sys.exit(f"fault {number} of {kind} ({what}): {name} has changed; update this script")
             wrong = re.sub(r"\bON\b", f'crate::is_planted("{kind} {number}")', wrong)
@@ -406,9 +425,10 @@ def main():
         sys.exit(f"a test fails without any fault: {line}")
     numbers, missed = range(part, len(suite.faults) + 1, parts), 0
     for number in numbers:
-        line = noticed_by(suite, programs, f"{args.kind} {number}")
+        what, _, _, _, *test = suite.faults[number - 1]
+        line = noticed_by(suite._replace(runs=[test]) if test else suite, programs, f"{args.kind} {number}")
         missed += line is None
-        print(f"{number:2} {suite.faults[number - 1][0]}: {line or 'MISSED'}", flush=True)
+        print(f"{number:2} {what}: {line or 'MISSED'}", flush=True)
     print(f"{len(numbers) - missed} of {len(numbers)} faults were noticed")
     sys.exit(missed > 0)
 

@@ -27,6 +27,7 @@ enum Change {
     RemembersAllBallots,
     SkipsABallot,
     CountsOldMessages,
+    CountsSomeOldMessages,
     // These may make it wrong.
     SharesBallots,
     HeedsSmaller,
@@ -125,10 +126,14 @@ impl Synod {
         is_strict: bool,
         cx: &mut Cx<'_>,
     ) -> bool {
-        let Disk { tried, promised, .. } = cx.stable().0;
+        let Disk { tried, promised, vote } = cx.stable().0;
         let least = tried.max(promised);
         if ballot < least || is_strict && ballot == promised {
             self.has_had_old_message |= ballot < least && has(cx, Change::CountsOldMessages);
+            // Only a search that keeps the order of two old ballots can see this.
+            let is_between = vote.is_some_and(|(voted, _)| voted < ballot && ballot < tried);
+            self.has_had_old_message |=
+                is_between && tried < promised && has(cx, Change::CountsSomeOldMessages);
             if ballot < least && has(cx, Change::Refuses) {
                 cx.send(from, Letter::Refuse(ballot, least));
             }
@@ -413,6 +418,7 @@ fn each_broken_condition_is_named_by_the_search_and_by_the_verifier() -> Result<
             "changes its state on a message of an earlier",
             "is changed by a message",
         ),
+        (Change::CountsSomeOldMessages, "changes its state on a message of an earlier", ""),
         (Change::KeepsItsBallot, "on a message of an earlier ballot", ""),
         (Change::OutbidsOnlyItself, "may open an earlier ballot", "may open an earlier ballot"),
         (Change::RepeatsOldVote, "sends a message of an earlier ballot", ""),
