@@ -165,7 +165,7 @@ BALLOT_FAULTS = [
     ("an answer to an old message never arrives", LAYERS + "layer.rs",
      "self.require_pattern(item, |patterns| &mut patterns.spontaneous)?;",
      "if !ON { self.require_pattern(item, |patterns| &mut patterns.spontaneous)?; }",
-     "closed_variations"),
+     "generated_variations_0"),
     ("a message without a ballot is forgotten", LAYERS + "cuts.rs",
      "if is_lasting &&",
      "if is_lasting && !(ON && system.message(item).is_some()) &&",
