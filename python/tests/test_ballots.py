@@ -152,6 +152,33 @@ def test_an_attribute_that_hides_a_constant_keeps_a_process_whole(paxos):
     assert "may open an earlier ballot" in str(check(file, **BRIEF))
 
 
+class Restless(q.Protocol):
+    promises = ("validity-proposed",)
+
+    def start(self):
+        self.ballot = q.Ballot()
+        self.decide(1)
+        self.set_timer("retry", ms=100)
+
+    def on_timer(self, name):
+        self.ballot = self.ballot_above(self.ballot)
+        self.broadcast(self.ballot)
+        self.set_timer("retry", ms=100)
+
+    def on_input(self, value):
+        pass
+
+    def on_message(self, sender, message):
+        pass
+
+
+@pytest.mark.parametrize("options", [{"rounds": "any"}, {"budget": "2s"}])
+def test_a_decision_at_the_boot_of_an_endless_protocol_gets_a_run(options):
+    """The first random run once spent all work, and the next was cut off before its inputs."""
+    verdict = q.check(Restless, timing="asynchronous", **SMALL, **options)
+    assert verdict.violated == ["validity-proposed"]
+
+
 def test_a_log_that_begins_beyond_the_bound_hides_no_step(paxos):
     file = paxos(("self.n // 2 + 1", "1"), more="\n    log = q.durable((None,) * 8)\n")
     assert check(file, max_entries=1).violated
@@ -226,7 +253,8 @@ def test_a_handler_cannot_tell_two_ballots_by_their_text(paxos, use):
 
 
 @pytest.mark.parametrize(
-    "use", ["self.reports[str(b)] = 0", "self.broadcast(f'{b}!')", "self.set_timer(repr([b]), ms=1)"]
+    "use",
+    ["self.reports[str(b)] = 0", "self.broadcast(f'{b}!')", "self.set_timer(repr([b]), ms=1)"],
 )
 def test_the_text_of_a_ballot_is_no_data(paxos, use):
     file = paxos(('self.broadcast(("prepare", self.ballot))', f"b = self.ballot; {use}"))

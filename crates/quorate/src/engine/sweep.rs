@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use quorate_kernel::Links;
-use quorate_simulator::{CheckedRun, EVENTS_MAX, RunOutcome, RunPlan, SeedSweep, SweepProgress};
+use quorate_simulator::{CheckedRun, EVENTS_MAX, RunOutcome, SeedSweep, SweepProgress};
 
 use crate::engine::NetworkRunner;
 use crate::engine::shards::{SweepShardResults, Swept, merge_shards, resume_results, save_results};
@@ -35,17 +35,24 @@ impl NetworkRunner<'_> {
         // Only the type-erased runner records coverage, which tells whether there are ballots.
         let (experiment, simulator) = (self.experiment, self.instance.as_dyn().runner());
         let mut left = work.count_of(Work::EVENT);
-        let violations = (0..PROBE_RUNS).flat_map(|run| {
-            let plan = simulator.plan(experiment.seed().wrapping_add(run));
-            let CheckedRun { outcome, violations, .. } =
+        let mut all = Vec::new();
+        for run in 0..PROBE_RUNS {
+            let mut plan = simulator.plan(experiment.seed().wrapping_add(run));
+            let CheckedRun { outcome, mut violations, .. } =
                 simulator.run_until(&plan, left, experiment.deadline());
             left = left.saturating_sub(outcome.events);
-            let end_time = if outcome.truncated { outcome.end.end_time } else { plan.end_time };
-            violations
-                .into_iter()
-                .map(move |(index, _)| (index, RunPlan { end_time, ..plan.clone() }))
-        });
-        let worst = violations.min_by_key(|(index, _)| self.required[*index].rank());
+            if outcome.truncated && !violations.is_empty() {
+                // A plan ends at a time, and so has all events of that moment. A proposal among
+                // them can make a decision valid.
+                plan.end_time = outcome.end.end_time;
+                violations.retain(|(at, _)| simulator.run_to_violation(&plan, *at).violates(*at));
+            }
+            all.extend(violations.into_iter().map(|(index, _)| (index, plan.clone())));
+            if left == 0 {
+                break;
+            }
+        }
+        let worst = all.into_iter().min_by_key(|(index, _)| self.required[*index].rank());
         let findings =
             worst.iter().map(|(index, plan)| self.violation(plan, *index, Source::Probe));
         let work = work.without(Work::EVENT.times(left));

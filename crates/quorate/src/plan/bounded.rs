@@ -112,7 +112,8 @@ fn take_turns(
         let seconds = if is_exact { 15.0 } else { 10.0 };
         let needs_more_work = is_open(&scheduler.ledger) && saturate(scheduler, Some(seconds))?;
         // On better links, the saturated search has many runs that were not asked for.
-        if needs_more_work && (is_exact || has_any) {
+        let may_end = !scheduler.ledger.asked.question.has_any_rounds();
+        if needs_more_work && may_end && (is_exact || has_any) {
             search(scheduler, "search", USUAL.times(2))?;
             if is_open(&scheduler.ledger) {
                 saturate(scheduler, (!has_any).then_some(60.0))?;

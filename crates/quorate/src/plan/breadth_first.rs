@@ -33,9 +33,11 @@ pub(super) fn as_asked(asked: &Experiment) -> Search {
     Search { liveness: asked.deadline().is_none().then_some(LIVENESS), ..Search::WHOLE }
 }
 
-/// Searches every run within the bounds of the experiment, until the budget is spent.
+/// Searches every run within the bounds of the experiment, until the budget is spent. If the
+/// question is about any number of rounds, the search may have no end, and its work is limited.
 pub(super) fn whole(scheduler: &mut Scheduler, experiment: &Experiment) -> Result<()> {
-    scheduler.run("search", experiment, Engine::Search(as_asked(experiment)), None)
+    let work = scheduler.ledger.asked.question.has_any_rounds().then(|| scaled(experiment, USUAL));
+    scheduler.run("search", experiment, Engine::Search(as_asked(experiment)), work)
 }
 
 /// Returns true if the protocol leaves the bounds of its search to the plan.

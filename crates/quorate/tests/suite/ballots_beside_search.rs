@@ -339,6 +339,7 @@ fn changes_of(seed: u64) -> u64 {
 
 /// Checks that each proof has a valid certificate, and no violation within four ballots. The seeds
 /// are divided into three parts, since a soak unit has no time for all.
+#[expect(clippy::print_stdout, reason = "the log of a failure must name the variation")]
 fn compare_generated(part: usize) -> Result<()> {
     for changes in quorate_seeds::seeds(1, 42).skip(part).step_by(3).map(changes_of) {
         println!("changes {changes:b}");
@@ -405,6 +406,19 @@ fn a_run_that_needs_more_restarts_than_are_given_is_not_the_answer() -> Result<(
     let attempt = attempt(set_of(&[Change::ForgetsVote]), "beyond")?;
     assert_eq!(attempt.verdict.outcome, Outcome::Proved, "{}", attempt.verdict);
     assert!(attempt.obstacle().is_some_and(|why| why.contains("beyond the given bounds")));
+    Ok(())
+}
+
+/// A proposer that retries on every refusal needs no timeout for a new ballot, so the search within
+/// the bounds on timeouts and restarts once went on until the memory was full.
+#[test]
+#[ignore = "slow: the searches spend all their work"]
+fn the_searches_after_a_refused_proof_end_although_the_ballots_do_not() -> Result<()> {
+    use Change::*;
+    let changes = [SmallSecondQuorum, PromisesOnce, Refuses, RetriesWhenRefused, SkipsABallot];
+    let attempt = attempt(set_of(&changes), "endless")?;
+    assert_eq!(attempt.verdict.outcome, Outcome::Inconclusive, "{}", attempt.verdict);
+    assert!(attempt.obstacle().is_some(), "{}", attempt.verdict);
     Ok(())
 }
 

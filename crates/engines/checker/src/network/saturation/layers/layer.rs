@@ -220,8 +220,8 @@ impl<'q> Knowledge<'q> {
         Ok(())
     }
 
-    /// Describes a step that breaks a condition. Where its state does not hold the current ballot, a
-    /// message without a ballot may have brought it there, which its author would not suspect.
+    /// Describes a step that breaks a condition. Where its state does not hold the current ballot,
+    /// a message without a ballot may have brought it there, which its author would not suspect.
     fn obstacle(
         &mut self,
         reason: Reason,

@@ -25,7 +25,8 @@ impl System<'_> {
     pub(super) fn panics(&self, transition: &Transition) -> bool {
         let panics = self.blueprint.question.implicit_requirements();
         self.graph.items.of(transition.label).iter().any(|item| {
-            matches!(self.item(*item), Item::Fact { requirement, .. } if panics >> requirement & 1 == 1)
+            matches!(self.item(*item), Item::Fact { requirement, .. }
+                if panics >> requirement & 1 == 1)
         })
     }
 
