@@ -283,10 +283,14 @@ fn question(changes: u64) -> Question {
 }
 
 fn attempt(changes: u64, test: &str) -> Result<Attempt> {
+    attempt_with_timeouts(changes, test, 4)
+}
+
+fn attempt_with_timeouts(changes: u64, test: &str, timeouts: u8) -> Result<Attempt> {
     let path =
         Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{test}-{}.json", std::process::id()));
     // The small bounds make the search after a failed proof short. A proof covers more.
-    let mut question = question(changes).rounds(Max::Any).max_timeouts(4).max_restarts(1);
+    let mut question = question(changes).rounds(Max::Any).max_timeouts(timeouts).max_restarts(1);
     question.files.certificate = Some(path.clone());
     Ok(Attempt { verdict: protocol::<Synod>().check(&question)?, path })
 }
@@ -343,10 +347,12 @@ fn changes_of(seed: u64) -> u64 {
 fn compare_generated(part: usize) -> Result<()> {
     for changes in quorate_seeds::seeds(1, 42).skip(part).step_by(3).map(changes_of) {
         println!("changes {changes:b}");
-        let attempt = attempt(changes, &format!("generated-{part}"))?;
+        // Only the proofs are compared, and those cover any number of timeouts.
+        let attempt = attempt_with_timeouts(changes, &format!("generated-{part}"), 0)?;
         let context = format!("changes {changes:b}: {}", attempt.verdict);
         assert!(attempt.obstacle().is_none_or(|why| !why.contains("random run")), "{context}");
         if attempt.is_proved() {
+            assert!(attempt.verdict.extent.unbounded.contains(&"timeouts"), "{context}");
             let bounded = question(changes).rounds(2).max_timeouts(Max::Any).max_restarts(Max::Any);
             let bounded = protocol::<Synod>().check(&bounded)?;
             assert!(bounded.outcome == Outcome::Proved, "{context}\n{bounded}");
