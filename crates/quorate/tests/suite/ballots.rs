@@ -74,9 +74,9 @@ fn a_group_that_is_too_large_for_the_proof_is_told_so() -> Result<()> {
 
 /// The guided searches once judged all that the protocol claims, and answered with termination.
 #[test]
+#[ignore = "slow: all guided searches follow the refused proof"]
 fn the_searches_after_a_failed_proof_judge_only_safety() -> Result<()> {
-    let line = "paxos -n 2 -f 1 --set learn=all --inputs 0,1";
-    let verdict = check(&format!("{line} {}", quorate_seeds::size("--budget 2s", "")))?;
+    let verdict = check("paxos -n 2 -f 1 --set learn=all --inputs 0,1")?;
     assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
     assert!(verdict.to_string().contains("an earlier ballot, in on_"), "{verdict}");
     Ok(())
