@@ -68,3 +68,31 @@ def test_the_search_has_the_orders_that_real_durations_allow_and_no_others(seed)
     assert check(events, orders).proved
     for order in random.Random(seed).sample(sorted(orders), min(4, len(orders))):
         assert check(events, orders - {order}).violated, order
+
+
+class Hasty(q.Protocol):
+    """Decides a value that nobody has proposed, after more hops than its timer lasts."""
+
+    promises = ("validity-proposed", "termination")
+
+    def start(self):
+        self.set_timer("tick", ms=1)
+
+    def on_timer(self, name):
+        pass
+
+    def on_input(self, value):
+        self.send(1 - self.me, 3)
+
+    def on_message(self, sender, hops):
+        if hops:
+            self.send(sender, hops - 1)
+        else:
+            self.decide(1)
+
+
+def test_a_run_that_outlasts_a_timer_before_gst_keeps_to_the_bound_on_timeouts():
+    """The run was once shown with the timers left to fire, and the judge rejected it."""
+    model = {"timing": "partial", "links": "reliable", "faults": "none"}
+    verdict = q.check(Hasty, n=2, f=0, inputs="0,-", max_timeouts=0, **model)
+    assert "validity-proposed" in verdict.violated

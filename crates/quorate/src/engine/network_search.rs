@@ -24,6 +24,7 @@ use crate::evidence::{Counterexample, Evidence, Finding, Gap, Limit, Scope, Sour
 use crate::note::Note;
 use crate::progress::searching;
 use crate::question::{Adversary, Bounds, Fairness, Max, Question};
+use crate::run::Run;
 use crate::statistics::SearchStatistics;
 use crate::work::Work;
 
@@ -496,7 +497,10 @@ impl NetworkRunner<'_> {
                 ..plan.clone()
             });
             let required = self.required[found.requirement];
-            if !required.class.is_progress() && natural.violates(required.name) {
+            if !required.class.is_progress()
+                && natural.violates(required.name)
+                && timeouts(&natural) <= timeouts(&run)
+            {
                 run = natural;
             }
         }
@@ -514,10 +518,9 @@ impl NetworkRunner<'_> {
             (has_times && self.experiment.timing() != Timing::Synchronous)
                 .then_some(Note::RetimedRequests),
         );
-        let mut events = run.trace.iter().flat_map(|trace| &trace.events);
         if self.experiment.is_timed()
             && self.experiment.timing() != Timing::Synchronous
-            && events.any(|event| matches!(event.kind, EventKind::Timer { spontaneous: false, .. }))
+            && timeouts(&run) > 0
         {
             run.notes.push(if found.run.times.is_empty() {
                 Note::Untimely
@@ -729,6 +732,12 @@ impl NetworkRunner<'_> {
         }
         Ok(Evidence::of_run(run, &Source::Script))
     }
+}
+
+/// Counts the timers that fire in a run.
+fn timeouts(run: &Run) -> usize {
+    let events = run.trace.iter().flat_map(|trace| &trace.events);
+    events.filter(|event| matches!(event.kind, EventKind::Timer { spontaneous: false, .. })).count()
 }
 
 /// Returns true if bits flip in a message that the run delivers more than once. The checker damages
