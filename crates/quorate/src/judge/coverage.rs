@@ -39,9 +39,8 @@ pub(super) fn proves(asked: &Experiment, evidence: &Evidence, finding: &Finding)
     // Only a question with bounds can be proved up to one. The verdict then states it.
     let given = &evidence.experiment;
     let is_stated = |limit: &Limit| match limit {
-        Limit::Timeouts if asked.question.has_any_rounds() => {
-            asked.question.bounds.max_timeouts.is_some()
-        }
+        // A bound on timeouts also bounds the rounds.
+        Limit::Timeouts if asked.question.has_any_rounds() => false,
         Limit::Timeouts | Limit::Rounds | Limit::Retries => asked.is_bounded(),
         Limit::Entries => {
             let most = asked.question.bounds.max_entries;

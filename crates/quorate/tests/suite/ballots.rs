@@ -65,6 +65,16 @@ fn a_protocol_that_counts_its_rounds_is_not_proved_for_all() -> Result<()> {
     Ok(())
 }
 
+/// Without timeouts there are only two ballots, and their search once passed for the proof.
+#[test]
+fn a_search_with_few_timeouts_does_not_stand_in_for_a_refused_proof() -> Result<()> {
+    let options = "--inputs 0,1,- --max-timeouts 0 --max-restarts 0";
+    let verdict = check(&format!("paxos --mutant mixed-ballots {options}"))?;
+    assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
+    assert!(verdict.to_string().contains("0 timeouts"), "{verdict}");
+    Ok(())
+}
+
 #[test]
 fn a_group_that_is_too_large_for_the_proof_is_told_so() -> Result<()> {
     let verdict = check("paxos -n 33 -f 1 --budget 1s")?;

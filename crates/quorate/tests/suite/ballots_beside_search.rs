@@ -410,7 +410,7 @@ fn closed_variations_are_proved_or_get_a_run_from_the_proof() -> Result<()> {
 #[test]
 fn a_run_that_needs_more_restarts_than_are_given_is_not_the_answer() -> Result<()> {
     let attempt = attempt(set_of(&[Change::ForgetsVote]), "beyond")?;
-    assert_eq!(attempt.verdict.outcome, Outcome::Proved, "{}", attempt.verdict);
+    assert_eq!(attempt.verdict.outcome, Outcome::Inconclusive, "{}", attempt.verdict);
     assert!(attempt.obstacle().is_some_and(|why| why.contains("beyond the given bounds")));
     Ok(())
 }
