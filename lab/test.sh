@@ -26,7 +26,7 @@ known=(lint scenes page exercises layout course server)
 if [[ "${1:-}" == --static ]]; then
     shift
     static=1
-    known=(scenes page exercises layout answers sheets)
+    known=(scenes page exercises layout answers drawn sheets)
 fi
 (($#)) || set -- "${known[@]}"
 files=()

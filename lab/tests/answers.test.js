@@ -5,9 +5,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { call, json, replyTo } from "../native.js";
+import { call, json } from "../native.js";
 import { compile, execute } from "../src/wasi.js";
-import { draw, sample, seeds } from "./size.js";
+import { sample } from "./size.js";
 
 // Searches that finish without a time limit, so that their results are deterministic.
 const SEARCHES = [
@@ -39,22 +39,3 @@ for (const protocol of sample(protocols, 3))
 for (const { name: protocol } of sample(json("list", "--scenarios").scenarios, 3))
   compare(protocol, { ask: { method: "run", protocol } });
 for (const { name } of sample(json("exercise").exercises, 3)) compare(`exercise ${name}`, { pose: { name } });
-
-test("the page answers like the program: drawn questions, of which the model refuses some", () => {
-  const replies = seeds(10, 150).map((seed) => {
-    const protocol = draw(protocols, seed, "protocol");
-    const { mutants } = call({ ask: { method: "run", protocol } }).run.algorithm;
-    const ask = {
-      protocol,
-      seed,
-      ...draw([{ method: "run" }, { method: "sweep", runs: 3 }], seed, "method"),
-      ...draw([{}, {}, { n: 3 }, { n: 4 }, { n: 5 }], seed, "size"),
-      ...draw([{}, {}, { faults: "crash" }, { faults: "byzantine" }, { links: "lossy" }], seed, "model"),
-      ...draw([{}, { mutant: draw(mutants, seed, "mutant")?.id }], seed, "variant"),
-    };
-    const reply = replyTo({ ask });
-    assert.deepEqual(execute(module, { ask }), reply, `the answers to ${JSON.stringify(ask)} differ`);
-    return reply;
-  });
-  assert.ok(replies.filter((reply) => reply.outcome).length > replies.length / 3, "too many questions are refused");
-});

@@ -290,7 +290,7 @@ impl<'e> NetworkRunner<'e> {
         notes.into_iter().flatten().collect()
     }
 
-    fn ending(&self, plan: &RunPlan, requirement: usize) -> CounterexampleKind {
+    pub(super) fn ending(&self, plan: &RunPlan, requirement: usize) -> CounterexampleKind {
         match self.required[requirement].class.is_liveness() {
             true => CounterexampleKind::Fair(plan.cycle_start.unwrap_or(plan.gst)),
             false => CounterexampleKind::Prefix,

@@ -1,19 +1,21 @@
 //! Many random runs on a network, one for each seed.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use quorate_kernel::Links;
-use quorate_simulator::{CheckedRun, EVENTS_MAX, RunOutcome, SeedSweep, SweepProgress};
+use quorate_simulator::{CheckedRun, EVENTS_MAX, RunPlan, SeedSweep, SweepProgress};
 
 use crate::engine::NetworkRunner;
 use crate::engine::shards::{SweepShardResults, Swept, merge_shards, resume_results, save_results};
 use crate::error::{Error, Result, refuse};
-use crate::evidence::{Evidence, Finding, Gap, Source, Stop};
+use crate::evidence::{Counterexample, Evidence, Finding, Gap, Source, Stop};
 use crate::note::Note;
 use crate::progress::simulating;
 use crate::question::{Method, Question, SWEEP_RUNS, Sweep};
+use crate::run::Run;
 use crate::script::{Event, NEVER};
 use crate::statistics::{Statistics, SweepStatistics};
 use crate::work::Work;
@@ -188,6 +190,21 @@ impl NetworkRunner<'_> {
         })
     }
 
+    /// Records a run until soon after it has violated a requirement. Returns that plan with it.
+    fn record_to_violation(&self, whole: RunPlan, requirement: usize) -> (RunPlan, Arc<Run>) {
+        let outcome = self.simulator().run_to_violation(&whole, requirement).outcome;
+        if outcome.truncated {
+            // The other events of the last moment may take the violation back, as in a probe.
+            let prefix = RunPlan { end_time: outcome.end.end_time, ..whole.clone() };
+            let run = self.record(&prefix);
+            if run.violates(self.required[requirement].name) {
+                return (prefix, Arc::new(run));
+            }
+        }
+        let run = self.record(&whole);
+        (whole, Arc::new(run))
+    }
+
     fn evidence(&self, Swept { results, stopped, mut notes, is_incomplete }: Swept) -> Evidence {
         let (experiment, simulator) = (self.experiment, self.simulator());
         let SweepShardResults { from, next, seconds, tally, .. } = results;
@@ -198,26 +215,29 @@ impl NetworkRunner<'_> {
                 .map(|&(count, seed)| (required.rank(), seed, index, count))
         });
         let (failures, mut findings) = (BTreeSet::from_iter(failures), Vec::new());
+        // One run may violate many requirements, and a long one takes seconds to record.
+        let mut recorded: Vec<(RunPlan, Arc<Run>)> = Vec::new();
         for &(_, seed, index, violating) in &failures {
-            let mut plan = simulator.plan(seed);
+            let (plan, required) = (simulator.plan(seed), self.required[index]);
+            let source = Source::Sweep { violating, all: tally.runs, seed };
             if findings.is_empty() && !experiment.question.sweep.no_minimise {
-                let before = (plan.faults(), plan.requests.len());
-                plan = self.minimised(&plan, index);
-                notes.push(Note::Minimised {
-                    seed,
-                    before,
-                    after: (plan.faults(), plan.requests.len()),
-                });
-            } else if let RunOutcome { truncated: true, end, .. } =
-                simulator.run_to_violation(&plan, index).outcome
-            {
-                plan.end_time = end.end_time;
+                let minimised = self.minimised(&plan, index);
+                let size = |plan: &RunPlan| (plan.faults(), plan.requests.len());
+                notes.push(Note::Minimised { seed, before: size(&plan), after: size(&minimised) });
+                findings.push(self.violation(&minimised, index, source));
+                continue;
             }
-            findings.push(self.violation(
-                &plan,
-                index,
-                Source::Sweep { violating, all: tally.runs, seed },
-            ));
+            let known = recorded
+                .iter()
+                .find(|(plan, run)| plan.seed == seed && run.violates(required.name))
+                .cloned();
+            let (plan, run) = known.unwrap_or_else(|| {
+                let new = self.record_to_violation(plan, index);
+                recorded.push(new.clone());
+                new
+            });
+            let ending = self.ending(&plan, index);
+            findings.push((required, Finding::Violated(Counterexample { run, ending, source })));
         }
         let untested = (from..next.min(from.saturating_add(TESTED_RUNS))).fold(
             (1 << self.required.len()) - 1,
