@@ -54,7 +54,13 @@ pub(super) fn proves(asked: &Experiment, evidence: &Evidence, finding: &Finding)
         && match (&evidence.scope, asked.model()) {
             (Scope::Rounds(faults), None) => *faults == asked.fault_model(),
             (Scope::Network(scope, bounds), Some(model)) => {
-                covers_model(model, given, scope) && covers_bounds(asked, scope, bounds)
+                // A process may open a round at each boot, so few restarts mean few rounds.
+                let limits_boots = model.restarts && scope.crashes.min(scope.restarts) != ANY;
+                let needs_all_boots =
+                    asked.question.has_any_rounds() && evidence.ballots().is_none();
+                covers_model(model, given, scope)
+                    && covers_bounds(asked, scope, bounds)
+                    && !(limits_boots && needs_all_boots)
             }
             (Scope::Sizes(_), model) => given.faults == asked.faults && given.model() == model,
             _ => false,

@@ -172,6 +172,8 @@ fn a_timer_of_the_second_part_keeps_a_composition_whole() -> Result<()> {
         let verdict = protocol::<Composition<Opener, Keeper>>().check(&question)?;
         let is_whole = verdict.to_string().contains("may open an earlier ballot");
         assert_eq!(is_whole, wakes == 1, "{verdict}");
+        // Here only restarts lead to further ballots, so a search with one of them has too few.
+        assert_eq!(verdict.outcome == Outcome::Proved, !is_whole, "{verdict}");
     }
     Ok(())
 }
