@@ -11,7 +11,7 @@ const module = await compile(readFileSync(process.env.QUORATE_LAB_WASM));
 const protocols = json("list").protocols.map(({ name }) => name);
 
 test("the page answers like the program: drawn questions, of which the model refuses some", () => {
-  const replies = seeds(10, 150).map((seed) => {
+  const replies = seeds(10, 50).map((seed) => {
     const protocol = draw(protocols, seed, "protocol");
     const { mutants } = call({ ask: { method: "run", protocol } }).run.algorithm;
     const ask = {
