@@ -18,6 +18,7 @@ HOMEWORK = sorted(f"{file.parent.name}/{file.stem}" for file in CASES.glob("home
 ANSWERS = [
     ("own_message.py:Counter", 0, r"^proved only if messages to oneself arrive at once"),
     ("own_message.py:Counter --queue-self-messages", 10, r"^violated: no-lost-update"),
+    ("own_message_at_boot.py -n 2 --max-crashes 1 --max-restarts 1", 0, r"^proved"),
     ("heartbeat_deadlock.py:Locks -n 2", 12, r"^violated: no-deadlock"),
     ("heartbeat_deadlock.py:WithHeartbeat -n 2", 12, r"^violated: no-deadlock"),
     ("restart_leads.py -n 2 --max-restarts 1", 12, r"^violated: finished"),

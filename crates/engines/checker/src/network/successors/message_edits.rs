@@ -35,6 +35,10 @@ impl SuccessorGenerator<'_> {
         effects: usize,
     ) -> Fingerprint {
         let (mut reach, own) = (self.base.reachability, 1 << delta.process);
+        if !self.base.links.lossy {
+            // A process that restarts was down before this step, but is up for its own messages.
+            reach.losable &= !own;
+        }
         if self.base.masks.crash_stop & own != 0 {
             reach.losable = u64::MAX;
         }
