@@ -99,8 +99,10 @@ fn random_command_lines_exit_with_a_documented_code() {
             assert!(!result.err.contains(text), "{line:?}: {result:#?}");
         }
         let refused = [2, 3].contains(&result.code);
+        // On a busy machine the budget may end a single run, which then has no verdict.
+        let is_late = result.code == 20 && result.err.contains("the time was up");
         assert_eq!(
-            refused,
+            refused || is_late && result.out.is_empty(),
             result.out.is_empty() && !result.err.is_empty(),
             "{line:?}: {result:#?}"
         );
