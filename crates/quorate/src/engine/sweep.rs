@@ -1,6 +1,7 @@
 //! Many random runs on a network, one for each seed.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -21,7 +22,7 @@ use crate::statistics::{Statistics, SweepStatistics};
 use crate::work::Work;
 
 /// The most runs that are examined to learn which requirements a run can violate.
-const TESTED_RUNS: u64 = 10;
+const TESTED_RUNS: usize = 10;
 /// The most runs of a probe.
 const PROBE_RUNS: u64 = 100;
 /// The most runs of a sample.
@@ -205,6 +206,14 @@ impl NetworkRunner<'_> {
         (whole, Arc::new(run))
     }
 
+    /// Returns a bit for each requirement that none of the first runs of these seeds can violate.
+    fn untested(&self, seeds: Range<u64>) -> u64 {
+        let simulator = self.simulator();
+        seeds.take(TESTED_RUNS).fold((1 << self.required.len()) - 1, |left, seed| {
+            if left == 0 { 0 } else { left & !simulator.tested(&simulator.plan(seed), left) }
+        })
+    }
+
     fn evidence(&self, Swept { results, stopped, mut notes, is_incomplete }: Swept) -> Evidence {
         let (experiment, simulator) = (self.experiment, self.simulator());
         let SweepShardResults { from, next, seconds, tally, .. } = results;
@@ -239,12 +248,7 @@ impl NetworkRunner<'_> {
             let ending = self.ending(&plan, index);
             findings.push((required, Finding::Violated(Counterexample { run, ending, source })));
         }
-        let untested = (from..next.min(from.saturating_add(TESTED_RUNS))).fold(
-            (1 << self.required.len()) - 1,
-            |left, seed| {
-                if left == 0 { 0 } else { left & !simulator.tested(&simulator.plan(seed), left) }
-            },
-        );
+        let untested = self.untested(from..next);
         for (index, required) in self.required.iter().enumerate() {
             findings.push((
                 *required,
