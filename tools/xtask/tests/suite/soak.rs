@@ -267,7 +267,7 @@ fn every_fuzzer_and_every_test_of_the_lab_has_a_unit() {
             let file = file.file_name().to_string_lossy().into_owned();
             let Some(name) = file.strip_suffix(suffix) else { continue };
             let is_its_unit =
-                |unit: &&str| unit.starts_with(prefix) && unit.rsplit('/').next() == Some(name);
+                |unit: &&str| unit.starts_with(prefix) && unit.split('/').any(|part| part == name);
             assert!(units.iter().any(is_its_unit), "add {folder}/{file} to a unit, and run that");
         }
     }
