@@ -6,10 +6,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use quorate_adapter::{Config, Coverage, Facts, Member, Naming, Session, Source};
+use quorate_adapter::{Config, Coverage, Facts, Judged, Member, Naming, Session, Source};
 use quorate_catalogue::{Capabilities, Catalogue, CatalogueEntry};
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{Faults, Links, Timing};
+use quorate_kernel::{Faults, Group, Links, Problem, Timing};
 use quorate_node::Node;
 use quorate_trace::Trace;
 use quorate_trace::text::quoted;
@@ -17,13 +17,15 @@ use quorate_trace::text::quoted;
 use crate::ask::watched;
 use crate::engine::{NetworkRunner, difference, repeat};
 use crate::error::{Error, Result, TIME_IS_UP, refuse};
-use crate::evidence::{self, Evidence, Finding, Limit, Scope};
+use crate::evidence::{self, Evidence, Finding, Gap, Limit, Scope};
 use crate::experiment::Experiment;
 use crate::judge::Verdict;
 use crate::note::Note;
 use crate::plan::{Ledger, gather};
 use crate::question::{Budget, LIBRARY_PREFIX, Max, Method, Question, Section};
 use crate::run::Run;
+use crate::script::Event;
+use crate::statistics::Statistics;
 
 /// The largest number of nodes that a question about a library can have.
 const NODES_MAX: u16 = 16;
@@ -39,6 +41,9 @@ const GRACE: Duration = Duration::from_secs(5);
 
 /// The runs of a sweep, unless another number or a budget is given. Nearly all their steps are new.
 const SWEEP_RUNS: u64 = 200;
+
+/// The calls at each node in a search of every run, and in simulated runs, unless others are given.
+const FEW_CALLS: &str = "3";
 
 /// The keys that are refused for a library, because they need to look into states or messages, or
 /// to know the problem.
@@ -116,11 +121,9 @@ impl Adapter {
             let naming =
                 if question.method == Method::Run { Naming::History } else { Naming::State };
             let session = this.open(name, n, naming, deadline)?;
-            let (catalogue, name) = catalogue(&session, &question.subject.require);
             check_keys(&question)?;
-            let asked = Experiment::new(&catalogue, &question.protocol(name))?;
-            check_model(&asked)?;
-            this.judge(&session, &asked, gather(&asked))
+            let asked = experiment(&session, question)?;
+            this.judge(&session, &asked, gather(&asked).and_then(|it| recover_afresh(&asked, it)))
         });
         answer.map_err(locate)
     }
@@ -135,10 +138,9 @@ impl Adapter {
         self.watched(move |this| {
             let session =
                 this.open(Some(&trace.header.protocol), trace.header.n, Naming::History, None)?;
-            let required = Vec::from_iter(
-                trace.footer.requirements.iter().map(|requirement| requirement.name.clone()),
-            );
-            let (catalogue, name) = catalogue(&session, &required);
+            let judged = Judged::among(trace.footer.requirements.iter().map(|one| &one.name));
+            let faults = trace.header.model.faults.map(|faults| faults.process);
+            let (catalogue, name) = catalogue(&session, judged, faults);
             trace.header.protocol = name.into();
             let run = repeat(&catalogue, &trace);
             let mut run = session.check().map_err(Error::Adapter).and(run)?;
@@ -210,19 +212,25 @@ impl Adapter {
         if may_prove && steps < wanted {
             return Err(too_slow());
         }
-        let notes = notes(asked, &coverage, is_clean.then_some(steps));
+        let mut statistics = Statistics::default();
+        ledger.evidence.iter().for_each(|one| statistics.add(&one.statistics));
+        let mut notes = notes(asked, &coverage, is_clean.then_some(steps));
+        notes.extend(notes_on_time(session, asked, &ledger, &statistics)?);
         for one in &mut ledger.evidence {
             one.counterexamples().try_for_each(|(_, found)| self.confirm(session, &found.run))?;
-            limit_to(&coverage, one);
+            limit_to(&coverage, &statistics, one);
         }
-        ledger.evidence.iter_mut().rev().take(1).for_each(|last| last.notes.extend(notes.clone()));
+        let shown = ledger.evidence.iter().position(Evidence::is_violated);
+        let shown = shown.unwrap_or(ledger.evidence.len().saturating_sub(1));
+        ledger.evidence.get_mut(shown).into_iter().for_each(|one| one.notes.extend(notes.clone()));
         ledger.verdict()
     }
 
     /// Repeats a run with a fresh adapter, whose nodes get nothing but the events of that run.
     fn confirm(&self, session: &Session, run: &Run) -> Result<()> {
         let fresh = self.open(None, run.experiment.group.n, Naming::History, None)?;
-        let entry = entry(&fresh, &run.experiment.question.subject.require);
+        let judged = Judged::among(run.requirements.iter().map(|(required, _)| required.name));
+        let entry = entry(&fresh, judged, Some(run.experiment.faults));
         let experiment = run.experiment.with_code(entry)?;
         let plan = run.plan.as_ref().expect("a library runs on a network");
         let again = NetworkRunner::new(&experiment)?.record(plan);
@@ -236,10 +244,12 @@ impl Adapter {
     }
 }
 
-fn entry(session: &Arc<Session>, required: &[String]) -> CatalogueEntry {
-    let (description, session) = (session.description(LIBRARY_PREFIX), Arc::clone(session));
-    let forwards_panics = required.iter().any(|name| is_no_panic(name));
-    let configure = move |setup: &_| Config::new(&session, setup, forwards_panics);
+/// An adapter does not say whether its library is made for traitors, so the question is believed.
+fn entry(session: &Arc<Session>, judged: Judged, faults: Option<Faults>) -> CatalogueEntry {
+    let (mut description, session) =
+        (session.description(LIBRARY_PREFIX, judged), Arc::clone(session));
+    description.faults = faults.filter(|it| *it == Faults::Byzantine).unwrap_or(description.faults);
+    let configure = move |setup: &_| Config::new(&session, setup, judged);
     CatalogueEntry {
         capabilities: Capabilities::LIBRARY,
         ..CatalogueEntry::of::<Member>(description, configure)
@@ -247,20 +257,77 @@ fn entry(session: &Arc<Session>, required: &[String]) -> CatalogueEntry {
 }
 
 /// Returns a catalogue with the library, and its name there.
-fn catalogue(session: &Arc<Session>, required: &[String]) -> (Catalogue, &'static str) {
-    let (mut catalogue, entry) = (Catalogue::known().clone(), entry(session, required));
+fn catalogue(
+    session: &Arc<Session>,
+    judged: Judged,
+    faults: Option<Faults>,
+) -> (Catalogue, &'static str) {
+    let (mut catalogue, entry) = (Catalogue::known().clone(), entry(session, judged, faults));
     let name = entry.descriptor.name;
     catalogue.add(entry);
     (catalogue, name)
 }
 
-/// Fills in the defaults for a library: three nodes of which a minority may fail, and one thread,
-/// since there is one adapter.
+/// Checks a question about a library. Only a guided search of an asynchronous network has calls
+/// without a limit, and judges liveness that is not named.
+fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experiment> {
+    let new = |question: &Question, judged| {
+        let (catalogue, name) = catalogue(session, judged, question.model.faults);
+        Experiment::new(&catalogue, &question.clone().protocol(name))
+    };
+    let named = Judged::among(&question.subject.require);
+    let asked = new(&question, named)?;
+    let is_guided = question.method == Method::Check
+        && !asked.is_bounded()
+        && asked.timing() == Timing::Asynchronous;
+    check_model(&asked, session, is_guided)?;
+    if is_guided && question.subject.require.is_empty() {
+        return new(&question, usual_liveness(session, &asked));
+    }
+    let has_own_calls = question.script.iter().any(|event| matches!(event, Event::Input { .. }));
+    if session.has_calls() && !is_guided && !has_own_calls {
+        question.subject.set.entry("each".into()).or_insert_with(|| FEW_CALLS.into());
+    }
+    new(&question, named)
+}
+
+fn joiners(question: &Question) -> u16 {
+    question.subject.set.get("joiners").and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
+fn usual_liveness(session: &Session, asked: &Experiment) -> Judged {
+    session.usual_liveness(asked.group.n.saturating_sub(joiners(&asked.question)))
+}
+
+/// A saved run of a stuck group also fixes the times after its faults, which suit no repaired
+/// library. So if the group is stuck, it gets its whole time to recover from the same faults.
+fn recover_afresh(asked: &Experiment, mut ledger: Ledger) -> Result<Ledger> {
+    let is_stuck = |run: &Run| {
+        let mut all = run.requirements.iter().map(|(required, _)| required);
+        all.any(|required| required.class.is_liveness() && run.violates(required.name))
+    };
+    let is_saved = asked.question.method == Method::Run && asked.faults != Faults::Byzantine;
+    for one in ledger.evidence.iter_mut().filter(|_| is_saved) {
+        let stuck = one.example.as_ref().filter(|run| is_stuck(run));
+        let Some(trace) = stuck.and_then(|run| run.trace.as_ref()) else { continue };
+        let runner = NetworkRunner::new(asked)?;
+        let again = runner.record(&runner.follow(trace, false).0.plan);
+        if !is_stuck(&again) {
+            *one = Evidence::of_run(again, &evidence::Source::Script);
+        }
+    }
+    Ok(ledger)
+}
+
+/// Fills in the defaults for a library: the smallest group with one fault, the most faults for the
+/// group, and one thread, since there is one adapter.
 fn with_defaults(mut question: Question) -> Question {
-    let Question { method, group, subject, sweep, budget, .. } = &mut question;
-    let fewest = group.f.unwrap_or(1).max(1).saturating_mul(2).saturating_add(1);
-    let others = group.n.get_or_insert(fewest).saturating_sub(1);
-    group.f.get_or_insert((others / 2).max(others.min(1)));
+    let joiners = joiners(&question);
+    let Question { method, group, subject, model, sweep, budget, .. } = &mut question;
+    let per_fault = if model.faults == Some(Faults::Byzantine) { 3 } else { 2 };
+    let fewest = group.f.unwrap_or(1).max(1).saturating_mul(per_fault).saturating_add(1);
+    let others = group.n.get_or_insert(fewest.saturating_add(joiners)).saturating_sub(1);
+    group.f.get_or_insert((others / per_fault).max(others.min(1)));
     budget.threads = Some(1);
     // As a parameter, the last round binds every engine, and asks for no search of all runs.
     let last = subject.rounds.take_if(|last| *last != Max::Any).and_then(Max::count);
@@ -284,21 +351,43 @@ fn check_keys(question: &Question) -> Result<()> {
     Ok(())
 }
 
-fn check_model(asked: &Experiment) -> Result<()> {
+fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result<()> {
+    let Question { subject, script, model, method, .. } = &asked.question;
     let is_known =
-        |name: &str| [Facts::AGREEMENT, Facts::FRESH_READS].contains(&name) || is_no_panic(name);
-    if let Some(name) = asked.question.subject.require.iter().find(|name| !is_known(name)) {
+        |name: &str| Facts::requirements().iter().any(|one| one.name == name) || is_no_panic(name);
+    let is_saved = *method == Method::Run && script.iter().any(|it| matches!(it, Event::Until(_)));
+    let is_async = asked.timing() == Timing::Asynchronous;
+    let (named, has_twins) = (Judged::among(&subject.require), asked.faults == Faults::Byzantine);
+    if let Some(name) = subject.require.iter().find(|name| !is_known(name)) {
         refuse!("require" => "a library has no requirement {name:?}; it has agreement, \
-            fresh-reads and no-panic");
+            fresh-reads, progress, converges and no-panic");
+    } else if named.has_liveness() && !is_guided && !is_saved {
+        refuse!("require" => "only a guided search judges the liveness of a library: use \
+            `method = check` without bounds and without `timing`");
+    } else if named.progress && !session.has_calls() {
+        refuse!("require" => "progress is about commands: let the adapter name a call");
     } else if asked.has_requests() {
         refuse!("request" => "a library gets its calls by `set = calls=NAME,...`, `set = each=K` \
             and `inputs = 0,-,-`");
-    } else if asked.faults > Faults::Crash {
-        refuse!("faults" => "the nodes of a library can only crash: take `faults = crash` or none");
+    } else if asked.faults > Faults::Crash && (!has_twins || model.faults.is_none())
+        || script.iter().any(|event| matches!(event, Event::Traitor { .. } | Event::Lie { .. }))
+    {
+        refuse!("faults" => "the nodes of a library can only crash, or be twins: take `faults = \
+            crash`, none or byzantine, and name no traitor");
+    } else if has_twins && !is_guided && !is_saved {
+        refuse!("faults" => "only a guided search runs the twins of a library: use `method = \
+            check` without bounds and without `timing`");
+    } else if has_twins && asked.group.n + asked.group.f > NODES_MAX {
+        refuse!("n" => "a library is run with at most {NODES_MAX} nodes, and each twin is one");
     } else if asked.model().is_some_and(|model| model.lossy_disks) {
-        refuse!("lossy-disks" => "the disk of a library loses nothing: let its adapter store less");
-    } else if asked.timing() != Timing::Asynchronous {
-        refuse!("timing" => "the timers of a library may fire at any time: leave out `timing`");
+        refuse!("lossy-disks" => "the adapter says what a disk can lose, with its lines \
+            `unsynced`");
+    } else if asked.timing() != Timing::Asynchronous && !session.has_exact_durations() {
+        refuse!("timing" => "the timers of this library may fire at any time: leave out `timing`, \
+            or let its adapter answer hello with `durations exact`");
+    } else if asked.timing() == Timing::Partial || asked.is_bounded() && !is_async {
+        refuse!("timing" => "durations bind the messages of a library only in random runs: take \
+            `timing = synchronous` without bounds, or leave out `timing`");
     }
     Ok(())
 }
@@ -313,12 +402,15 @@ fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<N
     });
     let mut notes =
         Vec::from_iter((has_worse_links && audited.is_none()).then_some(Note::WorseLinks));
+    let (Group { n, f }, has_twins) = (asked.group, asked.faults == Faults::Byzantine);
+    notes.extend((has_twins && f > 0).then_some(Note::LibraryTwins { are_too_many: 3 * f >= n }));
     if asked.question.method != Method::Run {
         let is_searched = asked.is_bounded() && audited.is_some();
         notes.push(audited.map_or(Note::Confirmed, |steps| Note::Audited { steps, has_states }));
         notes.extend((is_searched && !has_states).then_some(Note::UnnamedStates));
+        let judges_progress = asked.descriptor.promises.contains(&Facts::PROGRESS);
+        notes.extend(unexercised(coverage, judges_progress).filter(|_| audited.is_some()));
         // The steps that have met a bound were asked for too, and their rounds do not count.
-
         let last_round = if asked.is_bounded() { 0 } else { coverage.last_round };
         notes.push(Note::Coverage(Coverage { last_round, ..coverage.clone() }));
     }
@@ -328,16 +420,76 @@ fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<N
     notes
 }
 
+/// Returns the note that names what a reader might take for tested, and what never happened.
+fn unexercised(coverage: &Coverage, judges_progress: bool) -> Option<Note> {
+    let Coverage { calls, keys, last_index, reads, member_sets, messages, .. } = coverage;
+    let idle = calls.iter().filter(|(_, has_effect)| !**has_effect);
+    let mut all = Vec::from_iter(idle.map(|(name, _)| format!("any effect of the call {name}")));
+    let has_log = *last_index > 0 || keys.contains_key("log");
+    let has_snapshots = messages.iter().any(|kind| kind.to_lowercase().contains("snap"));
+    let others = [
+        (judges_progress && !coverage.shows_progress(), "a line `done`, by which progress shows"),
+        (*member_sets == 1, "a change of members"),
+        (*reads == (true, false), "the answer to a read"),
+        (has_log && !has_snapshots, "a message that is named like a snapshot"),
+    ];
+    all.extend(others.into_iter().filter(|it| it.0).map(|(_, text)| text.into()));
+    (!all.is_empty()).then_some(Note::Unexercised(all))
+}
+
+/// Returns the notes that say how liveness was tested or why it was not, and how long runs were.
+fn notes_on_time(
+    session: &Session,
+    asked: &Experiment,
+    ledger: &Ledger,
+    statistics: &Statistics,
+) -> Result<Vec<Note>> {
+    let runner = NetworkRunner::new(asked)?;
+    let config = runner.instance.config.get::<Config>();
+    let Question { method, subject, .. } = &asked.question;
+    let mut violated = ledger.evidence.iter().flat_map(Evidence::counterexamples).peekable();
+    if violated.peek().is_some() {
+        let is_stuck = violated.all(|(required, _)| required.class.is_liveness());
+        let is_assumed = is_stuck && !session.has_exact_durations();
+        return Ok(Vec::from_iter(is_assumed.then_some(Note::RestartedTimers)));
+    }
+    let is_judged = config.judged.has_liveness();
+    let is_left_out = !is_judged && subject.require.is_empty() && *method != Method::Run;
+    let notes = [
+        (is_judged && *method == Method::Check).then(|| Note::Recovered {
+            runs: statistics.recoveries,
+            unfinished: statistics.unfinished_recoveries,
+            knows_members: config.knows_majorities(asked.group.n),
+        }),
+        (is_left_out && usual_liveness(session, asked).has_liveness())
+            .then_some(Note::LivenessLeftOut),
+        (asked.timing() == Timing::Synchronous && *method == Method::Check)
+            .then_some(Note::RunLength(runner.instance.plan_generator.recovery_ticks)),
+    ];
+    Ok(notes.into_iter().flatten().collect())
+}
+
 /// Withdraws what the adapter's lines cannot support.
-fn limit_to(coverage: &Coverage, evidence: &mut Evidence) {
+fn limit_to(coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidence) {
+    let is_one_run = evidence.experiment.question.method == Method::Run;
+    let recoveries = statistics.recoveries.iter().sum::<u64>();
+    // A panic excuses a run from recovering.
+    let has_recovered = if is_one_run { coverage.panics.is_none() } else { recoveries > 0 };
+    let is_open = statistics.unfinished_recoveries > recoveries
+        || !is_one_run && recoveries == 0 && evidence.stopped.is_some();
     for (required, finding) in &mut evidence.findings {
         let is_tested = match required.name {
             Facts::AGREEMENT => !coverage.keys.is_empty(),
-            Facts::FRESH_READS => coverage.has_reads,
+            Facts::FRESH_READS => coverage.reads.1 && coverage.last_index > 0,
+            Facts::PROGRESS => has_recovered,
+            Facts::CONVERGES => has_recovered && coverage.changing_facts > 1,
             _ => true,
         };
         match finding {
             Finding::Violated(_) | Finding::Open(_) => {}
+            _ if is_open && required.class.is_liveness() => {
+                *finding = Finding::Open(Gap::Unrecovered);
+            }
             _ if !is_tested => *finding = Finding::Vacuous,
             Finding::Exhausted | Finding::CutOff(_) if !coverage.has_states => {
                 *finding = Finding::CutOff(vec![Limit::UnnamedStates]);

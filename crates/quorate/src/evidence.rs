@@ -178,6 +178,11 @@ pub(crate) enum Gap {
     FlippedCopy,
     #[display("the saturated search has a violation that may need worse links than these")]
     Unconfirmed,
+    #[display(
+        "in most runs the group had not recovered when the steps or the time ran out: look for \
+            endless messages, or shorten its longest timer"
+    )]
+    Unrecovered,
     #[display("beyond this method")]
     BeyondMethod,
     #[display("no proof was found")]
@@ -219,6 +224,8 @@ pub(crate) enum Source {
     Views,
     #[display("in a search by scenes")]
     Scenes,
+    #[display("in a long run")]
+    LongRun,
     #[display("against the common coin")]
     CoinGame,
     #[display("in a run that was found by counting processes")]

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use derive_more::Display;
 use quorate_adapter::Coverage;
 use quorate_all_sizes::Sizes;
+use quorate_fuzzer::{PREFIX_EVENTS, RECOVERY_DURATIONS, RECOVERY_TIMEOUTS};
 use quorate_kernel::{Faults, Group, Timing};
 use quorate_trace::Trace;
 use quorate_trace::text::{grouped, ms_text, plural};
@@ -24,6 +25,43 @@ pub enum Note {
     // These notes are about a library.
     #[display("Seen in {} of the library: {}.", count(_0.steps, "distinct step"), seen(_0))]
     Coverage(Coverage),
+    #[display("Never seen: {}.", _0.join("; "))]
+    Unexercised(Vec<String>),
+    #[display("After its faults, the group recovered in {} with all nodes up, and in {} with some \
+        down{}. It had {RECOVERY_TIMEOUTS} timeouts for each node, and {RECOVERY_DURATIONS} times \
+        its longest timer.{}",
+        count(runs[0], "run"), grouped(runs[1].into()),
+        if *knows_members { "" } else { ", for which the adapter must say `members`" },
+        match unfinished {
+            0 => String::new(),
+            _ => format!(" In {} it was stuck only with some seeds, or took too many steps to \
+                tell.",
+                count(*unfinished, "run")),
+        })]
+    Recovered { runs: [u64; 2], unfinished: u64, knows_members: bool },
+    #[display("{}", match &repeats[..] {
+        [] => "After the faults have ended, the group comes to a standstill.".into(),
+        all => format!("After the faults have ended, this repeats for {}:\n    {}",
+            count(*timeouts, "timeout"), all.join("\n    ")),
+    })]
+    Stuck { timeouts: u64, repeats: Vec<String> },
+    #[display(
+        "Assumed: a message that makes a node send or store restarts its only timer. If it \
+        does not, let the adapter answer hello with `durations exact`."
+    )]
+    RestartedTimers,
+    #[display("Each run ends {} after its last call, or after {} events. To look further, take \
+        `run` with `until`.", ms_text(*_0), grouped(PREFIX_EVENTS.into()))]
+    RunLength(u64),
+    #[display(
+        "Not judged: progress and converges. Only a check without bounds and without `timing` \
+        tests whether a group gets stuck."
+    )]
+    LivenessLeftOut,
+    #[display("A traitor is two copies of one member, whose facts are ignored. It sends nothing \
+        that a right node would not.{}",
+        if *are_too_many { " No protocol tolerates a third of traitors here." } else { "" })]
+    LibraryTwins { are_too_many: bool },
     #[display("Assumed: the adapter is deterministic{} ({} audited), and a step is on the disk \
         before its messages leave.",
         if *has_states { " and its `state` omits nothing" } else { "" },
@@ -386,6 +424,11 @@ impl Note {
                 | Self::NoInput(_)
                 | Self::NothingFails
                 | Self::Audited { .. }
+                | Self::Unexercised(_)
+                | Self::Stuck { .. }
+                | Self::LibraryTwins { .. }
+                | Self::RunLength(_)
+                | Self::LivenessLeftOut
                 | Self::Followed { .. }
                 | Self::UnnamedStates
                 | Self::WorseLinks
@@ -416,17 +459,32 @@ pub(crate) fn except_for(names: &[&str]) -> String {
     if names.is_empty() { String::new() } else { format!(", except for {}", names.join(", ")) }
 }
 
-fn seen(Coverage { last_round, timers, keys, has_reads, panics, .. }: &Coverage) -> String {
-    let facts = each(keys.iter().take(8), ", ", |(kind, keys)| {
-        format!("{} of {kind}", count(*keys, "key"))
+fn seen(coverage: &Coverage) -> String {
+    let Coverage { last_round, keys, last_index, member_sets, changing_facts, .. } = coverage;
+    let kinds = |label: &str, all: &BTreeSet<String>| {
+        let more = if all.len() > 12 { ", …" } else { "" };
+        let first = each(all.iter().take(12), ", ", String::clone);
+        (!all.is_empty()).then(|| format!("{label}: {first}{more}"))
+    };
+    let facts = each(keys.iter().take(8), "; ", |(kind, keys)| match &**kind {
+        "leader" => format!("leaders elected in {}", count(*keys, "round")),
+        "log" => format!("up to {} committed", count(*keys, "command")),
+        _ => format!("{} `{kind}`", count(*keys, "key")),
     });
     let parts = [
         (*last_round > 0).then(|| format!("rounds up to {last_round}")),
-        (!timers.is_empty())
-            .then(|| format!("timers: {}", each(timers.iter().take(8), ", ", String::clone))),
         Some(if keys.is_empty() { "no line `agree`".into() } else { facts }),
-        has_reads.then(|| "reads".into()),
-        panics.is_none().then(|| "no panic".into()),
+        (*last_index > 0 && !keys.contains_key("log"))
+            .then(|| format!("logs applied up to index {last_index}")),
+        (*member_sets > 1).then(|| format!("{member_sets} sets of members")),
+        (*changing_facts > 0)
+            .then(|| format!("{} of `now`", count(*changing_facts as u64, "value"))),
+        coverage.reads.1.then(|| "reads answered".into()),
+        coverage.has_unsynced.then(|| "data that is not synced".into()),
+        kinds("messages", &coverage.messages),
+        kinds("timers", &coverage.timers),
+        kinds("tasks", &coverage.tasks),
+        coverage.panics.is_none().then(|| "no panic".into()),
     ];
     each(parts.into_iter().flatten(), "; ", |part| part)
 }

@@ -21,6 +21,13 @@ pub struct Statistics {
     pub views: u64,
     /// The number of scenes of the searches by scenes.
     pub scenes: u64,
+    /// The number of long runs from the boot.
+    pub long_runs: u64,
+    /// The number of those after whose faults a library has recovered: with all nodes up, and with
+    /// some down.
+    pub recoveries: [u64; 2],
+    /// The number of those that took too many steps to tell, or were stuck only with some seeds.
+    pub unfinished_recoveries: u64,
     /// The rules that fired in some run: bit k stands for rule k.
     pub fired_rules: u64,
     /// The cost of a run in rounds without faults.
@@ -163,6 +170,9 @@ impl Statistics {
             runs,
             views,
             scenes,
+            long_runs,
+            recoveries,
+            unfinished_recoveries,
             fired_rules,
             usual_cost,
             search,
@@ -173,6 +183,9 @@ impl Statistics {
         self.runs += runs;
         self.views += views;
         self.scenes += scenes;
+        self.long_runs += long_runs;
+        self.recoveries = [0, 1].map(|at| self.recoveries[at] + recoveries[at]);
+        self.unfinished_recoveries += unfinished_recoveries;
         self.fired_rules |= fired_rules;
         self.usual_cost = usual_cost.or(self.usual_cost);
         self.search = search.or(self.search.take());

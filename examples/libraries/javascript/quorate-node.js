@@ -1,15 +1,15 @@
 // The loop of an adapter for `quorate check --node`: see docs/line-protocol.md.
 //
 // `boot(me, n, disk, out)` returns a node with `receive(from, message)`, `timer(name)`,
-// `call(name, id)` and `describe()`, which returns the disk. Each may return a promise. Messages
-// and disks travel as JSON.
+// `task(name)`, `call(name, id, member)` and `describe()`, which returns the disk. Each may return
+// a promise. Messages and disks travel as JSON.
 
 const readline = require("node:readline");
 
 // The blanks let a long message be wrapped.
 const json = (value) => JSON.stringify(value ?? null, null, 1).replace(/\n */g, " ");
 
-module.exports = async function serve({ name, links, restarts, calls = [], boot }) {
+module.exports = async function serve({ name, links, restarts, calls = [], joins, exactDurations, boot }) {
   globalThis.console = new console.Console(process.stderr);
   const nodes = [];
   let me = 0;
@@ -17,6 +17,7 @@ module.exports = async function serve({ name, links, restarts, calls = [], boot 
   const out = {
     say: (line) => lines.push(line),
     send: (to, kind, message) => lines.push(`send ${to} ${kind} ${json(message)}`),
+    unsynced: (disk) => lines.push(`unsynced ${json(disk)}`),
   };
   const events = {
     boot: async (_, n, disk) => {
@@ -24,7 +25,8 @@ module.exports = async function serve({ name, links, restarts, calls = [], boot 
     },
     recv: (from, _, message) => nodes[me].receive(Number(from), JSON.parse(message)),
     timer: (name) => nodes[me].timer(name),
-    call: (name, id) => nodes[me].call(name, Number(id)),
+    task: (name) => nodes[me].task(name),
+    call: (name, id) => nodes[me].call(name.split(":")[0], ...[id, ...name.split(":").slice(1)].map(Number)),
   };
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const isReplay = line.startsWith("!");
@@ -35,7 +37,10 @@ module.exports = async function serve({ name, links, restarts, calls = [], boot 
     } else if (verb === "hello") {
       lines.push(`name ${name}`, `links ${links}`, `calls ${calls.join(" ")}`);
       lines.push(`restarts ${restarts ? "yes" : "no"}`);
-      if (first !== "1") lines = ["error the kit speaks only version 1"];
+      if (joins) lines.push("joins yes");
+      if (exactDurations) lines.push("durations exact");
+    } else if (!events[verb]) {
+      lines.push(`error the kit does not know the line: ${line}`);
     } else {
       const handle = async () => events[verb](first, second, rest.join(" "));
       const describe = async () => out.say(`disk ${json(await nodes[me].describe())}`);

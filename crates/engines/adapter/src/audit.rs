@@ -5,7 +5,7 @@
 
 use quorate_fuzzer::Random;
 
-use crate::lines::{Answer, excerpt};
+use crate::lines::{Answer, excerpt, written};
 use crate::table::{DOWN, Id, Step, Table};
 
 /// The lengths from which a walk draws its own. Most omissions show in the next step, but a counter
@@ -69,12 +69,38 @@ pub(crate) fn compare(table: &mut Table, history: &[Id], replayed: usize) -> Res
     Err(explain(table, &found)?)
 }
 
+/// Compares what two starts of an adapter have answered to one history, which each table numbers
+/// in its own way.
+pub(crate) fn compare_tables(
+    (table, history): (&Table, &[Id]),
+    (other, theirs): (&Table, &[Id]),
+) -> Result<(), String> {
+    let answers = |table: &Table, history: &[Id]| {
+        let steps = history.iter().scan(DOWN, |state, event| {
+            let step = table.steps.get(&(*state, *event)).filter(|step| step.to != DOWN)?;
+            *state = step.to;
+            Some(written(table.status(step.to), &table.effects[step.effects as usize]))
+        });
+        Vec::from_iter(steps)
+    };
+    let (before, now) = (answers(table, history), answers(other, theirs));
+    let Some(at) = before.iter().zip(&now).position(|(one, other)| one != other) else {
+        return Ok(());
+    };
+    let why = "is not deterministic: after a new start, it answers the same events otherwise. Look \
+        for two messages or two disks that have one text, and for a seed, an address or the id of \
+        the process.";
+    Err(table.after(why, &history[..=at]) + &contrast(&before[at], &now[at]))
+}
+
 /// A history to whose last event a node answers otherwise than the table.
 struct Difference {
     history: Vec<Id>,
     /// The state of the table before that event.
     state: Id,
+    /// The node's answer, as it was written and as it was read.
     answer: String,
+    read: Answer,
 }
 
 /// Follows a history as far as the table has it.
@@ -95,6 +121,7 @@ fn first_difference(
                     history: history[..=at].into(),
                     state,
                     answer: text,
+                    read: answer,
                 }));
             }
         }
@@ -121,11 +148,17 @@ fn explain(table: &mut Table, found: &Difference) -> Result<String, String> {
         is_omission &= fits(table, step, &again);
         answer = if text == found.answer { answer } else { text };
     }
-    let answers = contrast(&answer, &found.answer);
+    // The table has the first answer, except for the text of its `state`.
+    let before = written(table.status(step.to), &table.effects[step.effects as usize]);
+    let now = written(&found.read.status, &found.read.effects);
+    let answers = match before == now {
+        true => contrast(&answer, &found.answer),
+        false => contrast(&before, &now),
+    };
     if !is_omission {
         let why = "is not deterministic: it answers the same events in two ways. Look for a clock, \
-            random numbers, the order of a hash map, data that nodes share, and whatever a replay \
-            skips or does not restore.";
+            random numbers, the order of a hash map, memory that is never set, data that nodes \
+            share, and whatever a replay skips or does not restore.";
         return Ok(table.after(why, &found.history) + &answers);
     }
     let [first, other, event] = [&first[..], other, &[event]].map(|events| table.listed(events));
@@ -141,9 +174,13 @@ fn contrast(one: &str, other: &str) -> String {
     let own = |one: &str, other: &str| {
         one.lines().find(|line| other.lines().all(|it| it != *line)).map(String::from)
     };
-    let lines = [own(one, other), own(other, one)];
-    if lines == [None, None] {
-        return String::new();
+    let mut lines = [own(one, other), own(other, one)];
+    if one == other {
+        return "\nThe answers differ in their lines `state`.".into();
+    } else if lines == [None, None] {
+        // Only the order of the lines differs, or how often one comes.
+        let same = one.lines().zip(other.lines()).take_while(|(a, b)| a == b).count();
+        lines = [one, other].map(|answer| answer.lines().nth(same).map(String::from));
     }
     let lines = lines.map(|line| line.unwrap_or("(no such line)".into()));
     let same = lines[0].chars().zip(lines[1].chars()).take_while(|(a, b)| a == b).count();

@@ -7,6 +7,7 @@
 
 mod audit;
 mod connection;
+mod coverage;
 mod facts;
 mod lines;
 mod protocol;
@@ -15,7 +16,8 @@ mod table;
 mod text;
 
 pub use connection::Source;
-pub use facts::Facts;
+pub use coverage::Coverage;
+pub use facts::{Facts, Judged};
 pub use protocol::{Config, Member};
-pub use session::{Coverage, Session};
+pub use session::Session;
 pub use table::Naming;

@@ -1,4 +1,4 @@
-//! The lines of version 1. Answers are read strictly, and an error completes "the adapter ...".
+//! The lines of version 2. Answers are read strictly, and an error completes "the adapter ...".
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
@@ -6,16 +6,37 @@ use std::str::FromStr;
 use quorate_kernel::{Links, Process};
 use twox_hash::XxHash3_128;
 
-use crate::facts::Fact;
+use crate::facts::{Fact, Members};
 use crate::text::{Text, Texts};
 
-/// The first line that an adapter gets.
+/// The first line that an adapter gets. Version 2 only adds lines, and sends no new event unless
+/// the adapter has asked for it.
 pub(crate) const HELLO: &str = "hello 1\n";
 
 /// The first words of all lines that an adapter may write.
-pub(crate) const KEYWORDS: [&str; 15] = [
-    "send", "timer", "disk", "round", "state", "agree", "reach", "begin", "end", "panic", "error",
-    "name", "links", "restarts", "calls",
+pub(crate) const KEYWORDS: [&str; 22] = [
+    "send",
+    "timer",
+    "disk",
+    "round",
+    "state",
+    "agree",
+    "reach",
+    "begin",
+    "end",
+    "panic",
+    "error",
+    "name",
+    "links",
+    "restarts",
+    "calls",
+    "joins",
+    "durations",
+    "task",
+    "unsynced",
+    "members",
+    "now",
+    "done",
 ];
 
 /// The most characters of a text that an error quotes.
@@ -24,10 +45,17 @@ const EXCERPT_MAX: usize = 200;
 /// What happens to a node. It displays as its line.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Event {
-    Boot { me: Process, n: u16, disk: Option<Text> },
+    /// The first `n` processes are the members at first.
+    Boot {
+        me: Process,
+        n: u16,
+        disk: Option<Text>,
+    },
     Receive(Process, Text),
     Timer(Text),
-    Call(Text, u32),
+    Task(Text),
+    /// A call with its name, the member that it is about, and its id.
+    Call(Text, Option<Process>, u32),
 }
 
 impl Display for Event {
@@ -37,9 +65,18 @@ impl Display for Event {
             Self::Boot { me, n, disk: Some(disk) } => write!(out, "boot {} {n} {disk}", me.0),
             Self::Receive(from, message) => write!(out, "recv {} {message}", from.0),
             Self::Timer(name) => write!(out, "timer {name}"),
-            Self::Call(name, id) => write!(out, "call {name} {id}"),
+            Self::Task(name) => write!(out, "task {name}"),
+            Self::Call(name, None, id) => write!(out, "call {name} {id}"),
+            Self::Call(name, Some(member), id) => write!(out, "call {name}:{} {id}", member.0),
         }
     }
+}
+
+/// A kind of call.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct CallKind {
+    pub(crate) name: Text,
+    pub(crate) names_member: bool,
 }
 
 /// The answer to `hello`.
@@ -50,12 +87,17 @@ pub(crate) struct Hello {
     pub(crate) fifo: bool,
     pub(crate) duplicates: bool,
     pub(crate) restarts: bool,
-    pub(crate) calls: Vec<Text>,
+    pub(crate) calls: Vec<CallKind>,
+    /// Whether a node can boot outside the first group, and be added later.
+    pub(crate) joins: bool,
+    /// Whether each timer runs for just its duration, whatever arrives.
+    pub(crate) has_exact_durations: bool,
 }
 
 impl Hello {
     pub(crate) fn read(answer: &str, texts: &mut Texts) -> Result<Self, String> {
         let (mut name, mut links, mut restarts, mut calls) = (None, None, None, None);
+        let (mut joins, mut durations) = (None, None);
         each_line(answer, |keyword, rest| match (keyword, rest.trim()) {
             ("name", text) if text.contains(',') => Err("take a name without a comma"),
             ("name", text) => once(&mut name, texts.intern(text)?.to_string()),
@@ -66,11 +108,23 @@ impl Hello {
             ("links", "reliable fifo") => once(&mut links, (Links::Reliable, true, false)),
             ("links", _) => Err("take lossy, lossy no-duplicates, tcp, reliable or reliable fifo"),
             ("restarts", word @ ("yes" | "no")) => once(&mut restarts, word == "yes"),
-            ("restarts", _) => Err("take yes or no"),
+            ("joins", word @ ("yes" | "no")) => once(&mut joins, word == "yes"),
+            ("restarts" | "joins", _) => Err("take yes or no"),
+            ("durations", "exact") => once(&mut durations, ()),
+            ("durations", _) => Err("take exact, or leave the line out"),
             ("calls", names) if names.contains(',') => Err("separate the calls by blanks"),
             ("calls", names) => {
-                let names = names.split_whitespace().map(|name| texts.intern(name));
-                once(&mut calls, names.collect::<Result<_, _>>()?)
+                let mut kinds = Vec::<CallKind>::new();
+                for word in names.split_whitespace() {
+                    let (name, about) = word.split_once(':').unwrap_or((word, ""));
+                    if word.contains(':') && about != "member" {
+                        return Err("write a call that is about a member as NAME:member");
+                    } else if kinds.iter().any(|kind| *kind.name.text == name) {
+                        return Err("name each call once");
+                    }
+                    kinds.push(CallKind { name: texts.intern(name)?, names_member: name != word });
+                }
+                once(&mut calls, kinds)
             }
             _ => {
                 Err("answer hello with name, links, restarts and calls, and log to standard error")
@@ -82,6 +136,8 @@ impl Hello {
             name: name.ok_or_else(|| lacks("name"))?,
             restarts: restarts.ok_or_else(|| lacks("restarts"))?,
             calls: calls.unwrap_or_default(),
+            joins: joins.unwrap_or(false),
+            has_exact_durations: durations.is_some(),
             links,
             fifo,
             duplicates,
@@ -94,8 +150,21 @@ impl Hello {
 pub(crate) struct Status {
     /// The running timers, each with its duration in milliseconds.
     pub(crate) timers: Vec<(Text, u32)>,
+    pub(crate) tasks: Vec<Text>,
     pub(crate) disk: Option<Text>,
+    /// What else the disk may hold after a crash.
+    pub(crate) unsynced: Vec<Text>,
     pub(crate) round: Option<u32>,
+    /// The sets of members of which it needs a majority.
+    pub(crate) members: Vec<Members>,
+    /// The present values of the facts that may change.
+    pub(crate) now: Vec<(Text, Text)>,
+}
+
+impl Status {
+    fn has_event(&self, name: &str) -> bool {
+        self.timers.iter().map(|(name, _)| name).chain(&self.tasks).any(|own| *own.text == name)
+    }
 }
 
 /// What a step does.
@@ -131,9 +200,22 @@ impl Answer {
                     to if to < n => effects.sends.push((Process(to), texts.intern(second)?)),
                     _ => return Err("the members are numbered from 0 to n - 1"),
                 },
-                "timer" if status.timers.iter().any(|(name, _)| *name.text == first) => {
-                    return Err("name each timer once");
+                "timer" | "task" if status.has_event(first) => {
+                    return Err("name each timer once, and each task");
                 }
+                "task" if first == rest => status.tasks.push(texts.intern(first)?),
+                "task" => return Err("a task has a name of one word, and no duration"),
+                "unsynced" => status.unsynced.push(texts.intern(rest)?),
+                "members" if rest.is_empty() => {
+                    return Err("a node that knows no members leaves the line out");
+                }
+                "members" => status.members.push(members(rest, n)?),
+                "now" if status.now.iter().any(|(key, _)| *key.text == first) => {
+                    return Err("an answer has one value for each key");
+                }
+                "now" if second.is_empty() => return Err("write an empty value as -"),
+                "now" => status.now.push((texts.intern(first)?, texts.intern(second)?)),
+                "done" => effects.facts.push(Fact::Done(number(rest)?)),
                 "timer" => match number(second)? {
                     0 => return Err("a timer takes at least 1 ms"),
                     duration => status.timers.push((texts.intern(first)?, duration)),
@@ -152,7 +234,7 @@ impl Answer {
                 }
                 "reach" => effects.facts.push(Fact::Reach(number(rest)?)),
                 "begin" => match (event, number(rest)?) {
-                    (&Event::Call(_, id), read) if id == read => {
+                    (&Event::Call(.., id), read) if id == read => {
                         effects.facts.push(Fact::Begin(id))
                     }
                     _ => return Err("a read begins in the answer to its call, with that id"),
@@ -170,8 +252,43 @@ impl Answer {
         effects.sends.sort_by_key(|(to, _)| *to);
         effects.facts.sort_by(Fact::order);
         status.timers.sort();
+        status.tasks.sort();
+        status.members.sort();
+        status.now.sort();
+        status.unsynced.retain(|text| Some(text) != status.disk.as_ref());
         Ok(Self { state, status, effects })
     }
+}
+
+/// Writes an answer again, without its `state`, and with its lines in a fixed order.
+pub(crate) fn written(status: &Status, effects: &Effects) -> String {
+    let Status { timers, tasks, disk, unsynced, round, members, now } = status;
+    let mut lines = Vec::from_iter(effects.panic.iter().map(|text| format!("panic {text}")));
+    lines.extend(effects.sends.iter().map(|(to, text)| format!("send {} {text}", to.0)));
+    lines.extend(effects.facts.iter().filter_map(|fact| match fact {
+        Fact::Agree(key, value) => Some(format!("agree {key} {value}")),
+        Fact::Reach(index) => Some(format!("reach {index}")),
+        Fact::Begin(id) => Some(format!("begin {id}")),
+        Fact::End(id, index) => Some(format!("end {id} {index}")),
+        Fact::Done(id) => Some(format!("done {id}")),
+        _ => None,
+    }));
+    lines.extend(timers.iter().map(|(name, duration)| format!("timer {name} {duration}")));
+    lines.extend(tasks.iter().map(|name| format!("task {name}")));
+    lines.extend(disk.iter().map(|text| format!("disk {text}")));
+    lines.extend(unsynced.iter().map(|text| format!("unsynced {text}")));
+    lines.extend(round.iter().map(|round| format!("round {round}")));
+    lines.extend(members.iter().map(|set| format!("members {}", set.to_string().replace('p', ""))));
+    lines.extend(now.iter().map(|(key, value)| format!("now {key} {value}")));
+    lines.join("\n")
+}
+
+fn members(text: &str, n: u16) -> Result<Members, &'static str> {
+    text.split(' ').try_fold(Members::default(), |set, word| match number(word)? {
+        member if member >= n => Err("the members are numbered from 0 to n - 1"),
+        member if set.contains(Process(member)) => Err("name each member once"),
+        member => Ok(set.with(Process(member))),
+    })
 }
 
 /// Gives `read` the first word and the rest of each line.

@@ -4,13 +4,15 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use quorate_fuzzer::{AFTER_FAULTS, RECOVERY_DURATIONS};
 use quorate_kernel::{
-    Context, Data, DefaultSearch, Description, Domain, Field, Fields, Group, Inputs, Notation,
-    Parameter, Process, Protocol, Request, Setup, Stable, Term, Value,
+    Action, Context, Data, DefaultSearch, Description, Domain, Fairness, Field, Fields, Group,
+    Inputs, Notation, Parameter, Process, Protocol, Request, Requirement, Setup, Stable, Term,
+    Value,
 };
 
-use crate::facts::{Call, Fact, Facts};
-use crate::lines::Event;
+use crate::facts::{Call, FIRST_PROBE, Fact, Facts, Judged, Members};
+use crate::lines::{CallKind, Event, Status};
 use crate::session::{Session, Transition};
 use crate::table::{DOWN, Id};
 use crate::text::Text;
@@ -18,51 +20,73 @@ use crate::text::Text;
 /// The time before each call of a simulated run, in ticks. It is enough for an election.
 const CALL_TICKS: u64 = 200_000;
 
+/// The most calls at each node. A guided search has that many, which is more than its runs make.
+const CALLS_MAX: u32 = 48;
+
+/// What is added to the ids of a twin's calls, so that its commands differ from those of its
+/// original.
+const TWIN_IDS: u32 = 1_000;
+
 /// A session, with the calls that its nodes get.
 #[derive(Clone)]
 pub struct Config {
     /// The adapter.
     pub session: Arc<Session>,
-    calls: Vec<Text>,
-    calls_each: u64,
+    /// The requirements that are judged besides those of safety.
+    pub judged: Judged,
+    calls: Vec<CallKind>,
+    calls_each: u32,
+    /// The number of nodes that are no members at first. They are the last ones.
+    joiners: u16,
     last_round: u32,
-    forwards_panics: bool,
 }
 
 impl Config {
-    /// Reads the parameters. With `forwards_panics`, a panic of the library is one of the handler.
+    /// Reads the parameters.
     ///
     /// # Errors
     /// If a parameter is unknown or invalid.
-    pub fn new(
-        session: &Arc<Session>,
-        setup: &Setup,
-        forwards_panics: bool,
-    ) -> Result<Self, String> {
-        setup.check_known_with(&[], &["calls", "each", "rounds"])?;
+    pub fn new(session: &Arc<Session>, setup: &Setup, judged: Judged) -> Result<Self, String> {
+        setup.check_known_with(&[], &["calls", "each", "joiners", "rounds"])?;
         let known = &session.hello.calls;
         let find = |name: &str| {
-            let unknown = || format!("the adapter has no call {name:?}; it has {known:?}");
-            known.iter().find(|call| *call.text == name).cloned().ok_or_else(unknown)
+            let unknown = || format!("the adapter has no call {name:?}; it has {}", names(known));
+            known.iter().find(|call| *call.name.text == name).cloned().ok_or_else(unknown)
         };
         let named = setup.text("calls").map(|names| names.split(',').map(find).collect());
+        let joiners = setup.number("joiners", 0, 0, u64::from(setup.group.n) - 1)? as u16;
+        if joiners > 0 && !session.hello.joins {
+            return Err("`joiners` needs an adapter that answers hello with `joins yes`".into());
+        }
         Ok(Self {
             session: Arc::clone(session),
             calls: named.unwrap_or_else(|| Ok(known.clone()))?,
-            calls_each: setup.number("each", 3, 0, 20)?,
+            calls_each: setup.number("each", CALLS_MAX.into(), 0, CALLS_MAX.into())? as u32,
             last_round: setup.number("rounds", u32::MAX.into(), 1, u32::MAX.into())? as u32,
-            forwards_panics,
+            joiners,
+            judged,
         })
     }
 
-    /// Returns the number of calls, and the index of the one with this name among them.
-    pub fn choice_of(&self, name: &str) -> Option<(u32, u32)> {
-        let index = self.calls.iter().position(|call| *call.text == name)?;
-        Some((self.calls.len() as u32, index as u32))
+    /// Returns the choices that make the call with this name, such as `put` or `remove:p2`, in a
+    /// group of `n`. Each is its number of options and its result.
+    pub fn choices_of(&self, name: &str, n: u16) -> Option<Vec<(u32, u32)>> {
+        let (name, member) = name.split_once(":p").unwrap_or((name, ""));
+        let index = self.calls.iter().position(|call| *call.name.text == name)?;
+        let member = member.parse().ok().map(|member| (n.into(), member));
+        Some([(self.calls.len() as u32, index as u32)].into_iter().chain(member).collect())
+    }
+
+    /// Returns true if it is known which nodes must be up for progress. That is so if the adapter
+    /// names the members, or has no call that could change them.
+    pub fn knows_majorities(&self, n: u16) -> bool {
+        let is_static =
+            self.calls.iter().all(|call| Some(call) == self.session.hello.calls.first());
+        !self.judged.progress || is_static || self.session.usual_liveness(n - self.joiners).progress
     }
 
     fn key(&self) -> impl Eq + Hash + Debug {
-        (&self.calls, self.calls_each, self.last_round, self.forwards_panics)
+        (&self.calls, self.calls_each, self.joiners, self.last_round, self.judged)
     }
 }
 
@@ -86,22 +110,34 @@ impl Debug for Config {
     }
 }
 
+fn names(calls: &[CallKind]) -> String {
+    Vec::from_iter(calls.iter().map(|call| call.name.to_string())).join(",")
+}
+
 impl Session {
     /// Describes the library as its adapter does, with `prefix` before its name.
-    pub fn description(&self, prefix: &str) -> Description {
+    pub fn description(&self, prefix: &str, judged: Judged) -> Description {
         let hello = &self.hello;
-        let calls = Vec::from_iter(hello.calls.iter().map(Text::to_string)).join(",");
-        let parameters = vec![
-            Parameter { key: "calls", values: vec![&*calls.leak()].leak(), text: "the calls made" },
-            Parameter { key: "each", values: &["3"], text: "the most calls at each node" },
-        ];
+        let calls = vec![&*names(&hello.calls).leak()].leak();
+        let mut parameters = Vec::new();
+        if self.has_calls() {
+            parameters.extend([
+                Parameter { key: "calls", values: calls, text: "the calls made" },
+                Parameter { key: "each", values: &["48"], text: "the most calls at each node" },
+            ]);
+        }
+        if hello.joins {
+            let text = "the last nodes that are no members at first";
+            parameters.push(Parameter { key: "joiners", values: &["0"], text });
+        }
         Description {
+            promises: Vec::from_iter(judged.requirements().map(|one| one.name)).leak(),
             links: hello.links,
             fifo: hello.fifo,
             duplicates: hello.duplicates,
             restarts: hello.restarts,
             inputs: if hello.calls.is_empty() { Inputs::None } else { Inputs::Unread },
-            parameters: if hello.calls.is_empty() { &[] } else { parameters.leak() },
+            parameters: parameters.leak(),
             default_search: Some(DefaultSearch { timers: 1, ..DefaultSearch::WHOLE }),
             ..Description::new(format!("{prefix}{}", hello.name).leak())
         }
@@ -113,6 +149,8 @@ impl Session {
 #[data(notation, except(Fields))]
 pub struct Disk {
     text: Option<Text>,
+    /// What else a crash may leave.
+    unsynced: Vec<Text>,
     /// The id of the last call. The engines repeat a request that a crash has interrupted, and an
     /// adapter gets no id twice.
     last_call: u32,
@@ -145,6 +183,9 @@ pub struct Member {
     state: Id,
     round: u32,
     timers: Vec<Text>,
+    tasks: Vec<Text>,
+    members: Vec<Members>,
+    now: Vec<(Text, Text)>,
     /// The facts since the boot, in order. An adapter may repeat them, and each is put out once.
     stated: Arc<Vec<Fact>>,
 }
@@ -174,8 +215,11 @@ impl Member {
         if self.round > config.last_round {
             return self.stop(Fact::Stop, "", cx);
         }
-        let last_call = if let Event::Call(_, id) = event { *id } else { cx.stable().last_call };
-        let disk = Disk { text: status.disk.clone(), last_call };
+        let last_call = if let Event::Call(.., id) = event { *id } else { cx.stable().last_call };
+        let disk = Disk { text: status.disk.clone(), unsynced: status.unsynced.clone(), last_call };
+        // A node that ignores a message has no reason to trust its sender any longer.
+        let is_heeded = matches!(event, Event::Receive(..))
+            && (disk != *cx.stable() || !effects.sends.is_empty());
         if disk != *cx.stable() {
             cx.persist(disk);
         }
@@ -186,17 +230,44 @@ impl Member {
                 cx.output(fact.clone());
             }
         }
-        self.set_timers(&status.timers, event, cx);
+        self.put_out_changes(&status, cx);
+        self.tasks.clone_from(&status.tasks);
+        self.set_timers(&status.timers, (event, is_heeded), cx);
     }
 
-    /// Durations matter only in simulated runs. There a message restarts all timers, as a heartbeat
-    /// would, and those of later processes take longer, so that elections end.
-    fn set_timers(&mut self, timers: &[(Text, u32)], event: &Event, cx: &mut Context<'_, Self>) {
+    /// Puts out those facts that may change, and have changed.
+    fn put_out_changes(
+        &mut self,
+        Status { members, now, .. }: &Status,
+        cx: &mut Context<'_, Self>,
+    ) {
+        if self.members != *members {
+            self.members.clone_from(members);
+            cx.output(Fact::Members(members.clone()));
+        }
+        for (key, value) in now.iter().filter(|fact| !self.now.contains(fact)) {
+            cx.output(Fact::Now(key.clone(), value.clone()));
+        }
+        self.now.clone_from(now);
+    }
+
+    /// Unless the durations are exact, a message that makes a node send or store restarts its only
+    /// timer, as a heartbeat would. In simulated runs the timers of later processes then take
+    /// longer, so that elections end. A search for liveness draws such differences itself.
+    fn set_timers(
+        &mut self,
+        timers: &[(Text, u32)],
+        (event, is_heeded): (&Event, bool),
+        cx: &mut Context<'_, Self>,
+    ) {
         let before = std::mem::take(&mut self.timers);
+        let is_exact = cx.config.session.has_exact_durations();
+        let restarts = !is_exact && timers.len() == 1 && is_heeded;
+        let rank = if is_exact || cx.config.judged.has_liveness() { 0 } else { cx.me.0 };
         for (name, milliseconds) in timers {
             let has_fired = matches!(event, Event::Timer(fired) if fired == name);
-            if has_fired || matches!(event, Event::Receive(..)) || !before.contains(name) {
-                let ticks_per_ms = 1_000 + 1_000 * u64::from(cx.me.0) / u64::from(cx.group.n);
+            if has_fired || restarts || !before.contains(name) {
+                let ticks_per_ms = 1_000 + 1_000 * u64::from(rank) / u64::from(cx.group.n);
                 cx.set_timer(name.clone(), u64::from(*milliseconds) * ticks_per_ms);
             }
             self.timers.push(name.clone());
@@ -209,7 +280,7 @@ impl Member {
 
     /// Drops the step, and ignores all events until a restart.
     fn stop(&mut self, why: Fact, panic: &str, cx: &mut Context<'_, Self>) {
-        if cx.config.forwards_panics && why != Fact::Stop {
+        if cx.config.judged.panics && why != Fact::Stop {
             std::panic::resume_unwind(Box::new(panic.to_owned()));
         }
         self.timers.drain(..).for_each(|timer| cx.cancel_timer(timer));
@@ -226,8 +297,15 @@ impl Protocol for Member {
     type Stable = Disk;
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
-        let mut new = Self::default();
-        new.step(&Event::Boot { me: cx.me, n: cx.group.n, disk: cx.stable().text.clone() }, cx);
+        let (mut new, Disk { text: mut disk, unsynced, .. }) =
+            (Self::default(), cx.stable().clone());
+        if !unsynced.is_empty() {
+            let options = unsynced.len() as u32 + 1;
+            let index = cx.choose(options);
+            cx.output(Fact::Boot(index, options));
+            disk = index.checked_sub(1).map(|at| unsynced[at as usize].clone()).or(disk);
+        }
+        new.step(&Event::Boot { me: cx.me, n: cx.group.n - cx.config.joiners, disk }, cx);
         new
     }
 
@@ -235,13 +313,14 @@ impl Protocol for Member {
         if id == cx.stable().last_call {
             return cx.output(Fact::Retry(id));
         }
-        let name = match &cx.config.calls[..] {
+        let CallKind { name, names_member } = match &cx.config.calls[..] {
+            _ if id >= FIRST_PROBE => &cx.config.session.hello.calls[0],
             [only] => only,
             calls => &calls[cx.choose(calls.len() as u32) as usize],
         };
-
-        cx.output(Fact::Call(name.clone(), id));
-        self.step(&Event::Call(name.clone(), id), cx);
+        let member = names_member.then(|| Process(cx.choose(cx.group.n.into()) as u16));
+        cx.output(Fact::Call(name.clone(), member, id));
+        self.step(&Event::Call(name.clone(), member, id), cx);
     }
 
     fn on_message(&mut self, from: Process, message: Text, cx: &mut Context<'_, Self>) {
@@ -249,7 +328,16 @@ impl Protocol for Member {
     }
 
     fn on_timer(&mut self, name: Text, cx: &mut Context<'_, Self>) {
-        self.step(&Event::Timer(name), cx);
+        let event = if self.tasks.contains(&name) { Event::Task(name) } else { Event::Timer(name) };
+        self.step(&event, cx);
+    }
+
+    fn actions(&self, _: &Context<'_, Self>) -> Vec<Action<Text>> {
+        self.tasks.iter().map(|id| Action { id: id.clone(), fairness: Fairness::Weak }).collect()
+    }
+
+    fn requirements(config: &Config) -> Vec<Requirement<Facts>> {
+        config.judged.requirements().cloned().collect()
     }
 
     fn domain(_: &Config) -> Domain {
@@ -257,23 +345,36 @@ impl Protocol for Member {
     }
 
     fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
-        let once = |number: u64| {
-            let ids = (number as u32 - 1) * inputs.len() as u32 + 1..;
-            let requests = Request::at_start(
-                inputs.iter().zip(ids).map(|(input, id)| input.map(|_| Call(id))),
-            );
-            requests
-                .into_iter()
-                .map(move |request| Request { at_ticks: number * CALL_TICKS, ..request })
-        };
-        (1..=config.calls_each).filter(|_| !config.calls.is_empty()).flat_map(once).collect()
+        let (n, mut all) = (inputs.len() as u32, Vec::new());
+        for number in (0..config.calls_each).filter(|_| !config.calls.is_empty()) {
+            let calls = inputs
+                .iter()
+                .zip(number * n + 1..)
+                .map(|(input, id)| input.map(|value| Call(id + TWIN_IDS * u32::from(value.0))));
+            let at_ticks = u64::from(number + 1) * CALL_TICKS;
+            all.extend(Request::at_start(calls).into_iter().map(|it| Request { at_ticks, ..it }));
+        }
+        for number in (0..CALLS_MAX).filter(|_| config.judged.progress) {
+            let probes = (0..n).map(|at| Some(Call(FIRST_PROBE + number * n + at)));
+            let probes = Request::at_start(probes).into_iter();
+            all.extend(probes.map(|it| Request { at_ticks: AFTER_FAULTS, ..it }));
+        }
+        all
     }
 
     fn round(&self) -> u32 {
         self.round
     }
 
-    fn recovery_ticks(_: Group, _: &Config) -> u64 {
-        CALL_TICKS / 4
+    /// A simulated run lasts this long after its last call. With exact durations that must be
+    /// enough for the slowest timer of any boot. A search for liveness has a bound of its own.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        let is_timed = config.session.has_exact_durations() && !config.judged.has_liveness();
+        let longest = group.processes().filter(|_| is_timed).flat_map(|me| {
+            let first = config.session.first_status(me, group.n - config.joiners);
+            first.timers.iter().map(|(_, milliseconds)| u64::from(*milliseconds)).max()
+        });
+        let longest = longest.max();
+        (CALL_TICKS / 4).max(RECOVERY_DURATIONS * 1_000 * longest.unwrap_or(0))
     }
 }

@@ -1,18 +1,23 @@
 //! One running adapter with its table, and its first failure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex, OnceLock};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use quorate_fuzzer::Random;
+use quorate_kernel::Process;
 
-use crate::audit::{audit, compare};
+use crate::audit::{audit, compare, compare_tables};
 use crate::connection::{Source, lock};
-use crate::facts::Fact;
+use crate::coverage::Coverage;
+use crate::facts::Judged;
 use crate::lines::{Effects, Event, Hello, Status};
 use crate::table::{DOWN, Id, Naming, Table};
+
+/// The time before the deadline in which an engine should only finish the run that it is making.
+const MARGIN: Duration = Duration::from_secs(2);
 
 /// A running adapter. Each of its errors completes the sentence "the adapter ...".
 pub struct Session {
@@ -22,25 +27,6 @@ pub struct Session {
     new_steps: AtomicU64,
     deadline: Option<Instant>,
     is_overdue: AtomicBool,
-}
-
-/// What the steps of a session have shown.
-#[derive(Clone, Debug, Default)]
-pub struct Coverage {
-    /// The number of distinct steps.
-    pub steps: u64,
-    /// Whether every answer had a `state`.
-    pub has_states: bool,
-    /// The highest round of any node.
-    pub last_round: u32,
-    /// The names of the timers.
-    pub timers: BTreeSet<String>,
-    /// The number of keys of `agree`, by their part before the first slash.
-    pub keys: BTreeMap<String, u64>,
-    /// Whether some read has ended, and some index above 0 was reached.
-    pub has_reads: bool,
-    /// The number of steps in which the library has panicked, and the text of the first panic.
-    pub panics: Option<(u64, String)>,
 }
 
 /// A step as a process takes it.
@@ -103,6 +89,11 @@ impl Session {
         self.is_overdue.load(Relaxed)
     }
 
+    /// Returns true if the deadline is so near that an engine should return what it has.
+    pub fn is_nearly_overdue(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() + MARGIN > deadline)
+    }
+
     /// Checks that the adapter has answered each event.
     ///
     /// # Errors
@@ -134,10 +125,12 @@ impl Session {
         let inner = BTreeSet::from_iter(other.steps.keys().map(|(from, _)| *from));
         for (&(from, last), step) in &other.steps {
             if step.to == DOWN || !inner.contains(&step.to) {
-                let events = other.history(from).into_iter().chain([last]);
-                let events = events.map(|event| table.intern(other.events[event as usize].clone()));
+                let theirs = Vec::from_iter(other.history(from).into_iter().chain([last]));
+                let events =
+                    theirs.iter().map(|at| table.intern(other.events[*at as usize].clone()));
                 let history = Vec::from_iter(events);
                 compare(&mut table, &history, 0)?;
+                compare_tables((&table, &history), (&other, &theirs))?;
             }
         }
         Ok(())
@@ -145,31 +138,33 @@ impl Session {
 
     /// Returns what the steps so far have shown, without those that go beyond the `last_round`.
     pub fn coverage(&self, last_round: u32) -> Coverage {
-        let table = lock(&self.table);
-        let round = |state: Id| table.status(state).round.unwrap_or(0);
-        let taken = || table.steps.values().filter(|step| round(step.to) <= last_round);
-        let effects = BTreeSet::from_iter(taken().map(|step| step.effects as usize));
-        let facts = || effects.iter().flat_map(|at| &table.effects[*at].facts);
-        let named = facts()
-            .filter_map(|fact| if let Fact::Agree(key, _) = fact { Some(key) } else { None });
-        let mut keys = BTreeMap::new();
-        for key in BTreeSet::from_iter(named) {
-            *keys.entry(key.text.split('/').next().unwrap_or_default().into()).or_default() += 1;
+        Coverage::of(&lock(&self.table), last_round)
+    }
+
+    /// Returns what a node says about itself at its first boot, if the first group has `n` members.
+    pub(crate) fn first_status(&self, me: Process, n: u16) -> Arc<Status> {
+        let boot = self.step(DOWN, Event::Boot { me, n, disk: None });
+        boot.map(|boot| boot.status).unwrap_or_default()
+    }
+
+    /// Returns the liveness that the first boot of p0 among `n` members asks for: progress if it
+    /// names the members, and convergence if it states a fact that may change.
+    pub fn usual_liveness(&self, n: u16) -> Judged {
+        let status = self.first_status(Process(0), n);
+        Judged {
+            progress: !status.members.is_empty() && self.has_calls(),
+            converges: !status.now.is_empty(),
+            panics: false,
         }
-        let timers = table.statuses.iter().flat_map(|status| &status.timers);
-        let panics = table.steps.values().filter(|step| step.to == DOWN).count() as u64;
-        Coverage {
-            steps: table.steps.len() as u64,
-            has_states: table.states[1..].iter().all(|state| state.fingerprint.is_some()),
-            last_round: taken().map(|step| round(step.to)).max().unwrap_or(0),
-            timers: timers.map(|(name, _)| name.to_string()).collect(),
-            keys,
-            has_reads: facts().any(|fact| matches!(fact, Fact::End(..)))
-                && facts().any(|fact| matches!(fact, Fact::Reach(1..))),
-            panics: table
-                .effects
-                .iter()
-                .find_map(|effect| Some((panics, effect.panic.clone()?.to_string()))),
-        }
+    }
+
+    /// Returns true if clients can ask the library for something.
+    pub fn has_calls(&self) -> bool {
+        !self.hello.calls.is_empty()
+    }
+
+    /// Returns true if each timer of the library runs for just its duration, whatever arrives.
+    pub fn has_exact_durations(&self) -> bool {
+        self.hello.has_exact_durations
     }
 }

@@ -62,6 +62,8 @@ pub(crate) struct Table {
     named: FxHashMap<(u16, Id, u128), Id>,
     /// For each process, the state whose first history its node in the adapter has just had.
     live: Vec<Id>,
+    /// The ids of the calls that were made in any run.
+    calls: FxHashSet<u32>,
     /// The ids of the reads that have begun in any run.
     reads: FxHashSet<u32>,
 }
@@ -84,6 +86,7 @@ impl Table {
             steps: IndexMap::default(),
             named: FxHashMap::default(),
             live: vec![DOWN; n.into()],
+            calls: FxHashSet::default(),
             reads: FxHashSet::default(),
         })
     }
@@ -172,10 +175,17 @@ impl Table {
             (None, _) if self.hello.restarts && answer.status.disk.is_none() => {
                 return Err("says `restarts yes`, so each answer needs a line `disk`".into());
             }
+            (None, _) if answer.status.disk.is_none() && !answer.status.unsynced.is_empty() => {
+                return Err("writes `unsynced` without `disk`: say what is synced too".into());
+            }
+            (_, Event::Call(.., id)) => _ = self.calls.insert(*id),
             _ => {}
         }
         for fact in &answer.effects.facts {
             match fact {
+                Fact::Done(id) if !self.calls.contains(id) => {
+                    return Err(format!("writes `done {id}`, but no call has had that id"));
+                }
                 Fact::Begin(id) => _ = self.reads.insert(*id),
                 Fact::End(id, _) if !self.reads.contains(id) => {
                     return Err(format!("ends the read {id}: answer its call with `begin {id}`"));

@@ -28,17 +28,23 @@ impl Display for Text {
     }
 }
 
-/// The first part of the phrase is the [kind](Term::kind) of a message: its first word, without a
-/// number or a list that follows at once.
-impl Notation for Text {
-    fn notation(&self) -> Term {
+impl Text {
+    /// Returns the first word, without a number or a list that follows at once.
+    pub(crate) fn kind(&self) -> &str {
         let mut previous = ' ';
         let ends_kind = |letter: char| {
             let begins_number = letter.is_ascii_digit() && !previous.is_alphabetic();
             previous = letter;
             begins_number || matches!(letter, ' ' | ',' | '[')
         };
-        let (kind, rest) = self.text.split_at(self.text.find(ends_kind).unwrap_or(self.text.len()));
+        &self.text[..self.text.find(ends_kind).unwrap_or(self.text.len())]
+    }
+}
+
+/// The first part of the phrase is the [kind](Term::kind) of a message.
+impl Notation for Text {
+    fn notation(&self) -> Term {
+        let (kind, rest) = self.text.split_at(self.kind().len());
         Term::Phrase([kind, rest].map(|part| Term::words(part.to_owned())).into())
     }
 }

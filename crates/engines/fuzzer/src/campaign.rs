@@ -14,7 +14,7 @@ use crate::job::{EVENT_WORK, Finding, FoundBy, Job, JobResult, Method, RUN_EVENT
 use crate::lasso::NormalForm;
 use crate::policy::{Policy, Swarm};
 use crate::random::Random;
-use crate::schedule::{Ending, MINIMISE_WORK, Replay, Schedule};
+use crate::schedule::{Ending, Replay, Schedule};
 use crate::view::{Phase, ViewEnd, run_view};
 
 /// A campaign ends when this many views in a row have shown nothing new.
@@ -64,10 +64,9 @@ pub(crate) fn run_campaigns(job: &Job<'_>, method: Method) -> JobResult {
     JobResult {
         finding,
         work: campaign.execution.transitions.work,
-        runs: 0,
-        scenes: 0,
         views: campaign.views,
         cited: campaign.execution.transitions.cited,
+        ..JobResult::default()
     }
 }
 
@@ -347,7 +346,7 @@ impl Campaign<'_> {
         self.execution.transitions.work += 16 * path.state.steps + 200;
         self.simulator_work += self.execution.transitions.work - before;
         let (_, requirement) = found?;
-        let work_max = self.execution.transitions.work + MINIMISE_WORK;
+        let work_max = self.execution.transitions.work + self.job.minimise_work;
         let schedule =
             schedule.minimise(&mut self.execution, work_max, &mut |execution, replay| {
                 fails_to_recover(execution, runner, replay, &ending)

@@ -6,17 +6,17 @@
 use std::rc::Rc;
 
 use quorate_checker::network::STEP_TICKS;
-use quorate_kernel::any::{AnyObservations, AnyProtocol};
+use quorate_kernel::any::{AnyObservations, AnyProblem, AnyProtocol};
 use quorate_kernel::engine::Step;
 use quorate_kernel::{
-    Observation, Observations, Process, ProcessSet, Protocol, Randomness, RunEnd, TimerCommand,
-    Value,
+    Observation, Observations, Process, ProcessSet, Protocol, Randomness, Requirement, RunEnd,
+    TimerCommand, Value,
 };
 use quorate_simulator::{ByzantineTwin, TypeErasedInstance};
 
 use crate::adversary::Adversary;
 use crate::history::{Histories, Update};
-use crate::job::Job;
+use crate::job::{AFTER_FAULTS, Job};
 use crate::random::Random;
 use crate::transitions::{Draw, Event, Id, Transition, Transitions};
 
@@ -26,6 +26,9 @@ pub(crate) const NODES_MAX: usize = NodeSet::BITS as usize;
 /// The work of updating the observations or of checking the requirements on them, in units of a
 /// memoised step.
 const MONITOR_WORK: u64 = 24;
+
+/// The duration below which a timer of a library may stand for a task.
+const TASK_TICKS: u64 = 2_000;
 
 /// A set of nodes: bit k stands for node k.
 pub(crate) type NodeSet = u16;
@@ -55,6 +58,8 @@ pub(crate) struct InitialConfig {
     receivers: Vec<NodeSet>,
     /// For each node, its requests in order.
     pub(crate) requests: Vec<Vec<Request>>,
+    /// For each node, its *probes*: the requests that are made only once all faults have ended.
+    probes: Vec<Vec<Request>>,
 }
 
 impl InitialConfig {
@@ -87,10 +92,12 @@ impl InitialConfig {
             nodes.fold(0, |set, (node, _)| set | 1 << node)
         };
         let mut requests = vec![Vec::new(); identities.len()];
+        let mut probes = requests.clone();
         let all = instance.request_inputs(&inputs, &twins);
         for ((at_ticks, node, input), number) in all.into_iter().zip(0..) {
             let input = execution.transitions.intern_data(input);
-            requests[node.index()].push(Request { number, at_ticks, input });
+            let own = if at_ticks < AFTER_FAULTS { &mut requests } else { &mut probes };
+            own[node.index()].push(Request { number, at_ticks, input });
         }
         Self {
             byzantine: nodes_of(&|who| traitors.contains(who)),
@@ -100,6 +107,7 @@ impl InitialConfig {
             twins,
             identities,
             requests,
+            probes,
         }
     }
 
@@ -126,6 +134,8 @@ pub(crate) struct Node {
     pub(crate) round: u32,
     /// The number of requests that the node has received.
     pub(crate) requests: u32,
+    /// The number of its probes that it has received.
+    probes: u32,
     /// The rules that have fired at the node.
     pub(crate) cited: u64,
 }
@@ -136,6 +146,8 @@ pub(crate) struct Timer {
     pub(crate) id: Id,
     /// When the timer expires, by [`GlobalState::clock`].
     pub(crate) due: u64,
+    /// Its duration.
+    pub(crate) ticks: u64,
 }
 
 /// What the adversary has decided about a message in flight.
@@ -180,6 +192,10 @@ pub(crate) struct GlobalState {
     pub(crate) view: u32,
     /// The node that took the last step.
     pub(crate) last: u8,
+    /// The nodes that have crashed for good.
+    pub(crate) crashed: NodeSet,
+    /// The time at which all faults have ended, or 0 if they have not.
+    pub(crate) gst: u64,
     /// Whether the observations have changed since safety was checked.
     is_unchecked: bool,
 }
@@ -194,6 +210,8 @@ pub(crate) enum Action {
     Timeout(Id),
     /// It receives its next request.
     Request,
+    /// It receives its next probe.
+    Probe,
     /// It crashes, and restarts from its stable storage.
     Restart,
     Boot,
@@ -213,6 +231,12 @@ pub(crate) struct Execution<'a> {
     pub(crate) adversary: Adversary,
     pub(crate) transitions: Transitions<'a>,
     pub(crate) histories: Histories,
+    /// These five are as in the job.
+    pub(crate) has_tasks: bool,
+    pub(crate) keeps_durations: bool,
+    pub(crate) minimise_work: u64,
+    pub(crate) is_overdue: &'a dyn Fn() -> bool,
+    precondition: Option<&'a Requirement<AnyProblem>>,
     /// The requirements that count: bit k stands for requirement k.
     judged: u64,
     /// Whether all requirements are standard, so that a violation persists and times are
@@ -225,17 +249,41 @@ pub(crate) struct Execution<'a> {
 
 impl<'a> Execution<'a> {
     pub(crate) fn new(job: &Job<'a>) -> Self {
-        let Job { instance, judged, .. } = *job;
+        let Job { instance, judged, has_tasks, keeps_durations, minimise_work, .. } = *job;
         Self {
             instance,
             adversary: Adversary::of(&instance.plan_generator),
             transitions: Transitions::new(job),
             histories: Histories::default(),
+            has_tasks,
+            keeps_durations,
+            minimise_work,
+            is_overdue: job.is_overdue,
+            precondition: job.precondition,
             judged,
             is_standard: instance.requirements.iter().all(|one| one.is_standard()),
             observes_states: AnyProtocol::observes_states(&instance.config),
             log: None,
         }
+    }
+
+    /// Returns true if this node may crash and restart.
+    pub(crate) fn may_restart(&self, initial: &InitialConfig, node: u8) -> bool {
+        let Adversary { may_restart, members, .. } = self.adversary;
+        may_restart && u16::from(node) < members && initial.are_correct(node, node)
+    }
+
+    /// Returns true if a timer stands for an action, which a process may take at any time.
+    pub(crate) fn is_action(&self, timer: Id) -> bool {
+        AnyProtocol::as_action(&self.transitions.data[timer as usize]).is_some()
+    }
+
+    /// Returns true if a timer stands for local work, which is usually done at once. An adapter may
+    /// also give that as a very short timer beside a longer one.
+    pub(crate) fn is_task(&self, state: &GlobalState, timer: &Timer) -> bool {
+        let is_longer = |other: &Timer| other.node == timer.node && other.ticks >= TASK_TICKS;
+        self.is_action(timer.id)
+            || self.has_tasks && timer.ticks < TASK_TICKS && state.timers.iter().any(is_longer)
     }
 
     /// Returns the state before any node has booted.
@@ -245,6 +293,7 @@ impl<'a> Execution<'a> {
             local: self.transitions.blank(*who),
             round: 0,
             requests: 0,
+            probes: 0,
             cited: 0,
         };
         GlobalState {
@@ -259,6 +308,8 @@ impl<'a> Execution<'a> {
             steps: 0,
             view: 0,
             last: 0,
+            crashed: 0,
+            gst: 0,
             is_unchecked: true,
         }
     }
@@ -324,9 +375,13 @@ impl<'a> Execution<'a> {
                 state.clock = fired.fold(state.clock, |clock, timer| clock.max(timer.due));
                 Event::Timer(id)
             }
-            Action::Request => {
-                let received = &mut state.nodes[who.index()].requests;
-                let input = state.initial.requests[who.index()][*received as usize].input;
+            Action::Request | Action::Probe => {
+                let own = &mut state.nodes[who.index()];
+                let (all, received) = match action {
+                    Action::Request => (&state.initial.requests, &mut own.requests),
+                    _ => (&state.initial.probes, &mut own.probes),
+                };
+                let input = all[who.index()][*received as usize].input;
                 *received += 1;
                 if !contains(state.initial.byzantine, node) {
                     self.observe(state, node, Update::Input(input), |observations, known, at| {
@@ -427,23 +482,35 @@ impl<'a> Execution<'a> {
         self.violated(state, true)
     }
 
-    fn violated(&mut self, state: &GlobalState, complete: bool) -> Option<usize> {
-        let key = (state.observations, state.initial.byzantine, complete);
-        if let Some(verdict) = self.histories.verdicts.get(&key).filter(|_| self.is_standard) {
-            return *verdict;
-        }
-        self.transitions.work += MONITOR_WORK / 2 * self.transitions.handler_cost;
-        let end = RunEnd {
+    /// Returns true if liveness is not due, since what it presupposes does not hold.
+    pub(crate) fn is_excused(&self, state: &GlobalState) -> bool {
+        let (observations, end) = (self.histories.get(state.observations), self.end(state, true));
+        self.precondition.is_some_and(|it| it.check(observations, &end).is_err())
+    }
+
+    fn end(&self, state: &GlobalState, complete: bool) -> RunEnd {
+        let is_faulty =
+            |who: &Process| contains(state.initial.byzantine | state.crashed, who.0 as u8);
+        RunEnd {
             group: self.instance.group,
-            faulty: state.initial.traitors.clone(),
+            faulty: self.instance.group.processes().filter(is_faulty).collect(),
             byzantine: state.initial.traitors.clone(),
             complete,
             terminal: false,
             deadline: u64::MAX,
-            gst: 0,
+            gst: state.gst,
             end_time: self.now(state),
             lost: Some(false),
-        };
+        }
+    }
+
+    fn violated(&mut self, state: &GlobalState, complete: bool) -> Option<usize> {
+        let key = (state.observations, state.initial.byzantine | state.crashed, complete);
+        if let Some(verdict) = self.histories.verdicts.get(&key).filter(|_| self.is_standard) {
+            return *verdict;
+        }
+        self.transitions.work += MONITOR_WORK / 2 * self.transitions.handler_cost;
+        let end = self.end(state, complete);
         let (all, observations) =
             (&self.instance.requirements, self.histories.get(state.observations));
         let verdict = self.judged(complete).find(|at| all[*at].check(observations, &end).is_err());
@@ -472,8 +539,8 @@ impl GlobalState {
         for command in &transition.timers {
             let (TimerCommand::Set(id, _) | TimerCommand::Cancel(id)) = *command;
             self.timers.retain(|timer| (timer.node, timer.id) != (node, id));
-            if let TimerCommand::Set(_, ticks) = command {
-                self.timers.push(Timer { node, id, due: self.clock.saturating_add(*ticks) });
+            if let TimerCommand::Set(_, ticks) = *command {
+                self.timers.push(Timer { node, id, due: self.clock.saturating_add(ticks), ticks });
             }
         }
         for &(to, message) in &transition.sends {
@@ -487,6 +554,12 @@ impl GlobalState {
     pub(crate) fn next_request(&self, node: u8) -> Option<&Request> {
         let node = usize::from(node);
         self.initial.requests[node].get(self.nodes[node].requests as usize)
+    }
+
+    /// Returns the next probe of `node`, if it has one left.
+    pub(crate) fn next_probe(&self, node: u8) -> Option<&Request> {
+        let node = usize::from(node);
+        self.initial.probes[node].get(self.nodes[node].probes as usize)
     }
 
     /// Returns the nodes that are not Byzantine.

@@ -5,12 +5,14 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use quorate_kernel::{Message, Process, Value, humanise};
+use quorate_kernel::any::AnyProtocol;
+use quorate_kernel::{Message, Process, Protocol, Value, humanise};
 use quorate_simulator::RunPlan;
 
 use crate::execution::{Action, Execution, InitialConfig, LoggedStep};
 use crate::job::{FoundBy, Job};
 use crate::random::Random;
+use crate::recovery::{End, RECOVERY_SEEDS, RECOVERY_TIMEOUTS, extended, recover};
 use crate::schedule::{Ending, Replay, Schedule};
 use crate::transitions::{Draw, Id, Transition};
 
@@ -20,13 +22,13 @@ pub enum NamedEvent {
     /// A message of this process with this label. In its place another may arrive whose label has
     /// the same first word.
     Receive(Process, String),
-    /// The timer with this name.
+    /// The timer or the action with this name.
     Timeout(String),
-    /// The next request, with the number of options and the result of the choice in its step.
+    /// The next request, with the number of options and the result of each choice in its step.
     /// Without those it cannot happen.
-    Request(Option<(u32, u32)>),
-    /// A crash and a restart.
-    Restart,
+    Request(Option<Vec<(u32, u32)>>),
+    /// A crash and a restart, with such choices.
+    Restart(Vec<(u32, u32)>),
 }
 
 /// A run that has followed named events.
@@ -41,7 +43,15 @@ pub struct Followed {
 impl Job<'_> {
     /// Makes the run of these events, up to its first violation. With `minimises`, it has only the
     /// steps that this violation needs. The group has at most 16 processes, and no traitor.
-    pub fn follow(&self, events: &[(Process, NamedEvent)], minimises: bool) -> Followed {
+    ///
+    /// With `crashed`, all faults end after the events, except that those processes stay down. The
+    /// run then goes on until the group has recovered with one of several seeds, or is stuck.
+    pub fn follow(
+        &self,
+        events: &[(Process, NamedEvent)],
+        minimises: bool,
+        crashed: Option<&[Process]>,
+    ) -> Followed {
         let mut execution = Execution::new(self);
         let initial = InitialConfig::draw(&mut execution, Process(0), &mut Random::new(self.seed));
         let boot = |node| LoggedStep { node, action: Action::Boot, transition: Rc::default() };
@@ -57,8 +67,40 @@ impl Job<'_> {
             if let Some(step) = step(&execution, &replay, who.0 as u8, event, &mut substitutes) {
                 replay.take(&mut execution, &step);
             }
-            skipped.extend((replay.taken.len() == taken).then_some(at));
+            // A restart may find other disks to choose from than it had.
+            let has_happened = replay.taken.get(taken).is_some_and(|step| match event {
+                NamedEvent::Restart(made) => {
+                    let options = step.transition.draws.iter().map(|(draw, _)| *draw);
+                    options.eq(made.iter().map(|(options, _)| Draw::Choice(*options)))
+                }
+                _ => true,
+            });
+            skipped.extend((!has_happened).then_some(at));
             replay.violated = execution.unsafe_at(&mut replay.state);
+        }
+        if let Some(crashed) = crashed.filter(|_| replay.violated.is_none()) {
+            let crashed = crashed.iter().map(|who| 1 << who.0).sum();
+            let mut seeds = 0..RECOVERY_SEEDS;
+            let (end, steps) = loop {
+                let run = recover(
+                    &mut execution,
+                    &replay,
+                    crashed,
+                    seeds.next().unwrap_or(0),
+                    RECOVERY_TIMEOUTS,
+                );
+                if seeds.is_empty() || !matches!(run.0, End::Stuck(_)) {
+                    break run;
+                }
+            };
+            if end != End::TooLong {
+                let mut plan = extended(&mut execution, replay, &steps, crashed);
+                // The simulator takes the last half of the time after GST for all that follows.
+                if matches!(end, End::Recovers | End::Idle) {
+                    plan.end_time += plan.end_time - plan.gst;
+                }
+                return Followed { plan, skipped };
+            }
         }
         let plan = match replay.violated.filter(|_| minimises) {
             Some(requirement) => {
@@ -81,7 +123,7 @@ fn step<'e>(
     substitutes: &mut BTreeMap<(u8, u8, &'e str), Id>,
 ) -> Option<LoggedStep> {
     let (known, name) = (&execution.transitions, &|value: Value| value.to_string());
-    let mut draws = Vec::new();
+    let mut choices = &[][..];
     let action = match event {
         NamedEvent::Receive(from, wanted) => {
             let (from, label) = (from.0 as u8, |id: Id| known.messages[id as usize].label(name));
@@ -97,17 +139,22 @@ fn step<'e>(
         }
         NamedEvent::Timeout(wanted) => {
             let mut own = replay.state.timers.iter().filter(|timer| timer.node == node);
-            Action::Timeout(
-                own.find(|it| humanise(&known.data[it.id as usize], name) == *wanted)?.id,
-            )
+            let label = |id: Id| {
+                let timer = &known.data[id as usize];
+                humanise(AnyProtocol::as_action(timer).map_or(timer, |action| &action.id), name)
+            };
+            Action::Timeout(own.find(|timer| label(timer.id) == *wanted)?.id)
         }
-        NamedEvent::Request(choice) => {
-            let (options, result) = (*choice)?;
-            draws.push((Draw::Choice(options), result));
+        NamedEvent::Request(made) => {
+            choices = made.as_deref()?;
             Action::Request
         }
-        NamedEvent::Restart => execution.adversary.may_restart.then_some(Action::Restart)?,
+        NamedEvent::Restart(made) => {
+            choices = made;
+            execution.adversary.may_restart.then_some(Action::Restart)?
+        }
     };
+    let draws = choices.iter().map(|&(options, result)| (Draw::Choice(options), result)).collect();
     let transition = Rc::new(Transition { draws, ..Transition::default() });
     Some(LoggedStep { node, action, transition })
 }

@@ -1,5 +1,7 @@
 //! A job: a fixed amount of work on one configured protocol, by one method.
 
+use quorate_kernel::Requirement;
+use quorate_kernel::any::AnyProblem;
 use quorate_simulator::{RunPlan, SimulationRunner, TypeErasedInstance};
 
 /// The work of one event in the simulator, in units of a memoised step.
@@ -7,6 +9,12 @@ pub(crate) const EVENT_WORK: u64 = 4;
 
 /// The largest number of events in one run of the simulator. A longer run is judged as a prefix.
 pub(crate) const RUN_EVENTS_MAX: u64 = 100_000;
+
+/// The time, in ticks, of a request that is made only once all faults have ended.
+pub const AFTER_FAULTS: u64 = quorate_simulator::NEVER;
+
+/// The work that minimising a run usually may take.
+pub const MINIMISE_WORK: u64 = 5_000_000;
 
 /// A search of one configured protocol. The same job always has the same result, unless it is
 /// stopped.
@@ -17,6 +25,8 @@ pub struct Job<'a> {
     pub runner: &'a dyn SimulationRunner,
     /// The requirements whose violation counts: bit k stands for requirement k of the instance.
     pub judged: u64,
+    /// What liveness presupposes. A run that violates it does not count as one that has recovered.
+    pub precondition: Option<&'a Requirement<AnyProblem>>,
     /// The seed of all random choices.
     pub seed: u64,
     /// The work after which the job ends, in steps whose result is known. Such a step takes about
@@ -24,14 +34,23 @@ pub struct Job<'a> {
     pub work: u64,
     /// The time that a handler takes, as a multiple of that of one in Rust.
     pub handler_cost: u64,
+    /// Whether the actions are the tasks of a library, which are usually done at once.
+    pub has_tasks: bool,
+    /// Whether the durations of timers are exact, so that those of one node fire in order. Only
+    /// long runs keep to that.
+    pub keeps_durations: bool,
+    /// The work that minimising a run may take.
+    pub minimise_work: u64,
     /// Returns the work that handlers have done elsewhere since its last call. An adapter does
     /// much for a step that is new to it, and nothing for any other.
     pub external_work: &'a dyn Fn() -> u64,
     /// Returns true if the job should end early. It is called about once in a millisecond.
     pub is_stopped: &'a dyn Fn() -> bool,
+    /// Returns true if it is too late even to minimise a run that was found, or to finish one.
+    pub is_overdue: &'a dyn Fn() -> bool,
 }
 
-/// How a job searches. All but the first five and the last search by views.
+/// How a job searches. All but the first seven and the last search by views.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Method {
     /// The simulator's random runs, with seeds from that of the job on.
@@ -45,6 +64,13 @@ pub enum Method {
     /// The same with one client and no restarts. They prefer runs in which much is stored and
     /// little is decided, and keep old messages waiting.
     NarrowScenes,
+    /// Long runs from the boot, with partitions that last. They judge only safety.
+    LongRuns,
+    /// Such runs, after which all faults end. They judge the liveness of a library too.
+    Recovery {
+        /// Whether up to f nodes may stay down.
+        may_crash: bool,
+    },
     /// It goes on from kept states, under a random mix of the model's faults.
     MixedFaults,
     /// It goes on from kept states, under few faults: late or lost kinds of message, and either
@@ -68,6 +94,8 @@ pub enum FoundBy {
     Walk,
     /// The search by scenes. It has been minimised.
     Scenes,
+    /// A long run. It has been minimised, up to the end of its faults.
+    LongRun,
     /// The search by views. Unless the run is endless, it has been minimised.
     Views,
     /// A scheduler that sees the common coin. From the cycle on, it has such a run for every
@@ -99,6 +127,12 @@ pub struct JobResult {
     pub views: u64,
     /// The number of scenes that were run.
     pub scenes: u64,
+    /// The number of long runs.
+    pub long_runs: u64,
+    /// The number of those in which the group has recovered: with all nodes up, and with some down.
+    pub recoveries: [u64; 2],
+    /// The number of those that took too many steps to tell, or were stuck only with some seeds.
+    pub unfinished_recoveries: u64,
     /// The rules that fired: bit k stands for rule k.
     pub cited: u64,
 }

@@ -6,7 +6,8 @@
 //! handlers, [`Protocol::round`](quorate_kernel::Protocol::round) and the kinds of its messages.
 //!
 //! Short random walks, also with the group split in two, complement it. So does a search by
-//! *scenes*, each of which is one event and some of its consequences (decision 0057).
+//! *scenes*, each of which is one event and some of its consequences (decision 0057), and so do
+//! long runs from the boot, with partitions that last (decision 0065).
 //!
 //! It proves nothing. What it finds is a plan for the simulator, which confirms and draws it.
 
@@ -19,8 +20,10 @@ mod follow;
 mod history;
 mod job;
 mod lasso;
+mod long_run;
 mod policy;
 mod random;
+mod recovery;
 mod run;
 mod scene;
 mod scene_search;
@@ -30,8 +33,10 @@ mod view;
 mod walk;
 
 pub use follow::{Followed, NamedEvent};
-pub use job::{Finding, FoundBy, Job, JobResult, Method};
+pub use job::{AFTER_FAULTS, Finding, FoundBy, Job, JobResult, MINIMISE_WORK, Method};
 pub use random::Random;
+pub use recovery::{RECOVERY_DURATIONS, RECOVERY_SEEDS, RECOVERY_TIMEOUTS};
+pub use run::PREFIX_EVENTS;
 
 /// Returns true if this engine was built with optimisation. Its users may have another level.
 pub fn is_optimised() -> bool {

@@ -29,6 +29,22 @@ impl Random {
         eighths > 0 && self.bits() >> 61 < u64::from(eighths)
     }
 
+    /// Returns true with a probability of `percent` / 100.
+    pub fn percent(&mut self, percent: u8) -> bool {
+        self.below(100) < percent.into()
+    }
+
+    /// Returns one of `options`, each as often as its weight says.
+    ///
+    /// # Panics
+    /// If no weight is positive.
+    pub fn weighted<T: Copy>(&mut self, options: &[(T, usize)]) -> T {
+        let mut left = self.below(options.iter().map(|(_, weight)| weight).sum());
+        let is_drawn =
+            |(_, weight): &&(T, usize)| left.checked_sub(*weight).map(|rest| left = rest).is_none();
+        options.iter().find(is_drawn).expect("some weight is positive").0
+    }
+
     /// Returns one of `options`.
     ///
     /// # Panics

@@ -1,4 +1,4 @@
-//! Does a job, by random runs, walks, scenes or campaigns.
+//! Does a job, by random runs, walks, scenes, long runs or campaigns.
 
 use quorate_kernel::Timing;
 
@@ -6,6 +6,7 @@ use crate::adversary::Adversary;
 use crate::campaign::run_campaigns;
 use crate::execution::NODES_MAX;
 use crate::job::{EVENT_WORK, Finding, FoundBy, Job, JobResult, Method, RUN_EVENTS_MAX};
+use crate::long_run::play_long_runs;
 use crate::scene_search::search_scenes;
 use crate::walk::run_walks;
 
@@ -13,7 +14,7 @@ use crate::walk::run_walks;
 const RUN_WORK: u64 = 100;
 
 /// The largest number of events in a run if only safety counts. Such runs need not ever end.
-const PREFIX_EVENTS: u64 = 3_000;
+pub const PREFIX_EVENTS: u64 = 3_000;
 
 impl Job<'_> {
     /// Does the job. Without traitors, the methods with twins search under few faults instead.
@@ -23,12 +24,19 @@ impl Job<'_> {
         let has_views =
             timing != Timing::Synchronous && self.instance.group.size() + traitors <= NODES_MAX;
         match method {
-            Method::CoinGame | Method::Scenes | Method::NarrowScenes if !has_views => {
+            Method::CoinGame
+            | Method::Scenes
+            | Method::NarrowScenes
+            | Method::LongRuns
+            | Method::Recovery { .. }
+                if !has_views =>
+            {
                 JobResult::default()
             }
             _ if !has_views || method == Method::RandomRuns => self.random_runs(),
             Method::Walks | Method::SplitBrain => run_walks(self, method),
             Method::Scenes | Method::NarrowScenes => search_scenes(self, method),
+            Method::LongRuns | Method::Recovery { .. } => play_long_runs(self, method),
             _ => run_campaigns(self, method),
         }
     }

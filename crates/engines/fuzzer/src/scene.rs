@@ -7,7 +7,8 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 
 use crate::execution::{
-    Action, Envelope, Execution, GlobalState, LoggedStep, NODES_MAX, NodeSet, Status, contains,
+    Action, Envelope, Execution, GlobalState, LoggedStep, NODES_MAX, NodeSet, Status, Timer,
+    contains,
 };
 use crate::random::Random;
 
@@ -207,7 +208,7 @@ impl Player<'_> {
     }
 
     fn open(&mut self, run: &mut Run, opening: Opening, backlog: Backlog) -> ControlFlow<End> {
-        let (node, adversary) = (run.actor, self.execution.adversary);
+        let node = run.actor;
         let (before, round) = (run.state.nodes[usize::from(node)], highest_round(&run.state));
         match opening {
             Opening::Timeout => {
@@ -224,13 +225,8 @@ impl Player<'_> {
                 self.step(run, node, Action::Request)?;
             }
             Opening::Restart => {
-                require(
-                    adversary.may_restart && !self.is_narrow && run.class.restarts < RESTARTS_MAX,
-                )?;
-                require(
-                    u16::from(node) < adversary.members
-                        && run.state.initial.are_correct(node, node),
-                )?;
+                require(!self.is_narrow && run.class.restarts < RESTARTS_MAX)?;
+                require(self.execution.may_restart(&run.state.initial, node))?;
                 run.class.restarts += 1;
                 self.step(run, node, Action::Restart)?;
             }
@@ -339,8 +335,20 @@ impl Player<'_> {
         let steps_max = run.state.steps + STEPS_PER_LINK * n.pow(2) as u64;
         let is_cut = self.random.chance(if self.is_narrow { 4 } else { 2 });
         let mut outputs_left = if is_cut { self.random.pick(&[1, 1, 2]) } else { u8::MAX };
-        let mut observations = run.state.observations;
+        let (mut observations, mut stalled) = (run.state.observations, None);
         for hop in 0..HOPS_MAX {
+            // The tasks of a library take no hop. In some scenes those of one node wait.
+            while run.state.steps < steps_max
+                && self.execution.has_tasks
+                && let Some(&Timer { node, id, .. }) = run.state.timers.iter().find(|timer| {
+                    hop < hops[usize::from(timer.node)]
+                        && self.execution.is_task(&run.state, timer)
+                        && timer.node
+                            != *stalled.get_or_insert_with(|| self.random.below(3 * n) as u8)
+                })
+            {
+                self.step(run, node, Action::Timeout(id))?;
+            }
             let has_output =
                 std::mem::replace(&mut observations, run.state.observations) != observations;
             outputs_left = outputs_left.wrapping_sub(has_output.into());

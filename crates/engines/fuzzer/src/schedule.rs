@@ -6,14 +6,14 @@ use std::rc::Rc;
 use quorate_checker::network::{MessagePassingRun, RunEvent, RunStep, STEP_TICKS, StepEffects};
 use quorate_kernel::{Process, TimerCommand, Timing};
 use quorate_simulator::semantics::FaultEvent;
-use quorate_simulator::{MessageOutcome, NEVER, RunPlan, ScheduledRequest};
+use quorate_simulator::{MessageId, MessageOutcome, NEVER, RunPlan, ScheduledRequest};
+use rustc_hash::FxHashMap;
 
-use crate::execution::{Action, Execution, GlobalState, InitialConfig, LoggedStep, Repeated};
+use crate::execution::{
+    Action, Envelope, Execution, GlobalState, InitialConfig, LoggedStep, Repeated, Status,
+};
 use crate::job::{Finding, FoundBy};
 use crate::transitions::{Draw, Id, Transition};
-
-/// The work that minimising a run may take.
-pub(crate) const MINIMISE_WORK: u64 = 5_000_000;
 
 /// A run from the boot of all nodes on.
 #[derive(Clone)]
@@ -30,6 +30,8 @@ struct Sent {
     number: u32,
     message: Id,
     has_arrived: bool,
+    /// Whether it is lost, since it was in flight on a lossy link when the faults ended.
+    is_lost: bool,
 }
 
 /// A schedule that is being replayed.
@@ -41,10 +43,15 @@ pub(crate) struct Replay {
     pub(crate) violated: Option<usize>,
     run: MessagePassingRun,
     sent: Vec<Sent>,
+    /// By link and message of the schedule, the message that the same step has sent in its place.
+    renamed: FxHashMap<(u8, Process, Id), Id>,
     /// For each node, the timers that it has set, in order.
     timers_set: Vec<Vec<Id>>,
-    /// The longest duration of any of them, in ticks.
+    /// The shortest and the longest duration of any of them, in ticks.
+    pub(crate) shortest_timer: u64,
     pub(crate) longest_timer: u64,
+    /// Whether a timer has fired before one of its node that expires earlier.
+    misorders_timers: bool,
 }
 
 /// How a run goes on after its schedule.
@@ -56,6 +63,8 @@ pub(crate) enum Ending {
     Quiescent { gst: u64 },
     /// It has been fair since `gst`, and repeats from step `cycle` on, if that is known.
     Fair { gst: u64, cycle: Option<u64> },
+    /// Its faults ended at the time `gst`, when some processes crashed. Liveness is due by its end.
+    Recovers { gst: u64, crashed: Vec<Process> },
     /// The faults end, and the simulator goes on with random delays until liveness is due.
     Stabilises { seed: u64, crashed: Vec<Process>, loses_messages: bool },
 }
@@ -63,8 +72,9 @@ pub(crate) enum Ending {
 impl Schedule {
     /// Takes the steps in order, and skips those that have become impossible.
     ///
-    /// In place of a message that is no longer sent, one of the same kind on the same link arrives.
-    /// So a step can be removed even if that renumbers all later terms.
+    /// In place of a message that is no longer sent, the one arrives that its step sends now, or
+    /// else one of the same kind on the same link. So a step can be removed even if that renumbers
+    /// all later terms and requests.
     pub(crate) fn replay(&self, execution: &mut Execution<'_>) -> Replay {
         let mut replay = Replay {
             state: execution.unbooted(&self.initial),
@@ -81,8 +91,11 @@ impl Schedule {
                 times: Vec::new(),
             },
             sent: Vec::new(),
+            renamed: FxHashMap::default(),
             timers_set: vec![Vec::new(); self.initial.identities.len()],
+            shortest_timer: u64::MAX,
             longest_timer: 0,
+            misorders_timers: false,
         };
         for step in &self.steps {
             replay.take(execution, step);
@@ -105,7 +118,7 @@ impl Schedule {
     ) -> Finding {
         // Another requirement may be violated earlier.
         let requirement = self.replay(execution).violated.unwrap_or(requirement);
-        let work_max = execution.transitions.work + MINIMISE_WORK;
+        let work_max = execution.transitions.work + execution.minimise_work;
         let fails = &mut |_: &mut Execution<'_>, it: &Replay| it.violated == Some(requirement);
         let schedule = self.minimise(execution, work_max, fails);
         let plan = schedule.replay(execution).plan(execution, &Ending::Prefix);
@@ -131,11 +144,15 @@ impl Schedule {
             let halves = std::iter::successors(Some(length / 2), |width| Some(width / 2));
             for width in halves.take_while(|width| *width > 4).chain([4, 3, 2, 1]) {
                 let mut end = self.steps.len();
-                while end > fixed && execution.transitions.work < work_max {
+                while end > fixed
+                    && execution.transitions.work < work_max
+                    && !(execution.is_overdue)()
+                {
                     let mut candidate = self.clone();
                     candidate.steps.drain(end.saturating_sub(width).max(fixed)..end);
                     let replay = candidate.replay(execution);
-                    if fails(execution, &replay) {
+                    let is_possible = !(execution.keeps_durations && replay.misorders_timers);
+                    if is_possible && fails(execution, &replay) {
                         self.steps = replay.taken;
                     }
                     end =
@@ -159,12 +176,21 @@ impl Replay {
             Action::Request => {
                 self.state.next_request(node).map(|next| RunEvent::Request { number: next.number })
             }
+            Action::Probe => {
+                self.state.next_probe(node).map(|next| RunEvent::Request { number: next.number })
+            }
             Action::Timeout(id) => {
-                let runs = self.state.timers.iter().any(|one| (one.node, one.id) == (node, id));
+                let own = self.state.timers.iter().filter(|one| one.node == node);
+                let due = own.clone().find(|one| one.id == id).map(|one| one.due);
+                let mut timers = own.filter(|one| !execution.is_action(one.id));
+                self.misorders_timers |=
+                    !execution.is_action(id) && timers.any(|one| Some(one.due) < due);
                 let set = self.timers_set[process.index()].iter().rposition(|set| *set == id);
-                set.filter(|_| runs).map(|at| RunEvent::Timer { timer_number: at as u32 })
+                set.filter(|_| due.is_some()).map(|at| RunEvent::Timer { timer_number: at as u32 })
             }
             Action::Receive { from, message } => {
+                let to = self.state.initial.identities[process.index()];
+                let message = self.renamed.get(&(from, to, message)).copied().unwrap_or(message);
                 self.arrival(execution, (from, node), message).map(|sent| {
                     sent.has_arrived = true;
                     action = Action::Receive { from, message: sent.message };
@@ -175,7 +201,16 @@ impl Replay {
         let Some(event) = event else { return };
         let draws = &mut Repeated(&step.transition.draws);
         let transition = execution.step(&mut self.state, node, action, draws);
-        let effects = self.effects(node, &transition);
+        let (mut sends, kind_of) = (transition.sends.clone(), &execution.transitions.kind_of);
+        for &(to, old) in &step.transition.sends {
+            let is_like = |&(other, new): &(Process, Id)| {
+                other == to && kind_of[new as usize] == kind_of[old as usize]
+            };
+            if let Some(at) = sends.iter().position(is_like) {
+                self.renamed.insert((node, to, old), sends.remove(at).1);
+            }
+        }
+        let effects = self.effects(execution, node, &transition);
         let step = |event, effects| RunStep {
             process,
             event,
@@ -200,6 +235,31 @@ impl Replay {
         on_link.map(|one| (one.message, one.has_arrived))
     }
 
+    /// Returns the time just after the last step, in ticks.
+    pub(crate) fn gst(&self) -> u64 {
+        self.state.steps * STEP_TICKS + STEP_TICKS / 2
+    }
+
+    /// Returns the messages in flight that cannot be lost.
+    pub(crate) fn must_arrive(&self, execution: &Execution<'_>) -> Vec<Envelope> {
+        let waiting = self.sent.iter().filter(|one| !one.has_arrived);
+        let envelope = |&Sent { from, to, message, .. }| Envelope {
+            from,
+            to,
+            status: Status::Open,
+            message,
+            round: 0,
+        };
+        waiting.filter(|_| !execution.adversary.may_lose).map(envelope).collect()
+    }
+
+    /// Loses all other messages in flight.
+    pub(crate) fn end_faults(&mut self, execution: &Execution<'_>) {
+        for one in &mut self.sent {
+            one.is_lost = execution.adversary.may_lose;
+        }
+    }
+
     /// Returns the message on `link` that arrives when the schedule names `wanted`.
     fn arrival(
         &mut self,
@@ -209,7 +269,7 @@ impl Replay {
     ) -> Option<&mut Sent> {
         let (adversary, kind_of) = (execution.adversary, &execution.transitions.kind_of);
         let on_link = self.sent.iter().enumerate().filter(|(_, one)| (one.from, one.to) == link);
-        let mut all: Vec<(usize, &Sent)> = on_link.collect();
+        let mut all: Vec<(usize, &Sent)> = on_link.filter(|(_, one)| !one.is_lost).collect();
         if !adversary.may_reorder {
             let arrived = all.iter().rposition(|(_, one)| one.has_arrived);
             all.drain(..arrived.map_or(0, |at| at + 1));
@@ -226,7 +286,12 @@ impl Replay {
     }
 
     /// Notes the messages and timers of a step, and returns them as a run lists them.
-    fn effects(&mut self, node: u8, transition: &Transition) -> StepEffects {
+    fn effects(
+        &mut self,
+        execution: &Execution<'_>,
+        node: u8,
+        transition: &Transition,
+    ) -> StepEffects {
         let mut effects = StepEffects::default();
         for (draw, result) in &transition.draws {
             match draw {
@@ -237,7 +302,10 @@ impl Replay {
         for command in &transition.timers {
             if let TimerCommand::Set(id, ticks) = command {
                 self.timers_set[usize::from(node)].push(*id);
-                self.longest_timer = self.longest_timer.max(*ticks);
+                if !execution.is_action(*id) {
+                    self.shortest_timer = self.shortest_timer.min(*ticks);
+                    self.longest_timer = self.longest_timer.max(*ticks);
+                }
                 effects.timers_set += 1;
             }
         }
@@ -245,7 +313,7 @@ impl Replay {
             let (from, to, message) = (one.from, one.to, one.message);
             let last = self.sent.iter().rfind(|sent| (sent.from, sent.to) == (from, to));
             let number = last.map_or(0, |last| last.number + 1);
-            self.sent.push(Sent { from, to, number, message, has_arrived: false });
+            self.sent.push(Sent { from, to, number, message, has_arrived: false, is_lost: false });
             effects.sends.push(Process(to.into()));
         }
         effects
@@ -262,6 +330,7 @@ impl Replay {
         let traitors: Vec<Process> = initial.traitors.iter().collect();
         let is_complete = matches!(ending, Ending::Quiescent { .. });
         run.write_plan((&traitors, Some(&initial.twins), &[]), (is_complete, true), &mut plan);
+        let crash = |process| FaultEvent::Crash { process, within: None, lost_records: 0 };
         match ending {
             Ending::Prefix if execution.adversary.timing == Timing::Partial => {
                 plan.gst = plan.end_time
@@ -270,14 +339,20 @@ impl Replay {
             Ending::Quiescent { gst } | Ending::Fair { gst, .. } => {
                 plan.gst = gst * STEP_TICKS + STEP_TICKS / 2;
             }
+            Ending::Recovers { gst, crashed } => {
+                plan.gst = *gst;
+                plan.end_time = plan.end_time.max(gst + generator.recovery_ticks);
+                plan.fault_events.extend(crashed.iter().map(|who| (plan.gst, crash(*who))));
+                for one in self.sent.iter().filter(|one| one.is_lost && !one.has_arrived) {
+                    let (from, to) = (Process(one.from.into()), Process(one.to.into()));
+                    let id = MessageId { from, to, number: one.number };
+                    plan.message_outcomes.insert(id, MessageOutcome::Lost);
+                }
+                plan.sort();
+            }
             Ending::Stabilises { seed, crashed, loses_messages } => {
                 self.stabilise(&mut plan, *loses_messages);
-                let crash = |who: &Process| {
-                    let crash = FaultEvent::Crash { process: *who, within: None, lost_records: 0 };
-                    (plan.end_time, crash)
-                };
-                let crashes: Vec<_> = crashed.iter().map(crash).collect();
-                plan.fault_events.extend(crashes);
+                plan.fault_events.extend(crashed.iter().map(|who| (plan.end_time, crash(*who))));
                 let last_request = plan.requests.last().map_or(0, |request| request.at);
                 plan.end_time = plan.gst.max(last_request).saturating_add(generator.recovery_ticks);
                 (plan.seed, plan.events_min) = (*seed, generator.scripted.events_min);

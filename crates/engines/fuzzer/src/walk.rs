@@ -7,8 +7,7 @@
 
 use std::rc::Rc;
 
-use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Process, Protocol, TimerCommand};
+use quorate_kernel::{Process, TimerCommand};
 use rustc_hash::FxHashSet;
 
 use crate::execution::{
@@ -156,11 +155,7 @@ impl Walker<'_> {
         }
         for _ in 0..self.stage.restarts {
             let node = self.random.below(nodes) as u8;
-            let adversary = &self.execution.adversary;
-            if adversary.may_restart
-                && u16::from(node) < adversary.members
-                && !contains(initial.byzantine, node)
-            {
+            if self.execution.may_restart(initial, node) {
                 walk.pending.push(self.event(node, Action::Restart, false));
             }
         }
@@ -217,8 +212,7 @@ impl Walker<'_> {
     /// Returns true if the event counts against the bound on timeouts. An action, which a process
     /// may take at any time, is modelled as a timer too, but does not count.
     fn is_bounded(&self, event: &Pending) -> bool {
-        let Action::Timeout(id) = event.action else { return false };
-        AnyProtocol::as_action(&self.execution.transitions.data[id as usize]).is_none()
+        matches!(event.action, Action::Timeout(id) if !self.execution.is_action(id))
     }
 
     /// Draws the priority of an event.

@@ -25,18 +25,28 @@ pub trait Node: Sized {
     const LINKS: &str;
     /// Whether a member may restart from its disk.
     const RESTARTS: bool;
-    /// What a client can ask for, as single words.
+    /// What a client can ask for, as single words. The first is a command. One that is about a
+    /// member is written as `remove:member`.
     const CALLS: &[&str];
+    /// Whether a node can boot outside the first group, and be added later.
+    const JOINS: bool = false;
+    /// Whether each timer runs for just its duration, whatever arrives.
+    const EXACT_DURATIONS: bool = false;
 
-    /// Starts the member `me` of `n`. It has no disk at its first start.
+    /// Starts the node `me`. The first `n` nodes are the members at first. It has no disk at its
+    /// first start. [`Node::flush`] follows.
     fn boot(me: u64, n: u64, disk: Option<Self::Disk>) -> Self;
     /// Gives the library a message.
     fn receive(&mut self, from: u64, message: Self::Message, out: &mut Out<Self>);
     /// Fires one of the timers that [`Node::describe`] has named.
     fn timer(&mut self, name: &str, out: &mut Out<Self>) {}
+    /// Does one of the tasks that [`Node::describe`] has named.
+    fn task(&mut self, name: &str, out: &mut Out<Self>) {}
     /// Makes one of the [`Node::CALLS`]. No other call of a run has this `id`, which is positive.
     fn call(&mut self, name: &str, id: u64, out: &mut Out<Self>) {}
-    /// Does what the library asks for after each of those four: it stores, sends and applies.
+    /// Makes a call that is about a member. The `name` is without `:member`.
+    fn call_about(&mut self, name: &str, member: u64, id: u64, out: &mut Out<Self>) {}
+    /// Does what the library asks for after each of those events: it stores, sends and applies.
     fn flush(&mut self, out: &mut Out<Self>) {}
     /// Says the timers, the round, the state and facts, and returns the disk. A replay skips it.
     fn describe(&self, out: &mut Out<Self>) -> Self::Disk;
@@ -64,6 +74,8 @@ pub struct Out<N: Node> {
     text: String,
     /// The messages by sender, receiver and label, each with its `Debug` text.
     messages: HashMap<(u64, u64, String), (String, N::Message)>,
+    /// The disks by their `Debug` texts.
+    disks: HashMap<String, N::Disk>,
 }
 
 impl<N: Node> Out<N> {
@@ -72,6 +84,22 @@ impl<N: Node> Out<N> {
         if !self.is_replay {
             let _ = writeln!(self.text, "{line}");
         }
+    }
+
+    /// Returns true if the answer is dropped, so that costly messages need not be made.
+    pub fn is_replay(&self) -> bool {
+        self.is_replay
+    }
+
+    /// Says what else the disk may hold after a crash, since it was written and not yet synced.
+    pub fn unsynced(&mut self, disk: N::Disk) {
+        self.store("unsynced", disk);
+    }
+
+    fn store(&mut self, keyword: &str, disk: N::Disk) {
+        let text = format!("{disk:?}");
+        say!(self, "{keyword} {text}");
+        self.disks.entry(text).or_insert(disk);
     }
 
     /// Sends a message. It is remembered under its label, so it is never parsed.
@@ -97,7 +125,6 @@ thread_local! {
 /// The nodes of an adapter.
 pub struct Server<N: Node> {
     nodes: HashMap<u64, N>,
-    disks: HashMap<String, N::Disk>,
     out: Out<N>,
 }
 
@@ -111,8 +138,8 @@ impl<N: Node> Default for Server<N> {
                 None => usual(info),
             }));
         });
-        let out = Out { me: 0, is_replay: false, text: String::new(), messages: HashMap::new() };
-        Self { nodes: HashMap::new(), disks: HashMap::new(), out }
+        let (text, messages, disks) = Default::default();
+        Self { nodes: HashMap::new(), out: Out { me: 0, is_replay: false, text, messages, disks } }
     }
 }
 
@@ -134,18 +161,25 @@ impl<N: Node> Server<N> {
     }
 
     fn handle(&mut self, line: &str) -> Option<()> {
-        let Self { nodes, disks, out } = self;
+        let Self { nodes, out } = self;
         let mut words = line.trim_start_matches('!').splitn(3, ' ');
         match (words.next()?, words.next()?, words.next().unwrap_or_default()) {
             ("hello", "1", _) => {
                 say!(out, "name {}\nlinks {}\ncalls {}", N::NAME, N::LINKS, N::CALLS.join(" "));
                 say!(out, "restarts {}", if N::RESTARTS { "yes" } else { "no" });
+                if N::JOINS {
+                    say!(out, "joins yes");
+                }
+                if N::EXACT_DURATIONS {
+                    say!(out, "durations exact");
+                }
                 return Some(());
             }
             ("use", me, _) => return me.parse().ok().map(|me| out.me = me),
             ("boot", _, rest) => {
                 let (n, disk) = rest.split_once(' ')?;
-                nodes.insert(out.me, N::boot(out.me, n.parse().ok()?, disks.get(disk).cloned()));
+                let disk = out.disks.get(disk).cloned();
+                nodes.insert(out.me, N::boot(out.me, n.parse().ok()?, disk));
             }
             ("recv", from, label) => {
                 let from = from.parse().ok()?;
@@ -153,16 +187,21 @@ impl<N: Node> Server<N> {
                 nodes.get_mut(&out.me)?.receive(from, message, out);
             }
             ("timer", name, _) => nodes.get_mut(&out.me)?.timer(name, out),
-            ("call", name, id) => nodes.get_mut(&out.me)?.call(name, id.parse().ok()?, out),
+            ("task", name, _) => nodes.get_mut(&out.me)?.task(name, out),
+            ("call", name, id) => {
+                let (node, id) = (nodes.get_mut(&out.me)?, id.parse().ok()?);
+                match name.split_once(':') {
+                    Some((name, member)) => node.call_about(name, member.parse().ok()?, id, out),
+                    None => node.call(name, id, out),
+                }
+            }
             _ => return None,
         }
         let node = nodes.get_mut(&out.me)?;
         node.flush(out);
         if !out.is_replay {
             let disk = node.describe(out);
-            let text = format!("{disk:?}");
-            say!(out, "disk {text}");
-            disks.entry(text).or_insert(disk);
+            out.store("disk", disk);
         }
         Some(())
     }

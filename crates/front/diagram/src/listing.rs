@@ -1,14 +1,14 @@
 //! Draws a run of a library with one numbered row for each event.
 //!
 //! Its messages are long, and its maintainer needs all of them. So time runs down, the lifelines
-//! are close together, and nothing is abridged.
+//! are close together, and no text is abridged.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind, Trace};
+use quorate_trace::{Event, EventKind, Fault, Outcome, Trace};
 
 use crate::svg::figure;
 use crate::svg_writer::{SvgWriter, width};
@@ -17,6 +17,9 @@ use crate::text_fit::{longest, one_line, wrap};
 /// The columns from one lifeline to the next, and the fewest for a text.
 const GAP: usize = 4;
 const TEXT_MIN: usize = 40;
+
+/// The events for each node that are shown after the faults have ended, unless all are asked for.
+const LAST_EVENTS: usize = 4;
 
 /// In a picture: the pixels between lifelines, rows and lines, and the characters of a line.
 const LANE: i32 = 56;
@@ -37,6 +40,14 @@ enum Kind {
     Fact,
     /// A fact that shows the violation.
     Witness,
+    /// A sentence about the run.
+    Remark,
+}
+
+impl Kind {
+    fn is_numbered(self) -> bool {
+        !matches!(self, Self::Crash | Self::Fact | Self::Witness | Self::Remark)
+    }
 }
 
 struct Row {
@@ -50,26 +61,46 @@ struct Row {
 
 impl Row {
     fn label(&self) -> String {
-        let is_numbered = !matches!(self.kind, Kind::Crash | Kind::Fact | Kind::Witness);
-        if is_numbered { self.number.to_string() } else { String::new() }
+        if self.kind.is_numbered() { self.number.to_string() } else { String::new() }
     }
 }
 
-fn rows(trace: &Trace) -> Vec<Row> {
+fn remark(number: usize, text: String) -> Row {
+    Row { kind: Kind::Remark, number, from: 0, to: 0, text }
+}
+
+/// Returns the GST of a run that violates liveness, if anything comes before it.
+fn end_of_faults(trace: &Trace) -> Option<u64> {
+    let is_stuck = trace.footer.requirements.iter().any(|one| {
+        one.verdict == Outcome::Violated && one.class.is_some_and(|class| class.is_liveness())
+    });
+    trace.header.time.as_ref().map(|time| time.gst).filter(|gst| is_stuck && *gst > 0)
+}
+
+/// Returns the rows of a run. Unless it `is_whole`, they end soon after its faults do.
+fn rows(trace: &Trace, is_whole: bool) -> Vec<Row> {
+    let (mut gst, mut last) = (end_of_faults(trace), usize::MAX);
     let witnesses = Vec::from_iter(trace.footer.requirements.iter().flat_map(|one| &one.events));
     // For each message, the number of the event in which it was sent.
     let (mut rows, mut number, mut causes) = (Vec::<Row>::new(), 0, BTreeMap::new());
     let mut is_unnamed_call = false;
-    for Event { i, process, kind, .. } in &trace.events {
-        let (kind, from, text) = match (kind, rows.last_mut()) {
+    for traitor in trace.header.faulty.iter().filter(|one| one.kind == Fault::Traitor) {
+        rows.push(remark(0, format!("p{0} is a traitor, and p{0}' is its twin", traitor.process)));
+    }
+    for Event { i, at, process, copy, kind, .. } in &trace.events {
+        if gst.take_if(|gst| *at >= Some(*gst)).is_some() {
+            rows.push(remark(number, "from here on, no message is lost or late".into()));
+            last = if is_whole { last } else { number + LAST_EVENTS * usize::from(trace.header.n) };
+        }
+        let (kind, from, mut text) = match (kind, rows.last_mut()) {
             (EventKind::Send { message, .. }, _) => {
-                causes.insert(i, (number, message));
+                causes.insert(i, (number, message, *copy));
                 continue;
             }
             (EventKind::Receive { from, sent } | EventKind::Duplicate { from, sent }, _)
                 if from != process =>
             {
-                let Some(&(cause, message)) = causes.get(sent) else { continue };
+                let Some(&(cause, message, copy)) = causes.get(sent) else { continue };
                 let again =
                     if matches!(kind, EventKind::Duplicate { .. }) { "again: " } else { "" };
                 let late = match cause {
@@ -79,9 +110,14 @@ fn rows(trace: &Trace) -> Vec<Row> {
                     }
                     _ => String::new(),
                 };
-                (Kind::Message, from, format!("{again}{message}{late}"))
+                let twin = if copy > 0 { format!(" (from p{from}')") } else { String::new() };
+                (Kind::Message, from, format!("{again}{message}{late}{twin}"))
             }
-            (EventKind::Timer { timer, .. }, _) => (Kind::Timer, process, format!("timer {timer}")),
+            (EventKind::Timer { timer, spontaneous }, _) => (
+                Kind::Timer,
+                process,
+                format!("{} {timer}", if *spontaneous { "task" } else { "timer" }),
+            ),
             (EventKind::Request { request, .. }, _) => (Kind::Call, process, request.clone()),
             (EventKind::Restart { .. }, _) => {
                 (Kind::Restart, process, "restarts from its disk".into())
@@ -91,7 +127,8 @@ fn rows(trace: &Trace) -> Vec<Row> {
             (EventKind::Output { value }, Some(call))
                 if is_unnamed_call && !witnesses.contains(&i) =>
             {
-                (call.text, is_unnamed_call) = (format!("call {}", one_line(value)), false);
+                (call.text, is_unnamed_call) =
+                    (format!("call {}{}", one_line(value), at_twin(*process, *copy)), false);
                 continue;
             }
             (EventKind::Output { value }, _) if witnesses.contains(&i) => {
@@ -102,16 +139,29 @@ fn rows(trace: &Trace) -> Vec<Row> {
             }
             _ => continue,
         };
-        number += usize::from(!matches!(kind, Kind::Crash | Kind::Fact | Kind::Witness));
+        number += usize::from(kind.is_numbered());
+        text += &at_twin(*process, *copy);
         is_unnamed_call = kind == Kind::Call;
         rows.push(Row { kind, number, from: *from, to: *process, text: one_line(&text) });
+    }
+    // What the nodes say at their first boot is the same in every run.
+    rows.retain(|row| is_whole || row.number > 0 || row.kind != Kind::Fact);
+    if number > last {
+        rows.retain(|row| row.number <= last);
+        let more = number - last;
+        rows.push(remark(last, format!("and so on, for {more} more events; -v shows all")));
     }
     rows
 }
 
-/// Draws at most `events_max` events of a library's run for a terminal of `columns`.
-pub fn listing(trace: &Trace, columns: usize, events_max: usize) -> String {
-    let (n, rows) = (usize::from(trace.header.n), rows(trace));
+fn at_twin(process: u16, copy: u16) -> String {
+    if copy > 0 { format!(" (at p{process}')") } else { String::new() }
+}
+
+/// Draws at most `events_max` events of a library's run for a terminal of `columns`. Unless it
+/// `is_whole`, the run of a group that is stuck ends soon after its faults do.
+pub fn listing(trace: &Trace, columns: usize, events_max: usize, is_whole: bool) -> String {
+    let (n, rows) = (usize::from(trace.header.n), rows(trace, is_whole));
     let names: String = (0..n).map(|id| format!("{:GAP$}", format!("p{id}"))).collect();
     let mut out = format!("      {}\n", names.trim_end());
     let (idle, room) = (lifelines(n, 0, 0, '│'), columns.saturating_sub(8 + GAP * n).max(TEXT_MIN));
@@ -121,9 +171,12 @@ pub fn listing(trace: &Trace, columns: usize, events_max: usize) -> String {
             Kind::Timer => '◆',
             Kind::Call => '○',
             Kind::Crash => '†',
-            Kind::Fact | Kind::Witness => '│',
+            Kind::Fact | Kind::Witness | Kind::Remark => '│',
         };
-        let first = lifelines(n, row.from.into(), row.to.into(), symbol);
+        let first = match row.kind {
+            Kind::Remark => "━".repeat(GAP * (n - 1) + 1) + &" ".repeat(GAP - 1),
+            _ => lifelines(n, row.from.into(), row.to.into(), symbol),
+        };
         let text = wrap(&row.text, room).join(&format!("\n      {idle}  "));
         out += &format!("{:>4}  {first}{text}\n", row.label());
     }
@@ -155,7 +208,8 @@ fn lifelines(n: usize, from: usize, to: usize, symbol: char) -> String {
 
 /// Draws a library's run as a standalone SVG image.
 pub fn listing_svg(trace: &Trace) -> String {
-    let (Trace { header, footer, .. }, rows, mut pen) = (trace, rows(trace), SvgWriter::default());
+    let (Trace { header, footer, .. }, rows, mut pen) =
+        (trace, rows(trace, false), SvgWriter::default());
     let violated = footer.requirements.iter().find(|one| !one.because.is_empty());
     let outcome = violated.map_or("one run".into(), |one| format!("{} is violated", one.name));
     let explanation = wrap(violated.map_or("", |one| &one.because), CHARACTERS);
@@ -181,6 +235,7 @@ pub fn listing_svg(trace: &Trace) -> String {
             Kind::Crash => pen.cross("crash", to, y, 5),
             Kind::Fact => pen.circle("fact", to, y, 3),
             Kind::Witness => pen.circle("violated", to, y, 5),
+            Kind::Remark => pen.line("arrow", [x(0) - 12, y, x(header.n - 1) + 12, y]),
         }
         let class = match row.kind {
             Kind::Message => "message",

@@ -228,7 +228,7 @@ pub fn picture(verdict: &Verdict, options: &TextOptions, is_whole: bool) -> Opti
     match verdict.violation() {
         violation if is_of_library(verdict) => {
             let events = if is_whole || violation.is_some() { usize::MAX } else { LISTED_MAX };
-            Some(quorate_diagram::listing(trace, options.width, events))
+            Some(quorate_diagram::listing(trace, options.width, events, is_whole))
         }
         _ if is_whole => Some(
             quorate_diagram::text(trace, options) + "\n" + &quorate_diagram::table(trace, options),

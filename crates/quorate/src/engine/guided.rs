@@ -3,11 +3,11 @@
 use std::cell::Cell;
 use std::fmt;
 
-use quorate_adapter::Config;
+use quorate_adapter::{Config, Facts};
 use quorate_checker::StopReason;
-use quorate_fuzzer::{FoundBy, Job, Method, Random};
-use quorate_kernel::Claim;
+use quorate_fuzzer::{FoundBy, Job, MINIMISE_WORK, Method, Random};
 use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{Claim, Requirement};
 use quorate_protocols::claim_applies;
 use quorate_simulator::EVENTS_MAX;
 
@@ -64,6 +64,8 @@ impl fmt::Display for GuidedSearch {
             Method::SplitBrain => "walks with a split group",
             Method::Scenes => "scenes",
             Method::NarrowScenes => "scenes with one client",
+            Method::LongRuns => "long runs",
+            Method::Recovery { .. } => "long runs whose faults end",
             Method::MixedFaults => "views with mixed faults",
             Method::FewFaults => "views with few faults",
             Method::RepeatedPolicies => "views with one policy",
@@ -117,11 +119,17 @@ impl NetworkRunner<'_> {
             instance: &self.instance.as_dyn(),
             runner: &*self.simulator(),
             judged: u64::MAX,
+            precondition: adapter.map(|_| Requirement::of(Facts::PRECONDITION)).as_ref(),
             seed: self.experiment.seed(),
             work: 0,
             handler_cost: capabilities.handler_cost,
+            has_tasks: adapter.is_some(),
+            keeps_durations: adapter.is_some_and(|config| config.session.has_exact_durations()),
+            // Each shorter run of a library has many steps that are new to its adapter.
+            minimise_work: MINIMISE_WORK * if adapter.is_some() { 4 } else { 1 },
             external_work: &|| ADAPTER_STEP.count_of(Work::STEP) * new_steps(),
             is_stopped: &|| false,
+            is_overdue: &|| adapter.is_some_and(|config| config.session.is_nearly_overdue()),
         })
     }
 
@@ -153,6 +161,8 @@ impl NetworkRunner<'_> {
             (tested, Job { judged, seed, work, is_stopped: &is_stopped, ..job }.run(options.method))
         });
         evidence.work = Work::STEP.times(result.work);
+        evidence.statistics.recoveries = result.recoveries;
+        evidence.statistics.unfinished_recoveries = result.unfinished_recoveries;
         // Minimising takes a second or two, which is wasted if an earlier job has a violation.
         if let Some(found) = result.finding.filter(|found| !is_cancelled() && self.is_real(found)) {
             let (plan, source) = match found.found_by {
@@ -161,6 +171,7 @@ impl NetworkRunner<'_> {
                 }
                 FoundBy::Walk => (found.plan, Source::Random),
                 FoundBy::Scenes => (found.plan, Source::Scenes),
+                FoundBy::LongRun => (found.plan, Source::LongRun),
                 FoundBy::Views => (found.plan, Source::Views),
                 FoundBy::CoinGame => (found.plan, Source::CoinGame),
             };
@@ -171,9 +182,12 @@ impl NetworkRunner<'_> {
         let tested = (0..).zip(&self.required).filter(|(index, _)| tested >> index & 1 == 1);
         evidence.findings.extend(tested.map(|(_, required)| (*required, Finding::Sampled)));
         evidence.stopped = stopped.get();
-        evidence.statistics.runs = result.runs;
+        // A library has no other random runs.
+        let is_library = experiment.capabilities.has_opaque_states();
+        evidence.statistics.runs = result.runs + if is_library { result.long_runs } else { 0 };
         evidence.statistics.views = result.views;
         evidence.statistics.scenes = result.scenes;
+        evidence.statistics.long_runs = result.long_runs;
         evidence.statistics.fired_rules = result.cited;
         evidence
     }

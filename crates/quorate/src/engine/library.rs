@@ -4,18 +4,28 @@ use quorate_adapter::Config;
 use quorate_fuzzer::{Followed, NamedEvent};
 use quorate_kernel::Process;
 use quorate_simulator::RunPlan;
-use quorate_trace::{EventKind, Trace};
+use quorate_trace::{EventKind, Outcome, Trace};
 
 use crate::engine::NetworkRunner;
 
 impl NetworkRunner<'_> {
     /// Makes a run of a library with the events of a trace, as far as they can happen. Also
-    /// returns the number of those events.
+    /// returns the number of those events. If the trace violates liveness, only the events before
+    /// the end of its faults are followed, and the group then gets its time to recover.
     pub(crate) fn follow(&self, trace: &Trace, minimises: bool) -> (Followed, usize) {
         let (config, mut events) = (self.instance.config.get::<Config>(), Vec::new());
-        let mut is_unnamed = false;
+        let is_stuck = trace.footer.requirements.iter().any(|one| {
+            one.verdict == Outcome::Violated && one.class.is_some_and(|class| class.is_liveness())
+        });
+        let gst = trace.header.time.as_ref().filter(|_| is_stuck).map(|time| time.gst);
+        let (mut is_unnamed, mut crashed) = (false, Vec::new());
         for event in trace.events.iter().filter(|event| event.process < trace.header.n) {
             let named = match &event.kind {
+                EventKind::Crash { .. } if gst.is_some() && event.at >= gst => {
+                    crashed.push(Process(event.process));
+                    continue;
+                }
+                _ if gst.is_some() && event.at >= gst => continue,
                 // A message of a node to itself belongs to the step that sent it.
                 &EventKind::Receive { from, sent } | &EventKind::Duplicate { from, sent }
                     if from != event.process =>
@@ -26,13 +36,21 @@ impl NetworkRunner<'_> {
                 }
                 EventKind::Timer { timer, .. } => NamedEvent::Timeout(timer.clone()),
                 EventKind::Request { .. } => NamedEvent::Request(None),
-                EventKind::Restart { .. } => NamedEvent::Restart,
+                EventKind::Restart { .. } => NamedEvent::Restart(Vec::new()),
+                // The only choice of a boot is that of the disk.
+                &EventKind::Choose { options, chosen } => {
+                    if let Some((_, NamedEvent::Restart(choices))) = events.last_mut() {
+                        choices.push((options, chosen));
+                    }
+                    continue;
+                }
                 // The first output of a call has its name. Another version may list it elsewhere.
                 EventKind::Output { value } => {
                     if let Some((_, NamedEvent::Request(choice))) =
                         events.last_mut().filter(|_| std::mem::take(&mut is_unnamed))
                     {
-                        *choice = value.split(' ').next().and_then(|name| config.choice_of(name));
+                        let name = value.split(' ').next().unwrap_or_default();
+                        *choice = config.choices_of(name, trace.header.n);
                     }
                     continue;
                 }
@@ -41,7 +59,8 @@ impl NetworkRunner<'_> {
             is_unnamed = matches!(named, NamedEvent::Request(_));
             events.push((Process(event.process), named));
         }
-        (self.with_job(|job| job.follow(&events, minimises)), events.len())
+        let crashed = gst.map(|_| &crashed[..]);
+        (self.with_job(|job| job.follow(&events, minimises, crashed)), events.len())
     }
 
     /// Returns a random run of a library with only the steps that its violation needs, if the

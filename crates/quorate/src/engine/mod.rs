@@ -22,6 +22,7 @@ mod scripted_adversary;
 mod search_statistics;
 mod shards;
 mod splitting_adversary;
+mod stuck;
 mod sweep;
 mod traitors;
 mod variation;

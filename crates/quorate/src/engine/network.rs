@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use quorate_catalogue::{ConfiguredProtocol, ProposalSource, ProposalWorkload};
 use quorate_kernel::any::{AnyMessage, AnyProtocol, Instrumentation};
-use quorate_kernel::{Faults, Observations as _, Process, Protocol as _, Setup, Value, Violation};
+use quorate_kernel::{
+    Faults, Observations as _, Process, Protocol as _, Setup, Timing, Value, Violation,
+};
 use quorate_simulator::semantics::{FaultEvent, SynchronousRunCost, SystemModel};
 use quorate_simulator::{
     CheckedRun, CounterexampleMinimiser, EnabledEvent, FaultPlanGenerator, MessageOutcome, NEVER,
@@ -15,6 +17,7 @@ use quorate_trace::text::TICKS_PER_MS;
 use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{Header, TimingAssumptions};
 
+use crate::engine::stuck::what_repeats;
 use crate::error::{Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, Gap, Source};
 use crate::experiment::{Experiment, Network, Required, Selection};
@@ -27,6 +30,9 @@ use crate::script::{Event, Moment, Strategy};
 const EVENTS_MIN: u64 = 5_000;
 /// The events of one attempt to minimise a run: a second or two.
 const MINIMISE_EVENTS: u64 = 2_000_000;
+
+/// The same for a library, to whose adapter most of them are new.
+const LIBRARY_EVENTS: u64 = 50_000;
 
 /// Simulates and searches the protocol of an experiment on its network.
 pub struct NetworkRunner<'e> {
@@ -61,7 +67,9 @@ impl<'e> NetworkRunner<'e> {
         let mut instance = instantiate(experiment, network, &protocol);
         instance.requirements = monitors;
         let has_traitors = experiment.faults == Faults::Byzantine && experiment.group.f > 0;
-        let lies = has_traitors.then(|| sampled_lies(experiment, network, &protocol)).flatten();
+        // The traitors of a library are always twins.
+        let has_liars = has_traitors && !experiment.capabilities.has_opaque_states();
+        let lies = has_liars.then(|| sampled_lies(experiment, network, &protocol)).flatten();
         let declares_lies = lies.is_none();
         // Messages of honest processes carry their signatures, which a traitor cannot forge.
         if !experiment.descriptor.signed {
@@ -221,6 +229,10 @@ impl<'e> NetworkRunner<'e> {
             && experiment.question.subject.rounds.is_none()
             && !experiment.has_requests();
         let RunOutcome { messages, bits, .. } = *outcome;
+        let mut notes = self.notes(plan, &checked);
+        if let Some(events) = ran.events.as_ref().filter(|_| self.is_stuck_library(&checked)) {
+            notes = vec![what_repeats(events, plan.gst)];
+        }
         let rounds = outcome.rounds.unwrap_or(0).min(u16::MAX.into()) as u16;
         let run = Run {
             experiment: experiment.clone(),
@@ -238,7 +250,7 @@ impl<'e> NetworkRunner<'e> {
             fired_rules: outcome.cited,
             misorders_timers: outcome.misorders_timers,
             is_untimely: outcome.is_untimely,
-            notes: self.notes(plan, &checked),
+            notes,
             trace: None,
         };
         let rounds =
@@ -270,6 +282,11 @@ impl<'e> NetworkRunner<'e> {
             complete: outcome.end.complete,
             plan: plan.to_record(inputs.collect(), requests.map(Event::to_string).collect()),
         }
+    }
+
+    fn is_stuck_library(&self, CheckedRun { violations, .. }: &CheckedRun) -> bool {
+        self.experiment.capabilities.has_opaque_states()
+            && violations.iter().any(|(index, _)| self.required[*index].class.is_liveness())
     }
 
     fn notes(&self, plan: &RunPlan, checked: &CheckedRun) -> Vec<Note> {
@@ -316,7 +333,9 @@ impl<'e> NetworkRunner<'e> {
         let (simulator, Required { name, class, .. }) =
             (self.simulator(), self.required[requirement]);
         let capabilities = self.experiment.capabilities;
+        // The fuzzer knows no bounds on delays, so it would leave a synchronous model.
         if capabilities.has_opaque_states()
+            && self.experiment.timing() == Timing::Asynchronous
             && self.experiment.question.script.events.is_empty()
             && let Some(plan) = self.fewest_steps(sampled, name)
         {
@@ -345,9 +364,11 @@ impl<'e> NetworkRunner<'e> {
                 && run.violates(name)
                 && run.trace.is_none_or(|trace| validate(&trace, ending).is_ok())
         };
+        let events =
+            if capabilities.has_opaque_states() { LIBRARY_EVENTS } else { MINIMISE_EVENTS };
         let attempts =
             [&keeps_given as &dyn Fn(&RunPlan) -> bool, &is_valid].into_iter().map(|admits| {
-                CounterexampleMinimiser::new(&*simulator, (requirement, class), MINIMISE_EVENTS)
+                CounterexampleMinimiser::new(&*simulator, (requirement, class), events)
                     .within(admits)
                     .minimise(sampled)
             });

@@ -61,6 +61,11 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
         if run.experiment.capabilities.has_opaque_states() {
             if let Err(why) = validate(trace, CounterexampleKind::Prefix) {
                 refuse!("it is damaged: {why}");
+            } else if trace.events.iter().any(|event| event.copy > 0) {
+                refuse!(
+                    "the library answers otherwise, and a run with twins can only be repeated \
+                    exactly: check it again with `faults = byzantine`"
+                );
             }
             let runner = NetworkRunner::new(&run.experiment)?;
             let (Followed { plan, skipped }, events) = runner.follow(trace, false);

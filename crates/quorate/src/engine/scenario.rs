@@ -31,7 +31,9 @@ impl Run {
             .map(|(required, _)| required)
             .filter(|required| self.violates(required.name));
         if question.subject.require.is_empty()
-            && violated.clone().all(|required| !required.is_claimed && !required.promised)
+            && (violated.clone().all(|required| !required.is_claimed && !required.promised)
+                || experiment.capabilities.has_opaque_states()
+                    && violated.clone().any(|required| required.class.is_liveness()))
         {
             question.subject.require = violated.map(|required| required.name.into()).collect();
         }

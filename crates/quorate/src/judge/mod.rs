@@ -361,8 +361,14 @@ impl<'e> Grounds<'_, 'e> {
         if let Some(cause) = self.vacuity(required).filter(|_| is_sampled || searched.is_some()) {
             return (Outcome::NotTested, cause);
         }
-        let runs =
-            count(self.evidence.iter().map(|one| one.statistics.runs).sum::<u64>(), "random run");
+        // The liveness of a library is tested only in the runs whose faults end.
+        let needs_recovery =
+            self.asked.capabilities.has_opaque_states() && required.class.is_liveness();
+        let runs = self.evidence.iter().map(|Evidence { statistics, .. }| match needs_recovery {
+            true => statistics.recoveries.iter().sum(),
+            false => statistics.runs,
+        });
+        let runs = count(runs.sum::<u64>(), "random run");
         match (searched, is_sampled) {
             (_, true) if *method == Method::Run || search.undecided.is_some() => {
                 (Outcome::Holds, String::new())

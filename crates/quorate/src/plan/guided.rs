@@ -1,16 +1,17 @@
-//! The strategies that prove nothing, and reach far beyond any bounds: random runs, walks, views
-//! and scenes, of the question and of variations of it (decisions 0047 and 0057).
+//! The strategies that prove nothing, and reach far beyond any bounds: random runs, walks, views,
+//! scenes and long runs, of the question and of variations of it (decisions 0047, 0057 and 0065).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use quorate_adapter::{Config, Facts};
 use quorate_fuzzer::{Method, Random};
-use quorate_kernel::Faults;
 use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{Faults, Timing};
 
 use super::ledger::Ledger;
 use super::scheduler::{Batch, Scheduler};
-use crate::engine::{ADAPTER_STEP, Engine, GuidedSearch, Job, Target, tight_groups};
+use crate::engine::{ADAPTER_STEP, Engine, GuidedSearch, Job, NetworkRunner, Target, tight_groups};
 use crate::error::Result;
 use crate::evidence::{Evidence, Finding, Stop};
 use crate::experiment::Experiment;
@@ -59,6 +60,10 @@ const SCENES: [Kind; 2] = [
     Kind { jobs: 1, method: Method::NarrowScenes, steps: 1_000_000, group: &[0, 0, 4] },
 ];
 
+/// The long runs, which come last and get half of the work of the scenes.
+const LONG_RUNS: [Kind; 1] =
+    [Kind { jobs: 1, method: Method::LongRuns, steps: 1_000_000, group: &[0, 0, 4] }];
+
 /// The game against the coin is the first job. It ends at once for a protocol without a common
 /// coin, so its work is not counted.
 const COIN_GAME: Kind = Kind { jobs: 1, method: Method::CoinGame, steps: 30_000_000, group: &[] };
@@ -85,14 +90,13 @@ const BUDGET_MAX: Duration = Duration::from_secs(1 << 30);
 const VACUITY_JOBS: u64 = 24;
 
 /// The jobs of the first pass over a library, each with its work in new steps.
-const PASS: [(Method, u64); 6] = [
-    (Method::NarrowScenes, 6_000),
-    (Method::Scenes, 6_000),
-    (Method::FewFaults, 800),
-    (Method::MixedFaults, 800),
-    (Method::Walks, 200),
-    (Method::RandomRuns, 200),
-];
+const PASS: [(Method, u64); 3] =
+    [(Method::LongRuns, 8_000), (Method::NarrowScenes, 4_000), (Method::Scenes, 2_000)];
+/// The same if the nodes stop after some round, as they do early in a long run.
+const PASS_WITH_LAST_ROUND: [(Method, u64); 3] =
+    [(Method::NarrowScenes, 10_000), (Method::Scenes, 2_000), (Method::LongRuns, 2_000)];
+/// The work that it also gives to runs whose faults end, if liveness is judged.
+const RECOVERY_STEPS: u64 = 4_000;
 /// The work of each pass, as a multiple of that of the first. With a budget, the last is repeated.
 const GROWTH: [u64; 4] = [1, 4, 16, 48];
 /// The passes of a check without a budget.
@@ -264,11 +268,15 @@ impl<'p> Portfolio<'p> {
         let work = self.work(self.asked.question.budget.budget);
         let drawn = self.jobs_within(work);
         let scenes = work.count_of(Work::STEP.times(8 * SCENES[0].steps));
-        let count = drawn + if self.is_proved { 0 } else { scenes };
+        let count = drawn + if self.is_proved { 0 } else { scenes + scenes / 2 };
         let early = self.early_jobs();
         let job = |index| {
             let index = if index == 0 { 0 } else { index + early };
-            self.job(index, if index < drawn { &self.pass } else { &SCENES })
+            match u64::checked_sub(index, drawn) {
+                None => self.job(index, &self.pass),
+                Some(later) if later < scenes => self.job(index, &SCENES),
+                Some(_) => self.job(index, &LONG_RUNS),
+            }
         };
         let all = run_shard(scheduler, ("guided", self.asked), first, count - early, job)?;
         // A short budget plans fewer jobs than a plain check has.
@@ -318,40 +326,81 @@ impl<'p> Portfolio<'p> {
     }
 }
 
+/// Returns the jobs of the first pass over a library, each with its work in new steps.
+fn first_pass(asked: &Experiment) -> Result<Vec<(Method, u64)>> {
+    let runner = NetworkRunner::new(asked)?;
+    let config = runner.instance.config.get::<Config>();
+    let all = PASS.iter().map(|(_, steps)| steps).sum();
+    let mut pass = match asked.timing() {
+        _ if runner.required.iter().all(|required| required.class.is_liveness()) => Vec::new(),
+        Timing::Synchronous => vec![(Method::RandomRuns, all)],
+        // Scenes fire timers in any order.
+        _ if config.session.has_exact_durations() => vec![(Method::LongRuns, all)],
+        _ if asked.question.subject.set.contains_key("rounds") => PASS_WITH_LAST_ROUND.to_vec(),
+        _ => PASS.to_vec(),
+    };
+    if config.judged.has_liveness() {
+        let may_crash = config.knows_majorities(asked.group.n);
+        let steps = if pass.is_empty() { all } else { RECOVERY_STEPS };
+        pass.push((Method::Recovery { may_crash }, steps));
+    }
+    Ok(pass)
+}
+
+/// Returns false for a lack of progress if the adapter has never written a line that would show
+/// any.
+fn is_measurable(asked: &Experiment, stuck: &Evidence) -> bool {
+    let shows_progress = |runner: NetworkRunner<'_>| {
+        runner.instance.config.get::<Config>().session.coverage(u32::MAX).shows_progress()
+    };
+    stuck.counterexamples().all(|(required, _)| required.name != Facts::PROGRESS)
+        || NetworkRunner::new(asked).is_ok_and(shows_progress)
+}
+
 /// Searches a library in passes of growing work. A step that is new to the adapter takes hundreds
 /// of times as long as any other, so the work is mostly counted in those. The order of the jobs is
 /// fixed, so a budget decides only how far they get.
+///
+/// A group that is stuck must not hide a wrong answer, so safety still gets the usual passes then.
 pub(super) fn in_passes(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     let is_endless = asked.deadline().is_some() && asked.question.search.guided.is_none();
-    let shard = asked.question.sweep.shard.unwrap_or(Shard::WHOLE);
+    let (shard, mut kinds) =
+        (asked.question.sweep.shard.unwrap_or(Shard::WHOLE), first_pass(asked)?);
     // One job is too large a part of the work, so each shard has all jobs, with seeds of its own.
     let (mut random, mut all) = (Random::new(asked.seed() ^ (shard.number - 1) << 32), Vec::new());
-    for pass in 0..if is_endless { usize::MAX } else { USUAL_PASSES } {
-        let jobs = PASS.map(|(method, steps)| {
+    let (mut pass, mut stuck) = (0, None);
+    while !kinds.is_empty() && (pass < USUAL_PASSES || is_endless && stuck.is_none()) {
+        let jobs = Vec::from_iter(kinds.iter().map(|&(method, steps)| {
             let steps = steps * GROWTH[pass.min(GROWTH.len() - 1)];
             let work = Work(asked.share_of(ADAPTER_STEP.times(steps).0)).divided_by(shard.count);
             let (target, vacuous) = (Target::Question, Vec::new());
             let search = GuidedSearch { method, random: random.clone(), target, vacuous };
             random.bits();
             Job { experiment: asked.clone(), engine: Engine::Guided(search), work: Some(work) }
-        });
+        }));
         let job = &|index| jobs[index as usize].clone();
-        let batch = Batch { purpose: "guided", experiment: asked, count: PASS.len() as u64, job };
+        let batch = Batch { purpose: "guided", experiment: asked, count: jobs.len() as u64, job };
         all.extend(scheduler.run_batch(|_| Ok(true), &batch)?);
+        let is_stuck =
+            |last: &mut Evidence| last.counterexamples().any(|(it, _)| it.class.is_liveness());
+        if let Some(found) = all.pop_if(is_stuck) {
+            stuck = Some(found).filter(|found| is_measurable(asked, found));
+            kinds.pop();
+        }
         let has_ended = |last: &Evidence| last.stopped.is_some() || last.is_violated();
         if all.last().is_some_and(has_ended) || scheduler.ledger.is_interrupted() {
             break;
         }
+        pass += 1;
     }
     // Once every method has had its turn, the end of the budget is the planned end.
-    let is_planned = is_endless && all.len() > PASS.len();
     let mut evidence = combined(asked, all);
-    evidence.stopped.take_if(|why| is_planned && *why == Stop::TIME);
+    evidence.stopped.take_if(|why| is_endless && pass > 0 && *why == Stop::TIME);
     if !evidence.is_violated() {
         let required = asked.requirements()?.required.into_iter();
         evidence.findings = required.map(|required| (required, Finding::Sampled)).collect();
     }
-    scheduler.accept(evidence);
+    [evidence].into_iter().chain(stuck).for_each(|evidence| scheduler.accept(evidence));
     Ok(())
 }
 

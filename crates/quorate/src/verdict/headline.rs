@@ -126,7 +126,7 @@ impl Report {
 
     /// Returns what the outcome is said of, in full and then in shorter forms.
     pub(super) fn claims(&self) -> Vec<String> {
-        let Statistics { search, all_sizes, runs, scenes, .. } = &self.statistics;
+        let Statistics { search, all_sizes, runs, long_runs, .. } = &self.statistics;
         let claim = match (self.violation(), all_sizes, self.leading_outcome()) {
             (Some(broken), ..)
                 if self.is_promised(&broken.required) || broken.required.asks_if_reachable =>
@@ -169,7 +169,7 @@ impl Report {
                 })
             ),
             (.., Outcome::NoViolation)
-                if self.asked.capabilities.has_opaque_states() && *scenes > 0 =>
+                if self.asked.capabilities.has_opaque_states() && *long_runs > 0 =>
             {
                 " in a guided search (not a proof)".into()
             }

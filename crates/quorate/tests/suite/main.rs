@@ -1,6 +1,7 @@
 //! Tests of the library, through its public interface.
 
 mod adapter;
+mod adapter_liveness;
 mod all_sizes;
 mod all_sizes_beside_search;
 mod ballots;

@@ -121,8 +121,13 @@ fn arrives_twice(plan_generator: FaultPlanGenerator, method: Method, hangs_in: &
         seed,
         work: 5_000,
         handler_cost: 1,
+        has_tasks: false,
+        keeps_durations: false,
+        minimise_work: quorate_fuzzer::MINIMISE_WORK,
         external_work: &|| 0,
         is_stopped: &|| false,
+        is_overdue: &|| false,
+        precondition: None,
     };
     (0..20).any(|seed| job(seed * 100).run(method).finding.is_some())
 }

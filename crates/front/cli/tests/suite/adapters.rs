@@ -121,6 +121,14 @@ fn each_wrong_line_is_named_with_its_events() {
         ("agree key a\tb", "control characters"),
         ("begin 1", "in the answer to its call"),
         ("end 1 0", "`begin 1`"),
+        ("task tick", "each timer once, and each task"),
+        ("task write 5", "no duration"),
+        ("unsynced", "is missing"),
+        ("members", "leaves the line out"),
+        ("members 0 3", "numbered from 0"),
+        ("members 0 0", "each member once"),
+        ("now key", "an empty value as -"),
+        ("done 1", "no call has had that id"),
         ("error no disk", "reports an error: no disk"),
     ] {
         let output = ask("check", &format!("fails '{line}'"));
@@ -128,8 +136,158 @@ fn each_wrong_line_is_named_with_its_events() {
         assert!(output.err.ends_with(" 3 -\n    timer tick\n"), "{output:#?}");
     }
     assert_fails(&ask("check", "links udp"), 3, "take lossy");
+    for (line, why) in [
+        ("calls remove:node", "as NAME:member"),
+        ("calls put put", "each call once"),
+        ("joins maybe", "yes or no"),
+        ("durations roughly", "take exact"),
+    ] {
+        assert_fails(&ask("check", &format!("greets '{line}'")), 3, why);
+    }
     assert_fails(&quorate("check --node no-such-program"), 3, "cannot be started");
     assert_fails(&quorate("check --node cat"), 3, "answer hello with");
+}
+
+/// One field differs only the first time, so no repetition shows the first answer again.
+#[test]
+#[ignore = "needs python3"]
+fn both_answers_of_an_adapter_that_is_not_deterministic_are_shown() {
+    let node = format!("python3 -S '{}/tests/suite/unset_field.py'", env!("CARGO_MANIFEST_DIR"));
+    let output = run_args(&["check", "--guided", "2", "--node", &node].map(String::from));
+    for part in ["memory that is never set", "Refuse term 2 hint 1\n", "Refuse term 2 hint 0\n"] {
+        assert_fails(&output, 3, part);
+    }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_task_can_be_slow_and_is_no_timeout() {
+    for check in [CHECKS[0], "check -n 2 --max-timeouts 0"] {
+        assert_begins(&ask(check, "tasks"), 10, "violated: agreement");
+    }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_crash_leaves_what_was_synced_or_any_of_what_was_not() {
+    let trace = temp_folder("adapter-unsynced").join("run.jsonl").display().to_string();
+    for check in CHECKS {
+        for disk in ["synced", "torn", "whole"] {
+            let story = format!("unsynced {disk}");
+            assert_begins(&ask(&format!("{check} --trace {trace}"), &story), 10, "violated");
+            assert_begins(&ask(&format!("replay {trace}"), &story), 0, "violated");
+        }
+        assert_eq!(ask(check, "unsynced other").code, 0);
+    }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_call_names_a_member_and_a_node_joins_later() {
+    for check in CHECKS {
+        let found = ask(&format!("{check} --set joiners=1"), "members");
+        assert!(found.code == 10 && found.out.contains("call remove:p1"), "{found:#?}");
+        let clean = ask(check, "members");
+        assert!(clean.code == 0 && clean.out.contains("effect of the call add."), "{clean:#?}");
+    }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_group_that_is_stuck_is_saved_and_tried_on_a_repair() {
+    let folder = temp_folder("adapter-progress");
+    let [trace, scenario] =
+        ["run.jsonl", "run.toml"].map(|it| folder.join(it).display().to_string());
+    for (story, repair, faults, requirement, shown) in [
+        ("progress primary", "progress", "crash", "progress", "no node applies a new command"),
+        ("progress gaps", "progress primary", "none", "progress", "but never at"),
+        ("gossip once", "gossip", "crash", "converges", "says highest ="),
+    ] {
+        let (start, check) =
+            (format!("violated: {requirement}"), &format!("check --guided 3 --faults {faults}"));
+        for file in [&trace, &scenario] {
+            let found = ask(&format!("{check} --trace {file}"), story);
+            assert_begins(&found, 12, &start);
+            assert!(found.out.contains(shown) && found.out.contains("this repeats"), "{found:#?}");
+        }
+        assert_begins(&ask(&format!("run {scenario}"), story), 12, &start);
+        assert_begins(&ask(&format!("run {scenario}"), repair), 0, "holds");
+        assert_begins(&ask(&format!("replay {trace}"), story), 0, &start);
+        assert_begins(&ask(&format!("replay {trace}"), repair), 0, "holds");
+        let repaired = ask(check, repair);
+        assert!(repaired.code == 0 && repaired.out.contains("group recovered"), "{repaired:#?}");
+    }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn liveness_that_nothing_has_exercised_is_not_tested() {
+    assert_begins(&ask("check --guided 1 --require converges", "reads p0"), 20, "not-tested");
+    assert_rejected(&ask("check --require progress", "rounds"), 2, "progress without calls");
+    // A panic excuses a run, and an adapter that never says `done` may only lack that line.
+    for story in ["idle panics", "idle"] {
+        let output = ask("check --guided 1 --require progress", story);
+        assert_begins(&output, 20, "not-tested: progress");
+        assert!(output.out.contains("a line `done`"), "{output:#?}");
+    }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn endless_messages_leave_progress_open() {
+    let output = ask("check --guided 1", "idle chatters");
+    assert_begins(&output, 20, "inconclusive");
+    assert!(output.out.contains("had not recovered"), "{output:#?}");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn clients_call_until_the_bound_however_many_timeouts_that_takes() {
+    assert_begins(&ask("check -n 2 -f 0 --guided 1 --require progress", "late"), 0, "no-violation");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn views_converge_only_if_they_stay_equal_and_only_members_need_one() {
+    assert_begins(&ask("check --guided 1", "flaps"), 12, "violated: converges");
+    let joining = "check --guided 1 --faults none --set joiners=1 --require converges";
+    assert_begins(&ask(joining, "outsider"), 0, "no-violation");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_group_may_have_one_node() {
+    assert_begins(&ask("check -n 1 --guided 1", "unsynced other"), 0, "no-violation");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn exact_durations_count_under_synchrony() {
+    assert_begins(&ask(CHECKS[0], "watchdog"), 10, "violated: agreement");
+    let timely = format!("{} --timing synchronous --faults none --links reliable", CHECKS[0]);
+    let clean = ask(&timely, "watchdog");
+    assert_begins(&clean, 0, "no-violation");
+    assert!(clean.out.contains("Each run ends 400 ms after"), "{clean:#?}");
+    // The runs are long enough for the timers of all nodes, and the one that is shown keeps to
+    // them.
+    let found = ask(&timely, "silent");
+    assert_begins(&found, 10, "violated: agreement");
+    assert!(!found.out.contains("breaks the bounds"), "{found:#?}");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn twins_break_a_broadcast_only_beyond_its_bound() {
+    let trace = temp_folder("adapter-twins").join("run.jsonl").display().to_string();
+    let within = ask("check --faults byzantine --guided 3", "echoes");
+    assert_begins(&within, 0, "no-violation");
+    assert!(
+        within.out.contains("n = 4, f = 1") && within.out.contains("two copies"),
+        "{within:#?}"
+    );
+    let beyond = ask(&format!("check --faults byzantine -n 4 -f 2 --trace {trace}"), "echoes");
+    assert_begins(&beyond, 10, "violated: agreement");
+    assert_begins(&ask(&format!("replay {trace}"), "echoes"), 0, "violated: agreement");
 }
 
 #[test]
@@ -144,7 +302,12 @@ fn what_a_library_cannot_honour_is_refused() {
     for options in [
         "paxos",
         "-n 17",
-        "--faults byzantine",
+        "--faults omission",
+        "--faults byzantine --max-timeouts 1",
+        "--faults byzantine -n 16",
+        "--require progress --max-timeouts 1",
+        "--set joiners=1",
+        "--timing synchronous",
         "--traitor p1",
         "--timing partial",
         "--max-flips 1",

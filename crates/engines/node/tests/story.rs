@@ -1,0 +1,70 @@
+//! Gives the kit the events that the kits of all languages get, in `examples/libraries/kits`.
+
+use quorate_node::{Node, Out, Server, say};
+
+struct Member {
+    me: u64,
+    n: u64,
+    count: u64,
+}
+
+impl Node for Member {
+    type Message = u64;
+    type Disk = u64;
+
+    const NAME: &str = "story 1.0";
+    const LINKS: &str = "tcp";
+    const RESTARTS: bool = true;
+    const CALLS: &[&str] = &["put", "remove:member"];
+    const JOINS: bool = true;
+    const EXACT_DURATIONS: bool = true;
+
+    fn boot(me: u64, n: u64, disk: Option<u64>) -> Self {
+        Self { me, n, count: disk.unwrap_or(0) }
+    }
+
+    fn receive(&mut self, from: u64, count: u64, _: &mut Out<Self>) {
+        self.count += count + from;
+    }
+
+    fn timer(&mut self, _: &str, out: &mut Out<Self>) {
+        out.send(1 - self.me, self.count);
+    }
+
+    fn task(&mut self, name: &str, _: &mut Out<Self>) {
+        assert_ne!(name, "fail", "two\nlines");
+        self.count += 10;
+    }
+
+    fn call(&mut self, name: &str, id: u64, out: &mut Out<Self>) {
+        say!(out, "now {name} {id}");
+    }
+
+    fn call_about(&mut self, name: &str, member: u64, id: u64, out: &mut Out<Self>) {
+        say!(out, "now {name} {id} p{member}");
+    }
+
+    fn describe(&self, out: &mut Out<Self>) -> u64 {
+        say!(out, "state {} of {}", self.me, self.n);
+        out.unsynced(self.count + 1);
+        self.count
+    }
+
+    fn label(count: &u64) -> String {
+        format!("Count {count}")
+    }
+}
+
+#[test]
+fn the_kit_answers_as_those_of_the_other_languages() -> std::io::Result<()> {
+    let story = std::fs::read_to_string("../../../examples/libraries/kits/story.txt")?;
+    let (events, wanted): (Vec<_>, Vec<_>) = story.lines().partition(|line| line.starts_with("> "));
+    let mut server = Server::<Member>::default();
+    let answers = String::from_iter(events.iter().filter_map(|event| server.answer(&event[2..])));
+    let without_reason = |line| match str::split_once(line, ' ') {
+        Some((keyword @ ("panic" | "error"), _)) => keyword,
+        _ => line,
+    };
+    assert_eq!(Vec::from_iter(answers.lines().map(without_reason)), wanted);
+    Ok(())
+}

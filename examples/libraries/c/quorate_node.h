@@ -1,0 +1,167 @@
+/* The loop of an adapter for `quorate check --node`. Copy this file beside yours, and include it
+ * once, before any other header. The lines are described in docs/line-protocol.md.
+ *
+ * The adapter keeps one node for each member, of which there are at most QUORATE_NODES_MAX. Each
+ * must be deterministic, and share nothing with the others. Messages and disks are blocks of bytes
+ * without pointers. The kit keeps copies of them under their texts, so they are never parsed. */
+#ifndef QUORATE_NODE_H
+#define QUORATE_NODE_H
+
+#define _GNU_SOURCE
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { QUORATE_NODES_MAX = 16, QUORATE_NOBODY = -1 };
+
+/* What an adapter says about its library. A function that no event needs may be NULL. */
+struct quorate_library {
+    /* The library with its version, and the links that it assumes, such as "tcp" or "lossy". */
+    const char *name, *links;
+    /* The calls, such as "put read remove:member". The first is a command. */
+    const char *calls;
+    /* Whether a member may restart from its disk, whether a node can boot outside the first group,
+     * and whether each timer runs for just its duration. */
+    bool restarts, joins, exact_durations;
+    /* Replaces the node `me`. The first `n` nodes are the members at first. The disk is NULL at its
+     * first start. */
+    void (*boot)(int me, int n, const void *disk);
+    void (*receive)(int me, int from, const void *message);
+    void (*timer)(int me, const char *name);
+    void (*task)(int me, const char *name);
+    /* No other call of a run has this id. The member is QUORATE_NOBODY if the call is about none. */
+    void (*call)(int me, const char *name, int member, int id);
+    /* Follows each event, except in a replay. It says the timers, the round, facts and the disk. */
+    void (*describe)(int me);
+};
+
+struct quorate_kept {
+    char *text;
+    void *bytes;
+    struct quorate_kept *next[2];
+};
+
+static struct {
+    FILE *out;
+    bool is_replay;
+    jmp_buf after_panic;
+    struct quorate_kept *messages, *disks;
+} quorate;
+
+/* Adds a line to the answer, as in quorate_say("agree log/%d %s", index, command). */
+__attribute__((format(printf, 1, 2))) static inline void quorate_say(const char *format, ...) {
+    if (quorate.is_replay) return;
+    va_list parts;
+    va_start(parts, format);
+    vfprintf(quorate.out, format, parts);
+    va_end(parts);
+    fputc('\n', quorate.out);
+}
+
+/* Ends the event at once. The node gets no other before its next boot. */
+_Noreturn static inline void quorate_panic(const char *why) {
+    fputs(quorate.is_replay ? "error only in a replay, it panics: " : "panic ", quorate.out);
+    fprintf(quorate.out, "%.*s\n", (int)strcspn(why, "\n"), why);
+    longjmp(quorate.after_panic, 1);
+}
+
+#ifdef __GLIBC__
+/* A failed assertion of the library would end the adapter. This makes it a panic. */
+_Noreturn void __assert_fail(const char *text, const char *file, unsigned line, const char *function) {
+    char why[400];
+    snprintf(why, sizeof why, "at %s:%u in %s: %s", file, line, function, text);
+    quorate_panic(why);
+}
+#endif
+
+/* Returns the place of a text in a tree. The bits of the text's hash (FNV-1a) are the path to it. */
+static inline struct quorate_kept **quorate_place(struct quorate_kept **place, const char *text) {
+    unsigned long long hash = 0xcbf29ce484222325;
+    for (const char *at = text; *at; at++) hash = (hash ^ (unsigned char)*at) * 0x100000001b3;
+    for (; *place && strcmp((*place)->text, text); hash >>= 1) place = &(*place)->next[hash & 1];
+    return place;
+}
+
+static inline const void *quorate_find(struct quorate_kept **tree, const char *text) {
+    const struct quorate_kept *found = *quorate_place(tree, text);
+    return found ? found->bytes : NULL;
+}
+
+static inline void quorate_keep(struct quorate_kept **tree, const char *text, const void *bytes, size_t size) {
+    struct quorate_kept **place = quorate.is_replay ? NULL : quorate_place(tree, text), *new;
+    if (!place || *place) return;
+    if (!(new = calloc(1, sizeof *new)) || !(new->text = strdup(text)) || !(new->bytes = malloc(size + 1))) abort();
+    memcpy(new->bytes, bytes, size);
+    *place = new;
+}
+
+/* Sends a message. The first word of its label is its kind, and no other message has that label. */
+static inline void quorate_send(int to, const char *label, const void *message, size_t size) {
+    quorate_keep(&quorate.messages, label, message, size);
+    quorate_say("send %d %s", to, label);
+}
+
+/* Says all that survives a crash. No other disk has this text. */
+static inline void quorate_disk(const char *text, const void *disk, size_t size) {
+    quorate_keep(&quorate.disks, text, disk, size);
+    quorate_say("disk %s", text);
+}
+
+/* Says what else the disk may hold after a crash, since it was written and not yet synced. */
+static inline void quorate_unsynced(const char *text, const void *disk, size_t size) {
+    quorate_keep(&quorate.disks, text, disk, size);
+    quorate_say("unsynced %s", text);
+}
+
+static inline void quorate_handle(const struct quorate_library *library, char *rest) {
+    static int me;
+    char *verb = strsep(&rest, " "), *first = strsep(&rest, " ");
+    if (!strcmp(verb, "hello")) {
+        quorate_say("name %s\nlinks %s", library->name, library->links);
+        quorate_say("calls %s", library->calls ? library->calls : "");
+        quorate_say("restarts %s", library->restarts ? "yes" : "no");
+        if (library->joins) quorate_say("joins yes");
+        if (library->exact_durations) quorate_say("durations exact");
+        return;
+    } else if (!strcmp(verb, "use")) {
+        me = atoi(first);
+        return;
+    } else if (!strcmp(verb, "boot")) {
+        library->boot(me, atoi(rest), quorate_find(&quorate.disks, strchr(rest, ' ') + 1));
+    } else if (!strcmp(verb, "recv")) {
+        library->receive(me, atoi(first), quorate_find(&quorate.messages, rest));
+    } else if (!strcmp(verb, "timer")) {
+        library->timer(me, first);
+    } else if (!strcmp(verb, "task")) {
+        library->task(me, first);
+    } else if (!strcmp(verb, "call")) {
+        const char *name = strsep(&first, ":");
+        library->call(me, name, first ? atoi(first) : QUORATE_NOBODY, atoi(rest));
+    } else {
+        quorate_say("error the kit does not know the line: %s", verb);
+        return;
+    }
+    if (!quorate.is_replay) library->describe(me);
+}
+
+/* Answers the lines of standard input until it ends. What the library prints goes to standard error. */
+static inline int quorate_serve(const struct quorate_library *library) {
+    static char *line;
+    static size_t capacity;
+    if (!(quorate.out = fdopen(dup(STDOUT_FILENO), "w"))) return 1;
+    dup2(STDERR_FILENO, STDOUT_FILENO);
+    while (getline(&line, &capacity, stdin) > 0) {
+        line[strcspn(line, "\n")] = 0;
+        quorate.is_replay = line[0] == '!';
+        if (!setjmp(quorate.after_panic)) quorate_handle(library, line + quorate.is_replay);
+        quorate_say(".");
+        if (!quorate.is_replay) fflush(quorate.out);
+    }
+    return 0;
+}
+
+#endif

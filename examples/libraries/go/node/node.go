@@ -1,0 +1,173 @@
+// Package node holds the loop of an adapter for `quorate check --node`. Copy this file into your
+// module. The lines are described in docs/line-protocol.md.
+package node
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"reflect"
+	"strconv"
+	"strings"
+)
+
+// Nobody is the member of a call that is about none.
+const Nobody = -1
+
+// A Node is one member of a group, with messages of type M and a disk of type D. It must be
+// deterministic, share nothing with other nodes, and change no message or disk that it gets or gives.
+type Node[M, D any] interface {
+	// Receive gives the library a message.
+	Receive(from int, message M)
+	// Timer fires one of the timers that Describe has named.
+	Timer(name string)
+	// Task does one of the tasks that Describe has named.
+	Task(name string)
+	// Call makes one of the calls. No other call of a run has this id.
+	Call(name string, member, id int)
+	// Describe follows each event, except in a replay. It says the timers, the round and facts,
+	// changes nothing, and returns the disk with a text that no other disk has.
+	Describe() (string, D)
+}
+
+// A Library is what an adapter says about its library.
+type Library[M, D any] struct {
+	// Name has the version too.
+	Name string
+	// Links is one of "lossy", "lossy no-duplicates", "tcp", "reliable" and "reliable fifo".
+	Links string
+	// Calls are single words, and the first is a command. One that is about a member is written
+	// as "remove:member".
+	Calls []string
+	// Restarts says whether a member may restart from its disk, Joins whether a node can boot outside
+	// the first group, and ExactDurations whether each timer runs for just its duration.
+	Restarts, Joins, ExactDurations bool
+	// Boot starts a node. The first n nodes are the members at first. The disk is nil at its first start.
+	Boot func(out *Out[M, D], me, n int, disk *D) Node[M, D]
+}
+
+type route struct {
+	from, to int
+	label    string
+}
+
+// Out is the answer to the present event.
+type Out[M, D any] struct {
+	me       int
+	isReplay bool
+	writer   *bufio.Writer
+	messages map[route]M
+	disks    map[string]D
+}
+
+// IsReplay returns true if the answer is dropped, so that its texts need not be made.
+func (out *Out[M, D]) IsReplay() bool { return out.isReplay }
+
+// Say adds a line, as in out.Say("agree log/%d %s", index, command).
+func (out *Out[M, D]) Say(format string, parts ...any) {
+	if !out.isReplay {
+		fmt.Fprintf(out.writer, format, parts...)
+		out.writer.WriteByte('\n')
+	}
+}
+
+// Send sends a message. It is remembered under its label, so it is never parsed. The first word of
+// the label is the kind of the message.
+func (out *Out[M, D]) Send(to int, label string, message M) {
+	if out.isReplay {
+		return
+	}
+	if first, isKnown := out.messages[route{out.me, to, label}]; !isKnown {
+		out.messages[route{out.me, to, label}] = message
+	} else if !reflect.DeepEqual(first, message) {
+		out.Say("error the label must tell these apart: %+v and %+v", first, message)
+	}
+	out.Say("send %d %s", to, label)
+}
+
+// Unsynced says what else the disk may hold after a crash, since it was written and not yet synced.
+func (out *Out[M, D]) Unsynced(text string, disk D) { out.store("unsynced", text, disk) }
+
+func (out *Out[M, D]) store(keyword, text string, disk D) {
+	if _, isKnown := out.disks[text]; !isKnown {
+		out.disks[text] = disk
+	}
+	out.Say("%s %s", keyword, text)
+}
+
+// Serve answers the lines of standard input until it ends.
+func (library Library[M, D]) Serve() {
+	out := &Out[M, D]{writer: bufio.NewWriter(os.Stdout), messages: map[route]M{}, disks: map[string]D{}}
+	os.Stdout = os.Stderr
+	nodes, lines := map[int]Node[M, D]{}, bufio.NewScanner(os.Stdin)
+	lines.Buffer(nil, 1<<24)
+	for lines.Scan() {
+		var line string
+		line, out.isReplay = strings.CutPrefix(lines.Text(), "!")
+		library.handle(out, nodes, line)
+		if out.Say("."); !out.isReplay {
+			out.writer.Flush()
+		}
+	}
+}
+
+func (library Library[M, D]) handle(out *Out[M, D], nodes map[int]Node[M, D], line string) {
+	defer func() {
+		if why := recover(); why != nil && out.isReplay {
+			fmt.Fprintf(out.writer, "error only in a replay, it panics: %q\n", fmt.Sprint(why))
+		} else if why != nil {
+			out.Say("panic %s", strings.Join(strings.Fields(fmt.Sprint(why)), " "))
+		}
+	}()
+	verb, rest, _ := strings.Cut(line, " ")
+	first, rest, _ := strings.Cut(rest, " ")
+	switch verb {
+	case "hello":
+		library.greet(out)
+		return
+	case "use":
+		out.me = number(first)
+		return
+	case "boot":
+		var disk *D
+		n, text, _ := strings.Cut(rest, " ")
+		if stored, isKnown := out.disks[text]; isKnown {
+			disk = &stored
+		}
+		nodes[out.me] = library.Boot(out, out.me, number(n), disk)
+	case "recv":
+		nodes[out.me].Receive(number(first), out.messages[route{number(first), out.me, rest}])
+	case "timer":
+		nodes[out.me].Timer(first)
+	case "task":
+		nodes[out.me].Task(first)
+	case "call":
+		name, member, _ := strings.Cut(first, ":")
+		nodes[out.me].Call(name, number(member), number(rest))
+	default:
+		out.Say("error the kit does not know the line: %s", line)
+		return
+	}
+	if !out.isReplay {
+		text, disk := nodes[out.me].Describe()
+		out.store("disk", text, disk)
+	}
+}
+
+func (library Library[M, D]) greet(out *Out[M, D]) {
+	out.Say("name %s\nlinks %s\ncalls %s", library.Name, library.Links, strings.Join(library.Calls, " "))
+	out.Say("restarts %s", map[bool]string{true: "yes", false: "no"}[library.Restarts])
+	if library.Joins {
+		out.Say("joins yes")
+	}
+	if library.ExactDurations {
+		out.Say("durations exact")
+	}
+}
+
+func number(text string) int {
+	if value, err := strconv.Atoi(text); err == nil {
+		return value
+	}
+	return Nobody
+}

@@ -1,0 +1,48 @@
+// The node of the test of the kits: see ../../kits/test.sh.
+package main
+
+import (
+	"fmt"
+
+	"quorate/node"
+)
+
+type member struct {
+	out          *node.Out[int, int]
+	me, n, count int
+}
+
+func (m *member) Receive(from, count int) { m.count += count + from }
+func (m *member) Timer(string)            { m.out.Send(1-m.me, fmt.Sprint("Count ", m.count), m.count) }
+func (m *member) Task(name string) {
+	if m.count += 10; name == "fail" {
+		panic("two\nlines")
+	}
+}
+
+func (m *member) Call(name string, about, id int) {
+	if about == node.Nobody {
+		m.out.Say("now %s %d", name, id)
+	} else {
+		m.out.Say("now %s %d p%d", name, id, about)
+	}
+}
+
+func (m *member) Describe() (string, int) {
+	m.out.Say("state %d of %d", m.me, m.n)
+	m.out.Unsynced(fmt.Sprint(m.count+1), m.count+1)
+	return fmt.Sprint(m.count), m.count
+}
+
+func main() {
+	node.Library[int, int]{
+		Name: "story 1.0", Links: "tcp", Calls: []string{"put", "remove:member"},
+		Restarts: true, Joins: true, ExactDurations: true,
+		Boot: func(out *node.Out[int, int], me, n int, disk *int) node.Node[int, int] {
+			if disk == nil {
+				disk = new(int)
+			}
+			return &member{out, me, n, *disk}
+		},
+	}.Serve()
+}

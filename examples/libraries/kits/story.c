@@ -1,0 +1,44 @@
+/* The node of the test of the kits: see test.sh. */
+#include "../c/quorate_node.h"
+
+#include <assert.h>
+
+static struct { int n, count; } nodes[QUORATE_NODES_MAX];
+
+static void boot(int me, int n, const void *disk) {
+    nodes[me].n = n;
+    nodes[me].count = disk ? *(const int *)disk : 0;
+}
+
+static void receive(int me, int from, const void *count) { nodes[me].count += *(const int *)count + from; }
+
+static void timer(int me, const char *name) {
+    char label[30];
+    sprintf(label, "Count %d", nodes[me].count);
+    quorate_send(1 - me, label, &nodes[me].count, sizeof(int));
+}
+
+static void task(int me, const char *name) {
+    nodes[me].count += 10;
+    assert(strcmp(name, "fail"));
+}
+
+static void call(int me, const char *name, int member, int id) {
+    if (member == QUORATE_NOBODY) quorate_say("now %s %d", name, id);
+    else quorate_say("now %s %d p%d", name, id, member);
+}
+
+static void describe(int me) {
+    char text[12];
+    int next = nodes[me].count + 1;
+    quorate_say("state %d of %d", me, nodes[me].n);
+    sprintf(text, "%d", next);
+    quorate_unsynced(text, &next, sizeof next);
+    sprintf(text, "%d", nodes[me].count);
+    quorate_disk(text, &nodes[me].count, sizeof(int));
+}
+
+int main(void) {
+    return quorate_serve(&(struct quorate_library){
+        "story 1.0", "tcp", "put remove:member", true, true, true, boot, receive, timer, task, call, describe});
+}

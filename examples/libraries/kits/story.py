@@ -1,0 +1,35 @@
+"""The node of the test of the kits: see test.sh."""
+
+import quorate_node
+
+
+class Member(quorate_node.Node):
+    NAME, LINKS, CALLS = "story 1.0", "tcp", ("put", "remove:member")
+    RESTARTS = JOINS = EXACT_DURATIONS = True
+
+    def __init__(self, me, n, disk):
+        self.me, self.n, self.count = me, n, disk or 0
+
+    def receive(self, sender, count):
+        self.count += count + sender
+
+    def timer(self, name):
+        self.send(1 - self.me, self.count)
+
+    def task(self, name):
+        assert name != "fail", "two\nlines"
+        self.count += 10
+
+    def call(self, name, id, member=None):
+        self.say(f"now {name} {id}" + ("" if member is None else f" p{member}"))
+
+    def label(self, count):
+        return f"Count {count}"
+
+    def describe(self):
+        self.say(f"state {self.me} of {self.n}")
+        self.unsynced(self.count + 1)
+        return self.count
+
+
+quorate_node.serve(Member)
