@@ -3,6 +3,7 @@
 #
 #     examples/libraries/test.sh PATH/TO/quorate [PART...]
 #
+# It needs what `.ci/install --soak` installs.
 # A part is one of the functions `part_*` below. Without one, all run, which takes some minutes.
 set -euo pipefail
 quorate="$(realpath "$1")"
@@ -10,11 +11,12 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 scratch="$(mktemp -d)"
 trap 'rm -rf "$scratch"' EXIT
 
-export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$PWD/../../target}/libraries"
+tools="$(realpath -m "${CARGO_TARGET_DIR:-../../target}/tools")"
+export CARGO_TARGET_DIR="${tools%/tools}/libraries" PYTHONDONTWRITEBYTECODE=1
 export NODE_PATH="$CARGO_TARGET_DIR/node_modules"
 # Whether a check prints interim verdicts depends on the speed of the machine.
 export QUORATE_PROGRESS=off
-PATH="$CARGO_TARGET_DIR/release:$CARGO_TARGET_DIR/venv/bin:$PATH"
+PATH="$CARGO_TARGET_DIR/release:$CARGO_TARGET_DIR/venv/bin:$tools/bin:$PATH"
 pysyncobj='python3 python/pysyncobj_node.py'
 
 # expect START ARGUMENT...: the answer begins like that, and the library has not panicked.
@@ -35,6 +37,14 @@ part_install() {
     "$CARGO_TARGET_DIR/venv/bin/pip" install --quiet --requirement python/requirements.txt
     cp javascript/package.json "$CARGO_TARGET_DIR"
     npm --prefix "$CARGO_TARGET_DIR" install --silent --ignore-scripts --no-audit --no-fund
+    # Debian's sources for Go are no modules, so the adapter is built in a GOPATH of its own.
+    local debian="$tools/raft/usr"
+    mkdir "$scratch/src" && cp -r go "$scratch/src/quorate"
+    diff /dev/null <(gofmt -l go)
+    GO111MODULE=off GOPATH="$scratch:$debian/share/gocode" \
+        go build -o "$CARGO_TARGET_DIR/release/etcd-raft-node" quorate/etcd-raft
+    cc -O2 -Wall -Werror -I"$debian/include" c/cowsql_raft.c "$debian"/lib/*/libraft.a \
+        -o "$CARGO_TARGET_DIR/release/cowsql-raft-node"
 }
 
 part_violations() {
@@ -44,11 +54,44 @@ part_violations() {
     expect 'violated: fresh-reads' replay "$scratch/run.jsonl" --node raft-node
 }
 
+# These need changes of members. The split of etcd's log also needs its early `Advance`.
+part_members() {
+    local changes=(--set calls=put,remove --require agreement)
+    expect 'violated: fresh-reads' check --node etcd-raft-node --set calls=put,read,remove
+    expect 'violated: agreement' check --node 'etcd-raft-node -slow-apply -early-advance' "${changes[@]}"
+    expect no-violation check --node 'etcd-raft-node -slow-apply' "${changes[@]}" --guided 30
+    expect 'violated: agreement' check --node cowsql-raft-node -n 4 --set calls=put,remove
+    expect 'violated: progress' check --node etcd-raft-node --set calls=put,remove --require progress
+    expect no-violation check --node etcd-raft-node --set calls=put --require progress --guided 30
+}
+
+# The search by scenes alone misses these.
+part_missed() {
+    expect 'violated: agreement' check --node raft-consensus-node --budget 10m
+    expect 'violated: fresh-reads' check --node raft-io-node --set calls=put,read --budget 10m
+}
+
+# Two traitors among four are beyond the bound of any protocol, and one is not.
+part_traitors() {
+    expect 'violated: agreement' check --node malachite-node --faults byzantine -n 4 -f 2 --budget 10m
+    expect no-violation check --node malachite-node --faults byzantine -n 4 -f 1
+}
+
+part_gossip() {
+    expect 'no-violation' check --node foca-node --require converges --guided 30
+    expect 'violated: agreement' check --node chitchat-node --require agreement --budget 10m
+    expect 'violated: agreement' check --node 'python3 python/swim_protocol_node.py'
+    expect 'violated: converges' check --node 'node javascript/democracy-node.js' \
+        --require converges --budget 10m
+    expect 'violated: agreement' check --node 'node javascript/broadcast-channel-node.js' \
+        --timing synchronous
+}
+
 part_others() {
-    for adapter in {noraft,raft-io,raft-consensus,simple-raft}-node "$pysyncobj" \
-        'node javascript/'{tinyraft,gaggle}-node.js; do
-        expect no-violation check --node "$adapter" --guided 5
+    for adapter in {noraft,simple-raft,openraft}-node 'node javascript/tinyraft-node.js'; do
+        expect no-violation check --node "$adapter" --require agreement --guided 5
     done
+    expect 'violated: progress' check --node openraft-node --set calls=put --require progress --budget 10m
 }
 
 without() { echo "sh -c 'raft-node | sed -uE \"/^state /s/;[^;]*//$1\"'"; }
@@ -71,7 +114,7 @@ part_gaggle() {
 }
 
 shift
-(($#)) || set -- install violations others election pysyncobj gaggle
+(($#)) || set -- install violations members missed traitors gossip others election pysyncobj gaggle
 for part in "$@"; do
     "part_$part"
 done
