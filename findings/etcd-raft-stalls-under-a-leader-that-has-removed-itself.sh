@@ -12,7 +12,7 @@ dir=$(mktemp -d) && cd "$dir" || exit 2
 trap 'rm -rf "$dir"' EXIT
 apt-get -qq download "$package=$version" golang-github-gogo-protobuf-dev \
   golang-github-golang-protobuf-1-3-dev 2>apt.log || cannot "apt-get has no $package $version"
-for deb in ./*.deb; do dpkg -x "$deb" root; done
+for deb in ./*.deb; do dpkg -x "$deb" debian; done
 micromamba create -q -y -p "$dir/go" -c conda-forge go-nocgo=1.26.3 >/dev/null || cannot "no Go"
 
 cat >main.go <<'EOF'
@@ -87,7 +87,7 @@ func main() {
 	fmt.Println("once it is stopped:", wait())
 }
 EOF
-GO111MODULE=off GOPATH="$dir/root/usr/share/gocode" GOCACHE="$dir/cache" go/bin/go build -o main main.go 2>build.txt ||
+GO111MODULE=off GOPATH="$dir/debian/usr/share/gocode" GOCACHE="$dir/cache" go/bin/go build -o main main.go 2>build.txt ||
   cannot "it does not build: $(head -1 build.txt)"
 found=$(./main) || changed "the program fails"
 told='the removed member is StateLeader, and the group commits: false; once it is stopped: true'
