@@ -1,4 +1,4 @@
-//! Embeds the files of the folder `scenarios`.
+//! Embeds the files of the folder `course/scenarios`.
 
 use std::fmt::Write;
 use std::path::Path;

@@ -195,3 +195,25 @@ def test_ctrl_c_raises_in_a_function_and_the_next_question_is_answered(call, wai
         process.send_signal(signal.SIGINT)
         out, error = process.stdout.read(), process.stderr.read()
         assert out.endswith(b"violated\n") and error == b""
+
+
+@pytest.mark.parametrize("options", [[], ["--design"], ["--adapter"]], ids=str)
+def test_a_new_file_is_proved_by_the_command_that_follows_it(options, tmp_path):
+    made = quorate("new", *options, "first", cwd=tmp_path)
+    command = shlex.split(made.stdout.partition("Next: quorate ")[2])
+    checked = quorate(*command, cwd=tmp_path)
+    assert (checked.returncode, checked.stdout[:6]) == (0, "proved"), checked
+
+
+def test_the_new_protocol_breaks_with_one_round(tmp_path):
+    quorate("new", "flood.py", cwd=tmp_path)
+    result = quorate("check", "flood.py", "--rounds", "1", cwd=tmp_path)
+    assert result.stdout.startswith("violated: agreement"), result
+
+
+def test_a_python_file_takes_synonyms_and_a_crash_beside_a_traitor(tmp_path):
+    quorate("new", "flood.py", cwd=tmp_path)
+    faults = ["--traitor", "p3=equivocate", "--crash", "p1@1:p0"]
+    result = quorate("simulate", "flood.py", "--nodes", "4", "-f", "2", *faults, cwd=tmp_path)
+    assert result.stderr.count("is read as") == 2
+    assert "counts as a traitor that falls silent: p1" in result.stdout, result

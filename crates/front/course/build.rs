@@ -9,7 +9,7 @@ type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 fn main() -> Result<()> {
     println!("cargo::rustc-env=LAB={}", folder("lab")?.display());
     include_webassembly()?;
-    include("course", "toml").and(include("exercises", "toml")).and(include("lab", "js"))
+    include("chapters", "toml").and(include("exercises", "toml")).and(include("lab", "js"))
 }
 
 /// Copies the file that `QUORATE_LAB_WASM` names to where the lab includes it. Without that

@@ -99,8 +99,14 @@ pub enum Note {
     BreaksSynchrony,
     #[display("No input was given to {_0}.")]
     NoInput(String),
+    #[display("No correct process has an input, so there is nothing to decide.")]
+    NoProposer,
+    #[display("Beside a traitor, a crash counts as a traitor that falls silent: {_0}.")]
+    SilentTraitors(String),
     #[display("This holds if no process fails. To let one crash, add -f 1.")]
     NothingFails,
+    #[display("In rounds at most f = {_0} crash, whatever --max-crashes says. For more, raise -f.")]
+    CrashesBeyondF(u16),
     #[display(
         "Liveness is judged only where the network settles (GST). Otherwise it need not \
         hold: ask with --timing asynchronous and --require."
@@ -425,7 +431,11 @@ impl Note {
                 | Self::WeakerTiming { .. }
                 | Self::BreaksSynchrony
                 | Self::NoInput(_)
+                | Self::NoProposer
+                | Self::SilentTraitors(_)
                 | Self::NothingFails
+                | Self::CrashesBeyondF(_)
+                | Self::WorstNotSearched
                 | Self::Audited { .. }
                 | Self::Unexercised(_)
                 | Self::Stuck { .. }

@@ -5,7 +5,7 @@ use clap::{Parser, Subcommand};
 use crate::commands::{AskArgs, ReplayArgs};
 use crate::course;
 
-/// Model-check and simulate agreement protocols under a chosen fault model
+/// Quorate is a model checker for consensus protocols and distributed designs
 ///
 /// Without a command, quorate shows a ten-second tour.
 #[derive(Parser, Debug)]
@@ -19,33 +19,35 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Read a first course on agreement, from two armies to Raft
     Course(course::chapters::CourseArgs),
-    /// List the protocols: the problem, the faults that they tolerate, the cost
+    /// List the protocols, with the faults that they tolerate
     List(course::ListArgs),
-    /// Find the protocols for a group and its faults, or the theorem that rules them out
+    /// Find the protocols for a model, or the theorem against them
     Advise(course::AdviseArgs),
     /// Explain a protocol, a requirement or a term
     Explain(course::ExplainArgs),
-    /// Simulate one run: show who decided what and when, and check the requirements
+    /// Write a small protocol, design or adapter to start from
+    New(crate::new::NewArgs),
+    /// Simulate one run, draw it, and check the requirements
     Run(AskArgs),
-    /// Model-check all runs within bounds: find a shortest violation, or prove that there is none
+    /// Model-check all runs: find a violation, or prove there is none
     Check(AskArgs),
-    /// Simulate many random runs: print distributions, and a minimised failing run
+    /// Simulate many random runs, and minimise one that fails
     Sweep(AskArgs),
-    /// Show published errors in agreement protocols: the run, and the repaired protocol
+    /// Show published errors in protocols, and their repairs
     Errata(course::errata::ErrataArgs),
     /// Repeat a saved run step by step
     Replay(ReplayArgs),
-    /// Prove for all algorithms that agreement is possible or impossible, with a certificate
+    /// Prove that some algorithm solves a problem, or that none does
     Prove(crate::prove::ProveArgs),
-    /// Find the cheapest protection against flipped bits that is enough for a mission
+    /// Find the cheapest sufficient protection against flipped bits
     Harden(crate::harden::args::HardenArgs),
-    /// Solve an exercise: find a violating run, or answer that there is none
+    /// Solve an exercise: find a violating run, or say there is none
     Exercise(course::exercises::ExerciseArgs),
     /// Give points for links from the lab, or for solutions in Python
     ///
     /// An assignment for Python files goes to the Python package, which has other options.
     Grade(course::exercises::GradeArgs),
-    /// Open the lab: a web page with the course, and with runs that you can change by hand
+    /// Open the course in a browser, with runs that you can change
     #[cfg(feature = "lab")]
     Lab(course::lab::LabArgs),
     #[command(flatten)]

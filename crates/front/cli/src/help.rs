@@ -37,6 +37,20 @@ const SHORT_HELP_OPTIONS: &[&str] = &[
 /// The additional options that `harden -h` shows.
 const HARDEN_SHORT_HELP_OPTIONS: &[&str] = &["protocol", "upsets", "mission", "every", "target"];
 
+/// The commands by what a user comes for. README and the book have the same groups. The commands
+/// that are not named here come last.
+const GROUPS: [(&str, &str); 5] = [
+    ("Learn or teach", "lab course exercise grade list explain advise errata prove"),
+    ("Check a protocol or a design", "new check run sweep replay harden"),
+    ("Check a library", "drive"),
+    ("Judge a history", "judge"),
+    ("Run the store (experimental)", "up serve status join backup restore certs gateway evidence"),
+];
+
+/// The line that the group for libraries begins with. It is an option, and no command.
+const LIBRARY_LINE: (&str, &str) =
+    ("check --node", "Model-check a library in any language, through a short adapter");
+
 /// Two examples per command, each a description and a command line.
 const EXAMPLES: &[CommandExamples] = &[
     (
@@ -44,6 +58,13 @@ const EXAMPLES: &[CommandExamples] = &[
         [
             ("All protocols", "quorate list"),
             ("Known bugs, each with the command that exposes it", "quorate list --museum"),
+        ],
+    ),
+    (
+        "new",
+        [
+            ("A protocol in rounds", "quorate new flood.py"),
+            ("A design with a shared store", "quorate new --design counter.py"),
         ],
     ),
     (
@@ -176,5 +197,32 @@ pub(crate) fn command() -> Command {
         }
         all = all.mut_subcommand(name, |command| command.display_order(own + index));
     }
-    all
+    let template = format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}\nOptions:\n{{options}}{{after-help}}",
+        grouped_commands(&all)
+    );
+    all.help_template(template)
+}
+
+/// Lists the commands under the headings of their groups, which clap cannot do.
+fn grouped_commands(program: &Command) -> String {
+    let line = |(name, about): (&str, &str)| format!("  {name:<12}  {about}\n");
+    let of_command = |command: &Command| {
+        line((
+            command.get_name(),
+            &command.get_about().map(ToString::to_string).unwrap_or_default(),
+        ))
+    };
+    let mut text = String::new();
+    for (heading, names) in GROUPS {
+        text += &format!("\n{heading}:\n");
+        text.extend((names == "drive").then(|| line(LIBRARY_LINE)));
+        text.extend(
+            names.split(' ').filter_map(|name| program.find_subcommand(name)).map(of_command),
+        );
+    }
+    let is_grouped = |name| GROUPS.iter().any(|(_, names)| names.split(' ').any(|own| own == name));
+    let others = program.get_subcommands().filter(|command| !is_grouped(command.get_name()));
+    let help = line(("help", "Print this message, or the help of a command"));
+    format!("{text}\nOther commands:\n{}{help}", String::from_iter(others.map(of_command)))
 }

@@ -20,11 +20,13 @@ mod course;
 mod harden;
 mod help;
 mod interpreter;
+mod new;
 mod program;
 mod progress;
 mod prove;
 mod question_args;
 mod siblings;
+mod synonyms;
 mod tour;
 
 pub use failure::Failure;

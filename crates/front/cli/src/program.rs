@@ -2,6 +2,7 @@
 //! added protocols.
 
 use std::ffi::OsString;
+use std::io::Write as _;
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
@@ -15,7 +16,7 @@ use crate::course;
 use crate::failure::Failure;
 use crate::interpreter::{Interpreter, Protocols};
 use crate::tour::tour;
-use crate::{commands, harden, help, prove, siblings};
+use crate::{commands, harden, help, new, prove, siblings, synonyms};
 
 /// The type of `quorate_store::run`, which runs a command of `quorate-store` over a catalogue.
 pub type StoreCommands = fn(&dyn Fn() -> Catalogue) -> Result<u8, CommandError>;
@@ -88,8 +89,16 @@ impl Program {
                 Some(sibling) => return sibling.forward(),
                 None => {}
             }
-            let read = Cli::from_arg_matches(&help::command().get_matches_from(arguments()));
             let protocols = Protocols { catalogue: self.catalogue(), python };
+            let parsed = synonyms::parse(&mut help::command(), &protocols.catalogue, arguments());
+            let (matches, replaced) = parsed.map_err(|failure| failure.0)?;
+            // The Python package reads a command about a Python file again, and says this itself.
+            if python.is_some()
+                || !args.iter().any(|arg| siblings::is_python(&arg.to_string_lossy()))
+            {
+                let _ = std::io::stderr().write_all(replaced.as_bytes());
+            }
+            let read = Cli::from_arg_matches(&matches);
             dispatch(protocols, read.unwrap_or_else(|error| error.exit()))
                 .map_err(|failure| failure.0)
         })
@@ -98,6 +107,13 @@ impl Program {
     /// Runs a command of `quorate-store`. That program does not know the added protocols, and for
     /// one that replaces a built-in protocol it would judge the wrong code.
     fn run_store(&self, args: &[OsString]) -> Result<u8, CommandError> {
+        if args == ["serve"] {
+            return Err(CommandError::usage(
+                "`serve` runs one member of a store, and needs options: see `quorate serve -h`. \
+                 Or try\n  quorate lab        the course in a browser\n  quorate up raft    a \
+                 whole store on this machine",
+            ));
+        }
         if let Some(store) = self.store {
             return store(&|| self.catalogue());
         }
@@ -136,6 +152,7 @@ fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
         Some(Command::Grade(args)) => course::exercises::grade(catalogue, &args),
         #[cfg(feature = "lab")]
         Some(Command::Lab(args)) => course::lab::lab(&protocols, &args),
+        Some(Command::New(args)) => new::new(&args),
         Some(Command::Run(args)) => commands::ask(protocols, Method::Run, &args),
         Some(Command::Check(args)) => commands::ask(protocols, Method::Check, &args),
         Some(Command::Sweep(args)) => commands::ask(protocols, Method::Sweep, &args),

@@ -1,4 +1,4 @@
-//! The TOML format of a chapter, and the chapters of the folder `course`.
+//! The TOML format of a chapter, and the chapters of the folder `course/chapters`.
 
 use std::sync::LazyLock;
 
@@ -10,7 +10,7 @@ use crate::input;
 use crate::scene::Scene;
 
 /// The built-in chapters in their order, as (number and name, TOML text) pairs.
-const ALL: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/course.rs"));
+const ALL: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/chapters.rs"));
 
 /// A chapter of the course.
 #[derive(Clone, Debug, Serialize, Deserialize)]

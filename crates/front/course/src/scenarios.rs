@@ -1,4 +1,4 @@
-//! Lists the built-in scenarios, which come from the project's `scenarios` folder.
+//! Lists the built-in scenarios, which come from the folder `course/scenarios`.
 
 use std::fmt::Write;
 

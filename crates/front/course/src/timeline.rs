@@ -6,11 +6,15 @@ use std::collections::BTreeMap;
 
 use quorate::script::{Message, Which};
 use quorate_trace::drawing::{Figure, Label};
-use quorate_trace::{Event, EventKind, Fault, Trace};
+use quorate_trace::{Event, EventKind, Fault, Outcome, RequirementVerdict, Trace};
 use serde::Serialize;
 
 /// The most events that are drawn.
 const EVENTS_MAX: usize = 10_000;
+/// A run with more events than this is drawn only as far as its violation needs.
+const LONG_RUN_EVENTS: usize = 1_000;
+/// The number of events that show how a long run makes no progress.
+const STUCK_EVENTS: usize = 100;
 
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
@@ -128,13 +132,18 @@ pub(crate) struct Requirement {
     asks_if_reachable: bool,
     because: String,
     witnesses: Vec<u16>,
+    /// Why the protocol does not promise the requirement in this run, if it does not.
+    excuse: Option<String>,
 }
 
 impl Timeline {
     /// Lays out a run that this program has recorded.
     pub(crate) fn new(Trace { header, events, footer }: &Trace) -> Self {
-        let (truncated, events) =
-            (events.len() > EVENTS_MAX, &events[..events.len().min(EVENTS_MAX)]);
+        let is_long = header.time.is_some() && events.len() > LONG_RUN_EVENTS;
+        let violated = footer.requirements.iter().find(|one| one.verdict == Outcome::Violated);
+        let telling = violated.filter(|_| is_long).and_then(|one| telling_events(events, one));
+        let drawn = telling.unwrap_or(events.len()).min(EVENTS_MAX);
+        let (truncated, events) = (drawn < events.len(), &events[..drawn]);
         let faulty = |kinds: &[Fault]| {
             header
                 .faulty
@@ -149,6 +158,7 @@ impl Timeline {
             asks_if_reachable: required.asks_if_reachable,
             because: required.because,
             witnesses: required.witnesses,
+            excuse: None,
         });
         Self {
             n: header.n,
@@ -163,6 +173,14 @@ impl Timeline {
             changes: events.iter().filter(|event| event.copy == 0).flat_map(changes).collect(),
             requirements: requirements.collect(),
         }
+    }
+
+    /// Adds the reasons why some requirements are not promised.
+    pub(crate) fn with_excuses(mut self, excuses: &BTreeMap<&str, String>) -> Self {
+        for required in &mut self.requirements {
+            required.excuse = excuses.get(required.name.as_str()).cloned();
+        }
+        self
     }
 
     /// Leaves only what some processes have received, with no sign of who has lied.
@@ -188,6 +206,31 @@ impl Timeline {
 
 fn moment(event: &Event) -> u64 {
     event.at.unwrap_or(event.round.into())
+}
+
+/// Returns how many events of a long run show its violation. For safety they end with the
+/// violation, which would else be out of sight. For liveness they end soon after the last news.
+fn telling_events(events: &[Event], violated: &RequirementVerdict) -> Option<usize> {
+    use EventKind::{Crash, Cut, Decide, Heal, Output, Pause, Request, Restart};
+    let is_news = |event: &Event| {
+        matches!(
+            event.kind,
+            Crash { .. }
+                | Restart { .. }
+                | Cut { .. }
+                | Heal { .. }
+                | Pause { .. }
+                | Request { .. }
+                | Decide { .. }
+                | Output { .. }
+        )
+    };
+    let last = match violated.class?.is_progress() {
+        true => events.iter().rposition(is_news)? + STUCK_EVENTS,
+        false => *violated.events.iter().max()? as usize,
+    };
+    let end = moment(events.get(last)?);
+    Some(events.partition_point(|event| moment(event) <= end))
 }
 
 fn transfers(events: &[Event]) -> Vec<Transfer> {

@@ -15,6 +15,9 @@ use crate::{exercise, glossary, input, scenarios};
 
 /// The values that protocols have without `--values`.
 const DEFAULT_VALUES: [&str; 4] = ["retreat", "attack", "abort", "commit"];
+/// The words that do not change what a name means, as in `what is the Paxos algorithm`.
+const FILLERS: [&str; 9] =
+    ["the", "a", "an", "is", "are", "algorithm", "problem", "protocol", "theorem"];
 /// The most protocols that are suggested for a topic.
 const CHOICES_MAX: usize = 8;
 
@@ -22,8 +25,7 @@ const CHOICES_MAX: usize = 8;
 fn key(name: &str) -> String {
     let name = name.to_lowercase().replace("'s", "");
     let words = name.split(|symbol: char| !symbol.is_alphanumeric() && !"+<>=/'".contains(symbol));
-    let is_filler =
-        |word: &&str| ["the", "algorithm", "problem", "protocol", "theorem"].contains(word);
+    let is_filler = |word: &&str| FILLERS.contains(word);
     words
         .filter(|word| !is_filler(word))
         .map(|word| word.strip_suffix('s').unwrap_or(word))
@@ -33,9 +35,12 @@ fn key(name: &str) -> String {
 /// Returns true if `wanted` is the key of a name. The first letter rules out most names at once.
 fn has_key(name: &str, wanted: &str) -> bool {
     match (name.as_bytes(), wanted.as_bytes()) {
-        ([b't' | b'T', b'h', b'e', b'-' | b' ', first, ..] | [first, ..], [letter, ..]) => {
-            first.eq_ignore_ascii_case(letter) && key(name) == wanted
-        }
+        (
+            [b't' | b'T', b'h', b'e', b'-' | b' ', first, ..]
+            | [b'a' | b'A', b'-' | b' ', first, ..]
+            | [first, ..],
+            [letter, ..],
+        ) => first.eq_ignore_ascii_case(letter) && key(name) == wanted,
         _ => false,
     }
 }
@@ -148,6 +153,18 @@ impl<'c> Name<'c> {
         })
     }
 
+    /// Returns the commands that know the name, each as it is typed after `quorate`.
+    pub fn commands(&self) -> Vec<String> {
+        let all = [
+            self.chapter.and_then(|chapter| Some(format!("prove {}", chapter.prove.as_ref()?))),
+            self.protocol.map(|name| format!("check {name}")),
+            self.scenario.map(|name| format!("run {name}")),
+            self.protocol.or(self.term).map(|name| format!("explain {name}")),
+            self.chapter.map(|chapter| format!("course {}", chapter.name)),
+        ];
+        all.into_iter().flatten().collect()
+    }
+
     /// Returns the error that lists `choices`, and the other commands that know the name.
     fn refusal(&self, command: &str, mut choices: Vec<String>) -> Option<Error> {
         let given = &self.given;
@@ -155,16 +172,7 @@ impl<'c> Name<'c> {
             true => format!("{command} has nothing for {given:?}. Try"),
             false => format!("{given:?} is a topic, and not one question. Choose"),
         };
-        choices.extend(
-            self.chapter
-                .iter()
-                .flat_map(|chapter| &chapter.prove)
-                .map(|name| format!("prove {name}")),
-        );
-        choices.extend(self.protocol.map(|name| format!("check {name}")));
-        choices.extend(self.scenario.map(|name| format!("run {name}")));
-        choices.extend(self.protocol.or(self.term).map(|name| format!("explain {name}")));
-        choices.extend(self.chapter.map(|chapter| format!("course {}", chapter.name)));
+        choices.extend(self.commands());
         text.extend(choices.iter().map(|choice| format!("\n  quorate {choice}")));
         (!choices.is_empty()).then(|| Error::question(text))
     }

@@ -30,7 +30,7 @@ pub(super) fn requirements(verdict: &Verdict, colour: bool) -> String {
         let word = coloured(&format!("{:<12}", outcome.word()), *outcome, colour);
         let is_single = verdict.asked.question.method == Method::Run;
         let why = witness.as_ref().filter(|_| is_single).map_or(remark, |witness| &witness.because);
-        let here = if required.promised { "" } else { "(not promised here) " };
+        let here = if verdict.is_promised(required) { "" } else { "(not promised here) " };
         format!("  {:<width$}  {word}  {here}{why}", required.name).trim_end().to_owned() + "\n"
     };
     verdict.requirements.iter().map(line).collect()

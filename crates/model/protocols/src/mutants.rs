@@ -26,6 +26,9 @@ pub struct MutantInfo {
 
 /// Returns a protocol's declared mutants, followed by one for each rule that omits it. A variant of
 /// another protocol gets only its declared mutants.
+///
+/// A generated mutant undoes every step that executes its rule. Where such a step also does other
+/// work, the protocol can declare a mutant of the same name that leaves out the rule alone.
 pub(crate) fn all_mutants(description: &Description) -> Vec<MutantInfo> {
     let rules = if description.variant_of.is_some() { &[] } else { &description.rules[..] };
     let mut all: Vec<MutantInfo> = Vec::new();
@@ -41,10 +44,14 @@ pub(crate) fn all_mutants(description: &Description) -> Vec<MutantInfo> {
         add(id.to_string(), MutantInfo { id: String::new(), breaks, text, source, mutation });
     }
     for (rule, index) in rules.iter().zip(0..=u8::MAX) {
+        let id = format!("without-{}", slug(rule.id));
+        if description.mutants.iter().any(|own| own.id == id && own.breaks == [rule.id]) {
+            continue;
+        }
         let text = format!("leaves rule {} out: {}", rule.id, rule.text);
         let (breaks, mutation) = (vec![rule.id], Mutation::OmitRule(index));
         let mutant = MutantInfo { id: String::new(), breaks, text, source: "", mutation };
-        add(format!("without-{}", slug(rule.id)), mutant);
+        add(id, mutant);
     }
     all
 }

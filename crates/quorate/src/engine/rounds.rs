@@ -155,11 +155,16 @@ impl<'e> RoundsRunner<'e> {
         Ok(run)
     }
 
+    /// Returns the processes that are faulty from the start of the run that `given` scripts.
+    fn faulty_in(&self, given: &Experiment) -> ProcessSet {
+        let scripted = given.question.script.faulty(self.model.is_lossy());
+        let traitors = given.traitors.iter().map(|traitor| traitor.0);
+        scripted.iter().chain(traitors).chain(given.silent_traitors().iter()).collect()
+    }
+
     /// Makes the run with the inputs, the traitors, the script and the seed of `given`.
     pub(super) fn follow(&self, given: &Experiment) -> Result<Run> {
-        let scripted = given.question.script.faulty(self.model.is_lossy());
-        let faulty =
-            scripted.iter().chain(given.traitors.iter().map(|traitor| traitor.0)).collect();
+        let faulty = self.faulty_in(given);
         let run = self.record(given.run_inputs(), faulty, &mut ScriptedAdversary::new(given));
         run.map_err(|why| {
             if given.is_time_up() {
@@ -177,9 +182,7 @@ impl<'e> RoundsRunner<'e> {
     /// among them.
     pub(super) fn offered_lies(&self) -> Result<Vec<String>> {
         let (given, mut adversary) = (self.experiment, ScriptedAdversary::new(self.experiment));
-        let scripted = given.question.script.faulty(self.model.is_lossy());
-        let faulty =
-            scripted.iter().chain(given.traitors.iter().map(|traitor| traitor.0)).collect();
+        let faulty = self.faulty_in(given);
         let run = self.record(given.run_inputs(), faulty, &mut adversary).map(|_| Vec::new());
         run.or_else(|why| adversary.offered.take().ok_or_else(|| Error::question(why)))
     }

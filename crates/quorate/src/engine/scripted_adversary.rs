@@ -50,6 +50,23 @@ impl<'e> ScriptedAdversary<'e> {
             .filter(move |event| event.moment() == Some(Moment::Round(round)))
     }
 
+    /// Returns the links on which a traitor sends nothing in a round, because it has crashed.
+    fn silenced_links(&self, round: u16) -> BTreeSet<(Process, Process)> {
+        let (silent, mut links) = (self.experiment.silent_traitors(), BTreeSet::new());
+        for event in self.experiment.question.script.iter() {
+            if let Event::Crash { process, at: Moment::Round(at), .. } = *event
+                && at <= round
+                && silent.contains(Process(process))
+            {
+                let (from, reached) = (Process(process), event.processes());
+                let others = self.experiment.group.others(from);
+                let unreached = others.filter(|to| at < round || !reached.contains(&to.0));
+                links.extend(unreached.map(|to| (from, to)));
+            }
+        }
+        links
+    }
+
     /// Finds a lie among the protocol's, or else as the honest message with at most one bit
     /// flipped.
     fn lie(
@@ -125,11 +142,17 @@ impl RoundAdversary<AnyRounds> for ScriptedAdversary<'_> {
                 "the time was up in round {round} of {last} (raise it with `budget`)"
             ));
         }
-        let (mut faults, mut lied) = (Vec::new(), BTreeSet::new());
+        let (silent, mut lied) = (self.experiment.silent_traitors(), self.silenced_links(round));
+        let silence = |&(from, to)| RoundFault::Lie { from, to, message: None, lie_index: None };
+        let (silenced, mut faults) = (lied.clone(), Vec::from_iter(lied.iter().map(silence)));
         for event in self.events(round) {
             let named = event.processes();
             let (from, to) = (Process(named[0]), Process(named[named.len() - 1]));
             faults.push(match event {
+                Event::Crash { .. } if silent.contains(from) => continue,
+                Event::Lie { .. } if silenced.contains(&(from, to)) => {
+                    return Err(format!("{from} has crashed, and cannot lie in round {round}"));
+                }
                 // A trace also has a crash for a process that has stopped at a flipped bit.
                 Event::Crash { .. } if !world.stopped().contains(from) => {
                     RoundFault::Crash { process: from, reached: set_of(&named[1..]) }

@@ -15,7 +15,7 @@ use crate::experiment::Experiment;
 use crate::note::Note;
 use crate::progress::searching;
 use crate::question::SEARCHED_MAX;
-use crate::run::Run;
+use crate::run::{Run, Status};
 use crate::script::Strategy;
 
 /// The most random runs, and their most events, in which a harmful lie is looked for.
@@ -23,6 +23,8 @@ const WORST_RUNS: u64 = 20_000;
 const WORST_EVENTS: u64 = 5_000_000;
 /// The most steps of the search for a harmful lie in rounds, which take a few seconds.
 const WORST_STEPS: u64 = 4_000_000;
+/// The most runs in rounds with random lies, where the lies cannot be searched.
+const WORST_ROUND_RUNS: u64 = 500;
 /// The number of seeds with which random lies are tried for an example.
 const RANDOM_LIE_SEEDS: u64 = 32;
 
@@ -104,6 +106,11 @@ fn worst_traitors(experiment: &Experiment) -> Vec<Process> {
         .collect()
 }
 
+fn breaks_a_promise(run: &Run) -> bool {
+    let mut all = run.requirements.iter();
+    all.any(|(required, status)| required.promised && matches!(status, Status::Violated(_)))
+}
+
 impl NetworkRunner<'_> {
     pub(super) fn with_worst_traitors(&self, plan: RunPlan) -> (RunPlan, Vec<Note>) {
         let traitors = worst_traitors(self.experiment);
@@ -180,11 +187,21 @@ impl RoundsRunner<'_> {
                 .for_each(|traitor| traitor.1 = strategy);
             self.follow(&lying)
         };
+        // The search knows no crashes beside traitors, so random lies take its place.
+        let is_sampled =
+            !experiment.silent_traitors().is_empty() && experiment.group.n <= SEARCHED_MAX;
+        let seeds = (0..WORST_ROUND_RUNS).take_while(|_| is_sampled && !experiment.is_time_up());
+        let mut sampled = seeds.filter_map(|seed| lying(Strategy::Random, seed).ok());
+        if let Some(mut run) = sampled.find(breaks_a_promise) {
+            run.notes.insert(0, Note::WorstFound(names));
+            return Ok(run);
+        }
         let trace_of =
             |strategy, seed| self.is_recordable().then(|| lying(strategy, seed).ok()?.trace)?;
         let (strategy, seed, note) =
             clearest_strategy(experiment.seed(), (&traitors, &names), trace_of);
         let why = match answer {
+            None if is_sampled => Note::WorstNotFound(names),
             None => Note::WorstNotSearched,
             Some(answer) if answer.stopped.is_some() => Note::WorstNotFound(names),
             Some(answer) => Note::HarmlessLies { traitors: names, runs: answer.work.runs },

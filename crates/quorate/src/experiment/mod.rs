@@ -18,7 +18,9 @@ use std::time::Instant;
 use quorate_catalogue::capabilities::Durations;
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::any::{Instrumentation, Modality, StateProperty};
-use quorate_kernel::{Domain, Faults, Group, Links, Mutation, Process, Setup, Timing, Value};
+use quorate_kernel::{
+    Domain, Faults, Group, Links, Mutation, Process, ProcessSet, Setup, Timing, Value,
+};
 use quorate_protocols::MutantInfo;
 use quorate_simulator::semantics::{FaultModel, Names, SystemModel, UNBOUNDED};
 
@@ -297,7 +299,9 @@ impl Experiment {
         needed.retain(|needed| match (needed, kind) {
             (Faults::Omission, Faults::GeneralOmission) => false,
             // A process that restarts is not faulty.
-            (Faults::Crash, Faults::None | Faults::Byzantine) => !self.has_restarts(kind),
+            (Faults::Crash, Faults::None) => !self.has_restarts(kind),
+            // To crash is one thing that a traitor may do.
+            (Faults::Crash, Faults::Byzantine) => false,
             _ => *needed != kind,
         });
         let Some(other) = needed.first().map(|faults| faults.name()) else { return Ok(kind) };
@@ -311,6 +315,17 @@ impl Experiment {
                 kind.name()
             ),
         }
+    }
+
+    /// Returns the processes that are scripted to crash in a model with traitors and no crashes.
+    /// Each counts as a traitor, which sends nothing from its crash on.
+    pub(crate) fn silent_traitors(&self) -> ProcessSet {
+        let has_no_crashes = self.faults == Faults::Byzantine && !self.has_restarts(self.faults);
+        let crashing = self.question.script.iter().filter_map(|event| match event {
+            Event::Crash { process, .. } if has_no_crashes => Some(Process(*process)),
+            _ => None,
+        });
+        crashing.collect()
     }
 
     /// Returns true if processes may restart. Beside worse faults than crashes they do so only in a
@@ -518,7 +533,9 @@ impl Experiment {
 fn check_keys(question: &Question) -> Result<()> {
     let Question { method, subject, model, bounds, search, sweep, budget, files, .. } = question;
     if let Some((key, _)) = question.entries().find(|(key, _)| !key.applies_to(*method)) {
-        refuse!(key.name => "{} does not use `{}`: leave it out", method.word(), key.name);
+        let other = if key.applies_to(Method::Check) { Method::Check } else { Method::Sweep };
+        refuse!(key.name => "{} does not use `{}`: leave it out, or take `method = {}`",
+            method.word(), key.name, other.word());
     }
     let ranges = [
         ("rounds", subject.last_round(), u16::MAX),

@@ -37,6 +37,7 @@ impl Network {
             new.scripted.fault_events.extend(event.faults(0));
             new.add(event, experiment)?;
         }
+        new.scripted.faulty.extend(experiment.silent_traitors().iter());
         new.scripted.faulty.sort();
         new.scripted.faulty.dedup();
         Ok(new)

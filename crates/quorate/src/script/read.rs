@@ -102,7 +102,11 @@ pub(crate) const KINDS: &[(&str, &str, &str)] = &[
          the first two choices of p1, and p1#3=2,0 those from number 3 on.",
     ),
     ("coin", "TOSS=0|1", "Set the result of a toss of the common coin: 2=1"),
-    ("timeout", "P#K=TIME", "Set the length of timer K of a process: 'p1#2=5ms', or =never"),
+    (
+        "timeout",
+        "P#K=TIME",
+        "Set the length of timer K of a process: 'p1#2=5ms', or =never. `budget` limits a search",
+    ),
     ("delay", "TIME[..TIME]", "Delay of messages: 5ms, or 1ms..10ms"),
     ("delay-bound", "TIME", "Bound on delays that timers rely on [default: the largest delay]"),
     (

@@ -2,7 +2,6 @@
 
 use quorate_trace::Outcome;
 
-use crate::experiment::Required;
 use crate::note::except_for;
 use crate::phrase::{assumed, count, each};
 use crate::verdict::{AllSizes, Note, Report, Statistics};
@@ -188,12 +187,6 @@ impl Report {
             _ => String::new(),
         };
         vec![claim]
-    }
-
-    /// Returns true if the protocol promises a requirement for the run that is shown.
-    fn is_promised(&self, required: &Required) -> bool {
-        required.promised
-            && (!self.is_untimely() || self.asked.promises_without_synchrony(required.name))
     }
 
     fn claim_of_sizes(&self, all: &AllSizes) -> String {

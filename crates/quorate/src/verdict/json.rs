@@ -8,7 +8,6 @@ use quorate_trace::Outcome;
 use quorate_trace::text::TICKS_PER_MS;
 use serde_json::{Value as Json, json};
 
-use crate::experiment::Required;
 use crate::phrase::assumed;
 use crate::question::Keyword;
 use crate::run::{Fault, ProcessSummary};
@@ -50,7 +49,7 @@ impl Report {
             "premises": self.model(),
             "verdict": self.outcome.word(),
             "cut_short": self.cut_short.map(|stop| stop.to_string()),
-            "requirements": Json::from_iter(self.requirements.iter().map(judgment)),
+            "requirements": judgments(self),
             "work": self.work(),
             "cost": {"rounds": rounds, "messages": messages, "items": items, "bits": bits},
             "processes": Json::from_iter(run.iter().flat_map(|run|
@@ -169,14 +168,18 @@ fn histogram(all: &Histogram, scale: f64) -> Json {
     })
 }
 
-fn judgment(Judgment { required, outcome, witness, remark }: &Judgment) -> Json {
+fn judgment(report: &Report, Judgment { required, outcome, witness, remark }: &Judgment) -> Json {
     let witness = witness.as_ref().filter(|_| *outcome == Outcome::Violated).map(|witness| {
         let processes = Json::from_iter(witness.processes.iter().map(|id| format!("p{id}")));
         json!({"processes": processes, "because": witness.because, "found": remark})
     });
     let verdict = if *outcome == Outcome::Proved { Outcome::Holds } else { *outcome }.word();
-    let Required { name, promised, .. } = required;
+    let (name, promised) = (required.name, report.is_promised(required));
     json!({"name": name, "promised": promised, "verdict": verdict, "witness": witness})
+}
+
+fn judgments(report: &Report) -> Json {
+    report.requirements.iter().map(|one| judgment(report, one)).collect()
 }
 
 fn process((summary, id): (&ProcessSummary, u16)) -> Json {

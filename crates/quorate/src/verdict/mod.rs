@@ -20,7 +20,7 @@ pub use crate::evidence::Condition;
 use crate::evidence::{Evidence, Scope, Stop};
 use crate::experiment::{Ambiguity, Experiment, Required};
 pub use crate::note::{Note, Survival};
-use crate::question::{Bounds, Method, Question, SWEEP_RUNS, Sweep};
+use crate::question::{Bounds, Max, Method, Question, SWEEP_RUNS, Sweep};
 use crate::run::{Run, Witness};
 pub use crate::statistics::{
     AllSizes, JobOutcome, JobRecord, SearchStatistics, SizeStatus, Statistics, SweepStatistics,
@@ -215,6 +215,31 @@ impl Report {
             && self.run.as_ref().is_some_and(|run| run.is_untimely)
     }
 
+    /// Returns each correct process of a run on a network, and whether it gets an input.
+    fn correct_processes(&self) -> impl Iterator<Item = (Process, bool)> {
+        let planned = self.run.iter().filter_map(|run| Some((run, run.plan.as_ref()?)));
+        planned.flat_map(|(run, plan)| {
+            let all = run.experiment.group.processes();
+            all.filter(|who| run.processes[who.index()].fault.is_none())
+                .map(|who| (who, plan.requests.iter().any(|request| request.process == who)))
+        })
+    }
+
+    /// Returns true for a run of consensus in which no correct process gets an input.
+    fn has_no_proposer(&self) -> bool {
+        let mut correct = self.correct_processes().peekable();
+        self.asked.descriptor.problem == Consensus::NAME
+            && correct.peek().is_some()
+            && correct.all(|(_, has_input)| !has_input)
+    }
+
+    /// Returns true if the protocol promises a requirement for the run that is shown.
+    pub fn is_promised(&self, required: &Required) -> bool {
+        required.promised
+            && (!self.is_untimely() || self.asked.promises_without_synchrony(required.name))
+            && !(required.class.is_liveness() && self.has_no_proposer())
+    }
+
     /// Returns the notes without which the outcome would be misunderstood.
     fn premises(&self) -> Vec<Note> {
         let (subject, Question { method, group: given, .. }) =
@@ -229,22 +254,20 @@ impl Report {
         };
         let is_clean = self.is_clean() && is_of_many && is_one_size;
         let is_stuck = self.violation().is_some_and(is_live) && own.problem == Consensus::NAME;
-        let lacks_input = |who: &Process| {
-            self.run.as_ref().is_some_and(|run| {
-                let plan = run
-                    .plan
-                    .as_ref()
-                    .filter(|_| is_stuck && run.processes[who.index()].fault.is_none());
-                plan.is_some_and(|plan| plan.requests.iter().all(|request| request.process != *who))
-            })
-        };
-        let idle: Vec<Process> = group.processes().filter(lacks_input).collect();
+        let idle = self.correct_processes().filter(|(_, has_input)| is_stuck && !has_input);
+        let (idle, silent) = (Vec::from_iter(idle.map(|(who, _)| who)), subject.silent_traitors());
+        let max_crashes =
+            self.asked.question.bounds.max_crashes.and_then(Max::count).map(u16::from);
         let has_other_faults = |model: &SystemModel| model.restarts || model.roles.have_faults();
         let is_faultless = group.f == 0 && !subject.model().is_some_and(has_other_faults);
         let notes = [
             (subject.assumptions().timing != subject.timing() || self.is_untimely())
                 .then_some(Note::BreaksSynchrony),
-            (!idle.is_empty()).then(|| Note::NoInput(subject.names.list(idle))),
+            (!silent.is_empty()).then(|| Note::SilentTraitors(subject.names.list(silent.iter()))),
+            (!idle.is_empty()).then(|| match self.has_no_proposer() {
+                true => Note::NoProposer,
+                false => Note::NoInput(subject.names.list(idle)),
+            }),
             subject.mutant.as_ref().map(|mutant| Note::Mutant(mutant.text.to_string())),
             (is_one_size && subject.is_outside_bound()).then_some(match fewest == Some(group.n) {
                 true => Note::WorseFaults { name, tolerated: own.faults },
@@ -254,6 +277,8 @@ impl Report {
                 .then_some(Note::WeakerTiming { name, assumed: own.timing }),
             (is_clean && is_faultless && given.f.is_none() && group.n > 1)
                 .then_some(Note::NothingFails),
+            (subject.network.is_none() && max_crashes > Some(group.f))
+                .then_some(Note::CrashesBeyondF(group.f)),
             (is_clean
                 && subject.timing() == Timing::Partial
                 && self.requirements.iter().any(is_live))

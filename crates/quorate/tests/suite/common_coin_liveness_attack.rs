@@ -1,5 +1,5 @@
 //! Generalises the liveness attack on Mostefaoui-Moumen-Raynal binary consensus in
-//! `scenarios/mmr-unconfirmed.toml` to any sequence of coin values.
+//! `course/scenarios/mmr-unconfirmed.toml` to any sequence of coin values.
 //!
 //! At the start of a round, two processes have estimate b and p2 has the other value. The traitor
 //! p3 makes the two accept both values, so they toss the common coin and adopt it. Only then does

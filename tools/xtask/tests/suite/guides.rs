@@ -12,8 +12,7 @@ use crate::docs::{read, root};
 
 /// The questions in tables that take more than two seconds. They run with the blocks
 /// `console,slow`.
-const SLOW: [&str; 7] = [
-    "check paxos",
+const SLOW: [&str; 6] = [
     "check bracha -n 4",
     "check mmr -n 4 -f 1 --rounds 1 --inputs 0,0,1,0 --traitor p3 --require agreement",
     "check fab --mutant old-evidence",

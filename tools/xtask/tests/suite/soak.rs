@@ -261,7 +261,7 @@ fn every_fuzzer_and_every_test_of_the_lab_has_a_unit() {
     let ledger = fs::read_to_string(root().join(".ci/soak.tsv")).expect("there is a ledger");
     let units: Vec<&str> = ledger.lines().filter_map(|row| row.split('\t').next()).collect();
     for (folder, suffix, prefix) in
-        [("fuzz/src/bin", ".rs", "fuzz/"), ("lab/tests", ".test.js", "lab/")]
+        [("fuzz/src/bin", ".rs", "fuzz/"), ("course/lab/tests", ".test.js", "lab/")]
     {
         for file in fs::read_dir(root().join(folder)).expect("the folder exists").flatten() {
             let file = file.file_name().to_string_lossy().into_owned();

@@ -37,12 +37,12 @@ pub(crate) fn trials() -> Vec<Trial> {
     for row in errata().filter(|row| seconds(row[4]) + seconds(row[8]) <= size(0.15, 2.0)) {
         all.push(trial(format!("errata::{}::{}", row[0], row[1]), move || matches_its_row(&row)));
     }
-    let chapters = file_names(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/course"));
+    let chapters = file_names(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/chapters"));
     for (at, file) in chapters.iter().enumerate() {
         let name = format!("chapter::{}", file.trim_end_matches(".toml"));
         all.push(trial(name, move || is_known_and_its_evidence_is_true(&COURSE["chapters"][at])));
     }
-    for name in "list advise explain run check sweep errata harden prove replay".split(' ') {
+    for name in "list advise explain new run check sweep errata harden prove replay".split(' ') {
         all.push(trial(format!("examples::{name}"), || the_examples_work(name)));
     }
     for (at, (name, options)) in BROADCASTS.into_iter().enumerate() {

@@ -133,8 +133,7 @@ const HELP_LINES_MAX: usize = 45;
 /// Returns the subcommands that `--help` lists, except `help`.
 pub(crate) fn commands() -> Vec<String> {
     let output = quorate("--help").out;
-    let list = output.split("Commands:").nth(1).and_then(|rest| rest.split("\n\n").next());
-    let lines = list.expect("it lists its commands").lines();
+    let lines = output.split_once("\nOptions:").expect("the options follow the commands").0.lines();
     let entries = lines.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
     entries
         .filter_map(|line| line.split_whitespace().next())

@@ -58,7 +58,7 @@ pub struct Task {
     pub text: String,
     /// The run that the student changes.
     #[serde(deserialize_with = "input::run")]
-    run: Question,
+    pub(crate) run: Question,
     /// The requirement that the student must violate.
     pub(crate) require: Option<String>,
     /// The number of steps for which the student must keep all processes undecided, without

@@ -4,13 +4,14 @@ use quorate::script::{Event, NEVER};
 use quorate::verdict::Note;
 use quorate::{Catalogue, Method, Outcome, Question, Result};
 use quorate_kernel::Faults;
-use quorate_trace::EventKind;
+use quorate_trace::text::TICKS_PER_MS;
+use quorate_trace::{EventKind, Trace};
 use serde_json::{Value as Json, json};
 
 use super::{Goal, IMPOSSIBLE, Task};
 use crate::exercise::traitors::suspects;
 use crate::input;
-use crate::scene::Recorded;
+use crate::scene::{Recorded, truncate};
 
 /// The solution of an exercise.
 #[derive(Debug, Default)]
@@ -48,8 +49,11 @@ impl Task {
                 solution.headline = "The author of the exercise says so.".into();
             }
             (goal, Some(given)) => {
-                let run = self.make(catalogue, &input::read(given, &base.question)?)?;
+                let mut run = self.make(catalogue, &input::read(given, &base.question)?)?;
                 solution.headline = goal.grade(&run.trace).text;
+                if let Goal::Undecided(_) = goal {
+                    run.trace = while_undecided(run.trace);
+                }
                 solution.question = Some(run.question.clone());
                 solution.runs.push(run);
             }
@@ -99,6 +103,13 @@ impl Task {
         };
         self.options.iter().map(of).collect::<Option<Vec<_>>>()?.into_iter().max()
     }
+}
+
+/// Cuts a run off before its first decision, which comes after the steps that the task is about.
+fn while_undecided(trace: Trace) -> Trace {
+    let decision = trace.events.iter().find(|event| matches!(event.kind, EventKind::Decide { .. }));
+    let before = decision.and_then(|event| event.at?.checked_sub(1));
+    truncate(trace, before.map(|ticks| ticks as f64 / TICKS_PER_MS as f64))
 }
 
 /// Marks the undelivered messages of a run without losses as still in flight.

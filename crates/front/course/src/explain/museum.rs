@@ -20,7 +20,7 @@ use quorate_trace::text::{hanging, wrapped};
 /// protocol. The header of `museum.toml` describes the keys.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[cfg_attr(not(test), expect(dead_code, reason = "only tests read the seeds and what is slow"))]
+#[cfg_attr(not(test), expect(dead_code, reason = "only tests read `is_slow`"))]
 struct Entry {
     question: Question,
     #[serde(default)]
@@ -132,6 +132,16 @@ impl Exhibit {
             Effect::Preserves(preserved) => question.require(&preserved.requirement),
             Effect::Costs(_) => question,
         }
+    }
+
+    /// Returns the job if it finds a violation within seconds. A sweep begins with the seed that is
+    /// known to fail.
+    pub(crate) fn quick_violation(&self) -> Option<Question> {
+        let is_slow = self.entry.slow_mutants.iter().any(|slow| slow == self.mutant);
+        let mut question = self.violated().filter(|_| !is_slow).map(|_| self.trial())?;
+        question.subject.seed =
+            self.entry.seeds.get(self.mutant).copied().or(question.subject.seed);
+        Some(question)
     }
 
     fn outcome_text(&self) -> String {

@@ -1,25 +1,28 @@
 //! The lab: one web page, which asks this library on a local server or as WebAssembly inside it.
 //!
-//! The page has one [`call`], with JSON in and JSON out. Its sources are in the folder `lab`.
+//! The page has one [`call`], with JSON in and JSON out. Its sources are in `course/lab`.
 
 #[cfg(feature = "lab")]
 mod bundle;
+mod changes;
 #[cfg(feature = "lab")]
 pub mod page;
+mod search;
 #[cfg(test)]
 mod tests;
 #[cfg(all(test, feature = "lab"))]
 mod typescript;
+mod wording;
 
-use quorate::question::{Key, Keyword, Max};
+use quorate::question::{Keyword, Max};
 use quorate::script::{Event, Lie, Message, Script};
 use quorate::verdict::Note;
 use quorate::{Catalogue, Error, Experiment, Method, Question, Result, Verdict};
-use quorate_kernel::Mutation;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use crate::exercise::Exercise;
+use self::wording::{without_advice, without_options};
+use crate::exercise::{Exercise, Grade};
 use crate::scene::Recorded;
 use crate::timeline::Timeline;
 use crate::vocabulary::with_values;
@@ -35,6 +38,16 @@ const PROCESSES_MAX: u16 = 16;
 enum Call {
     /// The verdict of a question, with its run.
     Ask(#[serde(deserialize_with = "input::confined")] Question),
+    /// The run of a question whose last event is new. Its model is widened if the event needs that.
+    Change(#[serde(deserialize_with = "input::confined")] Question),
+    /// For each such question, the one that has a run, if any. In an exercise no model is widened.
+    Offers {
+        #[cfg_attr(test, ts(as = "Vec<Question>"))]
+        questions: Vec<Json>,
+        widens: bool,
+    },
+    /// The verdict of "Break it", for a question about all runs of the model on the screen.
+    Break(#[serde(deserialize_with = "input::confined")] Question),
     /// The question that a user's input stands for. Each item adds to those before it.
     Read(#[cfg_attr(test, ts(type = "Array<object | string>"))] Vec<Json>),
     /// What a traitor can say in place of a message of a run.
@@ -126,6 +139,8 @@ struct Mutant {
     rules: Vec<&'static str>,
     /// What it does instead, unless it leaves its rule out.
     text: Option<String>,
+    /// Whether the menu of its rule has it.
+    is_offered: bool,
 }
 
 /// Answers a call of the page. If it is invalid, the answer is `{"error": TEXT}`.
@@ -134,13 +149,33 @@ struct Mutant {
 pub fn call(catalogue: &Catalogue, request: &str) -> Json {
     let call =
         serde_json::from_str(request).and_then(serde_json::from_value).map_err(Error::question);
-    call.and_then(|call| reply(catalogue, call))
-        .unwrap_or_else(|error| json!({"error": Key::as_options(&error.to_string())}))
+    let shown = match call {
+        // What a user has typed is quoted as it is.
+        Ok(Call::Read(_)) | Err(_) => str::to_owned,
+        Ok(Call::Change(_)) => without_advice,
+        Ok(_) => without_options,
+    };
+    call.and_then(|call| reply(catalogue, call)).unwrap_or_else(|error| {
+        let text = Some(shown(&error.to_string())).filter(|text| !text.is_empty());
+        json!({"error": text.as_deref().unwrap_or("the model of this run does not allow it")})
+    })
 }
 
 fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
     Ok(match call {
         Call::Ask(question) => json!(Answer::new(catalogue, &quorate::ask(catalogue, &question)?)?),
+        Call::Change(question) => {
+            json!(Run::new(catalogue, &changes::run_with_room(catalogue, &question)?)?)
+        }
+        Call::Offers { questions, widens } => {
+            let run = if widens { changes::run_with_room } else { Recorded::new };
+            let possible = |given: Json| -> Result<_> {
+                let question = input::confined(given).map_err(Error::question)?;
+                Ok(run(catalogue, &question).ok().map(|run| run.question))
+            };
+            json!(questions.into_iter().map(possible).collect::<Result<Vec<_>>>()?)
+        }
+        Call::Break(shown) => json!(Answer::new(catalogue, &search::break_it(catalogue, &shown)?)?),
         Call::Read(items) => {
             let base = Question::default().method(Method::Run);
             let question = items.iter().try_fold(base, |base, item| input::read(item, &base))?;
@@ -157,11 +192,16 @@ fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
             json!(labels)
         }
         Call::Pose(exercise) => json!(exercise.open()?.pose(catalogue, &exercise.name)?),
-        Call::Grade(exercise, answer) => json!(exercise.open()?.task.check(catalogue, &answer)?),
+        Call::Grade(exercise, answer) => {
+            let grade = exercise.open()?.task.check(catalogue, &answer)?;
+            // A refusal lists the kinds of events that the task allows, which the page names so.
+            json!(Grade { text: grade.text.replace("--", ""), ..grade })
+        }
         Call::Solve(exercise) => {
             let solution = exercise.open()?.task.solve(catalogue)?;
             let runs = solution.runs.iter().map(|run| Run::new(catalogue, run));
-            json!(Solution { runs: runs.collect::<Result<_>>()?, text: solution.headline })
+            let text = without_advice(&solution.headline);
+            json!(Solution { runs: runs.collect::<Result<_>>()?, text })
         }
     })
 }
@@ -175,10 +215,10 @@ impl Assignment {
 
 impl Answer {
     fn new(catalogue: &Catalogue, verdict: &Verdict) -> Result<Self> {
-        let mut details = Vec::from_iter(verdict.lines().iter().map(|line| match line.label {
-            "" => line.text.clone(),
-            label => format!("{label}: {}", line.text),
-        }));
+        // A line without a label has a command.
+        let lines = verdict.lines().into_iter().filter(|line| !line.label.is_empty());
+        let mut details =
+            Vec::from_iter(lines.map(|line| format!("{}: {}", line.label, line.text)));
         // Who is caught, and who leads, is said of one run. Its picture shows that.
         let is_told = |note: &&Note| {
             !note.is_detail() && !matches!(note, Note::Caught { .. } | Note::Leaderless { .. })
@@ -189,7 +229,7 @@ impl Answer {
         // A search has its verdict even if its run cannot be drawn.
         let run = match run {
             Err(error) if verdict.asked.question.method != Method::Run => {
-                details.push(Key::as_options(&error.to_string()));
+                details.push(error.to_string());
                 None
             }
             run => run?,
@@ -197,14 +237,15 @@ impl Answer {
         Ok(Self {
             outcome: verdict.leading_outcome().word(),
             headline: verdict.headline(),
-            details,
+            details: without_advice(&details.join("\n")).lines().map(String::from).collect(),
             run,
         })
     }
 }
 
 impl Run {
-    fn new(catalogue: &Catalogue, Recorded { question, trace }: &Recorded) -> Result<Self> {
+    fn new(catalogue: &Catalogue, recorded: &Recorded) -> Result<Self> {
+        let Recorded { question, trace, excuses } = recorded;
         if trace.header.n > PROCESSES_MAX {
             return Err(Error::question(format!(
                 "the lab draws at most {PROCESSES_MAX} processes: use the command line for more"
@@ -215,26 +256,21 @@ impl Run {
         let mutants = own.mutant_variants.iter().map(|mutant| Mutant {
             id: mutant.id.clone(),
             rules: mutant.breaks.clone(),
-            text: (!matches!(mutant.mutation, Mutation::OmitRule(_))).then(|| mutant.text.clone()),
+            text: (!mutant.id.starts_with("without-")).then(|| mutant.text.clone()),
+            is_offered: search::is_offered(own.name, mutant),
         });
         let algorithm = Algorithm {
             name: own.name,
             source: own.source,
             rules: own.rules.iter().map(|rule| (rule.id, rule.text)).collect(),
             mutants: mutants.collect(),
-            thresholds: experiment
-                .code
-                .symbolic
-                .iter()
-                .flat_map(|code| code.thresholds)
-                .copied()
-                .collect(),
+            thresholds: search::thresholds(&experiment),
             fields: own.fields.into(),
         };
         Ok(Self {
             asked: Written::new(question),
             check: all_runs(&experiment),
-            timeline: Timeline::new(trace),
+            timeline: Timeline::new(trace).with_excuses(excuses),
             algorithm,
         })
     }

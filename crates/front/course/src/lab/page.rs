@@ -12,6 +12,7 @@ use crate::chapter::Chapter;
 use crate::errata::errata;
 use crate::exercise::{self, Exercise, Posed};
 use crate::input;
+use crate::scene::Recorded;
 use crate::timeline::Timeline;
 
 /// The variable that names the file which `cargo xtask lab` builds: the lab's program as gzipped
@@ -20,6 +21,9 @@ const WASM_VARIABLE: &str = "QUORATE_LAB_WASM";
 
 /// The content of the file that this variable named during the build, or nothing.
 const BUILT_IN_WASM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/quorate.wasm.gz"));
+
+/// The exercise to which the front page dares its reader.
+const DARE: &str = "three-generals";
 
 const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 
@@ -30,6 +34,8 @@ pub(super) struct Start {
     chapter: Option<String>,
     exercise: Option<&'static str>,
     slides: bool,
+    /// The run that moves on the front page.
+    opening: Timeline,
     cards: Vec<Card>,
 }
 
@@ -119,11 +125,13 @@ impl Page<'_> {
         audience: Audience,
         wasm: Option<&[u8]>,
     ) -> Result<String> {
+        let opening = Exercise::open(DARE, None)?.task.run;
         let start = Start {
             chapter: self.chapter.map(String::from),
             // Links that were handed in have this name.
             exercise: self.exercise.map(|_| "/exercise.toml"),
             slides: self.slides,
+            opening: Timeline::new(&Recorded::new(catalogue, &opening)?.trace).outline(),
             cards: Chapter::all()
                 .iter()
                 .map(|chapter| card(catalogue, chapter))

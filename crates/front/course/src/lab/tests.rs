@@ -1,12 +1,13 @@
-//! A call of the page must not reach the files of the machine that answers it.
+//! Tests the calls of the page. None may reach the files of the machine that answers it.
 
 use std::fs;
 
-use quorate::Catalogue;
 use quorate::question::{KEYS, SCENARIOS, Section};
+use quorate::{Catalogue, Method, Question};
 use serde_json::{Value as Json, json};
 
 use crate::exercise;
+use crate::scene::Recorded;
 
 fn call(request: &Json) -> Json {
     super::call(Catalogue::known(), &request.to_string())
@@ -30,6 +31,9 @@ fn calls_with(key: &str, value: &str) -> Vec<Json> {
         json!({"ask": with_key(json!({"method": "sweep", "protocol": "om", "runs": 1}))}),
         json!({"ask": with_key(json!({"method": "check", "protocol": "b-multicast", "n": 2}))}),
         json!({"ask": {"protocol": "om", "search": {key: value}}}),
+        json!({"change": run}),
+        json!({"offers": {"questions": [run], "widens": true}}),
+        json!({"break": run}),
         json!({"read": [run]}),
         json!({"read": [option]}),
         json!({"lies": {"question": run, "message": message}}),
@@ -84,4 +88,28 @@ fn no_key_reads_or_writes_the_file_that_it_names() {
         assert_eq!(call(request), reply, "{request}");
     }
     fs::remove_dir_all(folder).expect("the folder can be removed");
+}
+
+/// A generated mutant undoes each step that executes its rule. Switching off rule 4 of Phase King
+/// once took rule 6 with it, so that nobody decided.
+#[test]
+fn no_step_has_a_rule_with_a_switch_beside_another_rule() {
+    let known = Catalogue::known();
+    for (protocol, entry) in super::search::ENTRIES.iter() {
+        let own = &known.find(protocol).expect(protocol).descriptor;
+        let random = |seed| {
+            let question = Question::default().protocol(protocol).method(Method::Run).seed(seed);
+            Recorded::new(known, &question).expect(protocol).trace.events
+        };
+        let events = Vec::from_iter((1..=10).flat_map(random));
+        for switch in &entry.switches {
+            let mutant = own.mutant_variants.iter().find(|one| one.id == *switch).expect(switch);
+            assert!(super::search::is_offered(protocol, mutant), "{protocol} {switch}");
+            for event in
+                events.iter().filter(|one| one.rules.iter().any(|id| id == mutant.breaks[0]))
+            {
+                assert_eq!(event.rules, mutant.breaks, "{protocol} {switch}");
+            }
+        }
+    }
 }

@@ -10,7 +10,8 @@ use super::page;
 use crate::{chapter, exercise, graph, scene, timeline};
 
 /// What each call returns, unless it fails.
-const REPLIES: &str = "type Replies = { ask: Answer, read: Written, lies: string[], pose: Posed, \
+const REPLIES: &str = "type Replies = { ask: Answer, change: Run, offers: (Question | null)[], \
+                       break: Answer, read: Written, lies: string[], pose: Posed, \
                        grade: Grade, solve: Solution };";
 
 // The crate of traces has no standard library, and so cannot derive these. Serde checks that they

@@ -18,10 +18,11 @@ mod message;
 
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Cost, Data, Description, Domain, Group, LieSpace, TailProbability, Value, mutants, rules,
+    Cost, Data, Description, Domain, Group, LieSpace, Rule, TailProbability, Value, mutants, rules,
 };
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{
@@ -34,16 +35,12 @@ pub use self::message::Message;
 
 rules! {
     REPORT = "1": "report the estimate to all";
-    PROPOSE = "2a": "of n-f reports more than n/2 (with traitors: (n+f)/2) name one value: \
-        propose it";
+    PROPOSE = "2a": "of n-f reports more than n/2 name one value: propose it";
     ABSTAIN = "2b": "of n-f reports too few name one value: propose nothing";
-    DECIDE = "3a": "of n-f proposals at least f+1 (with traitors: more than (n+f)/2) name one \
-        value: decide it, tell all";
-    ADOPT = "3b": "at least one (with traitors: f+1) of the proposals names a value: adopt it as \
-        the estimate";
+    DECIDE = "3a": "of n-f proposals at least f+1 name one value: decide it, tell all";
+    ADOPT = "3b": "at least one of the proposals names a value: adopt it as the estimate";
     TOSS = "3c": "too few proposals name a value: toss a local coin for the new estimate";
-    LEARN_DECISION = "4": "one process (with traitors: f+1) announces a decision: decide the same, \
-        tell all";
+    LEARN_DECISION = "4": "a process announces a decision: decide the same, tell all";
     IMPLIED_VOTES = "5": "an announced decision counts as its sender's missing reports and \
         proposals";
 }
@@ -51,8 +48,8 @@ rules! {
 mutants! {
     MAJORITY_OF_RECEIVED = "majority-of-received" breaks PROPOSE: "proposes a value named by a \
         majority of the reports received, instead of a majority of all n", "";
-    AT_LEAST = "at-least-half" breaks PROPOSE: "proposes what n/2 (with traitors: (n+f)/2) reports \
-        name, although the other value may have as many", "";
+    AT_LEAST = "at-least-half" breaks PROPOSE: "proposes a value at a tie, although the other \
+        value may have as many reports", "";
     DECIDE_AT_ONE_LESS = "decide-at-one-less" breaks DECIDE: "decides with one proposal fewer than \
         the threshold", "";
     TOSSES_ANYWAY = "tosses-anyway" breaks ADOPT: "tosses its coin although a proposal names a \
@@ -63,6 +60,20 @@ mutants! {
         "common knowledge; found by Aguilera, Toueg 2012";
     BELIEVES_ONE = "believes-one" breaks LEARN_DECISION: "decides what a single process tells, \
         traitors or not", "";
+}
+
+/// Returns the rules with the thresholds that traitors make necessary.
+pub(crate) fn byzantine_rules() -> Vec<Rule> {
+    let mut rules = RULES.to_vec();
+    for (rule, text) in [
+        (PROPOSE, "of n-f reports more than (n+f)/2 name one value: propose it"),
+        (DECIDE, "of n-f proposals more than (n+f)/2 name one value: decide it, tell all"),
+        (ADOPT, "at least f+1 of the proposals name one value: adopt it as the estimate"),
+        (LEARN_DECISION, "f+1 processes announce the same decision: decide it, tell all"),
+    ] {
+        rules[usize::from(rule.0)].text = text;
+    }
+    rules
 }
 
 /// The fault model that a variant of Ben-Or's protocol tolerates: crash or Byzantine.

@@ -55,7 +55,7 @@ impl BenOrFaultModel for ByzantineFaults {
             rounds: "1 if all agree, else 2^(n-1) + 1 expected at most",
             messages: ben_or::MESSAGES,
             mutants: ben_or::MUTANTS.to_vec(),
-            rules: ben_or::RULES.to_vec(),
+            rules: ben_or::byzantine_rules(),
             claims: claims(),
             ..Description::new("ben-or-byzantine")
         }

@@ -34,6 +34,7 @@ mutants! {
         it learns", "";
     QUIET_ROUND = "quiet-round" breaks DECIDE: "decides after the first round that brought nothing \
         new, as if nobody could know more", "";
+    WITHOUT_LEARN = "without-2" breaks LEARN: "adds nothing to W, and so decides its own value", "";
 }
 
 /// FloodSet, as the engines run it.
@@ -122,7 +123,9 @@ impl ThresholdRounds for FloodSetProcess {
 
     fn receive(&mut self, _: u16, view: &RoundView<'_, ValueSetMessage>) -> Option<Value> {
         self.sent = self.seen.clone();
-        let is_new = |value: &Value| view.domain.contains(*value) && !self.sent.contains(value);
+        let learns = !view.has_mutation(WITHOUT_LEARN);
+        let is_new =
+            |value: &Value| learns && view.domain.contains(*value) && !self.sent.contains(value);
         for value in view.tally(|values| values.0.iter().copied().filter(is_new)).keys() {
             view.cite(LEARN);
             self.seen.insert(*value);

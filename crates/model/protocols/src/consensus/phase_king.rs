@@ -42,6 +42,9 @@ mutants! {
     ONE_KING = "one-king" breaks KING_SENDS: "the first king reigns in every phase", "";
     EARLY = "one-phase-early" breaks DECIDE: "decides after f phases", "";
     NEVER_OBEYS = "never-obeys" breaks OBEY: "keeps its maj, whatever the king says", "";
+    WITHOUT_OBEY = "without-5" breaks OBEY: "never takes the king's value", "";
+    WITHOUT_KEEP = "without-4" breaks KEEP: "always takes the king's value, however large mult is",
+        "";
 }
 
 /// Phase King, as the engines run it.
@@ -103,9 +106,9 @@ impl ThresholdRounds for PhaseKingProcess {
             view.draw_tally("mult", Some((maj, mult)), || enough_to_keep(view));
             *self = Self { x: maj, sure: mult >= enough_to_keep(view) };
         } else {
-            if self.sure || view.is_king() {
+            if (self.sure || view.is_king()) && !view.has_mutation(WITHOUT_KEEP) {
                 view.cite(KEEP);
-            } else if !view.has_mutation(NEVER_OBEYS) {
+            } else if !view.has_mutation(NEVER_OBEYS) && !view.has_mutation(WITHOUT_OBEY) {
                 view.cite(OBEY);
                 self.x = votes.keys().next().copied().unwrap_or(Value::DEFAULT);
             }

@@ -34,6 +34,7 @@ mutants! {
         silence, although a heartbeat may still arrive at that moment", "";
     SKIPS_HEARTBEATS = "beats-seldom" breaks HEARTBEAT: "sends heartbeats only every other period",
         "";
+    WITHOUT_HEARTBEAT = "without-beat" breaks HEARTBEAT: "sends no heartbeats", "";
 }
 
 /// The immutable configuration of the heartbeat failure detector.
@@ -123,6 +124,9 @@ impl HeartbeatDetector {
     }
 
     fn send_heartbeats(cx: &mut Cx<'_>) {
+        if cx.has_mutation(WITHOUT_HEARTBEAT) {
+            return;
+        }
         cx.cite(HEARTBEAT);
         for other in cx.group.others(cx.me) {
             cx.send(other, Message::Heartbeat);

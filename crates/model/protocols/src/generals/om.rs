@@ -37,7 +37,7 @@ rules! {
 
 mutants! {
     TIE_COMMANDER = "tie-commander" breaks MAJORITY: "keeps the value that it received itself if \
-        there is no majority: harmless for up to four generals and two values", "";
+        there is no majority", "";
     EARLY = "one-round-early" breaks RELAY: "obeys after f rounds", "";
     HEARSAY = "hearsay-only" breaks MAJORITY: "leaves what it received itself out of the \
         majority", "";

@@ -178,7 +178,7 @@ impl<'t> TraceModelValidator<'t> {
                 require(down.is_none(), "it crashes while it is down")?;
                 let (crash, round) = (event.i, event.round);
                 self.outages.push(ProcessOutage { process: me, crash, restart: u32::MAX, round });
-                require(faults == Faults::Crash || self.has_restarts || flips, "it crashes")
+                require(faults == Faults::Crash || self.has_restarts || flips || lies, "it crashes")
             }
             EventKind::Restart { .. } => {
                 self.outage(me).ok_or("it restarts while it is up")?.restart = event.i;

@@ -30,7 +30,7 @@ impl quorate_kernel::Message for Message {
         match self {
             Self::Report(value) => format!("report {}", name(*value)),
             Self::Proposal(Some(value)) => format!("propose {}", name(*value)),
-            Self::Proposal(None) => "propose ?".into(),
+            Self::Proposal(None) => "propose nothing".into(),
         }
     }
 }

@@ -1,0 +1,313 @@
+// The rules beside a run. The student changes one, predicts, and lets the checker answer.
+/** @import { Player } from "./player.js" */
+/** @import { Status } from "./search.js" */
+import { button, element, fill, reason } from "./dom.js";
+import { entry, oneOf, openMenu, optional } from "./menu.js";
+import { Stopped } from "./program.js";
+import { key } from "./script.js";
+
+/** The time for a question whether something can happen, unless the page has bounded it. */
+const BUDGET = "10s";
+
+/** @param {Q.Question} question */
+const asksWhetherItCan = (question) => question.require?.[0]?.startsWith("never ") ?? false;
+
+export class Algorithm {
+  node = element("aside", { "aria-label": "The algorithm" });
+  #list = element("ol", { class: "rules" });
+  #unfold = button(
+    "",
+    () => {
+      this.#isUnfolded = !this.#isUnfolded;
+      this.#fold();
+    },
+    { class: "unfold" },
+  );
+  #isUnfolded = false;
+  #sliders = element("div");
+  /** @type {Map<string, { item: HTMLElement, who: HTMLElement }>} */ #rules = new Map();
+  /** @type {HTMLInputElement[]} */ #guesses;
+  #shown = "";
+  #lit = "";
+
+  /** @param {Player} player @param {Status} status @param {Q.Challenge | null} [challenge] */
+  constructor(player, status, challenge) {
+    this.player = player;
+    this.status = status;
+    this.challenge = challenge;
+    const [{ asked, algorithm }] = player.runs;
+    this.first = asked.question;
+    const isReach = asksWhetherItCan(challenge?.check ?? this.first);
+    this.#guesses = ["violated", "proved"].map((value) => element("input", { type: "radio", name: "guess", value }));
+    const guesses = (isReach ? ["it can", "it cannot"] : ["it breaks", "it holds"]).map((words, at) =>
+      element("label", {}, this.#guesses[at], words),
+    );
+    const tools =
+      !player.task &&
+      element(
+        "div",
+        { class: "ask" },
+        this.#sliders,
+        element("p", { role: "radiogroup", "aria-label": "prediction" }, "I predict:", ...guesses),
+        element(
+          "p",
+          {},
+          button(isReach ? "Can this happen?" : "Break it", () => this.#search(challenge?.check), {
+            class: challenge ? "main" : "",
+          }),
+          button(isReach ? "Ask more…" : "Can this happen?", (press) => this.#ask(press)),
+        ),
+      );
+    fill(this.node, element("h2", { title: algorithm.source }, algorithm.name), this.#list, this.#unfold, tools);
+    player.addEventListener("change", () => {
+      status.clear();
+      this.#update();
+      this.#fold();
+    });
+    player.addEventListener("frame", () => this.#light());
+  }
+
+  /** Gives a question the rules and thresholds of another. @param {Q.Question} question @returns {Q.Question} */
+  #with(question, { mutant, set: own = {} } = this.player.runs[0].asked.question) {
+    const isThreshold = (/** @type {[string, string]} */ [name]) =>
+      this.player.runs[0].algorithm.thresholds.includes(name);
+    const set = [
+      ...Object.entries(question.set ?? {}).filter((it) => !isThreshold(it)),
+      ...Object.entries(own).filter(isThreshold),
+    ];
+    return { ...question, mutant, set: set.length > 0 ? Object.fromEntries(set) : undefined };
+  }
+
+  /** Repeats the run with other rules, or the first run if its script no longer fits. @param {Partial<Q.Question>} rules */
+  #change(rules) {
+    const question = { ...this.player.runs[0].asked.question, ...rules };
+    return this.player
+      .change(question)
+      .catch((error) => (error instanceof Stopped ? undefined : this.player.change(this.#with(this.first, question))));
+  }
+
+  #update() {
+    const [
+      {
+        asked: { question },
+        algorithm,
+        timeline,
+      },
+    ] = this.player.runs;
+    if (this.#shown === (this.#shown = key([question.mutant, question.set]))) return;
+    const mutant = algorithm.mutants.find((it) => it.id === question.mutant);
+    this.node
+      .closest("#page")
+      ?.classList.toggle("altered", key(this.#with(this.first)) !== key(this.#with(this.first, this.first)));
+    this.#lit = "";
+    fill(
+      this.#list,
+      ...algorithm.rules.map(([id, text]) => {
+        const [isChanged, who] = [mutant?.rules.includes(id), element("i")];
+        const words = [
+          element("b", {}, id),
+          " ",
+          element(isChanged && !mutant?.text ? "s" : "span", {}, text),
+          " ",
+          who,
+          isChanged && element("em", {}, mutant?.text ? `Changed: ${mutant.text}` : "Switched off"),
+        ];
+        const item = element(
+          "li",
+          {},
+          this.player.task
+            ? element("div", { tabindex: 0 }, ...words)
+            : element("button", { type: "button", click: (press) => this.#rule(press, id) }, ...words),
+        );
+        this.#rules.set(id, { item, who });
+        return item;
+      }),
+    );
+    const focused = document.activeElement?.ariaLabel;
+    fill(
+      this.#sliders,
+      ...algorithm.thresholds.map((name) => {
+        const { [name]: value, ...others } = question.set ?? {};
+        const change = (/** @type {{ target: HTMLInputElement }} */ { target }) =>
+          this.#change({ set: target.value === "0" ? others : { ...others, [name]: target.value } }).catch((error) =>
+            this.status.tell("bad", reason(error)),
+          );
+        const slider = element("input", {
+          type: "range",
+          max: timeline.n,
+          value: value ?? 0,
+          "aria-label": name,
+          change,
+        });
+        if (focused === name) queueMicrotask(() => slider.focus());
+        return element(
+          "p",
+          { class: "threshold" },
+          element("span", {}, `to ${name}`),
+          slider,
+          element(value ? "em" : "span", {}, value ? `at least ${value}` : "as written"),
+        );
+      }),
+    );
+  }
+
+  /** Shows the rules that the scene names, or else those that fire in the run. A changed rule is always shown. */
+  #fold() {
+    const {
+      scene,
+      history,
+      runs: [{ timeline, algorithm, asked }],
+    } = this.player;
+    const fired = timeline.changes.flatMap(({ what }) => (what.kind === "rules" ? what.ids : []));
+    const changed = algorithm.mutants.find((it) => it.id === asked.question.mutant)?.rules ?? [];
+    const named = scene.rules ?? [];
+    const needed = new Set([...named, ...changed, ...(named.length === 0 || history.length > 0 ? fired : [])]);
+    const folded = algorithm.rules.filter(([id]) => !needed.has(id)).length;
+    // A button in place of one rule would save nothing.
+    const isWhole = folded < 2 || needed.size === 0;
+    for (const [id, { item }] of this.#rules) item.hidden = !(isWhole || this.#isUnfolded || needed.has(id));
+    this.#unfold.hidden = isWhole;
+    this.#unfold.textContent = this.#isUnfolded ? "Fewer rules" : `${folded} more rules`;
+    this.#unfold.ariaExpanded = `${this.#isUnfolded}`;
+  }
+
+  /** Lights the rule that the scene's sentence is about, or at other moments those that have fired last. */
+  #light() {
+    const [frame] = this.player.frames;
+    const told = this.player.isAsTold ? this.player.scene.rules?.[0] : undefined;
+    const latest = Math.max(...[...frame.fired.values()].map((it) => it.at));
+    const lit = new Map(
+      [...frame.fired]
+        .filter(([id, it]) => (told ? id === told : it.at === latest))
+        .map(([id, it]) => [
+          id,
+          [...it.by]
+            .sort((a, b) => a - b)
+            .map((one) => frame.name(one))
+            .join(" "),
+        ]),
+    );
+    if (told && !lit.has(told)) lit.set(told, "");
+    if (this.#lit === (this.#lit = key([...lit]))) return;
+    for (const [id, { item, who }] of this.#rules) {
+      item.classList.toggle("lit", lit.has(id));
+      who.textContent = lit.get(id) ?? "";
+    }
+    const first = this.#list.querySelector("li:has(em)") ?? this.#list.querySelector(".lit");
+    if (!(first instanceof HTMLElement)) return;
+    const top = first.offsetTop - this.#list.scrollTop;
+    if (top < 0 || top > this.#list.clientHeight / 2) this.#list.scrollTop = first.offsetTop - 8;
+  }
+
+  /** @param {Event} press @param {string} id */
+  #rule(press, id) {
+    const [
+      {
+        asked: { question },
+        algorithm,
+      },
+    ] = this.player.runs;
+    const change = (/** @type {string | undefined} */ mutant) =>
+      this.#change({ mutant }).then(() => this.#rules.get(id)?.item.querySelector("button")?.focus());
+    const others = algorithm.mutants.filter(
+      (it) => it.rules.includes(id) && it.id !== question.mutant && (it.is_offered || it.id === this.first.mutant),
+    );
+    openMenu(
+      press,
+      `Rule ${id}`,
+      !!question.mutant && element("p", { class: "quiet" }, "One rule is changed at a time."),
+      !!question.mutant && entry("Restore all rules", [], () => change(undefined)),
+      ...others
+        .reverse()
+        .map((it) => entry(it.text ? `Instead: ${it.text}` : "Switch it off", [], () => change(it.id))),
+      entry("Can it fire at all?", [], () => this.#reach(`rule ${id}`)),
+    );
+  }
+
+  /** Offers questions about the values in the state, and about rules. @param {Event} press */
+  #ask(press) {
+    const [{ timeline, algorithm }] = this.player.runs;
+    const fields = timeline.changes.flatMap(({ what }) =>
+      what.kind === "draw" &&
+      what.figure.kind === "field" &&
+      what.figure.label.some((it) => typeof it === "number") &&
+      !/[ _]/.test(what.name)
+        ? what.name
+        : [],
+    );
+    const hasLeader = timeline.changes.some(
+      ({ what }) =>
+        what.kind === "draw" &&
+        what.name === "role" &&
+        what.figure.kind === "field" &&
+        `${what.figure.label}`.startsWith("Leader"),
+    );
+    const conditions = [
+      ...[...new Set(fields)].flatMap((field) => timeline.values.map((it) => `${field} has ${it}`)),
+      ...algorithm.rules.map(([id]) => `rule ${id}`),
+    ];
+    /** @type {[string, string][]} */
+    const parts = conditions.map((it) => [it, it]);
+    if (hasLeader) parts.unshift(["it is the leader", "role = Leader"]);
+    const part = (/** @type {string} */ label) => oneOf(label, parts);
+    const who = oneOf("at", [
+      ["some process", ""],
+      ["two processes", "2: "],
+      ["three processes", "3: "],
+    ]);
+    const form = entry(
+      "Is there a run in which",
+      [who, part("first"), optional("and later there", part("then")), optional("and at any process", part("also"))],
+      (count, first, then, also) =>
+        this.#reach(`${count}${first}${then ? ` then ${then}` : ""}${also ? ` and ${also}` : ""}`),
+    );
+    form.toggleAttribute("open");
+    openMenu(press, "Can this happen?", form);
+  }
+
+  /** @param {string} condition */
+  #reach(condition) {
+    for (const it of this.#guesses) it.checked = false;
+    const posed = this.challenge?.check;
+    // The bounds of a page suit its own kind of question, and may keep a rule from firing.
+    this.#search(posed && asksWhetherItCan(posed) && !condition.includes("rule ") ? posed : undefined, [
+      `never ${condition}`,
+    ]);
+  }
+
+  /** Asks a posed question with the present rules, or else lets the program choose one. @param {Q.Question} [posed] */
+  async #search(posed, require = (posed ?? this.first).require) {
+    await this.player.pending.catch(() => {});
+    const [{ check, timeline }] = this.player.runs;
+    const isReach = asksWhetherItCan({ ...check, require });
+    // The bounds that a page has for its own error can hide another.
+    const isOwn = posed && (isReach || !check.mutant || check.mutant === posed.mutant);
+    const other = isReach
+      ? { ...check, require, budget: BUDGET }
+      : { ...check, require: check.mutant ? undefined : require };
+    const question = isOwn ? { ...this.#with(posed), require } : other;
+    const guess = this.#guesses.find((it) => it.checked)?.value;
+    const answer = await (isOwn || isReach ? this.status.call("ask", question) : this.status.call("break", question));
+    if (!answer) return;
+    const { outcome, run } = answer;
+    if (run && outcome === "violated") this.player.show(run);
+    const broken = timeline.requirements.find((it) => it.verdict === "violated" && !it.asks_if_reachable);
+    if (broken && outcome !== "violated" && !isReach) {
+      const words = `The run below violates ${broken.name}, which is beyond what this search has covered.`;
+      return this.status.verdict(answer, element("strong", {}, words));
+    }
+    const isBounded = answer.details.some((it) => it.startsWith("only "));
+    const words = isReach
+      ? ["Yes, it can.", "No, not within these bounds."]
+      : ["It breaks.", isBounded ? "Proved, but only within the bounds below." : "Proved for the model below."];
+    const result = words[["violated", "proved"].indexOf(outcome)];
+    const isPosed = key(question) === key(this.challenge?.check) && outcome === this.challenge?.verdict;
+    this.status.verdict(
+      answer,
+      element("strong", {}, result ?? "Nothing was found, which is no proof."),
+      result && guess && (guess === outcome ? " You were right." : " You predicted otherwise."),
+      isPosed && ` ${this.challenge?.reason}`,
+    );
+    for (const it of this.#guesses) it.checked = false;
+  }
+}

@@ -1,0 +1,375 @@
+// The parts of the page: links, menus, rules, keys and files.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { test } from "node:test";
+
+import { chapters, json } from "../native.js";
+import {
+  addressOf,
+  asked,
+  change,
+  choose,
+  click,
+  guard,
+  open,
+  page,
+  pages,
+  ready,
+  seek,
+  slide,
+  text,
+  until,
+} from "./browser.js";
+import { sample, seeds } from "./size.js";
+
+guard();
+
+const press = async (...keys) => {
+  for (const key of keys) await page.keyboard.press(key);
+};
+
+test("the first screen has a card for each chapter", async () => {
+  await open("");
+  await page
+    .locator("#cards svg")
+    .nth(chapters.length - 1)
+    .waitFor({ state: "attached" });
+  await page.locator("#cards a").nth(2).click();
+  await until("#title", chapters[2].title);
+});
+
+test("the first screen has a run that moves, and a dare that can be won", async () => {
+  await page.emulateMedia({ reducedMotion: "no-preference" });
+  await open("");
+  const first = await page.locator("#moving:has(svg)").innerHTML();
+  await page.waitForFunction((it) => document.querySelector("#moving").innerHTML !== it, first);
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  await page.getByText("Take the dare").click();
+  await change(/^(L2|p2) to (L1|p1)/, "is a lie: retreat");
+  await click("Check");
+  await until(".status", /^Solved/);
+});
+
+test("the keys lead through the slides to their end", async () => {
+  const last = chapters.slice(-seeds(2, chapters.length).length);
+  const slides = pages.filter((it) => !it.exercise && last.includes(it.chapter));
+  await open(slides[0].hash, await addressOf("--slides"));
+  for (const { scene, chapter } of slides) {
+    await page.waitForFunction(
+      (it) => document.querySelector(".told")?.textContent === it,
+      scene?.text ?? chapter.homework,
+    );
+    await press("PageDown");
+  }
+  await page.locator("#cards").waitFor();
+});
+
+test("a link fills the form, and a change is in the link", async () => {
+  await open("#run+om+-n+4+-f+1+--inputs+attack+--lie+p3@2:p1=retreat");
+  assert.equal(await page.inputValue("#inputs"), "attack");
+  await change("p3 to p1, round 2: retreat (lie)", "Remove: lie p3@2:p1=retreat");
+  assert.equal(new URL(page.url()).hash, "#run+om+-n+4+-f+1+--inputs+attack");
+  await click("Check");
+  await until(".status", /^proved/);
+  await page.fill("#n", "3");
+  await click("Check");
+  await until(".status", /^violated.*n = 3/);
+  await until(".view", "ic2 is violated");
+});
+
+test("a link that cannot be read is refused", async () => {
+  for (const hash of [
+    "#chapter=none",
+    "#chapter=raft&scene=x",
+    "#chapter=raft&page=1",
+    "#run+om+--none",
+    "#run+%E0",
+    "#exercise=none",
+    "#run+flood-set+-n+40",
+  ]) {
+    await open(hash);
+    assert.match(await text(".status.bad"), /cannot be shown|No answer/);
+  }
+});
+
+test("the two blocks of a lying leader stay in sight", async () => {
+  await open("#chapter=simplex&scene=4");
+  assert.match(await text(".view"), /blocksgenesis ←A.*blocksgenesis ←B/);
+});
+
+test("an inconclusive run does not look like a good one", async () => {
+  await open("#run+ben-or-common-coin+--require+termination");
+  assert.match(await text(".view"), /too early to judge termination/);
+  assert.doesNotMatch(await text(".view"), /This run keeps/);
+});
+
+test("an endless run is drawn in part, and judged whole", async () => {
+  await open("#run+paxos-duel");
+  assert.match(await text(".view"), /Only the beginning.*termination is violated/);
+});
+
+test("a change that the model forbids is refused, and the run stays", async () => {
+  await open("#run+paxos+--inputs+0,-,-+--delay+5ms+--slow+0");
+  await assert.rejects(change("p1", "pauses", { for: 0 }), /Not possible here/);
+  assert.equal(await page.locator(".changed").count(), 0);
+});
+
+test("a second crash raises f, stops Paxos, and has a link and a title", async () => {
+  await open("#chapter=paxos&scene=2");
+  await change("p1", "crashes");
+  for (let visit = 0; visit < 2; visit += 1) {
+    assert.match(await text(".widened"), /^f is now 2/);
+    assert.match(await text(".view"), /Not promised here: paxos needs n > 2f/);
+    assert.doesNotMatch(await text(".view"), /decides/);
+    assert.match(await page.title(), /^crash p1.*15\. Paxos, page 3/);
+    await open(new URL(page.url()).hash);
+  }
+  await click("Undo");
+  assert.doesNotMatch(page.url(), /answer/);
+});
+
+test("a fault of another kind replaces that of the page", async () => {
+  await open("#chapter=paxos&scene=2");
+  await change(/^p0 to p1.*accept/, "is not sent");
+  assert.match(await text(".widened"), /takes the place of the earlier fault \(crash p0@17ms\)/);
+});
+
+test("Paxos is not blamed if its only proposer crashes", async () => {
+  await open("#chapter=paxos");
+  await change("p0", "crashes");
+  assert.match(await text(".view"), /Not promised here: No correct process has an input/);
+  assert.equal(await page.locator(".violation").count(), 0);
+});
+
+test("a crash after the end of a run comes at its start", async () => {
+  await open("#chapter=wait-for-n");
+  await change("p1", "crashes");
+  assert.match(await text(".view"), /undecided/);
+});
+
+// The bounds of this page were made for another error, and proved this one.
+test("a known error breaks on the page of another", async () => {
+  await open("#chapter=paxos&scene=12");
+  await click(/^2a/);
+  await choose("Instead: takes the value of the smallest ballot reported");
+  await page.getByLabel("it breaks").click();
+  await click("Break it");
+  await until(".status", /^It breaks\. You were right\./);
+});
+
+test("a scene shows the rules that it needs, and the others on request", async () => {
+  await open("#chapter=paxos&scene=4");
+  assert.deepEqual(await page.locator(".rules li:visible b").allTextContents(), ["1b", "2a", "2b"]);
+  assert.deepEqual(await page.locator(".rules .lit b").allTextContents(), ["2a"]);
+  await click("7 more rules");
+  assert.equal(await page.locator(".rules li:visible").count(), 10);
+});
+
+test("the solutions of the exercises show what their texts say", async () => {
+  await open("#exercise=flp");
+  await click("Show the solution");
+  await until(".status", "nobody has decided");
+  assert.doesNotMatch(await text(".view"), /decides/);
+  await open("#exercise=raft");
+  await click("Show the solution");
+  await until(".view", /slot 1: read.*linearizability is violated/);
+});
+
+test("a message is lost by keyboard", async () => {
+  await open("#chapter=two-armies");
+  await page.getByRole("button", { name: /ack 2/ }).focus();
+  await press("Enter");
+  await page.locator("#menu:popover-open").waitFor();
+  await press("Tab", "Enter");
+  await until(".view", "agreement is violated");
+});
+
+const PAXOS = "#run+paxos+--inputs+0,-,-+--delay+5ms+--slow+0";
+const BRACHA = "#run+bracha+-n+4+--delay+5ms+--slow+0";
+const RUN = "This run…";
+/** For each kind of event: a run, what is clicked in it at 5 ms or in round 1, and the entry. */
+const EVENTS = {
+  traitor: ["#run+om", "p1", "is a traitor"],
+  faulty: ["#run+om", "p1", "counts as faulty"],
+  omit: ["#run+om", /^p0 to p1/, "is not sent"],
+  "omit-receive": ["#run+om", /^p0 to p1/, "is not received"],
+  flip: ["#run+om", /^p0 to p1/, "a bit of it flips"],
+  twin: [`${BRACHA}+--traitor+p1`, "p1", "has a twin"],
+  lie: [BRACHA, "p1", "sends a lie of its own"],
+  crash: [PAXOS, "p1", "crashes"],
+  restart: [`${PAXOS}+--crash+p1@1ms`, "p1", "restarts"],
+  partition: [PAXOS, "p1", "is cut off"],
+  pause: [PAXOS, "p1", "pauses"],
+  "clock-step": [PAXOS, "p1", "its clock jumps"],
+  "clock-drift": [PAXOS, "p1", "its clock runs fast"],
+  deliver: [PAXOS, /^p0 to p1/, "arrives twice"],
+  request: [PAXOS, "p1", "gets a request"],
+  input: [PAXOS, "p0", "gets its input, and others none"],
+  "no-input": [PAXOS, RUN, "has no inputs"],
+  choices: [PAXOS, "p1", "draws another of 6 numbers"],
+  "first-choices": [PAXOS, RUN, "makes its choices"],
+  coin: ["#run+mmr+--delay+5ms+--slow+0", RUN, "has a common coin"],
+  timeout: [PAXOS, "p1", "timer retry fires"],
+  delay: [PAXOS, RUN, "has other delays"],
+  "delay-bound": [PAXOS, RUN, "assumes a bound on delays"],
+  slow: [PAXOS, RUN, "has slow messages"],
+  loss: [PAXOS, RUN, "loses messages"],
+  duplicate: [PAXOS, RUN, "repeats messages"],
+  "crash-loss": [PAXOS, RUN, "loses messages in a crash"],
+  gst: [PAXOS, RUN, "becomes timely (GST)"],
+  cycle: [`${PAXOS}+--until+20ms`, RUN, "repeats for ever"],
+  until: [PAXOS, RUN, "ends"],
+};
+const [declared] = /^export type Event = .*/m.exec(readFileSync(new URL("../src/types.d.ts", import.meta.url), "utf8"));
+
+for (const [, kind] of sample(declared.matchAll(/"([a-z-]+)"/g), 3)) {
+  test(`the mouse adds the event ${kind}`, async () => {
+    const [hash, target, entry] = EVENTS[kind];
+    await open(hash);
+    const ofKind = async () => (await asked()).script?.filter((it) => it === kind || it[kind] !== undefined) ?? [];
+    const before = await ofKind();
+    await seek(hash.includes("5ms") ? 5 : 1);
+    await click(target);
+    assert.equal(await choose(entry), undefined);
+    assert.notDeepEqual(await ofKind(), before);
+  });
+}
+
+for (const { name } of sample(json("list").protocols, 3)) {
+  test(`${name} is drawn in both views`, async () => {
+    await open(`#run+${name}`);
+    assert.doesNotMatch(await page.locator(".view").innerHTML(), /NaN|undefined|Infinity/);
+    await click("Space-time");
+    assert.doesNotMatch(await page.locator(".view").innerHTML(), /NaN|undefined|Infinity/);
+  });
+}
+
+test("the rule that fires is lit, and a run plays to its end", async () => {
+  await page.emulateMedia({ reducedMotion: "no-preference" });
+  await open("#chapter=phase-king&scene=1");
+  await until(".play", "Play");
+  assert.deepEqual(await page.locator(".rules .lit b").allTextContents(), ["5"]);
+  await seek(1);
+  assert.deepEqual(await page.locator(".rules .lit b").allTextContents(), ["1", "2"]);
+  await page.emulateMedia({ reducedMotion: "reduce" });
+});
+
+test("a rule is switched off, and a threshold is moved", async () => {
+  await open("#chapter=phase-king&scene=1");
+  await click(/^5 else/);
+  await choose("Switch it off");
+  await click("Break it");
+  await until(".status", /It breaks.*without-5/);
+  await click(/^5 else/);
+  await choose("Restore all rules");
+  for (const [votes, answer] of [
+    [5, /It breaks[^]*keep=5/],
+    [4, /Proved[^]*keep=4/],
+  ]) {
+    const slider = page.getByRole("slider", { name: "keep" });
+    await slide(slider, votes, async () => Number(await slider.inputValue()));
+    await until(".threshold", `at least ${votes}`);
+    await click("Break it");
+    await until(".status", answer);
+  }
+});
+
+// A search once left out the script, and with it the faults that the script had added to the model.
+test("a search has the faults of the run on the screen", async () => {
+  await open("#chapter=flipped-bits&scene=1");
+  await click("Break it");
+  await until(".status", /It breaks[^]*flip/);
+  await open("#run+flood-set+-n+3+-f+1+--inputs+1,1,1");
+  await change("p0 to p1, round 1: 1", "is a lie: 0");
+  await click("Break it");
+  await until(".status", /It breaks[^]*byzantine/);
+  await page.fill("#n", "4");
+  await page.fill("#inputs", "");
+  await click("Check");
+  await until(".status", /^violated.*n = 4[^]*byzantine/);
+});
+
+test("a proof does not speak for a run beyond its bounds, or for a question about other rules", async () => {
+  await open("#chapter=wait-for-n&scene=6");
+  await click(/^relay/);
+  await choose("Restore all rules");
+  assert.equal(await page.locator(".altered").count(), 1);
+  await open("#chapter=phase-king&scene=7");
+  const slider = page.getByRole("slider", { name: "keep" });
+  await slide(slider, 4, async () => Number(await slider.inputValue()));
+  await until(".threshold", "at least 4");
+  await change("p2", "a bit of its state flips");
+  await until(".view", "agreement is violated");
+  await click("Break it");
+  await until(".status", /^The run below violates agreement/);
+});
+
+test("a process that omits is marked, since nothing is required of it", async () => {
+  await open("#run+om+-n+3+-f+1");
+  await change("p1 to p2, round 2: attack", "is not received");
+  assert.match(await text(".view"), /p2faulty/);
+});
+
+test("a student asks whether something can happen", async () => {
+  await open("#chapter=phase-king");
+  await click("Can this happen?");
+  await page.getByLabel("and later there").click();
+  await page.getByLabel("then", { exact: true }).selectOption("x has 1");
+  await click("Apply");
+  await until(".status", "Yes, it can.");
+  await until(".view", "It has happened: x has 0 then x has 1");
+});
+
+test("a search can be stopped, and the next one answers", async () => {
+  await open("#run+raft");
+  await click("Break it");
+  await click("Stop");
+  await open("#check+om+-n+4");
+  assert.match(await text(".status"), /^proved/);
+});
+
+test("a published error is shown as published and as repaired", async () => {
+  for (const [link, verdict] of [
+    [/as published/, /^violated/],
+    [/as repaired/, /^proved/],
+  ]) {
+    await open("#examples");
+    await page.getByText(/^CRAQ, a read/).click();
+    await page.getByRole("link", { name: link }).first().click();
+    await until(".status", verdict);
+  }
+});
+
+test("a picture is saved", async () => {
+  await open("#chapter=paxos&scene=1");
+  await click(RUN);
+  const [download] = await Promise.all([page.waitForEvent("download"), choose("Save the picture")]);
+  assert.match(readFileSync(await download.path(), "utf8"), /^<svg[^]*decides/);
+});
+
+for (const colorScheme of ["light", "dark"]) {
+  for (const hash of sample(
+    [
+      "#chapters",
+      "#run+om",
+      "#exercise=three-generals",
+      "#chapter=phase-king",
+      "#chapter=summary",
+      "#chapter=dead-or-slow&scene=2",
+    ],
+    1,
+  )) {
+    test(`${hash} is accessible, ${colorScheme}`, async () => {
+      await page.emulateMedia({ colorScheme });
+      await open(hash);
+      await ready();
+      await page.evaluate(readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));
+      const { violations } = await page.evaluate(() => globalThis.axe.run());
+      assert.deepEqual(
+        violations.map((one) => `${one.id}: ${one.nodes.map((it) => it.target)}`),
+        [],
+      );
+    });
+  }
+}

@@ -1,0 +1,38 @@
+// What "Break it" answers, for the rules of each page and for every change of them that the page offers.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { call, chapters, runsOf } from "../native.js";
+import { sample, shard } from "./size.js";
+
+const scenes = chapters
+  .flatMap((it) => [...it.scenes, ...it.proof.steps, ...it.experiments])
+  .filter((it) => it.run && !it.beside && !it.generic);
+const runs = scenes.flatMap(runsOf);
+const distinct = (all, keyOf) => [...new Map(all.map((it) => [JSON.stringify(keyOf(it)), it])).values()];
+const hasOption = /\s--?[a-z]+(-[a-z]+)*(\s|$)/;
+
+for (const { check } of sample(shard(distinct(runs, (it) => it.check)), 3)) {
+  test(`"Break it" has an answer for ${JSON.stringify(check)}`, () => {
+    const { outcome, headline, details } = call({ break: check });
+    assert.match(outcome, /^(proved|violated|no-violation)$/);
+    assert.doesNotMatch([headline, ...details].join("\n"), /cut short|time was up/);
+    assert.doesNotMatch([headline, ...details].join("\n"), hasOption);
+  });
+}
+
+const offered = runs.flatMap(({ check, algorithm }) =>
+  algorithm.mutants.filter((it) => it.is_offered).map((it) => ({ ...check, mutant: it.id, require: undefined })),
+);
+
+// With the bounds of the page, 36 of 49 errors of Paxos and Raft were once proved. On a network, the question does not
+// depend on the page.
+const errors = distinct(offered, ({ protocol, mutant, n, f, set }) => [protocol, mutant, n, f, set?.keep]);
+for (const check of sample(shard(errors), 6)) {
+  test(`${check.protocol} with ${check.mutant} breaks, from n = ${check.n} and f = ${check.f}`, () => {
+    const { outcome, headline, details, run } = call({ break: check });
+    assert.equal(outcome, "violated", headline);
+    assert.equal(run.asked.question.mutant, check.mutant);
+    assert.doesNotMatch(details.join("\n"), hasOption);
+  });
+}

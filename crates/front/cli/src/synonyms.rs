@@ -1,0 +1,246 @@
+//! Parses the command line, and meets a guessed command or option halfway.
+//!
+//! A word is looked up here only after clap has refused it, so it never hides a real name. A word
+//! with one meaning is replaced. For any other, the error names the commands that may be meant.
+
+use std::ffi::OsString;
+
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{ArgMatches, Command};
+use quorate::Catalogue;
+use quorate_course::vocabulary::Name;
+use quorate_terminal::executables::name;
+use quorate_terminal::text::quoted;
+
+use self::Meaning::{Advice, Same};
+use crate::failure::Failure;
+
+/// What a guessed word stands for.
+enum Meaning {
+    /// These words take its place.
+    Same(&'static str),
+    /// This text follows the error. `{}` stands for the words after a command.
+    Advice(&'static str),
+}
+
+/// The guessed commands and options, separated by spaces, with their meaning.
+const GUESSES: &[(&str, Meaning)] = &[
+    ("simulate sim execute exec demo example", Same("run")),
+    ("model-check modelcheck analyse analyze break attack explore counterexample", Same("check")),
+    ("fuzz stress random sample bench benchmark", Same("sweep")),
+    ("show describe info define what whatis why about glossary doc docs search", Same("explain")),
+    ("ls protocols algorithms catalogue catalog", Same("list")),
+    ("scenarios examples", Same("list --scenarios")),
+    ("mutants bugs museum", Same("list --museum")),
+    ("tutorial learn lesson lessons chapter chapters guide intro teach", Same("course")),
+    ("exercises quiz homework", Same("exercise")),
+    ("web gui ui browser playground play open", Same("lab")),
+    ("recommend suggest choose", Same("advise")),
+    ("version", Same("--version")),
+    ("completion", Same("completions")),
+    (
+        "init create generate template scaffold",
+        Advice(
+            "To begin a protocol of your own, try\n  quorate new my_protocol.py\n  quorate new --design my_design.py",
+        ),
+    ),
+    (
+        "verify test validate",
+        Advice(
+            "Try\n  quorate check {}\n  quorate judge HISTORY\n  quorate prove verify CERTIFICATE",
+        ),
+    ),
+    (
+        "draw diagram plot graph render export view visualise visualize animate",
+        Advice(
+            "A run is drawn in the terminal, or into a file. Try\n  quorate run {} --svg run.svg\n  quorate lab",
+        ),
+    ),
+    (
+        "compare diff",
+        Advice(
+            "This lists the faults that each protocol tolerates, and its cost:\n  quorate list -v",
+        ),
+    ),
+    (
+        "history lincheck linearizable jepsen",
+        Advice("To check the history of a real system, try\n  quorate judge history.jsonl"),
+    ),
+    ("start cluster deploy launch", Advice("To start real processes, try\n  quorate up raft")),
+    ("--json", Same("--format json")),
+    (
+        "--nodes --processes --procs --replicas --servers --generals --acceptors --size --n -N",
+        Same("-n"),
+    ),
+    ("--failures --max-faults --max-failures --tolerate --f -F", Same("-f")),
+    ("--traitors --liars --byzantine-nodes", Same("--faults byzantine -f")),
+    ("--property --properties --invariant --requirement", Same("--require")),
+    ("--iterations --trials --samples --seeds", Same("--runs")),
+    ("--drop --drop-rate --loss-rate --packet-loss", Same("--loss")),
+    ("--time-limit --max-time", Same("--budget")),
+    ("--jobs --workers -j", Same("--threads")),
+    ("--lossy --drop-messages --lose-messages --message-loss", Same("--links lossy")),
+    ("--latency", Same("--delay")),
+    ("--bug", Same("--mutant")),
+    ("--protocol --algorithm", Same("")),
+    (
+        "--output --out --save --diagram --png --pdf --dot -o",
+        Advice("A run is written with --svg FILE, --html FILE or --trace FILE."),
+    ),
+    (
+        "--depth --max-depth --steps --max-steps --bound --max-states",
+        Advice(
+            "A search is bounded with --rounds, --max-timeouts or --budget, and a run with --until.",
+        ),
+    ),
+    (
+        "--safety --liveness",
+        Advice("Name a requirement, as in --require agreement or --require termination."),
+    ),
+];
+
+fn meaning(word: &str) -> Option<&'static Meaning> {
+    let has_word = |(words, _): &&(&str, _)| words.split(' ').any(|known| known == word);
+    GUESSES.iter().find(has_word).map(|(_, meaning)| meaning)
+}
+
+/// Returns the unknown command or option that an error is about, and its place among the arguments.
+fn unknown_word(error: &clap::Error, args: &[OsString]) -> Option<(String, usize)> {
+    let context = match error.kind() {
+        ErrorKind::InvalidSubcommand => ContextKind::InvalidSubcommand,
+        ErrorKind::UnknownArgument => ContextKind::InvalidArg,
+        _ => return None,
+    };
+    let word = error.get(context)?.to_string();
+    let has_word = |arg: &OsString| arg.to_string_lossy().split('=').next() == Some(&word);
+    let at = args.iter().skip(1).position(has_word)? + 1;
+    Some((word, at))
+}
+
+/// Explains an option that scripts a fault and has no value, which is meant as "let this happen".
+fn advice_on_faults(error: &clap::Error) -> Option<String> {
+    let has_no_value = error.get(ContextKind::InvalidValue)?.to_string().is_empty();
+    let option = error.get(ContextKind::InvalidArg).filter(|_| has_no_value)?.to_string();
+    let (name, _) = option.split_once(' ')?;
+    let (example, model) = match name {
+        "--partition" => ("'p0|p1,p2@5ms..50ms'", "--links lossy --timing asynchronous"),
+        "--crash" => ("p0@5ms, or in rounds --crash p0@1", "--faults crash"),
+        "--traitor" => ("p0", "--faults byzantine"),
+        _ => return None,
+    };
+    Some(format!(
+        "{name} scripts one fault of one run, as in {name} {example}. To try all such faults, \
+         take `quorate check PROTOCOL {model}`"
+    ))
+}
+
+/// Parses the arguments, of which the first is the name of the program. Returns them with the lines
+/// that say which words were replaced. Help, and an error that clap explains, end the process.
+///
+/// # Errors
+/// If an unknown word may stand for several commands or options.
+pub(crate) fn parse(
+    command: &mut Command,
+    catalogue: &Catalogue,
+    given: &[OsString],
+) -> Result<(ArgMatches, String), Failure> {
+    let (mut args, mut replaced) = (given.to_vec(), Vec::<(String, &str)>::new());
+    loop {
+        let mut error = match command.try_get_matches_from_mut(&args) {
+            Ok(matches) => {
+                let said = replaced.iter().filter(|(_, real)| !real.is_empty());
+                let line =
+                    |(word, real): &(_, _)| format!("{}: `{word}` is read as `{real}`.\n", name());
+                return Ok((matches, said.map(line).collect()));
+            }
+            Err(error) => error,
+        };
+        let Some((word, at)) = unknown_word(&error, &args) else {
+            return Err(Failure::usage(advice_on_faults(&error).unwrap_or_else(|| error.exit())));
+        };
+        let rest =
+            Vec::from_iter(args[at + 1..].iter().map(|arg| arg.to_string_lossy().into_owned()));
+        let is_command = error.kind() == ErrorKind::InvalidSubcommand;
+        let start = match is_command {
+            true => format!("there is no command `{word}`."),
+            false => format!("this command has no option {word}."),
+        };
+        match meaning(&word).filter(|_| is_command || word.starts_with('-')) {
+            // Without a command, the program shows its tour.
+            _ if is_command && rest.is_empty() && ["demo", "tour"].contains(&&*word) => {
+                args.truncate(at);
+            }
+            Some(Same(real)) => {
+                let whole = args[at].to_string_lossy().into_owned();
+                let value = whole.split_once('=').map(|(_, value)| value);
+                args.splice(at..=at, real.split_whitespace().chain(value).map(OsString::from));
+                replaced.push((word, real));
+            }
+            Some(Advice(text)) => {
+                let rest = Vec::from_iter(rest.iter().map(|arg| quoted(arg))).join(" ");
+                let text = text.replace("{}", if rest.is_empty() { "PROTOCOL" } else { &rest });
+                return Err(Failure::usage(format!("{start} {text}")));
+            }
+            None if is_command => {
+                let Some(choices) = commands_for(catalogue, &word) else { error.exit() };
+                return Err(Failure::usage(format!("{start} Try{choices}")));
+            }
+            None => {
+                let is_cause = |(_, real): &&(String, &str)| real.split(' ').any(|own| own == word);
+                if let Some((guess, _)) = replaced.iter().find(is_cause) {
+                    let text = format!("this command has no option {guess}: -h lists its options");
+                    return Err(Failure::usage(text));
+                }
+                // Clap would advise to pass the unknown option as the name of a protocol.
+                error.remove(ContextKind::Suggested);
+                if error.get(ContextKind::SuggestedArg).is_none() && word.starts_with('-') {
+                    let tip = "`quorate explain PROTOCOL` lists the parameters that --set takes";
+                    let takes_protocol = args
+                        .iter()
+                        .any(|arg| ["run", "check", "sweep"].iter().any(|own| arg == own));
+                    let tips = Vec::from_iter(takes_protocol.then(|| tip.into()));
+                    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+                }
+                error.exit()
+            }
+        }
+    }
+}
+
+/// Returns the commands that take a name or a file, each on a line of its own.
+fn commands_for(catalogue: &Catalogue, word: &str) -> Option<String> {
+    let commands = match word.rsplit_once('.').map(|(_, ending)| ending) {
+        Some("py" | "toml") => vec![format!("check {}", quoted(word))],
+        Some("jsonl" | "edn") => {
+            ["judge", "replay"].map(|own| format!("{own} {}", quoted(word))).into()
+        }
+        _ => Name::new(catalogue, word).commands(),
+    };
+    let lines = commands.iter().map(|command| format!("\n  quorate {command}"));
+    (!commands.is_empty()).then(|| lines.collect())
+}
+
+#[test]
+fn every_synonym_is_unknown_and_stands_for_a_real_name() {
+    let mut program = crate::help::command();
+    program.build();
+    let has_option = |command: &Command, word: &str| {
+        command.get_arguments().any(|arg| {
+            let longs = arg.get_long().into_iter().chain(arg.get_all_aliases().unwrap_or_default());
+            let short = arg.get_short().map(|letter| format!("-{letter}"));
+            longs.map(|long| format!("--{long}")).chain(short).any(|own| own == word)
+        })
+    };
+    let check = program.find_subcommand("check").expect("it is a command");
+    let is_real = |word: &str| {
+        program.find_subcommand(word).is_some()
+            || has_option(check, word)
+            || has_option(&program, word)
+    };
+    for (words, meaning) in GUESSES {
+        assert_eq!(words.split(' ').find(|word| is_real(word)), None);
+        if let Same(real) = meaning {
+            assert!(real.split_whitespace().take(1).all(is_real), "{real}");
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Chooses the search behind "Break it", and the changed rules that the lab offers.
+//!
+//! Bounds that were made for one error hide another. So a known error is asked with the museum's
+//! question for it, and a correct protocol with the bounds of `search.toml`.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use quorate::{Catalogue, Experiment, Method, Question, Result, Verdict};
+use quorate_kernel::Mutation;
+use quorate_protocols::MutantInfo;
+use serde::Deserialize;
+
+use crate::explain::museum::{self, Exhibit};
+
+/// The time after which a search ends without an answer. The chosen questions need far less.
+const BUDGET: Duration = Duration::from_secs(10);
+
+/// The largest group whose rounds are searched whole.
+const SEARCHED_MAX: u16 = 6;
+/// The number of random runs of a larger group.
+const SAMPLED_RUNS: u64 = 500;
+
+/// What `search.toml` says about a protocol of the course. Its header describes the keys.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Entry {
+    #[serde(default)]
+    pub(super) switches: Vec<String>,
+    question: Option<Question>,
+}
+
+pub(super) static ENTRIES: LazyLock<BTreeMap<String, Entry>> =
+    LazyLock::new(|| toml::from_str(include_str!("search.toml")).expect("the tests read it"));
+
+/// Returns the question of the museum that shows a violation by a mutant within seconds.
+fn showing(protocol: &str, mutant: &str) -> Option<Question> {
+    museum::exhibits(protocol, mutant).iter().find_map(Exhibit::quick_violation)
+}
+
+/// Returns true if a mutant changes only its own rules, and "Break it" shows what that breaks. The
+/// museum knows nothing of a user's protocol, whose written mutants are all offered.
+pub(super) fn is_offered(protocol: &str, mutant: &MutantInfo) -> bool {
+    let is_switch = ENTRIES.get(protocol).is_some_and(|own| own.switches.contains(&mutant.id));
+    let is_unknown = museum::exhibits(protocol, &mutant.id).is_empty();
+    (is_switch || !matches!(mutant.mutation, Mutation::OmitRule(_)))
+        && (is_unknown || showing(protocol, &mutant.id).is_some())
+}
+
+/// Returns the names of the thresholds that a student can move.
+pub(super) fn thresholds(experiment: &Experiment) -> Vec<&'static str> {
+    experiment.code.symbolic.iter().flat_map(|code| code.thresholds).copied().collect()
+}
+
+/// Looks for a violation by the protocol of `shown`, which asks about all runs of the model on the
+/// screen.
+///
+/// # Errors
+/// If the question is invalid.
+pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdict> {
+    let experiment = Experiment::new(catalogue, shown)?;
+    let (name, names) = (experiment.descriptor.name, thresholds(&experiment));
+    let ask = |mut question: Question| {
+        let moved = shown.subject.set.iter().filter(|(key, _)| names.contains(&key.as_str()));
+        question.subject.set.extend(moved.map(|(key, value)| (key.clone(), value.clone())));
+        quorate::ask(catalogue, &question.budget(BUDGET))
+    };
+    let known_error = experiment.mutant.as_ref().and_then(|mutant| showing(name, &mutant.id));
+    if experiment.network.is_none() {
+        // Rounds need no bounds, and a run of the group on the screen is the better lesson.
+        let is_large = experiment.group.n > SEARCHED_MAX;
+        let sampled = || shown.clone().method(Method::Sweep).runs(SAMPLED_RUNS);
+        let verdict = ask(if is_large { sampled() } else { shown.clone() })?;
+        return known_error.filter(|_| verdict.violated().is_empty()).map_or(Ok(verdict), ask);
+    }
+    let bounded = ENTRIES.get(name).and_then(|own| own.question.clone()).map(|mut bounded| {
+        bounded.subject.mutant.clone_from(&shown.subject.mutant);
+        bounded.protocol(name)
+    });
+    ask(known_error.or(bounded).unwrap_or_else(|| shown.clone()))
+}
