@@ -5,7 +5,8 @@
 #     course/lab/test.sh PATH/TO/quorate --static [PART...]   the static page, with its WebAssembly
 #
 # A part is `lint`, or the name of a file course/lab/tests/PART.test.js. Without SOAK_SEED the tests have
-# their short form. --static runs `cargo xtask lab`, unless QUORATE_LAB_WASM names the WebAssembly.
+# their short form. The part `firefox` runs only if it is named, and needs Firefox.
+# --static runs `cargo xtask lab`, unless QUORATE_LAB_WASM names the WebAssembly.
 set -euo pipefail
 
 fail() {
@@ -29,6 +30,7 @@ if [[ "${1:-}" == --static ]]; then
     known=(scenes page exercises layout answers drawn sheets)
 fi
 (($#)) || set -- "${known[@]}"
+[[ -n "$static" ]] || known+=(firefox)
 files=()
 for part; do
     printf '%s\n' "${known[@]}" | grep -qxF -- "$part" || fail "a part is one of: ${known[*]}"

@@ -9,6 +9,9 @@ import { key } from "./script.js";
 /** The time for a question whether something can happen, unless the page has bounded it. */
 const BUDGET = "10s";
 
+/** A longer field is a whole part of the protocol, and is not asked about. */
+const FIELD_MAX = 24;
+
 /** @param {Q.Question} question */
 const asksWhetherItCan = (question) => question.require?.[0]?.startsWith("never ") ?? false;
 
@@ -231,6 +234,7 @@ export class Algorithm {
       what.kind === "draw" &&
       what.figure.kind === "field" &&
       what.figure.label.some((it) => typeof it === "number") &&
+      what.figure.label.join("").length <= FIELD_MAX &&
       !/[ _]/.test(what.name)
         ? what.name
         : [],

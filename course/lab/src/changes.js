@@ -7,7 +7,7 @@ import { TICKS_PER_MS } from "./frame.js";
 import { toHash } from "./link.js";
 import { entry, oneOf, openMenu } from "./menu.js";
 import { program } from "./program.js";
-import { Context, FIRST, KINDS, key, subjectOf, withEvent } from "./script.js";
+import { Context, FIRST, KINDS, key, subjectOf, withEvent, without } from "./script.js";
 
 /** More lies than this are offered as a list. */
 const LIES_MAX = 3;
@@ -42,7 +42,16 @@ export class Changes {
 
   /** Returns for each event the question that has a run with it, if there is one. @param {Q.Event[]} events */
   #possible(events) {
-    return program.call("offers", { questions: events.map((it) => this.#with(it)), widens: !this.task });
+    // Whether the model allows an event does not depend on a distant end, which can take long to reach.
+    const end = { until: Math.ceil(this.frame.moment) + AFTERMATH_TICKS };
+    const hasEnd = (/** @type {Q.Event} */ it) => typeof it === "object" && ("until" in it || "cycle" in it);
+    const questions = events
+      .map((it) => this.#with(it))
+      .map(({ script = [], ...it }) => ({
+        ...it,
+        script: this.at.timed && !script.some(hasEnd) ? [end, ...script] : script,
+      }));
+    return program.call("offers", { questions, widens: !this.task });
   }
 
   /** @param {Event} press @param {number} id */
@@ -160,9 +169,7 @@ export class Changes {
     const given = this.task?.run?.script?.map(key) ?? [];
     const all = script.flatMap((event, at) =>
       isMeant(event) && !given.includes(key(event))
-        ? entry(`Remove: ${this.frame.words([events[at]])}`, [], () =>
-            this.change({ ...question, script: script.toSpliced(at, 1) }),
-          )
+        ? entry(`Remove: ${this.frame.words([events[at]])}`, [], () => this.change(without(question, at)))
         : [],
     );
     return all.length > 2 ? [element("details", {}, element("summary", {}, "What is scripted"), ...all)] : all;

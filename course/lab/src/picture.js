@@ -34,14 +34,14 @@ function verdict(frame, width, { taught, isTold }) {
   const excused = first ?? open.find((it) => it.excuse);
   if (excused?.excuse && !isTold && !frame.isReached) {
     const outcome = first ? `is violated: ${first.because}` : "is still open when the run ends";
-    const words = `Not promised here: ${excused.excuse} So ${excused.name} ${outcome}.`;
+    const words = `Not promised here: ${excused.name} ${outcome}. ${excused.excuse}`;
     return framed({ ...paragraph(frame.named(words), width - 28, "bold"), width: width - 24 }, "lit excused", 12, 4);
   }
   if (first) {
     const more = known(others);
     const also = more.length > 0 ? ` Also violated: ${more.join(", ")}.` : "";
     const words = frame.isReached
-      ? `It has happened: ${first.name.slice("never ".length)}.`
+      ? `It has happened: ${first.name.slice("never ".length).replace(/^(\d+): /, "at $1 processes, ")}.`
       : `✗ ${first.name} is violated: ${first.because}.${also}`;
     const box = paragraph(frame.named(words), width - 28, frame.isReached ? "bold" : "ground bold");
     return framed({ ...box, width: width - 24 }, frame.isReached ? "lit reached" : "bad violation", 12, 4);

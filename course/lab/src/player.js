@@ -208,7 +208,9 @@ export class Player extends EventTarget {
       typeof it === "object" && "crash" in it && run.timeline.traitors.includes(it.crash.process);
     return [
       n !== first.n && `This run has n = ${n} and f = ${f}, where the page has n = ${first.n} and f = ${first.f}.`,
-      n === first.n && f !== first.f && `f is now ${f}, and was ${first.f}. Rounds and thresholds can change with it.`,
+      n === first.n &&
+        Number(f) > Number(first.f) &&
+        `f is now ${f}, and was ${first.f}. Rounds and thresholds can change with it.`,
       replaced.length > 0 &&
         `Your change takes the place of the ${replaced.length > 1 ? `${replaced.length} earlier faults` : `earlier fault (${replaced[0]})`}.`,
       run.asked.question.script?.some(isSilent) && "Beside a traitor, a crash counts as a traitor that falls silent.",
@@ -265,6 +267,8 @@ export class Player extends EventTarget {
     const when = this.frames[0].when(this.runs[0].timeline.timed ? before : after);
     this.views.forEach((view, index) => {
       view.innerHTML = root(this.#picture(index), `The run, ${when}`);
+      // A picture that is too high shows its end, where the verdict is.
+      if (this.frames[index].violated.length > 0) view.scrollTop = view.scrollHeight;
     });
     this.#slider.value = `${this.#position}`;
     this.#slider.ariaValueText = this.#clock.textContent = when;

@@ -370,3 +370,16 @@ export function withEvent(question, event) {
   const kept = (question.script ?? []).filter((it) => key(settled(it)) !== key(settled(event)));
   return { ...question, script: [...kept, event] };
 }
+
+/** Takes an event out of a script. The restart that follows a crash goes with it. @param {Q.Question} question @param {number} at */
+export function without({ script = [], ...question }, at) {
+  const [event, rest] = [script[at], script.toSpliced(at, 1)];
+  if (typeof event === "string" || !("crash" in event) || !("time" in event.crash.at))
+    return { ...question, script: rest };
+  const [{ process }, { time }] = [event.crash, event.crash.at];
+  const [restart] = rest
+    .flatMap((it) => (typeof it === "object" && "restart" in it ? it : []))
+    .filter((it) => it.restart.process === process && it.restart.at >= time)
+    .sort((a, b) => a.restart.at - b.restart.at);
+  return { ...question, script: rest.filter((it) => it !== restart) };
+}

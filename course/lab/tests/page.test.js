@@ -120,7 +120,7 @@ test("a second crash raises f, stops Paxos, and has a link and a title", async (
   await change("p1", "crashes");
   for (let visit = 0; visit < 2; visit += 1) {
     assert.match(await text(".widened"), /^f is now 2/);
-    assert.match(await text(".view"), /Not promised here: paxos needs n > 2f/);
+    assert.match(await text(".view"), /Not promised here: termination.*paxos needs n > 2f/);
     assert.doesNotMatch(await text(".view"), /decides/);
     assert.match(await page.title(), /^crash p1.*15\. Paxos, page 3/);
     await open(new URL(page.url()).hash);
@@ -138,8 +138,45 @@ test("a fault of another kind replaces that of the page", async () => {
 test("Paxos is not blamed if its only proposer crashes", async () => {
   await open("#chapter=paxos");
   await change("p0", "crashes");
-  assert.match(await text(".view"), /Not promised here: No correct process has an input/);
+  assert.match(await text(".view"), /Not promised here: termination.*No correct process has an input/);
   assert.equal(await page.locator(".violation").count(), 0);
+});
+
+// Each of these once had a reason that was false of its run.
+test("a reason is true of the run, and does not excuse a changed rule", async () => {
+  const delays = "+--delay+5ms+--slow+0";
+  for (const [run, reason] of [
+    [`paxos+--inputs+0,-,-+--mutant+without-2b${delays}`, undefined],
+    [`two-phase-commit+--mutant+without-4${delays}`, undefined],
+    [`sequencer+-f+1+--inputs+-,0,1+--mutant+one-place${delays}`, undefined],
+    [`b-multicast+-f+1+--inputs+-,0,1+--require+total-order${delays}`, "b-multicast never claims it"],
+    [`sequencer+-f+1+--inputs+-,0,1+--message+p0>p1%230=lost${delays}`, "no message is lost"],
+    [`sequencer+-f+1+--inputs+-,0,1+--crash+p0@3ms${delays}`, "no process fails"],
+    ["heartbeat+-n+2+--message+p0>p1%231=25ms+--timing+asynchronous+--until+22ms" + delays, "a known bound"],
+  ]) {
+    await open(`#run+${run}`);
+    assert.equal(await page.locator(reason ? ".excused" : ".violation").count(), 1, run);
+    if (reason) assert.ok((await text(".view")).includes(reason), await text(".view"));
+  }
+});
+
+test("a moved threshold and a raised f are not hidden by the bounds of the chapter", async () => {
+  await open("#chapter=chance&scene=3");
+  const slider = page.getByRole("slider", { name: "propose" });
+  await slide(slider, 1, async () => Number(await slider.inputValue()));
+  await until(".threshold", "at least 1");
+  await click("Break it");
+  await until(".status", /^It breaks/);
+  await open("#chapter=paxos&scene=2");
+  await change("p1", "crashes");
+  await click("Break it");
+  await until(".status", /^It breaks.*f = 2/);
+});
+
+test("a crash is removed with its restart", async () => {
+  await open("#chapter=paxos&scene=5");
+  await change("p1", "Remove: crash p1@17ms");
+  assert.doesNotMatch(page.url(), /restart/);
 });
 
 test("a crash after the end of a run comes at its start", async () => {

@@ -5,6 +5,7 @@
 
 pub mod chapter;
 pub mod errata;
+mod excuse;
 pub mod exercise;
 pub mod explain;
 pub mod glossary;

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use quorate::experiment::Required;
 use quorate::verdict::Note;
 use quorate::{Catalogue, Error, Method, Question, Result, Verdict};
-use quorate_kernel::{Claim, Faults};
 use quorate_trace::text::TICKS_PER_MS;
 use quorate_trace::{Event, EventKind, Outcome, Trace, UnsentCause};
 use serde::{Deserialize, Serialize};
 
+use crate::excuse::excuse;
 use crate::graph::Graph;
 use crate::input;
 
@@ -35,47 +35,11 @@ impl Recorded {
         let trace = run.trace.clone().ok_or_else(|| Error::question(Note::TooLong))?;
         let is_given = verdict.asked.question.method == Method::Run;
         let question = if is_given { verdict.asked.explicit() } else { run.question()? };
-        let excuse = |required: &Required| Some((required.name, excuse(verdict, required)?));
+        let excuse =
+            |required: &Required| Some((required.name, excuse(verdict, &trace, required)?));
         let excuses = verdict.requirements.iter().filter_map(|one| excuse(&one.required)).collect();
         Ok(Some(Self { question, trace, excuses }))
     }
-}
-
-/// Says why the protocol is not to blame if the run of a verdict breaks a requirement.
-fn excuse(verdict: &Verdict, required: &Required) -> Option<String> {
-    let subject = verdict.subject();
-    let name = subject.descriptor.name;
-    let covers_group =
-        |claim: &Claim| claim.requirement == required.name && (claim.within.admits)(subject.group);
-    let is_too_small = verdict.notes.iter().any(|note| matches!(note, Note::OutsideBound { .. }))
-        && !subject.descriptor.claims.iter().any(covers_group);
-    if verdict.is_promised(required) && !is_too_small {
-        let has_flips = subject.flips > 0;
-        let forgets = subject.model().is_some_and(|model| model.lossy_disks);
-        let lacks_input =
-            |note: &&Note| required.class.is_liveness() && matches!(note, Note::NoInput(_));
-        return match () {
-            () if has_flips => Some(format!("{name} assumes that no bit flips.")),
-            () if forgets => Some(format!("{name} assumes that a disk keeps what was written.")),
-            () => verdict.notes.iter().find(lacks_input).map(Note::to_string),
-        };
-    }
-    let is_faultless = || format!("{name} assumes that no process fails.");
-    let reason = |note: &Note| match note {
-        Note::NoProposer if required.class.is_liveness() => Some(note.to_string()),
-        Note::OutsideBound { fewest: None, f: 1, .. } => Some(is_faultless()),
-        Note::OutsideBound { bound, f, .. } => {
-            Some(format!("{name} needs {bound}, and here n = {} and f = {f}.", subject.group.n))
-        }
-        Note::WorseFaults { tolerated: Faults::None, .. } => Some(is_faultless()),
-        Note::WorseFaults { tolerated, .. } => {
-            Some(format!("{name} tolerates no worse faults than {} faults.", tolerated.name()))
-        }
-        Note::BreaksSynchrony => Some(format!("{name} assumes timely messages and clocks.")),
-        _ => None,
-    };
-    let other = || format!("{name} does not claim it for such faults, links and delays.");
-    Some(verdict.notes.iter().find_map(reason).unwrap_or_else(other))
 }
 
 /// One scene of a chapter, or of the story of an exercise.

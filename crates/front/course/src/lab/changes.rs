@@ -1,6 +1,6 @@
 //! Makes room in the model of a run for an event that a student has added.
 
-use quorate::script::Event;
+use quorate::script::{Event, Strategy};
 use quorate::{Catalogue, Question, Result};
 
 use crate::scene::Recorded;
@@ -27,6 +27,17 @@ pub(super) fn run_with_room(catalogue: &Catalogue, given: &Question) -> Result<R
         let mut candidates = [with_f(f)].into_iter().chain(raised).chain([alone]);
         candidates.find_map(|question| Recorded::new(catalogue, &question).ok()).ok_or(error)
     })
+}
+
+/// Gives each traitor that would search for its worst lies a fixed strategy. The model allows the
+/// same events then, and a menu need not wait for one search for each of its entries.
+pub(super) fn without_search(mut question: Question) -> Question {
+    for event in &mut question.script.events {
+        if let Event::Traitor { strategy: strategy @ Strategy::Worst, .. } = event {
+            *strategy = Strategy::Equivocate;
+        }
+    }
+    question
 }
 
 /// Returns true for an event that counts against f, and for the restart that belongs to a crash.

@@ -14,10 +14,12 @@ mod tests;
 mod typescript;
 mod wording;
 
+use std::collections::BTreeMap;
+
 use quorate::question::{Keyword, Max};
 use quorate::script::{Event, Lie, Message, Script};
 use quorate::verdict::Note;
-use quorate::{Catalogue, Error, Experiment, Method, Question, Result, Verdict};
+use quorate::{Catalogue, Error, Experiment, Method, Outcome, Question, Result, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
@@ -170,7 +172,8 @@ fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
         Call::Offers { questions, widens } => {
             let run = if widens { changes::run_with_room } else { Recorded::new };
             let possible = |given: Json| -> Result<_> {
-                let question = input::confined(given).map_err(Error::question)?;
+                let question =
+                    changes::without_search(input::confined(given).map_err(Error::question)?);
                 Ok(run(catalogue, &question).ok().map(|run| run.question))
             };
             json!(questions.into_iter().map(possible).collect::<Result<Vec<_>>>()?)
@@ -245,7 +248,7 @@ impl Answer {
 
 impl Run {
     fn new(catalogue: &Catalogue, recorded: &Recorded) -> Result<Self> {
-        let Recorded { question, trace, excuses } = recorded;
+        let Recorded { question, trace, .. } = recorded;
         if trace.header.n > PROCESSES_MAX {
             return Err(Error::question(format!(
                 "the lab draws at most {PROCESSES_MAX} processes: use the command line for more"
@@ -270,10 +273,35 @@ impl Run {
         Ok(Self {
             asked: Written::new(question),
             check: all_runs(&experiment),
-            timeline: Timeline::new(trace).with_excuses(excuses),
+            timeline: Timeline::new(trace).with_excuses(&excuses(catalogue, &experiment, recorded)),
             algorithm,
         })
     }
+}
+
+/// Returns the excuses of a run. With changed rules, an excuse counts only if the correct rules
+/// fail in the same way under the same script. Otherwise the change is to blame.
+fn excuses(
+    catalogue: &Catalogue,
+    experiment: &Experiment,
+    run: &Recorded,
+) -> BTreeMap<&'static str, String> {
+    let (mut correct, thresholds) = (run.question.clone(), search::thresholds(experiment));
+    correct.subject.mutant = None;
+    correct.subject.set.retain(|key, _| !thresholds.contains(&key.as_str()));
+    let outcome = |run: &Recorded, name: &str| {
+        let mut all = run.trace.footer.requirements.iter();
+        all.find(|required| required.name == name).map(|required| required.verdict)
+    };
+    let mut excuses = run.excuses.clone();
+    excuses.retain(|name, _| outcome(run, name) != Some(Outcome::Holds));
+    if correct != run.question && !excuses.is_empty() {
+        let correct = Recorded::new(catalogue, &correct).ok();
+        excuses.retain(|name, _| {
+            correct.as_ref().is_some_and(|correct| outcome(correct, name) == outcome(run, name))
+        });
+    }
+    excuses
 }
 
 /// Leaves out what is of one run, and states the model that its script has implied.

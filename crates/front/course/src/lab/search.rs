@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use quorate::question::Model;
 use quorate::{Catalogue, Experiment, Method, Question, Result, Verdict};
 use quorate_kernel::Mutation;
 use quorate_protocols::MutantInfo;
@@ -19,7 +20,7 @@ const BUDGET: Duration = Duration::from_secs(10);
 
 /// The largest group whose rounds are searched whole.
 const SEARCHED_MAX: u16 = 6;
-/// The number of random runs of a larger group.
+/// The number of random runs where a model is not searched whole.
 const SAMPLED_RUNS: u64 = 500;
 
 /// What `search.toml` says about a protocol of the course. Its header describes the keys.
@@ -66,17 +67,31 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
         question.subject.set.extend(moved.map(|(key, value)| (key.clone(), value.clone())));
         quorate::ask(catalogue, &question.budget(BUDGET))
     };
+    let sample = || ask(shown.clone().method(Method::Sweep).runs(SAMPLED_RUNS));
     let known_error = experiment.mutant.as_ref().and_then(|mutant| showing(name, &mutant.id));
     if experiment.network.is_none() {
         // Rounds need no bounds, and a run of the group on the screen is the better lesson.
         let is_large = experiment.group.n > SEARCHED_MAX;
-        let sampled = || shown.clone().method(Method::Sweep).runs(SAMPLED_RUNS);
-        let verdict = ask(if is_large { sampled() } else { shown.clone() })?;
+        let verdict = if is_large { sample() } else { ask(shown.clone()) }?;
         return known_error.filter(|_| verdict.violated().is_empty()).map_or(Ok(verdict), ask);
     }
     let bounded = ENTRIES.get(name).and_then(|own| own.question.clone()).map(|mut bounded| {
         bounded.subject.mutant.clone_from(&shown.subject.mutant);
         bounded.protocol(name)
     });
+    // The bounded question was made for the usual thresholds and faults, and may hide the effect of
+    // others. Random runs of the model on the screen come first.
+    let is_changed = |bounded: &Question| {
+        shown.subject.set.keys().any(|key| names.contains(&key.as_str()))
+            || shown.group != bounded.group
+            || shown.model != Model::default()
+    };
+    if known_error.is_none()
+        && bounded.as_ref().is_some_and(is_changed)
+        && let Ok(verdict) = sample()
+        && !verdict.violated().is_empty()
+    {
+        return Ok(verdict);
+    }
     ask(known_error.or(bounded).unwrap_or_else(|| shown.clone()))
 }
