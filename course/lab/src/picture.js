@@ -58,9 +58,11 @@ function verdict(frame, width, { taught, isTold }) {
 function processes(frame, options) {
   const [{ width, height }, { n }] = [options, frame.run];
   const isWide = width >= WIDE;
+  // The messages that the process in focus does not see take a line of their own.
+  const unseen = options.focus === undefined ? 0 : LINE + 4;
   const side = isWide
     ? { width: 330, height: Math.min(height, n < 3 ? 240 : 420) }
-    : { width, height: n < 3 ? 110 : Math.max(n > 4 ? 290 : 170, Math.min(260, height - 76 * n)) };
+    : { width, height: n < 3 ? 110 : Math.max(n > 4 ? 290 : 170, Math.min(260, height - 76 * n - unseen)) };
   const each = {
     width: isWide ? width - side.width : width,
     height: Math.min(150, (isWide ? height : height - side.height) / n - 6),
