@@ -169,7 +169,7 @@ export class Changes {
     const given = this.task?.run?.script?.map(key) ?? [];
     const all = script.flatMap((event, at) =>
       isMeant(event) && !given.includes(key(event))
-        ? entry(`Remove: ${this.frame.words([events[at]])}`, [], () => this.change(without(question, at)))
+        ? entry(`Remove: ${this.frame.words([events[at]])}`, [], () => this.change(without(question, at), !this.task))
         : [],
     );
     return all.length > 2 ? [element("details", {}, element("summary", {}, "What is scripted"), ...all)] : all;

@@ -99,7 +99,7 @@ export async function showLesson(page, fields) {
     ? { title: posed.title, scenes: posed.story, exercises: [`${fields.exercise}`] }
     : content.chapters.find((it) => it.name === fields.chapter);
   if (!chapter) throw new Error(`there is no chapter "${fields.chapter}"`);
-  const [pages, names] = [pagesOf(chapter), chapter.names ?? []];
+  const [pages, names] = [pagesOf(chapter), chapter.names ?? fields.names?.split(",") ?? []];
   const index = Number(fields.scene ?? (content.audience === "teacher" ? pages.at(-1)?.index : 0));
   const at = pages.findLastIndex(
     (it) => it.index < index || (it.index === index && (it.step ?? 0) <= Number(fields.step ?? 0)),
@@ -111,6 +111,7 @@ export async function showLesson(page, fields) {
       scene: it.index,
       step: it.step,
       student,
+      names: fields.names,
       ...more,
     });
   fill($("title"), chapter.number ? `${chapter.number}. ${chapter.title}` : chapter.title);

@@ -62,7 +62,7 @@ function processes(frame, options) {
   const unseen = options.focus === undefined ? 0 : LINE + 4;
   const side = isWide
     ? { width: 330, height: Math.min(height, n < 3 ? 240 : 420) }
-    : { width, height: n < 3 ? 110 : Math.max(n > 4 ? 290 : 170, Math.min(260, height - 76 * n - unseen)) };
+    : { width, height: n < 3 ? 110 : Math.max(n > 4 ? 290 : 170 - unseen, Math.min(260, height - 76 * n - unseen)) };
   const each = {
     width: isWide ? width - side.width : width,
     height: Math.min(150, (isWide ? height : height - side.height) / n - 6),

@@ -20,7 +20,7 @@ const WIDTHS = new Map(
     ABEKPSVXY: 0.67,
     CDHNRUw: 0.72,
     "GOQMm✓✗½": 0.83,
-    "W@%…→": 1,
+    "W@%…→←": 1,
   }).flatMap(([all, width]) => [...all].map((it) => [it, width])),
 );
 

@@ -46,7 +46,7 @@ test("the first screen has a run that moves, and a dare that can be won", async 
   await page.waitForFunction((it) => document.querySelector("#moving").innerHTML !== it, first);
   await page.emulateMedia({ reducedMotion: "reduce" });
   await page.getByText("Take the dare").click();
-  await change(/^(L2|p2) to (L1|p1)/, "is a lie: retreat");
+  await change(/^L2 to L1/, "is a lie: retreat");
   await click("Check");
   await until(".status", /^Solved/);
 });

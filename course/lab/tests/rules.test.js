@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { call, chapters, runsOf } from "../native.js";
-import { sample, shard } from "./size.js";
+import { sample } from "./size.js";
 
 const scenes = chapters
   .flatMap((it) => [...it.scenes, ...it.proof.steps, ...it.experiments])
@@ -12,7 +12,10 @@ const runs = scenes.flatMap(runsOf);
 const distinct = (all, keyOf) => [...new Map(all.map((it) => [JSON.stringify(keyOf(it)), it])).values()];
 const hasOption = /\s--?[a-z]+(-[a-z]+)*(\s|$)/;
 
-for (const { check } of sample(shard(distinct(runs, (it) => it.check)), 3)) {
+for (const { check } of sample(
+  distinct(runs, (it) => it.check),
+  3,
+)) {
   test(`"Break it" has an answer for ${JSON.stringify(check)}`, () => {
     const { outcome, headline, details } = call({ break: check });
     assert.match(outcome, /^(proved|violated|no-violation)$/);
@@ -28,7 +31,7 @@ const offered = runs.flatMap(({ check, algorithm }) =>
 // With the bounds of the page, 36 of 49 errors of Paxos and Raft were once proved. On a network, the question does not
 // depend on the page.
 const errors = distinct(offered, ({ protocol, mutant, n, f, set }) => [protocol, mutant, n, f, set?.keep]);
-for (const check of sample(shard(errors), 6)) {
+for (const check of sample(errors, 6)) {
   test(`${check.protocol} with ${check.mutant} breaks, from n = ${check.n} and f = ${check.f}`, () => {
     const { outcome, headline, details, run } = call({ break: check });
     assert.equal(outcome, "violated", headline);
