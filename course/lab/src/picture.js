@@ -51,7 +51,7 @@ function verdict(frame, width, { taught, isTold }) {
   const holding = known(frame.requirements);
   const names = holding.length > 5 ? `all ${frame.requirements.length} requirements` : holding.join(", ");
   const words = names ? `✓ This run keeps ${names}.` : "✓ Nothing goes wrong in this run.";
-  return frame.requirements.length > 0 && paragraph(words, width, "good");
+  return frame.requirements.length > 0 && paragraph(words, width - 12, "good");
 }
 
 /** @param {Frame} frame @param {Options} options @returns {Box} */
