@@ -36,9 +36,11 @@ const covers = cards.map(({ name, title, question, names, cover }, at) => {
   };
 });
 
-// One row of cards is drawn for each frame, and none while a chapter is open.
-(function draw() {
+// After the opening run, one row of cards is drawn for each frame, and none while a chapter is open.
+const afterFrame = () => requestAnimationFrame(() => setTimeout(draw));
+function draw() {
   if ($("course").hidden) return void setTimeout(draw, 200);
   for (const cover of covers.splice(0, 4)) cover();
-  if (covers.length > 0) requestAnimationFrame(() => setTimeout(draw));
-})();
+  if (covers.length > 0) afterFrame();
+}
+afterFrame();

@@ -51,7 +51,7 @@ function verdict(frame, width, { taught, isTold }) {
   const holding = known(frame.requirements);
   const names = holding.length > 5 ? `all ${frame.requirements.length} requirements` : holding.join(", ");
   const words = names ? `✓ This run keeps ${names}.` : "✓ Nothing goes wrong in this run.";
-  return frame.requirements.length > 0 && paragraph(words, width - 12, "good");
+  return frame.requirements.length > 0 && framed(paragraph(words, width - 4, "good"), "ground", 2);
 }
 
 /** @param {Frame} frame @param {Options} options @returns {Box} */
@@ -65,7 +65,7 @@ function processes(frame, options) {
     : { width, height: n < 3 ? 110 : Math.max(n > 4 ? 290 : 170 - unseen, Math.min(260, height - 76 * n - unseen)) };
   const each = {
     width: isWide ? width - side.width : width,
-    height: Math.min(150, (isWide ? height : height - side.height) / n - 6),
+    height: Math.min(150, (isWide ? height : height - side.height - unseen) / n - 6),
   };
   const rowsOf = (/** @type {number} */ height) =>
     frame.processes.map((it) => row(frame, it, { ...options, ...each, height, isWhole: !isWide && !frame.run.timed }));

@@ -82,6 +82,7 @@ impl Workers {
 
 /// Does the work of a worker: answers the call on standard input.
 pub(super) fn answer_call(catalogue: &Catalogue) -> Result<u8, Failure> {
+    quorate_course::lab::prepare();
     let call = io::read_to_string(io::stdin())
         .map_err(|error| Failure::usage(format!("the call cannot be read: {error}")))?;
     quorate::set_progress_handler(|progress| {

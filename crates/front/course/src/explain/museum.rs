@@ -21,7 +21,7 @@ use quorate_trace::text::{hanging, wrapped};
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[cfg_attr(not(test), expect(dead_code, reason = "only tests read `is_slow`"))]
-struct Entry {
+pub(crate) struct Entry {
     question: Question,
     #[serde(default)]
     seeds: BTreeMap<String, u64>,
@@ -84,7 +84,7 @@ pub struct Exhibit {
     outcome: Effect,
 }
 
-fn experiments() -> &'static [Entry] {
+pub(crate) fn experiments() -> &'static [Entry] {
     #[derive(Deserialize)]
     struct MutantTomlFile {
         experiments: Vec<Entry>,

@@ -145,6 +145,11 @@ struct Mutant {
     is_offered: bool,
 }
 
+/// Reads the tables that most calls need. A worker does that while it waits for its call.
+pub fn prepare() {
+    search::prepare();
+}
+
 /// Answers a call of the page. If it is invalid, the answer is `{"error": TEXT}`.
 ///
 /// A call can name no file and no command, but it can take any time and memory.

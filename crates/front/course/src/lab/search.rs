@@ -35,6 +35,11 @@ pub(super) struct Entry {
 pub(super) static ENTRIES: LazyLock<BTreeMap<String, Entry>> =
     LazyLock::new(|| toml::from_str(include_str!("search.toml")).expect("the tests read it"));
 
+pub(super) fn prepare() {
+    LazyLock::force(&ENTRIES);
+    museum::experiments();
+}
+
 /// Returns the question of the museum that shows a violation by a mutant within seconds.
 fn showing(protocol: &str, mutant: &str) -> Option<Question> {
     museum::exhibits(protocol, mutant).iter().find_map(Exhibit::quick_violation)
