@@ -35,11 +35,14 @@ test("each rule of each chapter's protocol fires in some scene", () => {
 
 const scenes = chapters.flatMap((it) => [...it.scenes, ...it.proof.steps, ...it.experiments]);
 
-test("the rules that a scene names exist, and one of them has fired", () => {
+test("the rules that a scene names exist, and in a story one of them has fired", () => {
   for (const scene of scenes.filter((it) => it.rules.length > 0)) {
     const [{ timeline, algorithm }] = runsOf(scene);
     const [ids, { fired }] = [algorithm.rules.map(([id]) => id), new Frame(timeline, momentOf(scene, [timeline]), [])];
-    assert.ok(scene.rules.every((it) => ids.includes(it)) && scene.rules.some((it) => fired.has(it)), scene.text);
+    assert.ok(
+      scene.rules.every((it) => ids.includes(it)) && (scene.challenge || scene.rules.some((it) => fired.has(it))),
+      scene.text,
+    );
   }
 });
 
