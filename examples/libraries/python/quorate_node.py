@@ -1,1 +1,284 @@
-../../../crates/front/cli/templates/quorate_node.py
+"""The loop of an adapter for `quorate check --node`. Copy this file beside yours.
+
+Derive from `Node` or `AsyncNode`, and call `serve`. The lines are described in docs/line-protocol.md.
+"""
+
+import asyncio
+import collections
+import enum
+import itertools
+import os
+import pickle
+import random
+import sys
+import traceback
+
+PLAIN = {int, float, str, bytes, bool, type(None)}
+SAVED_MAX = 1_000_000
+CALLBACKS_MAX = 100_000
+
+
+def text(thing):
+    """Returns all of some data without cycles, with sets sorted and without addresses."""
+    if type(thing) in PLAIN or isinstance(thing, enum.Enum):
+        return repr(thing)
+    if isinstance(thing, dict):
+        return "{" + ", ".join([f"{text(k)}: {text(v)}" for k, v in thing.items()]) + "}"
+    if isinstance(thing, (set, frozenset)):
+        return "{" + ", ".join(sorted(map(text, thing))) + "}"
+    if type(thing) in (list, tuple, collections.deque):
+        return "[" + ", ".join([repr(it) if type(it) in PLAIN else text(it) for it in thing]) + "]"
+    if callable(thing):
+        raise TypeError(f"{thing!r} is no data: leave it out of messages, disks and states")
+    if hasattr(thing, "_asdict"):
+        return f"{type(thing).__name__} {text(thing._asdict())}"
+    _, arguments, *state = thing.__reduce_ex__(2)
+    parts = [it for it in (*arguments, *state[:1]) if not isinstance(it, type)]
+    parts += [list(items) for items in state[1:3] if items]
+    return " ".join([type(thing).__name__, *map(text, parts)])
+
+
+class Node:
+    """One member. It must be deterministic, and share nothing with other nodes.
+
+    A subclass has `NAME`, `LINKS`, `RESTARTS` and `CALLS`, and the methods `__init__(me, n, disk)`,
+    `receive(sender, message)`, `timer(name)`, `task(name)`, `call(name, id)` and `describe()`. The
+    last says timers, round, state and facts, returns the disk, and changes nothing. A call such as
+    `remove:member` gets that member as a third argument. With `save()` and `load(saved)`, a node is
+    set back to an earlier state without a replay.
+    """
+
+    JOINS = False
+    """Whether a node can boot outside the first group of `n`, and be added later."""
+    EXACT_DURATIONS = False
+    """Whether each timer runs for just its duration, whatever arrives."""
+
+    def say(self, line):
+        """Adds a line to the answer."""
+        _lines.append(line)
+
+    def send(self, to, message):
+        """Sends a copy of a message. It is remembered under its label, so it is never parsed."""
+        if not _is_replay:
+            label, copy = self.label(message), pickle.dumps(message)
+            first = _messages.setdefault((_me, int(to), label), copy)
+            if first != copy and (other := text(pickle.loads(first))) != text(message):
+                self.say(f"error `label` must tell these apart: {other} and {text(message)}")
+            self.say(f"send {to} {label}")
+
+    def unsynced(self, disk):
+        """Says what else the disk may hold after a crash, since it was not yet synced."""
+        _store("unsynced", disk)
+
+    def label(self, message):
+        """Returns the text of a message. Its first word is its kind, and no other has that text."""
+        return text(message)
+
+    def _do(self, method, *arguments):
+        method(*arguments)
+
+    def _describe(self):
+        _store("disk", self.describe())
+
+
+class EventLoop(asyncio.AbstractEventLoop):
+    """An event loop without sockets and threads, whose time passes only when a timer fires."""
+
+    def __init__(self, seed):
+        self.now, self.ready, self.timers, self.errors = 0.0, collections.deque(), {}, []
+        self.numbers, self.tasks = itertools.count(), set()
+        self.random = random.Random(seed).getstate()
+
+    def time(self):
+        return self.now
+
+    def call_soon(self, callback, *arguments, context=None):
+        self.ready.append(handle := asyncio.Handle(callback, arguments, self, context))
+        return handle
+
+    call_soon_threadsafe = call_soon
+
+    def call_later(self, delay, callback, *arguments, context=None):
+        return self.call_at(self.now + delay, callback, *arguments, context=context)
+
+    def call_at(self, when, callback, *arguments, context=None):
+        """Names the timer after its callback, or after its task if it only sleeps or waits."""
+        task, owner = asyncio.current_task(self), callback
+        if task and getattr(callback, "__module__", "").startswith("asyncio"):
+            owner = task.get_coro()
+        handle = asyncio.TimerHandle(when, callback, arguments, self, context)
+        name = getattr(owner, "__name__", "callback")
+        self.timers[f"{name}/{next(self.numbers)}"] = handle
+        return handle
+
+    def create_future(self):
+        return asyncio.Future(loop=self)
+
+    def create_task(self, coroutine, **options):
+        self.tasks.add(task := asyncio.Task(coroutine, loop=self, **options))
+        return task
+
+    def run_in_executor(self, executor, function, *arguments):
+        async def run():
+            return function(*arguments)
+
+        return self.create_task(run())
+
+    def call_exception_handler(self, context):
+        if self.is_running() and "exception" in context:
+            self.errors.append(context["exception"])
+
+    def is_running(self):
+        return asyncio._get_running_loop() is self
+
+    def is_closed(self):
+        return False
+
+    def get_debug(self):
+        return False
+
+    def _timer_handle_cancelled(self, handle):
+        self.timers = {name: it for name, it in self.timers.items() if it is not handle}
+
+    def fire_timer(self, name):
+        """Lets the time pass until this timer fires."""
+        handle = self.timers.pop(name)
+        self.now = max(self.now, handle.when())
+        self.ready.append(handle)
+
+    def run_until_idle(self):
+        """Runs all callbacks that are ready, and raises the first exception that nobody has got."""
+        asyncio._set_running_loop(self)
+        random.setstate(self.random)
+        try:
+            for count in itertools.count():
+                if not self.ready:
+                    break
+                elif count == CALLBACKS_MAX:
+                    raise RuntimeError("a task is busy for ever, and never waits for anything")
+                elif not (handle := self.ready.popleft()).cancelled():
+                    handle._run()
+        finally:
+            self.random = random.getstate()
+            asyncio._set_running_loop(None)
+        ended = [task for task in self.tasks if task.done()]
+        self.tasks.difference_update(ended)
+        self.errors += [task.exception() for task in ended if task._log_traceback]
+        if self.errors:
+            raise min(self.errors, key=repr)
+
+
+class AsyncNode(Node):
+    """A member whose library uses `asyncio`. It has its own `loop`, and its own state of `random`.
+
+    A subclass has `start(me, n, disk)` in place of `__init__`, and no `timer`: the timers of the
+    loop are said and fired for it. Its other methods run in the loop, and all but `describe` may be
+    coroutines.
+    """
+
+    EXACT_DURATIONS = True
+
+    def __init__(self, me, n, disk):
+        self.loop = EventLoop(seed=me)
+        self._do(self.start, me, n, disk)
+
+    def say(self, line):
+        # The tasks of a node that was replaced run their `finally` whenever they are collected.
+        if self.loop.is_running():
+            super().say(line)
+
+    def send(self, to, message):
+        if self.loop.is_running():
+            super().send(to, message)
+
+    def timer(self, name):
+        self.loop.fire_timer(name)
+
+    def _do(self, method, *arguments):
+        def begin():
+            if asyncio.iscoroutine(result := method(*arguments)):
+                self.loop.create_task(result)
+
+        self.loop.call_soon(begin)
+        self.loop.run_until_idle()
+
+    def _describe(self):
+        for name, handle in self.loop.timers.items():
+            _lines.append(f"timer {name} {max(1, round(1000 * (handle.when() - self.loop.now)))}")
+        self._do(super()._describe)
+
+
+_me, _is_replay, _lines, _messages, _disks, _saved = 0, False, [], {}, {}, {}
+
+
+def _store(keyword, disk):
+    _disks.setdefault(name := text(disk), pickle.dumps(disk))
+    _lines.append(f"{keyword} {name}")
+
+
+def _handle(cls, node, line):
+    verb, first, rest = (line.split(" ", 2) + [""])[:3]
+    if verb == "boot":
+        n, disk = rest.split(" ", 1)
+        return cls(_me, int(n), None if disk == "-" else pickle.loads(_disks[disk]))
+    if verb == "recv":
+        node._do(node.receive, int(first), pickle.loads(_messages[int(first), _me, rest]))
+    elif verb == "call":
+        name, *member = first.split(":")
+        node._do(node.call, name, int(rest), *map(int, member))
+    else:
+        node._do(getattr(node, verb), first)
+    return node
+
+
+def _replay(cls, node, history, done):
+    """Returns the node after a history, of which it has had the first `done` events."""
+    for length in range(len(history), done, -1) if _saved else ():
+        if (saved := _saved.get(history[:length])) is not None:
+            node.load(saved)
+            done = length
+            break
+    for line in history[done:]:
+        node = _handle(cls, node, line)
+    if done < len(history) and hasattr(node, "save"):
+        if len(_saved) >= SAVED_MAX:
+            _saved.clear()
+        _saved[history] = node.save()
+    return node
+
+
+def serve(cls):
+    """Answers the lines of standard input until it ends."""
+    global _me, _is_replay
+    output, sys.stdout = sys.stdout, sys.stderr
+    nodes, histories, done = {}, {}, {}
+    for line in sys.stdin:
+        event = sys.intern(line.lstrip("!").rstrip("\n"))
+        if event.startswith("use "):
+            _me = int(event[4:])
+            continue
+        if event.startswith("boot "):
+            histories[_me], done[_me] = [], 0
+        if line[0] == "!":
+            histories[_me].append(event)
+            continue
+        if event == "hello 1":
+            _lines[:] = [f"name {cls.NAME}", f"links {cls.LINKS}", f"calls {' '.join(cls.CALLS)}"]
+            _lines.append(f"restarts {'yes' if cls.RESTARTS else 'no'}")
+            _lines.extend(["joins yes"] * cls.JOINS + ["durations exact"] * cls.EXACT_DURATIONS)
+        elif not event.startswith(("boot ", "recv ", "timer ", "task ", "call ")):
+            _lines[:] = [f"error the kit does not know the line: {event}"]
+        else:
+            _is_replay = True
+            node = _replay(cls, nodes.get(_me), tuple(histories[_me]), done[_me])
+            histories[_me].append(event)
+            _is_replay, _lines[:], done[_me] = False, [], len(histories[_me])
+            try:
+                node = nodes[_me] = _handle(cls, node, event)
+            except Exception as error:
+                place = traceback.extract_tb(error.__traceback__)[-1]
+                _lines.append(f"panic at {os.path.basename(place[0])}:{place[1]}: {error!r}")
+            else:
+                node._describe()
+        output.write("\n".join([*_lines, ".\n"]))
+        output.flush()

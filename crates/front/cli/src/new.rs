@@ -15,7 +15,7 @@ const PROTOCOL: &str = include_str!("../templates/protocol.py");
 const DESIGN: &str = include_str!("../templates/design.py");
 const ADAPTER: &str = include_str!("../templates/adapter.py");
 /// The name and the text of the module that an adapter imports.
-const KIT: (&str, &str) = ("quorate_node.py", include_str!("../templates/quorate_node.py"));
+const KIT: (&str, &str) = ("quorate_node.py", include_str!(env!("KIT")));
 
 /// The options of the `new` command.
 #[derive(Args, Debug)]
