@@ -2,7 +2,7 @@
 
     quorate check {{FILE}}    tries every order of the calls, and every crash between them
 
-Let compare_and_set write in any case, and the check shows a lost update.
+Let compare_and_set always write and return True, and the check shows a lost update.
 """
 
 import quorate as q

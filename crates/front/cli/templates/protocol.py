@@ -16,9 +16,9 @@ class FloodSet(q.Rounds):
     def start(self, value):
         self.seen = {value}
 
-    def send(self, round):
-        # The result goes to all processes.
-        return self.seen
+    def send(self, round) -> frozenset[q.Value]:
+        # The result goes to all processes. Its type tells what a traitor could send.
+        return frozenset(self.seen)
 
     def receive(self, round, inbox):
         # The inbox has the message of each sender that was heard in this round.
