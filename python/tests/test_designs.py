@@ -21,6 +21,7 @@ ANSWERS = [
     ("own_message_at_boot.py -n 2 --max-crashes 1 --max-restarts 1", 0, r"^proved"),
     ("heartbeat_deadlock.py:Locks -n 2", 12, r"^violated: no-deadlock"),
     ("heartbeat_deadlock.py:WithHeartbeat -n 2", 12, r"^violated: no-deadlock"),
+    ("heartbeat_deadlock.py:Busy -n 2", 20, r"^not-tested: no-deadlock"),
     ("restart_leads.py -n 2 --max-restarts 1", 12, r"^violated: finished"),
     ("vacuous.py:NeverAnswers", 20, r"^not-tested: linearizability.*no run has a response"),
     ("vacuous.py:NoMark", 20, r"^not-tested: .*never ran.* ask \(vacuous.py:\d+, .*@q.action"),

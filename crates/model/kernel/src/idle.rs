@@ -60,18 +60,26 @@ impl Randomness for Choices<'_> {
 
 /// Returns true if the `pending` events, and all that follow from them, neither change a state nor
 /// make an output. `states` has an entry for each process, and faulty ones take no steps.
+///
+/// The messages in flight must come to an end. If they keep each other going without a timer, the
+/// group is busy, as it is for the search.
 pub fn is_idle<P: Protocol>(
     (group, config, mutation): (Group, &P::Config, Mutation),
     states: &[CorrectState<'_, P>],
-    mut pending: Vec<PendingAt<P>>,
+    pending: Vec<PendingAt<P>>,
 ) -> bool {
     let (annotations, mut effects) =
         (Annotations::new(false).with_mutation(mutation), Effects::<P>::default());
     annotations.set_hypothetical(true);
     let (mut seen, mut calls) = (BTreeSet::new(), 0);
-    while let Some((me, event)) = pending.pop() {
+    // The flag marks the messages in flight and their answers. Each of them is followed even if it
+    // was seen before, so that an endless exchange exceeds the limit.
+    let marked = |(at, event)| (matches!(event, Pending::Message(..)), at, event);
+    let mut pending = Vec::from_iter(pending.into_iter().map(marked));
+    while let Some((must_end, me, event)) = pending.pop() {
         let Some(&Some((before, stored))) = states.get(me.index()) else { continue };
-        let mut untried = Vec::from_iter(seen.insert((me, event.clone())).then(Vec::new));
+        let is_followed = must_end || seen.insert((me, event.clone()));
+        let mut untried = Vec::from_iter(is_followed.then(Vec::new));
         while let Some(results) = untried.pop() {
             let event = match event.clone() {
                 Pending::Timer(timer) => HandlerEvent::Timer(timer),
@@ -87,9 +95,9 @@ pub fn is_idle<P: Protocol>(
                 return false;
             }
             let sent = effects.sends.drain(..);
-            pending.extend(sent.map(|(to, message)| (to, Pending::Message(me, message))));
+            pending.extend(sent.map(|(to, message)| (must_end, to, Pending::Message(me, message))));
             pending.extend(effects.timers.drain(..).filter_map(|command| match command {
-                TimerCommand::Set(timer, _) => Some((me, Pending::Timer(timer))),
+                TimerCommand::Set(timer, _) => Some((false, me, Pending::Timer(timer))),
                 TimerCommand::Cancel(_) => None,
             }));
             effects.clear();
