@@ -156,9 +156,12 @@ fn first_to_decide(
     observations.votes.decided(honest).find(|(_, decision)| **decision == value).map(|(p, _)| p)
 }
 
+/// Returns the first process whose input is not to commit. A traitor has no input that counts.
 fn first_without_yes_vote(observations: &CommitmentObservations, end: &RunEnd) -> Option<Process> {
     let vote = |p: &Process| observations.votes.inputs[p.index()];
-    end.group.processes().find(|p| vote(p) != Some(AtomicCommitment::COMMIT))
+    end.group
+        .processes()
+        .find(|p| !end.byzantine.contains(*p) && vote(p) != Some(AtomicCommitment::COMMIT))
 }
 
 fn commit_validity(observations: &CommitmentObservations, end: &RunEnd) -> Result<(), Violation> {
@@ -166,7 +169,7 @@ fn commit_validity(observations: &CommitmentObservations, end: &RunEnd) -> Resul
     match (first_to_decide(observations, end, commit), first_without_yes_vote(observations, end)) {
         (Some(p), Some(q)) => violation(
             &[p, q],
-            format!("{p} decided {}, and {q} did not vote for it", marked_text(&commit)),
+            format!("{p} decided {}, and that was not the input of {q}", marked_text(&commit)),
         ),
         _ => Ok(()),
     }
