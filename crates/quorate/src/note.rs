@@ -101,6 +101,8 @@ pub enum Note {
     NoInput(String),
     #[display("No correct process has an input, so there is nothing to decide.")]
     NoProposer,
+    #[display("Links between correct processes are cut for ever, so no progress is promised.")]
+    LastingPartition,
     #[display("Beside a traitor, a crash counts as a traitor that falls silent: {_0}.")]
     SilentTraitors(String),
     #[display("This holds if no process fails. To let one crash, add -f 1.")]
@@ -432,6 +434,7 @@ impl Note {
                 | Self::BreaksSynchrony
                 | Self::NoInput(_)
                 | Self::NoProposer
+                | Self::LastingPartition
                 | Self::SilentTraitors(_)
                 | Self::NothingFails
                 | Self::CrashesBeyondF(_)

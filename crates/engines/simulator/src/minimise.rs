@@ -5,7 +5,7 @@
 //! violates the same requirement.
 
 use crate::semantics::{ByzantineStrategy, FaultEvent, MidStepCrash};
-use quorate_kernel::RequirementClass;
+use quorate_kernel::{ProcessSet, RequirementClass};
 
 use crate::plan::link_model::{MessageOutcome, RandomLinkModel};
 use crate::plan::{MessageId, RunPlan};
@@ -114,11 +114,13 @@ impl<'a> CounterexampleMinimiser<'a> {
 
     /// Replaces `best` with the simplified run `candidate` if that still violates the requirement
     /// and the budget is not spent, and returns whether it did. A run with too many permanent
-    /// failures, as after dropping a restart, is outside the fault model and is rejected.
+    /// failures, as after dropping a restart, is outside the fault model and is rejected. So is one
+    /// in which a partition no longer heals, as after moving its end before its start.
     fn try_candidate(&mut self, best: &mut RunPlan, candidate: RunPlan) -> bool {
         let (failing, roles) = (candidate.failing(), &candidate.model.roles);
         let keeps_roles = roles.tolerate(&failing) || !roles.tolerate(&best.failing());
-        let allowed = failing.len() <= self.failing_max && keeps_roles;
+        let heals = candidate.lasting_cuts().count() <= best.lasting_cuts().count();
+        let allowed = failing.len() <= self.failing_max && keeps_roles && heals;
         let better = allowed && !self.budget_spent() && self.still_violates(&candidate);
         if better {
             *best = candidate;
@@ -325,6 +327,16 @@ fn rounded(ticks: u64, delay: u64) -> u64 {
 fn complexity(plan: &RunPlan) -> (usize, usize, usize, u64) {
     let times: u64 = plan.fault_events.iter().map(|(at, _)| *at).sum();
     (plan.faults(), plan.requests.len(), plan.message_outcomes.len(), times)
+}
+
+impl RunPlan {
+    /// Returns the senders and the receivers of each set of links that is cut and never healed.
+    pub fn lasting_cuts(&self) -> impl Iterator<Item = (&ProcessSet, &ProcessSet)> {
+        open_cuts(&self.fault_events).into_iter().filter_map(|at| match &self.fault_events[at].1 {
+            FaultEvent::Cut { from, to } => Some((from, to)),
+            _ => None,
+        })
+    }
 }
 
 /// Returns the indices of the link cuts that are never healed.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use quorate_catalogue::capabilities::Origin;
 use quorate_kernel::{Group, Problem as _, Process, Timing};
 use quorate_problems::Consensus;
+use quorate_simulator::RunPlan;
 use quorate_simulator::semantics::SystemModel;
 use quorate_trace::{Outcome, Trace};
 
@@ -233,11 +234,22 @@ impl Report {
             && correct.all(|(_, has_input)| !has_input)
     }
 
+    /// Returns true for a run in which a link between two correct processes is cut for ever.
+    fn has_lasting_partition(&self) -> bool {
+        let correct = Vec::from_iter(self.correct_processes().map(|(who, _)| who));
+        let mut cuts = self.run.iter().flat_map(|run| &run.plan).flat_map(RunPlan::lasting_cuts);
+        cuts.any(|(from, to)| {
+            let mut senders = correct.iter().filter(|who| from.contains(**who));
+            senders.any(|one| correct.iter().any(|other| other != one && to.contains(*other)))
+        })
+    }
+
     /// Returns true if the protocol promises a requirement for the run that is shown.
     pub fn is_promised(&self, required: &Required) -> bool {
         required.promised
             && (!self.is_untimely() || self.asked.promises_without_synchrony(required.name))
-            && !(required.class.is_liveness() && self.has_no_proposer())
+            && !(required.class.is_liveness()
+                && (self.has_no_proposer() || self.has_lasting_partition()))
     }
 
     /// Returns the notes without which the outcome would be misunderstood.
@@ -252,8 +264,11 @@ impl Report {
         let is_live = |judgment: &Judgment| {
             judgment.required.class.is_liveness() && judgment.outcome != Outcome::NotTested
         };
+        let is_unmet =
+            |judgment: &Judgment| is_live(judgment) && judgment.outcome != Outcome::Holds;
         let is_clean = self.is_clean() && is_of_many && is_one_size;
         let is_stuck = self.violation().is_some_and(is_live) && own.problem == Consensus::NAME;
+        let is_cut = self.has_lasting_partition() && self.requirements.iter().any(is_unmet);
         let idle = self.correct_processes().filter(|(_, has_input)| is_stuck && !has_input);
         let (idle, silent) = (Vec::from_iter(idle.map(|(who, _)| who)), subject.silent_traitors());
         let max_crashes =
@@ -264,7 +279,8 @@ impl Report {
             (subject.assumptions().timing != subject.timing() || self.is_untimely())
                 .then_some(Note::BreaksSynchrony),
             (!silent.is_empty()).then(|| Note::SilentTraitors(subject.names.list(silent.iter()))),
-            (!idle.is_empty()).then(|| match self.has_no_proposer() {
+            is_cut.then_some(Note::LastingPartition),
+            (!idle.is_empty() && !is_cut).then(|| match self.has_no_proposer() {
                 true => Note::NoProposer,
                 false => Note::NoInput(subject.names.list(idle)),
             }),
