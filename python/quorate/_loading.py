@@ -60,6 +60,8 @@ def load(file: str, name: str | None, prefer_subclass: bool = False) -> type:
         own = [it for it in own if declared(it, Role) or hasattr(it, "on_message")]
     if prefer_subclass:
         own = [it for it in own if not any(it in other.__mro__[1:] for other in own)]
+    if not own and "quorate_node" in vars(module):
+        raise FileError(f"{file} is an adapter: take `quorate check --node 'python3 {file}'`")
     if not own:
         raise FileError(f"{file} defines no subclass of quorate.Rounds or quorate.Protocol")
     if name is None and len(own) == 1:

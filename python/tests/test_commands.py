@@ -205,6 +205,12 @@ def test_a_new_file_is_proved_by_the_command_that_follows_it(options, tmp_path):
     assert (checked.returncode, checked.stdout[:6]) == (0, "proved"), checked
 
 
+def test_an_adapter_that_is_checked_as_a_protocol_names_the_right_option(tmp_path):
+    quorate("new", "--adapter", "node.py", cwd=tmp_path)
+    result = quorate("check", "node.py", cwd=tmp_path)
+    assert "quorate check --node 'python3 node.py'" in result.stderr, result
+
+
 def test_the_new_protocol_breaks_with_one_round(tmp_path):
     quorate("new", "flood.py", cwd=tmp_path)
     result = quorate("check", "flood.py", "--rounds", "1", cwd=tmp_path)

@@ -42,6 +42,12 @@ pub(crate) fn new(args: &NewArgs) -> Result<u8, Failure> {
     let file = match args.file.extension() {
         None => args.file.with_extension("py"),
         Some(ending) if ending == "py" => args.file.clone(),
+        Some(_) if args.adapter => {
+            return Err(Failure::usage(
+                "`new` writes Python, so the name must end in .py. The kits for Rust, Go, C and \
+                 JavaScript are in examples/libraries of Quorate's repository",
+            ));
+        }
         Some(_) => {
             return Err(Failure::usage(
                 "`new` writes Python, so the name must end in .py. For a protocol in Rust, copy \
@@ -61,13 +67,17 @@ pub(crate) fn new(args: &NewArgs) -> Result<u8, Failure> {
         let text = format!("{} differs from the kit of this version: move it away", kit.display());
         return Err(Failure::file(text));
     }
-    let (template, subject) = match args {
+    let (template, what, subject) = match args {
         NewArgs { adapter: true, .. } => {
             let command = quoted(&format!("python3 {path}"));
-            (ADAPTER, format!("--node {command} --max-timeouts 2 --max-crashes 1"))
+            (
+                ADAPTER,
+                "a small election in place of your library",
+                format!("--node {command} --max-timeouts 2 --max-crashes 1"),
+            )
         }
-        NewArgs { design: true, .. } => (DESIGN, path.clone()),
-        _ => (PROTOCOL, path.clone()),
+        NewArgs { design: true, .. } => (DESIGN, "two workers that share a counter", path.clone()),
+        _ => (PROTOCOL, "the protocol flood-set", path.clone()),
     };
     // The name stands in a docstring, in which a backslash or a quotation mark has a meaning.
     let is_plain = name.chars().all(|symbol| symbol.is_alphanumeric() || "._-".contains(symbol));
@@ -77,7 +87,9 @@ pub(crate) fn new(args: &NewArgs) -> Result<u8, Failure> {
         create(&kit, KIT.1)?;
         wrote += &format!(", {}", kit.display());
     }
-    print(&format!("wrote {wrote}\nNext: quorate check {subject}\n"))?;
+    print(&format!(
+        "wrote {wrote}\nIt has {what}, as an example to change.\nNext: quorate check {subject}\n"
+    ))?;
     Ok(exit::AS_EXPECTED)
 }
 

@@ -42,6 +42,7 @@ impl QuestionArgs {
         if self.words.is_empty() {
             return Ok(Question::default().method(method).read(self.entries.clone())?);
         }
+        crate::synonyms::refuse_other_file(catalogue, &self.words[0])?;
         let (question, chapter) =
             vocabulary::question(catalogue, method, &self.words, self.entries.clone())?;
         if let Some(Chapter { number, title, .. }) = chapter {

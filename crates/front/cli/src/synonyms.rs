@@ -1,9 +1,10 @@
 //! Parses the command line, and meets a guessed command or option halfway.
 //!
-//! A word is looked up here only after clap has refused it, so it never hides a real name. A word
-//! with one meaning is replaced. For any other, the error names the commands that may be meant.
+//! Only what would be refused is looked up here, so a synonym never hides a real name. A word with
+//! one meaning is replaced. For any other, the error names the commands that may be meant.
 
 use std::ffi::OsString;
+use std::path::Path;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Command};
@@ -22,6 +23,8 @@ enum Meaning {
     /// This text follows the error. `{}` stands for the words after a command.
     Advice(&'static str),
 }
+
+const PICTURES: &str = "A run is written with --svg FILE, --html FILE or --trace FILE.";
 
 /// The guessed commands and options, separated by spaces, with their meaning.
 const GUESSES: &[(&str, Meaning)] = &[
@@ -47,7 +50,7 @@ const GUESSES: &[(&str, Meaning)] = &[
     (
         "verify test validate",
         Advice(
-            "Try\n  quorate check {}\n  quorate judge HISTORY\n  quorate prove verify CERTIFICATE",
+            "Try\n  quorate check {}\n  quorate judge HISTORY\n  quorate drive --workload lin-kv -- ./node\n  quorate prove verify CERTIFICATE",
         ),
     ),
     (
@@ -82,11 +85,20 @@ const GUESSES: &[(&str, Meaning)] = &[
     ("--lossy --drop-messages --lose-messages --message-loss", Same("--links lossy")),
     ("--latency", Same("--delay")),
     ("--bug", Same("--mutant")),
-    ("--protocol --algorithm", Same("")),
+    ("--protocol --algorithm --no-browser --no-open --headless", Same("")),
     (
-        "--output --out --save --diagram --png --pdf --dot -o",
-        Advice("A run is written with --svg FILE, --html FILE or --trace FILE."),
+        "--workload --nemesis",
+        Advice("To test a program of yours under faults, try\n  quorate drive --help"),
     ),
+    (
+        "--consistency --consistency-models --history",
+        Advice("To check the history of a real system, try\n  quorate judge --help"),
+    ),
+    (
+        "--template --from --lang --language --rust --lib",
+        Advice("`quorate new` writes Python, and takes --design or --adapter."),
+    ),
+    ("--output --out --save --diagram --png --pdf --dot -o", Advice(PICTURES)),
     (
         "--depth --max-depth --steps --max-steps --bound --max-states",
         Advice(
@@ -117,6 +129,33 @@ fn unknown_word(error: &clap::Error, args: &[OsString]) -> Option<(String, usize
     Some((word, at))
 }
 
+/// Returns the real form of an option that is known, but written with one hyphen, as in TLC's
+/// `-workers`, or with the wrong kind of value, as in `--byzantine 1`.
+fn respelled(command: &Command, word: &str, next: &str) -> Option<String> {
+    let is_number = next.parse::<u16>().is_ok();
+    let is_option = |long: &str| {
+        let mut all = command.get_subcommands().flat_map(Command::get_arguments);
+        long.len() > 2
+            && (all.any(|arg| arg.get_long() == Some(long))
+                || meaning(&format!("--{long}")).is_some())
+    };
+    match word {
+        "--byzantine" if is_number => Some("--faults byzantine -f".into()),
+        "--faults" if is_number => Some("-f".into()),
+        "--traitors" if next.starts_with(char::is_alphabetic) => Some("--traitor".into()),
+        _ => word.strip_prefix('-').filter(|long| is_option(long)).map(|long| format!("--{long}")),
+    }
+}
+
+/// Explains a format that is a picture.
+fn advice_on_format(error: &clap::Error) -> Option<String> {
+    let option = error.get(ContextKind::InvalidArg)?.to_string();
+    let value = error.get(ContextKind::InvalidValue)?.to_string();
+    let is_picture = ["svg", "html", "png", "pdf", "dot", "mermaid"].contains(&&*value);
+    (option.starts_with("--format ") && is_picture)
+        .then(|| format!("--format is text or json. {PICTURES}"))
+}
+
 /// Explains an option that scripts a fault and has no value, which is meant as "let this happen".
 fn advice_on_faults(error: &clap::Error) -> Option<String> {
     let has_no_value = error.get(ContextKind::InvalidValue)?.to_string().is_empty();
@@ -144,7 +183,18 @@ pub(crate) fn parse(
     catalogue: &Catalogue,
     given: &[OsString],
 ) -> Result<(ArgMatches, String), Failure> {
-    let (mut args, mut replaced) = (given.to_vec(), Vec::<(String, &str)>::new());
+    let (mut args, mut replaced) = (Vec::<OsString>::new(), Vec::<(String, String)>::new());
+    for (at, arg) in given.iter().enumerate() {
+        let (word, next) = (arg.to_string_lossy(), given.get(at + 1).and_then(|it| it.to_str()));
+        let is_value = given[..at].iter().any(|before| before == "--");
+        match respelled(command, &word, next.unwrap_or_default()).filter(|_| !is_value) {
+            Some(real) => {
+                args.extend(real.split(' ').map(OsString::from));
+                replaced.push((word.into(), real));
+            }
+            None => args.push(arg.clone()),
+        }
+    }
     loop {
         let mut error = match command.try_get_matches_from_mut(&args) {
             Ok(matches) => {
@@ -156,7 +206,8 @@ pub(crate) fn parse(
             Err(error) => error,
         };
         let Some((word, at)) = unknown_word(&error, &args) else {
-            return Err(Failure::usage(advice_on_faults(&error).unwrap_or_else(|| error.exit())));
+            let advice = advice_on_faults(&error).or_else(|| advice_on_format(&error));
+            return Err(Failure::usage(advice.unwrap_or_else(|| error.exit())));
         };
         let rest =
             Vec::from_iter(args[at + 1..].iter().map(|arg| arg.to_string_lossy().into_owned()));
@@ -174,7 +225,7 @@ pub(crate) fn parse(
                 let whole = args[at].to_string_lossy().into_owned();
                 let value = whole.split_once('=').map(|(_, value)| value);
                 args.splice(at..=at, real.split_whitespace().chain(value).map(OsString::from));
-                replaced.push((word, real));
+                replaced.push((word, (*real).into()));
             }
             Some(Advice(text)) => {
                 let rest = Vec::from_iter(rest.iter().map(|arg| quoted(arg))).join(" ");
@@ -186,7 +237,8 @@ pub(crate) fn parse(
                 return Err(Failure::usage(format!("{start} Try{choices}")));
             }
             None => {
-                let is_cause = |(_, real): &&(String, &str)| real.split(' ').any(|own| own == word);
+                let is_cause =
+                    |(_, real): &&(String, String)| real.split(' ').any(|own| own == word);
                 if let Some((guess, _)) = replaced.iter().find(is_cause) {
                     let text = format!("this command has no option {guess}: -h lists its options");
                     return Err(Failure::usage(text));
@@ -205,6 +257,24 @@ pub(crate) fn parse(
             }
         }
     }
+}
+
+/// Refuses a file that a question cannot be about, and a file whose `.py` was left out.
+///
+/// # Errors
+/// If the word is one of those. The error names the commands that take the file.
+pub(crate) fn refuse_other_file(catalogue: &Catalogue, word: &str) -> Result<(), Failure> {
+    let python = format!("{word}.py");
+    let is_unknown = catalogue.find(word).is_none() && commands_for(catalogue, word).is_none();
+    let (file, what) = if word.ends_with(".jsonl") || word.ends_with(".edn") {
+        (word, "is no protocol")
+    } else if is_unknown && Path::new(&python).is_file() {
+        (&*python, "is not built in")
+    } else {
+        return Ok(());
+    };
+    let commands = commands_for(catalogue, file).unwrap_or_default();
+    Err(Failure::usage(format!("{word} {what}. Try{commands}")))
 }
 
 /// Returns the commands that take a name or a file, each on a line of its own.

@@ -28,6 +28,12 @@ pub fn grade(catalogue: &Catalogue, assignment: &str, files: &[String]) -> Resul
     for given in files {
         let (file, text) = match given.contains('#') && !Path::new(given).is_file() {
             true => ("-", given.clone()),
+            false if Path::new(given).is_dir() => {
+                let files = Path::new(given).join("*");
+                let text =
+                    format!("{given} is a folder: name its files, as in {}", files.display());
+                return Err(Error::question(text));
+            }
             false => match std::fs::read(given) {
                 Ok(bytes) => (given.as_str(), String::from_utf8_lossy(&bytes).into_owned()),
                 Err(error) => {
