@@ -300,10 +300,9 @@ export class Algorithm {
       const words = `The run below violates ${broken.name}, which is beyond what this search has covered.`;
       return this.status.verdict(answer, element("strong", {}, words));
     }
-    const isBounded = answer.details.some((it) => it.startsWith("only "));
     const words = isReach
       ? ["Yes, it can.", "No, not within these bounds."]
-      : ["It breaks.", isBounded ? "Proved, but only within the bounds below." : "Proved for the model below."];
+      : ["It breaks.", answer.is_limited ? "Proved, but only within the bounds below." : "Proved for the model below."];
     const result = words[["violated", "proved"].indexOf(outcome)];
     const isPosed = key(question) === key(this.challenge?.check) && outcome === this.challenge?.verdict;
     this.status.verdict(

@@ -7,7 +7,7 @@ import { TICKS_PER_MS } from "./frame.js";
 import { toHash } from "./link.js";
 import { entry, oneOf, openMenu } from "./menu.js";
 import { program } from "./program.js";
-import { Context, FIRST, KINDS, key, subjectOf, withEvent, without } from "./script.js";
+import { Context, KINDS, isEnd, key, subjectOf, withEvent, without } from "./script.js";
 
 /** More lies than this are offered as a list. */
 const LIES_MAX = 3;
@@ -33,9 +33,7 @@ export class Changes {
     const { question } = this.asked;
     // A scene ends with its story. A change needs time to show what follows from it.
     const later = Math.ceil(this.frame.moment) + AFTERMATH_TICKS;
-    const script = question.script?.map((it) =>
-      !this.task && typeof it === "object" && "until" in it ? { until: Math.max(it.until, later) } : it,
-    );
+    const script = question.script?.map((it) => (!this.task && isEnd(it) ? { until: Math.max(it.until, later) } : it));
     const isEndless = script?.some((it) => typeof it === "object" && "cycle" in it);
     return withEvent(isEndless ? question : { ...question, script }, event);
   }
@@ -140,7 +138,7 @@ export class Changes {
       const possible = offers.length > 0 ? await this.#possible(offers.map((it) => it.usual)) : [];
       return offers.filter((_, index) => possible[index]).map((it) => it.build(this.add));
     };
-    const isFirst = (/** @type {Offer} */ it) => !!task || FIRST[at.timed ? "timed" : "inRounds"].test(it.label);
+    const isFirst = (/** @type {Offer} */ it) => !!task || !!it.isFirst;
     const first = [...before, ...(await working(all.filter(isFirst)))];
     const rest = async () => [...(await working(all.filter((it) => !isFirst(it)))), ...(await after())];
     if (task) {

@@ -1,4 +1,4 @@
-// Shows what the link names. The lab knows no protocol: all that it draws comes from the program.
+// Shows what the link names. The lab runs no protocol: all that it draws comes from the program.
 import { content, start } from "./content.js";
 import { $, element, entitle, fill, reason } from "./dom.js";
 import { showExamples, showExperiment } from "./experiment.js";

@@ -50,7 +50,7 @@ function verdict(frame, width, { taught, isTold }) {
     return paragraph(`The run ends too early to judge ${known(open).join(", ") || "everything"}.`, width, "quiet");
   const holding = known(frame.requirements);
   const names = holding.length > 5 ? `all ${frame.requirements.length} requirements` : holding.join(", ");
-  const words = names ? `✓ This run keeps ${names}.` : "✓ Nothing goes wrong in this run.";
+  const words = names ? `✓ This run keeps ${names}.` : "✓ This run keeps all that this page checks.";
   return frame.requirements.length > 0 && framed(paragraph(words, width - 4, "good"), "ground", 2);
 }
 

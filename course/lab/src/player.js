@@ -5,7 +5,7 @@ import { Frame, moments, named } from "./frame.js";
 import { entry, openMenu } from "./menu.js";
 import { file, momentOf, picture, staging } from "./picture.js";
 import { Stopped, program, runOf } from "./program.js";
-import { key } from "./script.js";
+import { isEnd, key } from "./script.js";
 import { root } from "./svg.js";
 
 /** The milliseconds from one moment to the next, and for a whole run at most. */
@@ -162,7 +162,7 @@ export class Player extends EventTarget {
   get summary() {
     const all = this.runs.flatMap(({ asked: { question, events, answer } }, index) => {
       const first = (this.history[0] ?? this.runs)[index].asked;
-      const added = events.filter((it) => !first.events.includes(it) && !it.startsWith("until "));
+      const added = events.filter((it, at) => !first.events.includes(it) && !isEnd(question.script?.[at]));
       const rules = question.mutant !== first.question.mutant && (question.mutant ?? "all rules");
       const words = [rules, ...(added.length > 2 ? [`${added.length} events`] : added)].filter(Boolean);
       return words.length === 0 && answer !== first.answer ? "changed" : words;

@@ -10,7 +10,7 @@ import { entry, number, oneOf, optional, someOf, time } from "./menu.js";
  */
 /**
  * @typedef {KindOf<Q.Event>} Kind
- * @typedef {{ label: string, usual: Q.Event, build: (add: (event: Q.Event) => unknown) => HTMLElement }} Offer
+ * @typedef {{ label: string, usual: Q.Event, isFirst?: boolean, build: (add: (event: Q.Event) => unknown) => HTMLElement }} Offer
  *   An entry of a menu, with the event that it adds if its controls are left as they are.
  * @typedef {(Offer | false)[]} Offers
  * @typedef {object} Row How a kind of event is offered at a process, a message, or the whole run.
@@ -72,6 +72,9 @@ const offer = (label, controls, make) => ({
   build: (add) => entry(label, controls, (/** @type {T} */ ...values) => add(make(...values))),
 });
 
+/** An entry that a menu shows at once. The others are under "More". @type {typeof offer} */
+const first = (label, controls, make) => ({ ...offer(label, controls, make), isFirst: true });
+
 const share = () => number("share", 10, "%", 10);
 /** @param {Transfer} it */
 const tookMs = ({ sent, ended }) => ((ended ?? sent) - sent) / TICKS_PER_MS;
@@ -100,12 +103,8 @@ function lie() {
   return { node: how.node, read: () => how.read()(seed.read()) };
 }
 
-/** The entries that a menu shows at once, in rounds and in time. The others are under "More". */
-export const FIRST = {
-  inRounds: /^(crashes|crashes while it sends|is a traitor|is not sent)$/,
-  timed:
-    /^(crashes|restarts|pauses|is cut off|its coin shows .|is lost|arrives now|is delayed|ends|has other delays|loses messages)$/,
-};
+/** @param {Q.Event} [event] @returns {event is { until: number }} */
+export const isEnd = (event) => typeof event === "object" && "until" in event;
 
 /** @type {Record<Kind, Row>} A kind of event that is missing here fails the check of types. */
 export const KINDS = {
@@ -113,15 +112,18 @@ export const KINDS = {
     inRounds: true,
     process: (at, process, { status }) => [
       status !== "crashed" &&
-        offer("crashes", [], () => ({ crash: { process, at: at.moment, within: null, lost_records: 0 } })),
-      offer("crashes while it sends", [at.when(), someOf("reaches", at.others(process))], (when, reached) => ({
-        crash: {
-          process,
-          at: when,
-          within: at.timed || reached.length > 0 ? { skip: 0, stored: null, reached } : null,
-          lost_records: 0,
-        },
-      })),
+        first("crashes", [], () => ({ crash: { process, at: at.moment, within: null, lost_records: 0 } })),
+      {
+        ...offer("crashes while it sends", [at.when(), someOf("reaches", at.others(process))], (when, reached) => ({
+          crash: {
+            process,
+            at: when,
+            within: at.timed || reached.length > 0 ? { skip: 0, stored: null, reached } : null,
+            lost_records: 0,
+          },
+        })),
+        isFirst: !at.timed,
+      },
       at.timed &&
         offer(
           "crashes, and its disk fails",
@@ -139,19 +141,19 @@ export const KINDS = {
   },
   restart: {
     process: (at, process, { status }) => [
-      status === "crashed" && offer("restarts", [at.time()], (when) => ({ restart: { process, at: when } })),
+      status === "crashed" && first("restarts", [at.time()], (when) => ({ restart: { process, at: when } })),
     ],
   },
   pause: {
     process: (at, process) => [
-      offer("pauses", [at.time("at", at.onset), time("for", 20)], (from, length) => ({
+      first("pauses", [at.time("at", at.onset), time("for", 20)], (from, length) => ({
         pause: { process, from, until: from + length },
       })),
     ],
   },
   partition: {
     process: (at, process) => [
-      offer(
+      first(
         "is cut off",
         [
           someOf("together with", at.others(process)),
@@ -172,8 +174,11 @@ export const KINDS = {
   },
   traitor: {
     inRounds: true,
-    process: (_, process) => [
-      offer("is a traitor", [oneOf("behaves", STRATEGIES)], (strategy) => ({ traitor: { process, strategy } })),
+    process: (at, process) => [
+      {
+        ...offer("is a traitor", [oneOf("behaves", STRATEGIES)], (strategy) => ({ traitor: { process, strategy } })),
+        isFirst: !at.timed,
+      },
     ],
   },
   timeout: {
@@ -186,11 +191,11 @@ export const KINDS = {
   },
   choices: {
     process: (_, process, { choices }) =>
-      choices.flatMap(({ options, chosen, at }, first) => {
-        const make = (/** @type {number} */ result) => ({ choices: { process, first, results: [result] } });
+      choices.flatMap(({ options, chosen, at }, index) => {
+        const make = (/** @type {number} */ result) => ({ choices: { process, first: index, results: [result] } });
         if (at !== choices.at(-1)?.at) return [];
         return options === 2
-          ? offer(`its coin shows ${1 - chosen}`, [], () => make(1 - chosen))
+          ? first(`its coin shows ${1 - chosen}`, [], () => make(1 - chosen))
           : offer(`draws another of ${options} numbers`, [number("number", chosen)], make);
       }),
   },
@@ -204,15 +209,18 @@ export const KINDS = {
   deliver: {
     option: "message",
     message: (at, message, it) => [
-      offer("is lost", [], () => ({ deliver: { message, delays: [] } })),
-      it.fate === "moving" && offer("arrives now", [], () => ({ deliver: { message, delays: [at.now - it.sent] } })),
-      offer("is delayed", [time("takes", tookMs(it) + 20)], (delay) => ({ deliver: { message, delays: [delay] } })),
+      first("is lost", [], () => ({ deliver: { message, delays: [] } })),
+      it.fate === "moving" && first("arrives now", [], () => ({ deliver: { message, delays: [at.now - it.sent] } })),
+      first("is delayed", [time("takes", tookMs(it) + 20)], (delay) => ({ deliver: { message, delays: [delay] } })),
       offer("arrives twice", [time("takes", tookMs(it)), time("the copy takes", tookMs(it) + 20)], (...delays) => ({
         deliver: { message, delays },
       })),
     ],
   },
-  omit: { inRounds: true, message: (_, message) => [offer("is not sent", [], () => ({ omit: { message } }))] },
+  omit: {
+    inRounds: true,
+    message: (at, message) => [{ ...offer("is not sent", [], () => ({ omit: { message } })), isFirst: !at.timed }],
+  },
   "omit-receive": {
     inRounds: true,
     message: (_, message) => [offer("is not received", [], () => ({ "omit-receive": { message, delay: null } }))],
@@ -291,10 +299,10 @@ export const KINDS = {
       })),
     ],
   },
-  until: { run: (at) => [offer("ends", [at.time()], (until) => ({ until }))] },
+  until: { run: (at) => [first("ends", [at.time()], (until) => ({ until }))] },
   delay: {
     run: () => [
-      offer("has other delays", [time("at least", 1), time("at most", 10)], (min, max) => ({ delay: { min, max } })),
+      first("has other delays", [time("at least", 1), time("at most", 10)], (min, max) => ({ delay: { min, max } })),
     ],
   },
   slow: {
@@ -304,7 +312,7 @@ export const KINDS = {
       })),
     ],
   },
-  loss: { run: () => [offer("loses messages", [share()], (loss) => ({ loss }))] },
+  loss: { run: () => [first("loses messages", [share()], (loss) => ({ loss }))] },
   duplicate: { run: () => [offer("repeats messages", [share()], (duplicate) => ({ duplicate }))] },
   gst: { run: (at) => [offer("becomes timely (GST)", [at.time()], (gst) => ({ gst }))] },
   "crash-loss": { run: () => [offer("loses messages in a crash", [share()], (it) => ({ "crash-loss": it }))] },

@@ -70,7 +70,7 @@ export function spaceTime(frame, { width, height, focus, shared, messages }) {
     );
     if (place) above += centred(place, box);
   }
-  const labelled = new Set();
+  const [labelled, unplaced] = [new Set(), new Map()];
   for (const it of frame.transfers.filter(({ ended, sent }) => sent >= shown[0] || (ended ?? Infinity) > shown[0])) {
     if (messages?.every((start) => !frame.words(it.label).startsWith(start))) continue;
     const { from, to } = it.message;
@@ -78,17 +78,24 @@ export function spaceTime(frame, { width, height, focus, shared, messages }) {
     if (it.ended === it.sent) end.x = Math.min(end.x + Math.min(step, 2 * RIGHT), width);
     const b = it.ended === null ? along(a, end, 0.8) : end;
     below += way(it, a, b);
+    const places = [0.3, 0.42, 0.2, 0.55, 0.68, 0.8, 0.1, 0.9].map((share) => along(a, b, share));
     const box = framed(frame.label(it.label, LABEL_MAX, isLost(it) ? "struck" : ""), envelope(it), 3);
     const place = space.take(
       box,
-      [0.3, 0.42, 0.2, 0.55, 0.68, 0.8].map((share) => along(a, b, share)),
+      places.map((at) => inside(at, box)),
     );
-    // Where there is no room, one label stands for all copies of a broadcast.
     const key = JSON.stringify([from, it.sent, it.label]);
     const title = `${frame.name(from)} to ${frame.name(to)}, ${frame.when(run.timed ? it.sent : it.sent + 1)}: ${frame.words(it.label)}`;
-    if (place || !labelled.has(key))
-      above += centred(place ?? inside(along(a, b, 0.5), box), target(box, "transfer", it.index, title));
-    labelled.add(key);
+    if (place) {
+      above += centred(place, target(box, "transfer", it.index, title));
+      labelled.add(key);
+    } else unplaced.set(key, { it, places, title });
+  }
+  // Where there is no room, one label stands for all copies of a broadcast, or else an ellipsis does.
+  for (const [key, { it, places, title }] of unplaced) {
+    if (labelled.has(key)) continue;
+    const box = framed(text("…"), envelope(it), 3);
+    above += centred(space.take(box, places) ?? places[0], target(box, "transfer", it.index, title));
   }
   return { width, height: bottom, svg: below + above };
 }

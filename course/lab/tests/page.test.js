@@ -153,6 +153,8 @@ test("a reason is true of the run, and does not excuse a changed rule", async ()
     [`sequencer+-f+1+--inputs+-,0,1+--message+p0>p1%230=lost${delays}`, "no message is lost"],
     [`sequencer+-f+1+--inputs+-,0,1+--crash+p0@3ms${delays}`, "no process fails"],
     ["heartbeat+-n+2+--message+p0>p1%231=25ms+--timing+asynchronous+--until+22ms" + delays, "a known bound"],
+    [`paxos+--inputs+0,-,-+--partition+p1|p0,p2@15ms..${delays}`, "every partition heals"],
+    ["heartbeat+-n+2+--message+p0>p1%231=100ms,100ms+--until+22ms" + delays, "a known bound"],
   ]) {
     await open(`#run+${run}`);
     assert.equal(await page.locator(reason ? ".excused" : ".violation").count(), 1, run);
@@ -281,6 +283,32 @@ for (const { name } of sample(json("list").protocols, 3)) {
     assert.doesNotMatch(await page.locator(".view").innerHTML(), /NaN|undefined|Infinity/);
   });
 }
+
+test("no label covers another in the space-time view", async () => {
+  for (const hash of ["#run+phase-king", "#run+raft-core+-n+5"]) {
+    await open(hash);
+    await click("Space-time");
+    const boxes = await page
+      .locator("[data-transfer][role=button]:not(:has-text('…')) text")
+      .evaluateAll((all) => all.map((it) => it.getBoundingClientRect().toJSON()));
+    // The lines of one label touch each other.
+    const overlap = (a, b) => a.left < b.right && b.left < a.right && Math.abs(a.top - b.top) < a.height / 2;
+    assert.ok(boxes.length > 0);
+    assert.deepEqual(
+      boxes.filter((a) => boxes.some((b) => a !== b && overlap(a, b))),
+      [],
+    );
+  }
+});
+
+test("a proof says whether it has bounds", async () => {
+  await open("#run+flood-set");
+  await click("Break it");
+  await until(".status", /^Proved for the model below/);
+  await open("#run+reliable");
+  await click("Break it");
+  await until(".status", /^Proved, but only within the bounds below/);
+});
 
 test("the rule that fires is lit, and a run plays to its end", async () => {
   await page.emulateMedia({ reducedMotion: "no-preference" });

@@ -36,6 +36,11 @@ for (const check of sample(errors, 6)) {
     const { outcome, headline, details, run } = call({ break: check });
     assert.equal(outcome, "violated", headline);
     assert.equal(run.asked.question.mutant, check.mutant);
+    // The run must show the error. Shrinking once made a partition last for ever, which stops correct rules too.
+    assert.ok(
+      run.timeline.requirements.some((it) => it.verdict === "violated" && !it.excuse),
+      run.asked.answer,
+    );
     assert.doesNotMatch(details.join("\n"), hasOption);
   });
 }

@@ -13,7 +13,7 @@ fn is_fault_of_a_link(kind: &EventKind) -> bool {
     matches!(kind, EventKind::Lost { cause: Link | Cut, .. } | EventKind::Duplicate { .. })
 }
 
-/// Returns the first assumption of the protocol that the run of a verdict breaks, as a sentence.
+/// Returns the assumptions of the protocol that the run of a verdict breaks, as a sentence.
 pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> Option<String> {
     let subject = verdict.subject();
     let (name, group) = (subject.descriptor.name, subject.group);
@@ -30,42 +30,46 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
     let lacks_input = note(|note| matches!(note, Note::NoProposer | Note::NoInput(_)))
         .filter(|_| required.class.is_liveness());
     let tolerates_one = |claim: &Claim| (claim.within.admits)(Group { n: u16::MAX, f: 1 });
-    let assumption = if required.asks_if_reachable {
-        return None;
+    let timely = match no_claim(&|claim| claim.timing == Timing::Partial) {
+        true => "all delays have a known bound",
+        false => "delays are bounded in the end",
+    };
+    let is_cut = note(|note| matches!(note, Note::LastingPartition)).is_some();
+    let restarts = happens(|kind| matches!(kind, EventKind::Restart { .. }));
+    let forgets = happens(|kind| matches!(kind, EventKind::Crash { forgotten: 1.., .. }));
+    // Any of them may be the cause, so all that the run breaks are named.
+    let assumptions = [
+        (is_cut && required.class.is_liveness(), "every partition heals"),
+        (
+            is_lossy && no_claim(&|claim| claim.links == Links::Lossy),
+            "no message is lost or repeated",
+        ),
+        (no_claim(&|claim| claim.timing >= timing), timely),
+        (restarts && no_claim(&|claim| claim.restarts), "no process restarts"),
+        (subject.flips > 0, "no bit flips"),
+        (forgets, "a disk keeps what was written"),
+    ];
+    let broken = Vec::from_iter(assumptions.iter().filter(|it| it.0).map(|it| it.1));
+    let assumes = |what: &str| Some(format!("For this, {name} assumes that {what}."));
+    if required.asks_if_reachable {
+        None
     } else if claims.is_empty() {
-        return (!verdict.is_promised(required)).then(|| format!("{name} never claims it."));
+        (!verdict.is_promised(required)).then(|| format!("{name} never claims it."))
     } else if let Some(note @ Note::NoProposer) = lacks_input {
-        return Some(note.to_string());
+        Some(note.to_string())
     } else if has_failure && no_claim(&tolerates_one) {
-        "no process fails"
+        assumes("no process fails")
     } else if has_failure && no_claim(&|claim| claim.faults >= subject.faults) {
-        return Some(format!("{name} does not tolerate {} faults.", subject.faults.name()));
+        Some(format!("{name} does not tolerate {} faults.", subject.faults.name()))
     } else if has_failure && no_claim(&|claim| (claim.within.admits)(group)) {
         let bound = claims[0].within.text;
-        return Some(format!(
-            "{name} needs {bound}, and here n = {} and f = {}.",
-            group.n, group.f
-        ));
-    } else if is_lossy && no_claim(&|claim| claim.links == Links::Lossy) {
-        "no message is lost or repeated"
-    } else if no_claim(&|claim| claim.timing >= timing) {
-        match no_claim(&|claim| claim.timing == Timing::Partial) {
-            true => "all delays have a known bound",
-            false => "delays are bounded in the end",
-        }
-    } else if happens(|kind| matches!(kind, EventKind::Restart { .. }))
-        && no_claim(&|claim| claim.restarts)
-    {
-        "no process restarts"
-    } else if subject.flips > 0 {
-        "no bit flips"
-    } else if happens(|kind| matches!(kind, EventKind::Crash { forgotten: 1.., .. })) {
-        "a disk keeps what was written"
+        Some(format!("{name} needs {bound}, and here n = {} and f = {}.", group.n, group.f))
+    } else if !broken.is_empty() {
+        assumes(&broken.join(", and that "))
     } else if let Some(note) = lacks_input {
-        return Some(note.to_string());
+        Some(note.to_string())
     } else {
         let is_beyond = has_failure && !verdict.is_promised(required);
-        return is_beyond.then(|| format!("{name} does not claim it for these faults and links."));
-    };
-    Some(format!("For this, {name} assumes that {assumption}."))
+        is_beyond.then(|| format!("{name} does not claim it for these faults and links."))
+    }
 }

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 
 use quorate::question::{Keyword, Max};
 use quorate::script::{Event, Lie, Message, Script};
-use quorate::verdict::Note;
+use quorate::verdict::{Extent, Note};
 use quorate::{Catalogue, Error, Experiment, Method, Outcome, Question, Result, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -84,6 +84,8 @@ struct Answer {
     /// What follows that word in the first line.
     headline: String,
     details: Vec<String>,
+    /// Whether a proof has bounds, restrictions or conditions, which the details list.
+    is_limited: bool,
     run: Option<Run>,
 }
 
@@ -242,10 +244,12 @@ impl Answer {
             }
             run => run?,
         };
+        let Extent { bounds, restrictions, only_if, .. } = &verdict.extent;
         Ok(Self {
             outcome: verdict.leading_outcome().word(),
             headline: verdict.headline(),
             details: without_advice(&details.join("\n")).lines().map(String::from).collect(),
+            is_limited: !(bounds.is_empty() && restrictions.is_empty() && only_if.is_empty()),
             run,
         })
     }

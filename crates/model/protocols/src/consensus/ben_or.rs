@@ -11,7 +11,8 @@
 //! process that sees no proposal tosses a coin, and with probability 1 the coins eventually agree.
 //!
 //! What differs: a process that decides announces its decision and halts, and the announcement
-//! makes the others decide too. In the paper, processes run for ever.
+//! makes the others decide too. In the paper, processes run for ever. A process that is late
+//! counts all messages that have come, which may be more than n-f.
 
 mod description;
 mod message;
@@ -128,7 +129,7 @@ impl<K: BenOrFaultModel> BenOrProcess<K> {
         let is_enough =
             |(_, most): &(Value, Count<'_>)| *most >= view.threshold("propose", majority);
         let most = reports.most_frequent();
-        view.draw_tally("of its first n-f reports, equal:", most, || {
+        view.draw_tally("of n-f or more reports, equal:", most, || {
             view.threshold("propose", majority)
         });
         self.value = most.filter(is_enough).map(|(value, _)| value);
@@ -143,7 +144,7 @@ impl<K: BenOrFaultModel> BenOrProcess<K> {
                 && !view.has_mutation(TOSSES_ANYWAY)
         };
         let most = view.tally(Message::value).most_frequent();
-        view.draw_tally("of its first n-f proposals:", most, || view.threshold("decide", enough));
+        view.draw_tally("of n-f or more proposals:", most, || view.threshold("decide", enough));
         self.value = Some(match most {
             Some((value, most)) if most >= view.threshold("decide", enough) => {
                 view.cite(DECIDE);
