@@ -147,6 +147,23 @@ fn respelled(command: &Command, word: &str, next: &str) -> Option<String> {
     }
 }
 
+/// Returns the arguments in their real forms, and each word that was replaced with its real form.
+fn respell_all(command: &Command, given: &[OsString]) -> (Vec<OsString>, Vec<(String, String)>) {
+    let (mut args, mut replaced) = (Vec::new(), Vec::new());
+    for (at, arg) in given.iter().enumerate() {
+        let (word, next) = (arg.to_string_lossy(), given.get(at + 1).and_then(|it| it.to_str()));
+        let is_value = given[..at].iter().any(|before| before == "--");
+        match respelled(command, &word, next.unwrap_or_default()).filter(|_| !is_value) {
+            Some(real) => {
+                args.extend(real.split(' ').map(OsString::from));
+                replaced.push((word.into(), real));
+            }
+            None => args.push(arg.clone()),
+        }
+    }
+    (args, replaced)
+}
+
 /// Explains a format that is a picture.
 fn advice_on_format(error: &clap::Error) -> Option<String> {
     let option = error.get(ContextKind::InvalidArg)?.to_string();
@@ -183,18 +200,7 @@ pub(crate) fn parse(
     catalogue: &Catalogue,
     given: &[OsString],
 ) -> Result<(ArgMatches, String), Failure> {
-    let (mut args, mut replaced) = (Vec::<OsString>::new(), Vec::<(String, String)>::new());
-    for (at, arg) in given.iter().enumerate() {
-        let (word, next) = (arg.to_string_lossy(), given.get(at + 1).and_then(|it| it.to_str()));
-        let is_value = given[..at].iter().any(|before| before == "--");
-        match respelled(command, &word, next.unwrap_or_default()).filter(|_| !is_value) {
-            Some(real) => {
-                args.extend(real.split(' ').map(OsString::from));
-                replaced.push((word.into(), real));
-            }
-            None => args.push(arg.clone()),
-        }
-    }
+    let (mut args, mut replaced) = respell_all(command, given);
     loop {
         let mut error = match command.try_get_matches_from_mut(&args) {
             Ok(matches) => {
