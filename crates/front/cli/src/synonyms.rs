@@ -12,6 +12,7 @@ use quorate::Catalogue;
 use quorate_course::vocabulary::Name;
 use quorate_terminal::executables::name;
 use quorate_terminal::text::quoted;
+use quorate_trace::text::closest_match;
 
 use self::Meaning::{Advice, Same};
 use crate::failure::Failure;
@@ -25,6 +26,8 @@ enum Meaning {
 }
 
 const PICTURES: &str = "A run is written with --svg FILE, --html FILE or --trace FILE.";
+
+const ALL_COMMANDS: &str = "`quorate --help` lists the commands by what you have come for";
 
 /// The guessed commands and options, separated by spaces, with their meaning.
 const GUESSES: &[(&str, Meaning)] = &[
@@ -69,7 +72,12 @@ const GUESSES: &[(&str, Meaning)] = &[
         "history lincheck linearizable jepsen",
         Advice("To check the history of a real system, try\n  quorate judge history.jsonl"),
     ),
-    ("start cluster deploy launch", Advice("To start real processes, try\n  quorate up raft")),
+    (
+        "start cluster deploy launch etcd etcdctl",
+        Advice(
+            "To start a store for etcd's clients, or to check a history of another, try\n  quorate up raft\n  quorate judge HISTORY",
+        ),
+    ),
     ("--json", Same("--format json")),
     (
         "--nodes --processes --procs --replicas --servers --generals --acceptors --size --n -N",
@@ -85,7 +93,11 @@ const GUESSES: &[(&str, Meaning)] = &[
     ("--lossy --drop-messages --lose-messages --message-loss", Same("--links lossy")),
     ("--latency", Same("--delay")),
     ("--bug", Same("--mutant")),
-    ("--protocol --algorithm --no-browser --no-open --headless", Same("")),
+    ("--protocol --algorithm", Same("")),
+    (
+        "--no-browser --no-open --headless",
+        Advice("Leave it out: no command starts a browser, and `quorate lab` prints its address."),
+    ),
     (
         "--workload --nemesis",
         Advice("To test a program of yours under faults, try\n  quorate drive --help"),
@@ -98,7 +110,15 @@ const GUESSES: &[(&str, Meaning)] = &[
         "--template --from --lang --language --rust --lib",
         Advice("`quorate new` writes Python, and takes --design or --adapter."),
     ),
-    ("--output --out --save --diagram --png --pdf --dot -o", Advice(PICTURES)),
+    ("--model", Advice("What may fail is said with --faults, --timing and --links.")),
+    ("--diagram --png --pdf --dot", Advice(PICTURES)),
+    (
+        "--output --out --save -o",
+        Advice(
+            "The answer is saved with `> FILE`, and a run with --svg FILE, --html FILE or --trace FILE.",
+        ),
+    ),
+    ("--all", Advice("Name one protocol of `quorate list`. For every n and f, add --all-sizes.")),
     (
         "--depth --max-depth --steps --max-steps --bound --max-states",
         Advice(
@@ -202,7 +222,7 @@ pub(crate) fn parse(
 ) -> Result<(ArgMatches, String), Failure> {
     let (mut args, mut replaced) = respell_all(command, given);
     loop {
-        let mut error = match command.try_get_matches_from_mut(&args) {
+        let error = match command.try_get_matches_from_mut(&args) {
             Ok(matches) => {
                 let said = replaced.iter().filter(|(_, real)| !real.is_empty());
                 let line =
@@ -211,6 +231,13 @@ pub(crate) fn parse(
             }
             Err(error) => error,
         };
+        let takes_protocol = ["run", "check", "sweep"]
+            .iter()
+            .any(|own| args.get(1).is_some_and(|first| first == own));
+        // The options that come with another kind of file are those of another tool.
+        if let Some(word) = args.get(2).filter(|_| takes_protocol && error.use_stderr()) {
+            refuse_other_file(catalogue, &word.to_string_lossy())?;
+        }
         let Some((word, at)) = unknown_word(&error, &args) else {
             let advice = advice_on_faults(&error).or_else(|| advice_on_format(&error));
             return Err(Failure::usage(advice.unwrap_or_else(|| error.exit())));
@@ -227,6 +254,7 @@ pub(crate) fn parse(
             _ if is_command && rest.is_empty() && ["demo", "tour"].contains(&&*word) => {
                 args.truncate(at);
             }
+            _ if at == 1 && word == "-v" => args[at] = "--version".into(),
             Some(Same(real)) => {
                 let whole = args[at].to_string_lossy().into_owned();
                 let value = whole.split_once('=').map(|(_, value)| value);
@@ -239,7 +267,9 @@ pub(crate) fn parse(
                 return Err(Failure::usage(format!("{start} {text}")));
             }
             None if is_command => {
-                let Some(choices) = commands_for(catalogue, &word) else { error.exit() };
+                let file = rest.iter().find(|arg| is_history(arg));
+                let choices = commands_for(catalogue, file.unwrap_or(&word));
+                let Some(choices) = choices else { exit_with_tip(error, &word, ALL_COMMANDS) };
                 return Err(Failure::usage(format!("{start} Try{choices}")));
             }
             None => {
@@ -249,20 +279,37 @@ pub(crate) fn parse(
                     let text = format!("this command has no option {guess}: -h lists its options");
                     return Err(Failure::usage(text));
                 }
-                // Clap would advise to pass the unknown option as the name of a protocol.
-                error.remove(ContextKind::Suggested);
-                if error.get(ContextKind::SuggestedArg).is_none() && word.starts_with('-') {
-                    let tip = "`quorate explain PROTOCOL` lists the parameters that --set takes";
-                    let takes_protocol = args
-                        .iter()
-                        .any(|arg| ["run", "check", "sweep"].iter().any(|own| arg == own));
-                    let tips = Vec::from_iter(takes_protocol.then(|| tip.into()));
-                    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
-                }
-                error.exit()
+                let tip = match (at, takes_protocol && word.starts_with('-')) {
+                    (1, _) => ALL_COMMANDS,
+                    (_, true) => "`quorate explain PROTOCOL` lists the parameters that --set takes",
+                    (_, false) => "",
+                };
+                exit_with_tip(error, &word, tip)
             }
         }
     }
+}
+
+/// Ends the process with clap's error about an unknown word, and with a tip unless that is empty.
+fn exit_with_tip(mut error: clap::Error, word: &str, tip: &str) -> ! {
+    // Clap's own tip is to pass the unknown option as the name of a protocol.
+    error.remove(ContextKind::Suggested);
+    if !tip.is_empty() {
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.to_owned().into()]));
+    }
+    // Clap finds an option similar that shares a few letters, as --losses does with --proposers.
+    let similar = error.get(ContextKind::SuggestedArg).map(ToString::to_string);
+    let is_far =
+        |own: String| closest_match(word.trim_matches('-'), [own.trim_matches('-')]).is_none();
+    if similar.is_some_and(is_far) {
+        error.remove(ContextKind::SuggestedArg);
+        error.remove(ContextKind::Usage);
+    }
+    error.exit()
+}
+
+fn is_history(file: &str) -> bool {
+    file.ends_with(".jsonl") || file.ends_with(".edn")
 }
 
 /// Refuses a file that a question cannot be about, and a file whose `.py` was left out.
@@ -270,9 +317,20 @@ pub(crate) fn parse(
 /// # Errors
 /// If the word is one of those. The error names the commands that take the file.
 pub(crate) fn refuse_other_file(catalogue: &Catalogue, word: &str) -> Result<(), Failure> {
+    if [".tla", ".cfg", ".pml", ".qnt", ".als"].iter().any(|ending| word.ends_with(ending)) {
+        return Err(Failure::usage(format!(
+            "{word} is for another model checker. Quorate checks designs in Python, and its book \
+             has a page for users of TLA+. Try\n  quorate new --design my_design.py"
+        )));
+    }
+    if word == "-" {
+        return Err(Failure::usage(
+            "this command does not read standard input. Try\n  quorate check PROTOCOL\n  quorate judge HISTORY",
+        ));
+    }
     let python = format!("{word}.py");
     let is_unknown = catalogue.find(word).is_none() && commands_for(catalogue, word).is_none();
-    let (file, what) = if word.ends_with(".jsonl") || word.ends_with(".edn") {
+    let (file, what) = if is_history(word) {
         (word, "is no protocol")
     } else if is_unknown && Path::new(&python).is_file() {
         (&*python, "is not built in")
