@@ -111,10 +111,12 @@ fn named<T: Copy>(
     given
         .map(|given| {
             let unknown = || {
+                // Jepsen's `cas-register` is spelled more like `register`, but means `cas`.
+                let meant = given.split('-').next().filter(|first| names.contains(first));
                 format!(
                     "--{option} is one of {}, and not {given:?}{}",
                     names.join(", "),
-                    hint(given, names.clone())
+                    hint(meant.unwrap_or(given), names.clone())
                 )
             };
             all.iter()
