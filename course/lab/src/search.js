@@ -50,6 +50,12 @@ export class Status {
   /** Shows a verdict with all its bounds. @param {Q.Answer} answer @param {Child[]} before */
   verdict({ outcome, headline, details, run }, ...before) {
     const [head, rest] = [named(outcome + headline, this.names), named(details.join("\n"), this.names)];
+    // After "Yes, it can", the run violates only the search's own "never".
+    const violated = run?.timeline.requirements.filter((it) => it.verdict === "violated") ?? [];
+    if (before.length && outcome === "violated" && violated.length && violated.every((it) => it.asks_if_reachable)) {
+      const summary = element("summary", {}, "How the run was found");
+      return this.tell("", ...before, element("details", {}, summary, `${head}\n${rest}`));
+    }
     // The picture explains a violation. What a proof covers must be in sight.
     const words =
       outcome === "violated" && run

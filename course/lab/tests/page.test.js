@@ -384,6 +384,7 @@ test("a student asks whether something can happen", async () => {
   await click("Apply");
   await until(".status", "Yes, it can.");
   await until(".view", "It has happened: x has 0 then x has 1");
+  assert.equal(await text(".status summary"), "How the run was found");
 });
 
 test("a search can be stopped, and the next one answers", async () => {
