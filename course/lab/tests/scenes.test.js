@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { runsOf } from "../native.js";
 import { lettered, named } from "../src/frame.js";
 import { asked, choose, click, flaws, guard, open, openMore, page, pages, text, until } from "./browser.js";
-import { sample } from "./size.js";
+import { sample, shard } from "./size.js";
 
 guard();
 
@@ -54,7 +54,7 @@ async function changeOneThing() {
   assert.equal(await choose("is delayed", { takes: 3 }), undefined);
 }
 
-for (const { hash, scene, chapter } of sample(pages, 10)) {
+for (const { hash, scene, chapter } of sample(shard(pages), 10)) {
   test(hash, async () => {
     await open(hash);
     assert.deepEqual(await page.evaluate(flaws, 15.95), []);
