@@ -267,7 +267,7 @@ pub(crate) fn parse(
                 return Err(Failure::usage(format!("{start} {text}")));
             }
             None if is_command => {
-                let file = rest.iter().find(|arg| is_history(arg));
+                let file = rest.first().filter(|arg| is_history(arg));
                 let choices = commands_for(catalogue, file.unwrap_or(&word));
                 let Some(choices) = choices else { exit_with_tip(error, &word, ALL_COMMANDS) };
                 return Err(Failure::usage(format!("{start} Try{choices}")));
