@@ -112,7 +112,8 @@ fn named<T: Copy>(
         .map(|given| {
             let unknown = || {
                 // Jepsen's `cas-register` is spelled more like `register`, but means `cas`.
-                let meant = given.split('-').next().filter(|first| names.contains(first));
+                let words = given.split('-').filter(|word| names.contains(word));
+                let meant = words.min_by_key(|word| *word == "register");
                 format!(
                     "--{option} is one of {}, and not {given:?}{}",
                     names.join(", "),
