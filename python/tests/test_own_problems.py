@@ -67,6 +67,30 @@ def test_an_enabled_action_is_no_deadlock():
     assert check(is_final=lambda self: self.count < 20).violated == ["no-deadlock"]
 
 
+@pytest.mark.parametrize("others", [0, 8])
+def test_a_proof_of_no_deadlock_says_that_it_leaves_out_endless_runs(others):
+    class Rally(q.Protocol):
+        problem, faults = None, "none"
+
+        def start(self):
+            self.waits = self.me == 0 and self.any_of([False, True])
+            self.hits = 0
+            if self.waits:
+                self.send(1, "ball")
+
+        def on_message(self, sender, message):
+            self.hits = 1
+            self.send(sender, message)
+
+        def is_final(self):
+            return not self.waits
+
+    invariants = {f"invariant_{at}": lambda self: self.hits < 2 for at in range(others)}
+    verdict = q.check(type("Rally", (Rally,), invariants), n=2)
+    assert verdict.proved
+    assert "a run that never ends is not judged" in " ".join(str(verdict).split())
+
+
 def test_an_action_is_enabled_if_any_of_its_choices_has_an_effect():
     def add(self):
         self.count |= self.choose([0, 0, 1]) * self.choose([0, 1])

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{Faults, Links, Timing};
+use quorate_kernel::{Faults, Links, RequirementClass, Timing};
 use quorate_simulator::semantics::FaultModel;
 use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 
+use crate::experiment::Required;
 use crate::phrase::{assumed, count, each};
 use crate::question::{Max, Method, Question};
 use crate::verdict::{Extent, Judgment, Note, Report};
@@ -265,13 +266,14 @@ impl Report {
         groups.iter().map(line).collect()
     }
 
-    /// Returns the definitions of the requirements, if they are few and none is violated.
+    /// Returns the definitions of the requirements, if they are few and none is violated. That of
+    /// a deadlock is given among many too, since its name promises more than a proof covers.
     fn definitions(&self) -> Vec<(&'static str, String)> {
-        let is_wanted = self.is_clean()
-            && self.asked.question.method == Method::Check
-            && self.requirements.len() <= DEFINED_MAX;
+        let is_wanted = self.is_clean() && self.asked.question.method == Method::Check;
+        let is_deadlock = |required: &Required| required.class == RequirementClass::Deadlock;
         let is_judged = |judgment: &&Judgment| {
             is_wanted
+                && (self.requirements.len() <= DEFINED_MAX || is_deadlock(&judgment.required))
                 && (judgment.outcome != Outcome::NotTested
                     || !self.asked.capabilities.has_opaque_states())
         };
@@ -281,7 +283,9 @@ impl Report {
             .filter(is_judged)
             .filter(|one| !is_no_panic(one.required.name));
         all.map(|Judgment { required, .. }| {
-            ("means", format!("{}: {}", required.name, required.text))
+            let gap =
+                if is_deadlock(required) { "; a run that never ends is not judged" } else { "" };
+            ("means", format!("{}: {}{gap}", required.name, required.text))
         })
         .collect()
     }
