@@ -11,6 +11,7 @@ mod byzantine_messages;
 mod data_bit_sizes;
 mod fork_join;
 mod generic_lies;
+mod hashed_size;
 mod histogram;
 mod liveness_monitor;
 mod minimise;
@@ -34,6 +35,7 @@ pub use byzantine_messages::{
 pub use data_bit_sizes::{DataSizesInBits, data_sizes};
 pub use fork_join::run_in_parallel;
 pub use generic_lies::add_lies;
+pub use hashed_size::hashed_bytes;
 pub use histogram::Histogram;
 pub use minimise::CounterexampleMinimiser;
 pub use plan::link_model::{MessageOutcome, Probability, RandomLinkModel};

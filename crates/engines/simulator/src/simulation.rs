@@ -17,8 +17,8 @@ use std::time::Instant;
 use crate::semantics::{HandlerEvent, MidStepCrash, ProcessHost, StepEnvironment};
 use quorate_kernel::engine::{self, Step};
 use quorate_kernel::{
-    Annotations, Effects, Observation, Observations, Problem, Process, ProcessSet, Protocol,
-    ReleasedEffects,
+    Annotations, Effects, Mutation, Observation, Observations, Problem, Process, ProcessSet,
+    Protocol, ReleasedEffects,
 };
 
 use self::calendar_queue::CalendarQueue;
@@ -28,6 +28,7 @@ use self::randomness::PlannedRandomness;
 use self::run_digest::RunDigest;
 use self::timers::TimerSetting;
 use crate::byzantine_messages::AvailableLies;
+use crate::hashed_size::hashed_bytes;
 use crate::liveness_monitor::{InfiniteSuffix, LivenessMonitor};
 use crate::plan::link_model::{MessageOutcome, RandomPurpose, RandomStream};
 use crate::plan::{MessageId, RunPlan};
@@ -44,6 +45,10 @@ pub const NEVER: u64 = 1 << 40;
 
 /// The number of events between checks of the wall clock and the queue size.
 const LIMIT_CHECK_INTERVAL: u64 = 1 << 10;
+
+/// The bytes of states that a run may copy or hash, for each event that its queue may hold. For a
+/// small group this is 1 GiB in all, which takes a few seconds.
+const STATE_BYTES_PER_PENDING_EVENT: u64 = 1 << 12;
 
 /// An entry of the simulator's event queue.
 pub(crate) enum QueuedEvent<P: Protocol> {
@@ -286,9 +291,9 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         self.finish(quiescent, cut);
     }
 
-    /// Returns true if the run must be truncated for its events, wall-clock time, memory or bounds.
-    /// `same_instant` counts events without time passing, which zero-length timers can produce for
-    /// ever.
+    /// Returns true if the run must be truncated for its events, work, wall-clock time, memory or
+    /// bounds. `same_instant` counts events without time passing, which zero-length timers can
+    /// produce for ever.
     #[cold]
     fn meets_limit(&self, same_instant: u64) -> bool {
         // An all-to-all exchange for each sender has n^3 messages in flight.
@@ -298,7 +303,23 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             || self.queue.len() + self.held.len() > pending_max
             || same_instant > pending_max as u64
             || self.exceeds_bounds()
+            || looks && self.state_bytes_read() > pending_max as u64 * STATE_BYTES_PER_PENDING_EVENT
             || self.setup.until.is_some_and(|until| looks && Instant::now() >= until)
+    }
+
+    /// Estimates how many bytes of states the run has copied or hashed. Every step copies its state
+    /// if a mutant omits a rule, and hashes it for the determinism check. The time of such a run is
+    /// quadratic in its events if its states grow, as they can under a flood of lies.
+    fn state_bytes_read(&self) -> u64 {
+        let omits_rule = matches!(self.setup.mutation, Mutation::OmitRule(_));
+        let reads_states = omits_rule || self.digest.is_some();
+        // A run with bounds is short, and asks for this estimate after every event.
+        if !reads_states || self.setup.bounds.is_some() {
+            return 0;
+        }
+        let hosts = self.nodes.iter().map(|node| &node.host);
+        let all: u64 = hosts.map(|host| hashed_bytes((host.state(), host.stable()))).sum();
+        self.outcome.events * all / self.nodes.len() as u64
     }
 
     fn exceeds_bounds(&self) -> bool {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use quorate_kernel::{Links, Process, Protocol, RequirementClass, engine};
+use quorate_simulator::hashed_bytes;
 use rustc_hash::FxHashSet;
-use std::hash::{Hash, Hasher};
 
 use super::{LocalState, ProcessEvent, ProtocolInterner};
 use crate::network::global_state_encoding::{CommonCoinResults, HEADER_WORDS};
@@ -75,10 +75,9 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
 
     fn history_bytes(&self) -> u64 {
         let (counted, bytes) = self.counted_histories.get();
-        let mut counter = ByteCounter(bytes);
-        self.observation_table.iter().skip(counted).for_each(|new| new.hash(&mut counter));
-        self.counted_histories.set((self.observation_table.len(), counter.0));
-        counter.0
+        let added: u64 = self.observation_table.iter().skip(counted).map(hashed_bytes).sum();
+        self.counted_histories.set((self.observation_table.len(), bytes + added));
+        bytes + added
     }
 
     fn effects(&self, id: usize) -> Option<&TransitionEffects> {
@@ -173,19 +172,6 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
         let observation_table = self.observation_table.len() * 256;
         let tables = (local_states + observation_table + self.events.len() * 96) as u64;
         tables + self.moves_cache_bytes + self.zones.bytes + self.symmetry_tables.bytes()
-    }
-}
-
-/// Measures data of an unknown type by the bytes that it gives to a hasher.
-struct ByteCounter(u64);
-
-impl Hasher for ByteCounter {
-    fn write(&mut self, bytes: &[u8]) {
-        self.0 += bytes.len() as u64;
-    }
-
-    fn finish(&self) -> u64 {
-        self.0
     }
 }
 
