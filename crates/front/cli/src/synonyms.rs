@@ -29,6 +29,11 @@ const PICTURES: &str = "A run is written with --svg FILE, --html FILE or --trace
 
 const ALL_COMMANDS: &str = "`quorate --help` lists the commands by what you have come for";
 
+const FILTER: &str = "`quorate advise -n 4 -f 1 --faults byzantine` lists protocols for one model";
+
+/// The libraries that README names, which a reader may take for built-in protocols.
+const LIBRARIES: [&str; 6] = ["etcd", "etcd-raft", "raft-rs", "omnipaxos", "pysyncobj", "cowsql"];
+
 /// The guessed commands and options, separated by spaces, with their meaning.
 const GUESSES: &[(&str, Meaning)] = &[
     ("simulate sim execute exec demo example", Same("run")),
@@ -57,9 +62,15 @@ const GUESSES: &[(&str, Meaning)] = &[
         ),
     ),
     (
-        "draw diagram plot graph render export view visualise visualize animate",
+        "draw diagram plot graph render view visualise visualize animate",
         Advice(
             "A run is drawn in the terminal, or into a file. Try\n  quorate run {} --svg run.svg\n  quorate lab",
+        ),
+    ),
+    (
+        "export convert translate",
+        Advice(
+            "A protocol cannot be written in another language, such as TLA+. A run or an answer can be saved. Try\n  quorate run PROTOCOL --svg run.svg --trace run.json\n  quorate check PROTOCOL --format json",
         ),
     ),
     (
@@ -107,8 +118,14 @@ const GUESSES: &[(&str, Meaning)] = &[
         Advice("To check the history of a real system, try\n  quorate judge --help"),
     ),
     (
-        "--template --from --lang --language --rust --lib",
+        "--lang --language --rust --lib",
         Advice("`quorate new` writes Python, and takes --design or --adapter."),
+    ),
+    (
+        "--template --from",
+        Advice(
+            "`quorate new` writes a small protocol, or with --design or --adapter one of those. It cannot copy a built-in protocol, whose rules `quorate explain PROTOCOL` shows.",
+        ),
     ),
     ("--model", Advice("What may fail is said with --faults, --timing and --links.")),
     ("--diagram --png --pdf --dot", Advice(PICTURES)),
@@ -281,6 +298,7 @@ pub(crate) fn parse(
                 }
                 let tip = match (at, takes_protocol && word.starts_with('-')) {
                     (1, _) => ALL_COMMANDS,
+                    _ if args[1] == "list" => FILTER,
                     (_, true) => "`quorate explain PROTOCOL` lists the parameters that --set takes",
                     (_, false) => "",
                 };
@@ -312,7 +330,8 @@ fn is_history(file: &str) -> bool {
     file.ends_with(".jsonl") || file.ends_with(".edn")
 }
 
-/// Refuses a file that a question cannot be about, and a file whose `.py` was left out.
+/// Refuses a file that a question cannot be about, a file whose `.py` was left out, and the name
+/// of a library.
 ///
 /// # Errors
 /// If the word is one of those. The error names the commands that take the file.
@@ -321,6 +340,13 @@ pub(crate) fn refuse_other_file(catalogue: &Catalogue, word: &str) -> Result<(),
         return Err(Failure::usage(format!(
             "{word} is for another model checker. Quorate checks designs in Python, and its book \
              has a page for users of TLA+. Try\n  quorate new --design my_design.py"
+        )));
+    }
+    if LIBRARIES.contains(&&*word.to_lowercase()) && !Path::new(&format!("{word}.py")).is_file() {
+        return Err(Failure::usage(format!(
+            "{word} is not built in. A library is checked through an adapter, such as those in \
+             examples/libraries, and a running system by its history. Try\n  quorate new --adapter \
+             node.py\n  quorate judge HISTORY"
         )));
     }
     if word == "-" {
