@@ -329,7 +329,7 @@ test("a rule is switched off, and a threshold is moved", async () => {
   await click(/^5 else/);
   await choose("Restore all rules");
   for (const [votes, answer] of [
-    [5, /It breaks[^]*keep=5/],
+    [5, /It breaks.*violated: .*\) with keep = 5[^]*keep=5/],
     [4, /Proved[^]*keep=4/],
   ]) {
     const slider = page.getByRole("slider", { name: "keep" });
@@ -345,6 +345,7 @@ test("a search has the faults of the run on the screen", async () => {
   await open("#chapter=flipped-bits&scene=1");
   await click("Break it");
   await until(".status", /It breaks[^]*flip/);
+  assert.match(await text(".status summary"), /^violated: .*\(om, n = 4, f = 1\), which is not promised here$/);
   await open("#run+flood-set+-n+3+-f+1+--inputs+1,1,1");
   await change("p0 to p1, round 1: 1", "is a lie: 0");
   await click("Break it");

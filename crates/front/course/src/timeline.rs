@@ -183,6 +183,11 @@ impl Timeline {
         self
     }
 
+    /// Returns true if the protocol does not promise the requirement `name` in this run.
+    pub(crate) fn excuses(&self, name: &str) -> bool {
+        self.requirements.iter().any(|required| required.name == name && required.excuse.is_some())
+    }
+
     /// Leaves only what some processes have received, with no sign of who has lied.
     pub(crate) fn seen_by(mut self, observers: &[u16]) -> Self {
         (self.traitors, self.faulty, self.changes, self.requirements) = Default::default();

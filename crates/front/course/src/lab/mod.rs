@@ -247,12 +247,30 @@ impl Answer {
         let Extent { bounds, restrictions, only_if, .. } = &verdict.extent;
         Ok(Self {
             outcome: verdict.leading_outcome().word(),
-            headline: verdict.headline(),
+            headline: headline(verdict, run.as_ref()),
             details: without_advice(&details.join("\n")).lines().map(String::from).collect(),
             is_limited: !(bounds.is_empty() && restrictions.is_empty() && only_if.is_empty()),
             run,
         })
     }
+}
+
+/// Returns what follows the outcome in the first line. The page folds the details of a violation
+/// away, so the line itself says if a threshold or a broken assumption is to blame.
+fn headline(verdict: &Verdict, run: Option<&Run>) -> String {
+    let mut line = verdict.headline();
+    let (Some(broken), Some(run)) = (verdict.violation(), run) else { return line };
+    let moved = (verdict.asked.question.subject.set.iter())
+        .filter(|(key, _)| run.algorithm.thresholds.contains(&key.as_str()))
+        .map(|(key, value)| format!("{key} = {value}"))
+        .collect::<Vec<_>>();
+    if !moved.is_empty() {
+        line += &format!(" with {}", moved.join(" and "));
+    }
+    if verdict.is_promised(&broken.required) && run.timeline.excuses(broken.required.name) {
+        line += ", which is not promised here";
+    }
+    line
 }
 
 impl Run {
