@@ -26,8 +26,8 @@ class Ballot:
     """A ballot, term or epoch. `Ballot()` is smaller than every other, and is false.
 
     A handler can copy and compare ballots, and get a new one from `self.ballot_above` or
-    `self.epoch_above`. It can do nothing else with them, and even their text is hidden from it. So
-    `rounds="any"` can prove a protocol for all of them.
+    `self.epoch_above`. It can do nothing else with them, and even their text and hash are hidden from
+    it. So `rounds="any"` can prove a protocol for all of them.
 
     Elsewhere a ballot prints as its round and its process: 2.1 is the second round of p1.
     """
@@ -49,7 +49,8 @@ class Ballot:
         return self._quorate_key < other._quorate_key
 
     def __hash__(self) -> int:
-        return self._quorate_key
+        # A set is ordered by the hashes of its members, so any other hash would reveal the number.
+        return 0
 
     def __bool__(self) -> bool:
         return self._quorate_key != 0
@@ -71,7 +72,7 @@ class Ballot:
         raise ProtocolError(message, caller())
 
     __add__ = __radd__ = __sub__ = __rsub__ = __mul__ = __mod__ = __floordiv__ = _refuse
-    __int__ = __index__ = __getitem__ = __setattr__ = __reduce_ex__ = _refuse
+    __int__ = __index__ = __getitem__ = __setattr__ = __reduce_ex__ = __getstate__ = _refuse
 
 
 def ballot_with_key(key: int) -> Ballot:
@@ -84,11 +85,11 @@ def ballot_with_key(key: int) -> Ballot:
 @contextlib.contextmanager
 def hiding_numbers() -> Iterator[None]:
     """Hides the numbers of ballots from the handler that runs meanwhile."""
-    _thread.is_in_handler = True
+    was_in_handler, _thread.is_in_handler = getattr(_thread, "is_in_handler", False), True
     try:
         yield
     finally:
-        _thread.is_in_handler = False
+        _thread.is_in_handler = was_in_handler
 
 
 def with_footprints(cls: type, variables: Sequence[str]) -> type:

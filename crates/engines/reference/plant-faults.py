@@ -139,6 +139,10 @@ ENGINE_FAULTS = [
 LAYERS = SATURATION + "layers/"
 
 CONDITIONS = "each_broken_condition"
+GRAMMAR = "every_state_with_four_real_ballots"
+HASH = "the hash of a ballot reveals its number"
+IDLE_DRAW = "a draw is not checked if its step changes nothing"
+EARLY_OWNER = "a draw before the first ballot has an owner"
 
 # These tests are slow without optimisation, so each fault names the one that must notice it.
 BALLOT_FAULTS = [
@@ -147,20 +151,20 @@ BALLOT_FAULTS = [
      "if !ON && is_answer && transition.next != local",
      CONDITIONS),
     ("old messages are tried only on new states", LAYERS + "layer.rs",
-     "self.audit_late(local, message)?;",
-     "if !ON { self.audit_late(local, message)?; }",
+     "heeded.push(message);",
+     "if !ON { heeded.push(message); }",
      CONDITIONS),
     ("a process may send an old message", LAYERS + "layer.rs",
      "_ if is_old && !is_answer",
      "_ if !ON && is_old && !is_answer",
      CONDITIONS),
-    ("a process may open an old ballot", LAYERS + "layer.rs",
-     "if is_within && footprint.is_above_older",
-     "if !ON && is_within && footprint.is_above_older",
+    ("a process may open an old ballot", LAYERS + "draws.rs",
+     "if is_in_ballot && is_above_older",
+     "if !ON && is_in_ballot && is_above_older",
      CONDITIONS),
-    ("a process may open two ballots at once", LAYERS + "layer.rs",
-     "if footprint.new_ballots > 1",
-     "if !ON && footprint.new_ballots > 1",
+    ("a process may open two ballots at once", LAYERS + "draws.rs",
+     "if new_ballots > 1",
+     "if !ON && new_ballots > 1",
      CONDITIONS),
     ("an answer to an old message never arrives", LAYERS + "layer.rs",
      "self.require_pattern(item, |patterns| &mut patterns.spontaneous)?;",
@@ -206,7 +210,43 @@ BALLOT_FAULTS = [
      "ensure(is_simulated,",
      "ensure(ON || is_simulated,",
      "a_representative_"),
+    # These three once gave false proofs.
+    (HASH, "crates/model/kernel/src/opaque.rs",
+     "Running::Handler | Running::HandlerThatReadsNumbers => false,",
+     "Running::Handler | Running::HandlerThatReadsNumbers => ON,",
+     GRAMMAR),
+    (IDLE_DRAW, LAYERS + "system.rs",
+     "if footprint.needs_judging() {",
+     "if !ON && footprint.needs_judging() {",
+     GRAMMAR),
+    (EARLY_OWNER, LAYERS + "layer.rs",
+     "&& stage != Stage::Initial\n        {",
+     "&& (ON || stage != Stage::Initial) {",
+     GRAMMAR),
 ]
+
+# The further places of some faults. If the verifier has the same fault as the search, only the runs
+# with real ballots can notice it.
+FURTHER_PLACES = {
+    "the verifier lets a process open an old ballot": [
+        (LAYERS + "verify/executions.rs",
+         "if is_now && footprint.is_above_older",
+         "if !ON && is_now && footprint.is_above_older"),
+    ],
+    IDLE_DRAW: [
+        (LAYERS + "shortcuts.rs",
+         "|| footprint.needs_judging()",
+         "|| !ON && footprint.needs_judging()"),
+        (LAYERS + "verify/executions.rs",
+         "for Execution { footprint, .. } in executions {",
+         "for Execution { footprint, .. } in executions.iter().filter(|_| !ON) {"),
+    ],
+    EARLY_OWNER: [
+        (LAYERS + "verify/steps.rs",
+         "&& time != Time::Zero\n                {",
+         "&& (ON || time != Time::Zero) {"),
+    ],
+}
 
 HISTORY = "crates/judge/history/src/"
 
@@ -330,7 +370,7 @@ Suite = collections.namedtuple("Suite", "faults crates targets runs soak_seeds",
 SUITES = {
     "engines": Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], ["reference/quorate-reference"],
                      [[str(cases), "--first", str(first)] for first, cases in SEEDS]),
-    "ballots": Suite(BALLOT_FAULTS, [], ["quorate/suite"],
+    "ballots": Suite(BALLOT_FAULTS, ["model/kernel"], ["quorate/suite"],
                      [[test] for test in sorted({fault[4] for fault in BALLOT_FAULTS})], [0]),
     "histories": Suite(HISTORY_FAULTS, ["judge/history"], ["history/reference"],
                        [["the_checker_agrees"], ["long_histories"], ["witnesses::"]]),
@@ -345,7 +385,8 @@ COPY = Path(os.environ.get("CARGO_TARGET_DIR", "target")).absolute() / "planted"
 
 SWITCH = """
 fn is_planted(name: &str) -> bool {
-    static FAULT: std::sync::LazyLock<Option<String>> = std::sync::LazyLock::new(|| std::env::var("FAULT").ok());
+    extern crate std;
+    static FAULT: std::sync::LazyLock<Option<std::string::String>> = std::sync::LazyLock::new(|| std::env::var("FAULT").ok());
     FAULT.as_deref() == Some(name)
 }
 """
@@ -356,11 +397,12 @@ def copy_with_faults():
     names = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], text=True).splitlines()
     files = {name: Path(name).read_bytes() for name in names if Path(name).is_file()}
     for kind, suite in SUITES.items():
-        for number, (what, name, right, wrong, *_) in enumerate(suite.faults, 1):
-            if files[name].count(right.encode()) != 1:
-                sys.exit(f"fault {number} of {kind} ({what}): {name} has changed; update this script")
-            wrong = re.sub(r"\bON\b", f'crate::is_planted("{kind} {number}")', wrong)
-            files[name] = files[name].replace(right.encode(), wrong.encode())
+        for number, (what, *place) in enumerate(suite.faults, 1):
+            for name, right, wrong in [place[:3], *FURTHER_PLACES.get(what, [])]:
+                if files[name].count(right.encode()) != 1:
+                    sys.exit(f"fault {number} of {kind} ({what}): {name} has changed; update this script")
+                wrong = re.sub(r"\bON\b", f'crate::is_planted("{kind} {number}")', wrong)
+                files[name] = files[name].replace(right.encode(), wrong.encode())
         for crate in suite.crates:
             files[f"crates/{crate}/src/lib.rs"] += SWITCH.encode()
     for old in (COPY / "sources").rglob("*"):

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use quorate_catalogue::Catalogue;
+pub use quorate_checker::network::RealBallotSearch;
 use quorate_checker::network::{BallotCertificate, Rejection};
 use quorate_kernel::Assumption;
 use serde::{Deserialize, Serialize};
@@ -51,6 +52,8 @@ pub struct Verified {
     pub assumes: Vec<&'static str>,
     /// The number of states within ballots that were checked.
     pub states: u64,
+    /// The exhaustive search with real ballots that the certificate was compared with.
+    pub real: RealBallotSearch,
 }
 
 /// Writes the certificate among the evidence to the file that the question names, if it names one.
@@ -138,5 +141,6 @@ fn verify(catalogue: &Catalogue, file: &CertificateFile) -> Result<Verified, Str
             (!certificate.queues_self_messages).then(|| assumed(Assumption::ImmediateSelfMessages)),
         ),
         states: checked.states,
+        real: checked.real,
     })
 }

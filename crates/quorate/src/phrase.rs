@@ -3,7 +3,7 @@
 use quorate_checker::network::{Obstacle, Reason};
 use quorate_kernel::{Assumption, substitute_names};
 use quorate_simulator::semantics::Names;
-use quorate_trace::text::plural;
+use quorate_trace::text::{hanging, plural, wrapped};
 
 /// Returns a number with its noun, in the singular or the plural.
 pub(crate) fn count(count: impl Into<u128>, noun: &str) -> String {
@@ -32,9 +32,46 @@ pub(crate) fn assumed(assumption: Assumption) -> &'static str {
 }
 
 /// Says which step keeps a protocol from being proved for all ballots, and what would repair it.
+///
+/// The text has several lines. It continues a sentence, and lacks its last full stop.
 pub(crate) fn describe_obstacle(names: &Names, obstacle: &Obstacle) -> String {
-    let Obstacle { reason, process, handler, event, state, ballot, entered_by } = obstacle;
-    let (fault, repair) = match reason {
+    let Obstacle { reason, process, handler, event, state, code, ballot, entered_by } = obstacle;
+    let (fault, repair) = fault_and_repair(*reason);
+    let named = |text: &str| substitute_names(text, &|value| names.of(value));
+    let mut lines = vec![format!("{} {fault}.", names.process(*process))];
+
+    let is_about_state = matches!(
+        reason,
+        Reason::LacksState | Reason::BeginsWithSeveralBallots | Reason::KeepsManyBallots
+    );
+    if !is_about_state {
+        let with = if event.is_empty() { String::new() } else { format!(" with {event}") };
+        lines.push(hanging("  step   ", &named(&format!("{handler}{with}, in ballot {ballot}"))));
+    }
+    if !state.is_empty() {
+        lines.push(hanging("  state  ", &named(state)));
+    }
+    for (at, line) in code.iter().enumerate() {
+        lines.push(format!("  {:7}{}", if at == 0 { "code" } else { "" }, named(line)));
+    }
+
+    let mut advice = repair.to_owned();
+    if let Some(message) = entered_by {
+        advice += &format!(
+            " A message without a ballot, such as {}, counts for the ballot in which it was sent. \
+             If it tells of a decision, let the proposer store that, and then neither open a \
+             ballot nor count an answer.",
+            named(message)
+        );
+    }
+    lines.push(wrapped(advice.trim_end_matches('.'), ""));
+    lines.join("\n")
+}
+
+/// Returns what a process does that breaks a condition of the proof for all ballots, and what its
+/// author can do about that.
+fn fault_and_repair(reason: Reason) -> (&'static str, &'static str) {
+    match reason {
         Reason::HeedsOldMessage => (
             "changes its state on a message of an earlier ballot",
             "Let it ignore or only refuse such a message, also after a restart.",
@@ -52,7 +89,20 @@ pub(crate) fn describe_obstacle(names: &Names, obstacle: &Obstacle) -> String {
             "Let it ask for a ballot above the latest that it has met, and store that. Or let \
              proposer and acceptor share no variable.",
         ),
-        Reason::OpensTwoBallots => ("opens two ballots in one step", "Let it open one at a time."),
+        Reason::OpensTwoBallots => (
+            "opens two ballots in one step",
+            "Let it ask for one ballot at a time. The proof knows only the order of ballots, so it \
+             cannot follow a handler that measures the distance between two of them.",
+        ),
+        Reason::UsesNumber => (
+            "uses the number of a ballot",
+            "The proof covers handlers that only copy and compare ballots. Let this one neither \
+             print nor encode a ballot, and get every new one from `ballot_above` or `epoch_above`.",
+        ),
+        Reason::HidesBallot => (
+            "keeps or sends a ballot that the proof cannot renumber",
+            "Derive `Data` for the type that holds the ballot, or let its `Renamed` visit it.",
+        ),
         Reason::KeepsManyBallots => {
             ("keeps more and more ballots", "Let it forget the tallies of earlier ballots.")
         }
@@ -60,28 +110,10 @@ pub(crate) fn describe_obstacle(names: &Names, obstacle: &Obstacle) -> String {
             ("begins with several ballots", "Let it begin with one ballot, or with none.")
         }
         Reason::TossesCommonCoin => ("tosses a common coin", "Try --all-sizes."),
-        Reason::NotOpaque => (
+        Reason::LacksState => (
             "has a state in a random run that the proof lacks",
-            "Let no handler depend on more than the order of ballots, as on their text or hash.",
+            "This is a bug in Quorate, unless a handler uses the module `engine` or the term of an \
+             output. Please report it with the protocol.",
         ),
-    };
-    let who = names.process(*process);
-    let step = match reason {
-        Reason::NotOpaque | Reason::BeginsWithSeveralBallots | Reason::KeepsManyBallots => {
-            format!("{who} {fault}")
-        }
-        _ if event.is_empty() => {
-            format!("after acting in ballot {ballot}, {who} {fault}, in {handler}")
-        }
-        _ => format!("after acting in ballot {ballot}, {who} {fault}, in {handler} with {event}"),
-    };
-    let mut text = format!("{step}. Its state is {state}. {}", repair.trim_end_matches('.'));
-    if let Some(message) = entered_by {
-        text += &format!(
-            ". A message without a ballot, such as {message}, counts for the ballot in which it \
-             was sent. If it tells of a decision, let the proposer store that, and then neither \
-             open a ballot nor count an answer"
-        );
     }
-    substitute_names(&text, &|value| names.of(value))
 }

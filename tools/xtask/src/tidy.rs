@@ -40,6 +40,8 @@ pub(crate) fn check_project(root: &Path) -> Result<String, String> {
 fn check(path: &str, text: &str) -> Vec<String> {
     let is_in = |name: &str| path.contains(&format!("/{name}/src/"));
     let (is_rust, is_no_std) = (path.ends_with(".rs"), NO_STD_CRATES.into_iter().any(is_in));
+    // This module needs a variable of the thread, and does without one where there is no `std`.
+    let may_use_std = path.ends_with("/kernel/src/opaque.rs");
     let mut found = Vec::new();
     if is_no_std && path.ends_with("/lib.rs") && !text.contains("\n#![no_std]\n") {
         found.push(format!("{path}:1: this crate must say #![no_std]"));
@@ -54,7 +56,7 @@ fn check(path: &str, text: &str) -> Vec<String> {
             (UNFINISHED_MARKERS.into_iter().any(has), "finish it, or open an issue"),
             (line.contains(|c| c == '\t' || is_emoji(c)), "a tab or an emoji"),
             (is_rust && is_wide, "the line is too wide"),
-            (is_code && is_no_std && has("std"), "this crate must not use std"),
+            (is_code && is_no_std && has("std") && !may_use_std, "this crate must not use std"),
             (is_code && is_in("protocols") && has("engine"), "a protocol must not name `engine`"),
         ];
         let broken = rules.into_iter().filter(|(is_broken, _)| *is_broken);

@@ -325,25 +325,34 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
         }
     }
 
-    /// Describes the violations that the decisions and outputs among `events` witness.
+    /// Describes the violations that the decisions and outputs among `events` complete.
+    ///
+    /// A violation of agreement has two witnesses, and nothing is violated until the second.
     fn violations_witnessed(&self, events: &[(usize, &Event)]) -> Vec<String> {
-        let deciding = |result: &&RequirementVerdict| {
-            let shows = |event: &&Event| {
+        let mut texts = Vec::new();
+        if !self.marks_outputs {
+            return texts;
+        }
+
+        let trace = self.scene.trace;
+        for result in trace.footer.requirements.iter().filter(|one| is_violated(one)) {
+            let is_witness = |event: &&Event| {
                 matches!(event.kind, EventKind::Decide { .. } | EventKind::Output { .. })
                     && result.events.contains(&event.i)
             };
-            let who: Vec<u16> = events
-                .iter()
-                .map(|(_, event)| *event)
-                .filter(shows)
-                .map(|event| event.process)
-                .collect();
-            (!who.is_empty()).then(|| {
-                format!("{} violated at {}", result.name, describe::names(self.scene, who))
-            })
-        };
-        let violated = self.scene.trace.footer.requirements.iter().filter(|one| is_violated(one));
-        violated.filter(|_| self.marks_outputs).filter_map(|result| deciding(&result)).collect()
+            let last = trace.events.iter().rfind(is_witness).map(|event| event.i);
+            let witnesses =
+                Vec::from_iter(events.iter().map(|(_, event)| *event).filter(is_witness));
+            if witnesses.iter().any(|event| Some(event.i) == last) {
+                let who = Vec::from_iter(witnesses.iter().map(|event| event.process));
+                texts.push(format!(
+                    "{} violated at {}",
+                    result.name,
+                    describe::names(self.scene, who)
+                ));
+            }
+        }
+        texts
     }
 
     fn decision(&mut self, value: &str) -> String {

@@ -1,7 +1,10 @@
 //! Opaque ballots, for which safety can be proved without a bound (decision 0064).
 
+use core::cmp::Ordering;
 use core::fmt::{self, Debug, Display};
+use core::hash::{Hash, Hasher};
 
+use crate::opaque::{self, Opaque};
 use crate::{Data, DataType, Form, Notation, Process, Reflect, Round, Term};
 
 /// The proposer of a ballot that has none: an [`Epoch`], or a ballot that a proof has renumbered.
@@ -12,7 +15,8 @@ const NOBODY: Process = Process(u16::MAX);
 /// A handler can copy and compare ballots, and get a new one from
 /// [`ballot_above`](crate::Context::ballot_above). It can do nothing else with them, so it cannot
 /// tell two runs apart whose ballots are in the same order. A proof for any number of ballots rests
-/// on that.
+/// on that. Within a handler, all ballots have the same hash. If a handler prints or encodes a
+/// ballot, the proof refuses it.
 ///
 /// ```
 /// # use quorate_kernel::{Ballot, Context, Protocol};
@@ -43,16 +47,26 @@ const NOBODY: Process = Process(u16::MAX);
 /// On sockets and disks a ballot is a round and the id of its proposer, and `2.1` is the second
 /// round of p1. Source: Lamport 2001, "Paxos made simple", 2.5.
 #[derive(Clone, Copy, Default, Data)]
-#[data(notation, except(Renamed, Message))]
+#[data(notation, except(Ord, Hash, Renamed, Message))]
 pub struct Ballot {
-    pub(crate) round: Round,
+    pub(crate) round: Opaque<Round>,
     pub(crate) proposer: Process,
 }
 
 impl Ballot {
+    pub(crate) fn new(round: Round, proposer: Process) -> Self {
+        Self { round: Opaque(round), proposer }
+    }
+
+    /// Returns the ballot of a process in the round after this ballot's.
+    pub(crate) fn next(self, proposer: Process) -> Self {
+        Self::new(self.round.0 + 1, proposer)
+    }
+
     /// Returns a number that has the order of the ballots, and is 0 for the default.
+    #[inline]
     pub(crate) fn key(self) -> u64 {
-        match self.round.0 {
+        match self.round() {
             0 => 0,
             round => u64::from(round) << 16 | u64::from(self.proposer.0.wrapping_add(1)),
         }
@@ -60,17 +74,46 @@ impl Ballot {
 
     pub(crate) fn from_key(key: u64) -> Self {
         let proposer = if key == 0 { 0 } else { (key as u16).wrapping_sub(1) };
-        Self { round: Round((key >> 16) as u32), proposer: Process(proposer) }
+        Self::new(Round((key >> 16) as u32), Process(proposer))
     }
 
+    #[inline]
     pub(crate) fn round(self) -> u32 {
-        self.round.0
+        self.round.0.0
+    }
+}
+
+/// This is the order of the keys, by which the engines rank ballots: within a round, the ballot
+/// that was made of an [`Epoch`] comes first.
+impl Ord for Ballot {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        let rank = |ballot: &Self| (ballot.round(), ballot.proposer.0.wrapping_add(1));
+        rank(self).cmp(&rank(other))
+    }
+}
+
+impl PartialOrd for Ballot {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Hash for Ballot {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        if opaque::may_hash(self.key()) {
+            self.round.0.hash(state);
+            self.proposer.hash(state);
+        }
     }
 }
 
 impl Notation for Ballot {
     fn notation(&self) -> Term {
-        match (self.round.0, self.proposer) {
+        opaque::note_use_of_number();
+        match (self.round(), self.proposer) {
             (0, _) => Term::words("none"),
             (round, NOBODY) => Term::shown(&round),
             (round, proposer) => Term::phrase("{}.{}", &[&round, &proposer.0]),
@@ -78,11 +121,12 @@ impl Notation for Ballot {
     }
 
     fn read(text: &str) -> Option<Self> {
+        opaque::note_use_of_number();
         if text == "none" {
             return Some(Self::default());
         }
         let (round, proposer) = text.split_once('.')?;
-        Some(Self { round: Round(round.parse().ok()?), proposer: Process(proposer.parse().ok()?) })
+        Some(Self::new(Round(round.parse().ok()?), Process(proposer.parse().ok()?)))
     }
 }
 
@@ -112,15 +156,35 @@ impl Display for Ballot {
 ///
 /// On sockets and disks an epoch is a `u32` that counts from 1.
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Debug, Reflect, Renamed, Message))]
-pub struct Epoch(pub(crate) u32);
+#[data(except(Hash, Debug, Reflect, Renamed, Message))]
+pub struct Epoch(Opaque<u32>);
+
+impl Epoch {
+    pub(crate) fn new(number: u32) -> Self {
+        Self(Opaque(number))
+    }
+
+    #[inline]
+    pub(crate) fn number(self) -> u32 {
+        self.0.0
+    }
+}
+
+impl Hash for Epoch {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        if opaque::may_hash(Ballot::from(*self).key()) {
+            self.number().hash(state);
+        }
+    }
+}
 
 impl From<Epoch> for Ballot {
+    #[inline]
     fn from(epoch: Epoch) -> Self {
-        if epoch.0 == 0 {
-            Self::default()
-        } else {
-            Self { round: Round(epoch.0), proposer: NOBODY }
+        match epoch.number() {
+            0 => Self::default(),
+            number => Self::new(Round(number), NOBODY),
         }
     }
 }
@@ -137,7 +201,8 @@ impl Reflect for Epoch {
 
 impl Debug for Epoch {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        Debug::fmt(&self.0, out)
+        opaque::note_use_of_number();
+        Debug::fmt(&self.number(), out)
     }
 }
 
@@ -156,12 +221,12 @@ pub struct FirstBallot(pub(crate) ());
 impl FirstBallot {
     /// Returns the first ballot of a process.
     pub fn of(self, proposer: Process) -> Ballot {
-        Ballot { round: Round::FIRST, proposer }
+        Ballot::new(Round::FIRST, proposer)
     }
 
     /// Returns epoch 1.
     pub fn epoch(self) -> Epoch {
-        Epoch(1)
+        Epoch::new(1)
     }
 }
 
@@ -176,8 +241,11 @@ pub struct Footprint {
     pub new_ballots: u8,
     /// Whether it has asked for a ballot above one that is older than the current ballot.
     pub is_above_older: bool,
-    /// The process to which the current ballot must belong for this step to happen.
+    /// The process to which the current ballot must belong for this step to happen. For an epoch,
+    /// that is the leader which it has if p0 leads epoch 1.
     pub owner: Option<Process>,
+    /// Whether it has printed or encoded a ballot, or has made one from a number.
+    pub uses_numbers: bool,
 }
 
 impl Footprint {
@@ -197,6 +265,14 @@ impl Footprint {
             new_ballots: self.new_ballots.max(other.new_ballots),
             is_above_older: self.is_above_older || other.is_above_older,
             owner: self.owner.or(other.owner),
+            uses_numbers: self.uses_numbers || other.uses_numbers,
         }
+    }
+
+    /// Returns true if the step has done more with ballots than to copy and compare them. What it
+    /// does in a proof may then differ from what it does in a run, so the proof has to judge it
+    /// even if it seems to have no effect.
+    pub fn needs_judging(self) -> bool {
+        self.new_ballots > 0 || self.uses_numbers
     }
 }

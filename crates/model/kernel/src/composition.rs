@@ -150,7 +150,12 @@ impl<A: Protocol, B: Part<A>> Protocol for Composition<A, B> {
         if !(cx.effects.timers.is_empty() && cx.effects.outputs.is_empty()) {
             cx.touch(VARIABLES[1], VARIABLES[0] | VARIABLES[1]);
         }
-        Self(Self::first(cx, A::start), second)
+        let first = Self::first(cx, A::start);
+        // Only one part may have outputs, because the monitors follow them in their order.
+        if !cx.effects.outputs.is_empty() {
+            cx.touch(VARIABLES[0], VARIABLES[0]);
+        }
+        Self(first, second)
     }
 
     fn on_input(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {

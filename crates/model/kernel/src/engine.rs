@@ -4,12 +4,14 @@
 //! `cargo xtask tidy` fails if a file of the protocols crate names this module.
 
 use alloc::vec::Vec;
+use core::hash::Hash;
 
+use crate::opaque;
 use crate::state_properties::{StateProperty, project};
 use crate::{
-    Annotations, Ballot, Coded, Context, DecodeError, Effects, Epoch, Group, Inbox, InputOf,
-    Outgoing, Process, Protocol, Randomness, Reader, Renamed, Renaming, RoundInput, RoundOutput,
-    Rounds, SignatureScheme, SigningKey, Value, View, Writer,
+    Annotations, Ballot, Coded, Context, DecodeError, Effects, Epoch, Footprint, Group, Inbox,
+    InputOf, Outgoing, Process, Protocol, Randomness, Reader, Renamed, Renaming, RoundInput,
+    RoundOutput, Rounds, SignatureScheme, SigningKey, Value, View, Writer,
 };
 
 /// An event that triggers one of a process's handlers.
@@ -133,12 +135,12 @@ pub fn ballot_with_key(key: u64) -> Ballot {
 
 /// Returns the epoch that has the round of a ballot.
 pub fn epoch_of(ballot: Ballot) -> Epoch {
-    Epoch(ballot.round())
+    Epoch::new(ballot.round())
 }
 
 /// Returns the number of an epoch, which counts from 1.
 pub fn epoch_number(epoch: Epoch) -> u32 {
-    epoch.0
+    epoch.number()
 }
 
 /// Returns the renaming that replaces ballots and epochs by others. Each pair has the
@@ -151,6 +153,14 @@ pub fn renumbering(keys: Vec<(u64, u64)>) -> Renaming {
 /// renaming. The data is left unchanged.
 pub fn ballots_in(visit: impl FnOnce(&Renaming)) -> Vec<u64> {
     Renaming::ballots(visit)
+}
+
+/// Returns true if a datum holds a ballot or an epoch whose key is not among the sorted `keys`.
+///
+/// The ballots are found by hashing the datum. So if the keys come from [`ballots_in`], the result
+/// tells whether a handwritten [`Renamed`] has left out a ballot.
+pub fn has_other_ballots(datum: &impl Hash, keys: &[u64]) -> bool {
+    opaque::hashed_ballots(datum).iter().any(|key| *key != 0 && keys.binary_search(key).is_err())
 }
 
 /// Returns the round that a process has reached, whether it reports a round or a ballot.
@@ -215,7 +225,7 @@ fn handle<P: Protocol>(
     annotations: &Annotations,
 ) {
     let mut cx = context(who, stable, effects, oracle, annotations);
-    match (occurrence, state) {
+    let uses_numbers = opaque::run_as_handler(|| match (occurrence, state) {
         (HandlerEvent::Boot, state) => *state = Some(P::start(&mut cx)),
         (HandlerEvent::Input(input), Some(state)) => state.on_input(input, &mut cx),
         (HandlerEvent::Message(from, message), Some(state)) => {
@@ -223,6 +233,9 @@ fn handle<P: Protocol>(
         }
         (HandlerEvent::Timer(timer), Some(state)) => state.on_timer(timer, &mut cx),
         (_, None) => {}
+    });
+    if uses_numbers {
+        annotations.extend(Footprint { uses_numbers, ..Footprint::default() });
     }
 }
 

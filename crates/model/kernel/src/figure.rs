@@ -41,6 +41,9 @@ pub enum Figure {
 }
 
 impl Figure {
+    /// The name of the [`Figure::Text`] that has the lines of code of a step.
+    pub const CODE: &'static str = "(code)";
+
     /// Creates a tally of processes.
     pub fn voters(caption: String, all: impl Iterator<Item = Process>, needed: usize) -> Self {
         Self::Tally { caption, votes: all.map(|it| it.to_string()).collect(), needed }

@@ -43,6 +43,7 @@ mod lie_space;
 mod lockstep;
 mod mutation;
 mod new_ballots;
+mod opaque;
 mod problem;
 mod protocol;
 mod protocol_description;

@@ -7,30 +7,41 @@ impl<P: Protocol> Context<'_, P> {
     ///
     /// A run takes the next round. A proof for any number of ballots covers every larger one.
     pub fn ballot_above(&mut self, above: Ballot) -> Ballot {
-        let next = || Ballot { round: above.round + 1, proposer: self.me };
-        self.new_ballot(above, Some(self.me)).unwrap_or_else(next)
+        self.new_ballot(above, Some(self.me)).unwrap_or_else(|| above.next(self.me))
     }
 
     /// Returns an epoch that is larger than `above`. Other processes can get it too.
     ///
     /// A run takes the next epoch. A proof for any number of ballots covers every larger one.
     pub fn epoch_above(&mut self, above: Epoch) -> Epoch {
-        Epoch(self.new_ballot(above.into(), None).map_or(above.0.saturating_add(1), Ballot::round))
+        let next = above.number().saturating_add(1);
+        Epoch::new(self.new_ballot(above.into(), None).map_or(next, Ballot::round))
     }
 
     /// Returns the process that leads an epoch, if the processes take turns and `first` leads
     /// epoch 1. A proof for any number of ballots covers every other order of the leaders too.
     pub fn leader_of(&mut self, epoch: Epoch, first: Process) -> Process {
-        let (n, annotations) = (u32::from(self.group.n), self.annotations);
-        let Some(current) = annotations.current_ballot() else {
-            return Process(((u32::from(first.0) + epoch.0.saturating_sub(1) % n) % n) as u16);
+        let n = u32::from(self.group.n);
+        let turn = match self.annotations.current_ballot() {
+            None => epoch.number().saturating_sub(1) % n,
+            Some(current) if Ballot::from(epoch) == current => self.turn_of_current_epoch(),
+            Some(_) => self.any_of(n),
         };
-        let is_current = Ballot::from(epoch) == current;
-        let known = annotations.footprint().owner.filter(|_| is_current);
-        let leader = known.unwrap_or_else(|| Process(self.any_of(n) as u16));
-        annotations
-            .extend(Footprint { owner: is_current.then_some(leader), ..Footprint::default() });
-        leader
+        Process(((u32::from(first.0) + turn) % n) as u16)
+    }
+
+    /// Returns how many places the leader of a proof's current epoch is behind that of epoch 1.
+    ///
+    /// All steps of the epoch must agree on that distance. They need not agree on the leader,
+    /// because two calls may name different leaders of epoch 1.
+    fn turn_of_current_epoch(&mut self) -> u32 {
+        if let Some(owner) = self.annotations.footprint().owner {
+            return owner.0.into();
+        }
+        let turn = self.any_of(self.group.n.into());
+        let owner = Some(Process(turn as u16));
+        self.annotations.extend(Footprint { owner, ..Footprint::default() });
+        turn
     }
 
     /// Notes that the step reads and writes these variables: see [`Footprint`].
@@ -52,6 +63,6 @@ impl<P: Protocol> Context<'_, P> {
             owner: owner.filter(|_| is_above_older),
             ..Footprint::default()
         });
-        Some(if is_above_older { current } else { Ballot { round: above.round + 1, ..current } })
+        Some(if is_above_older { current } else { above.next(current.proposer) })
     }
 }

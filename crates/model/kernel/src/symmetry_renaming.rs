@@ -94,7 +94,7 @@ impl Renaming {
     /// Returns the number to which this renaming maps the [`Epoch`] with a number. It is for the
     /// outputs in which a protocol reports its epochs to the monitors.
     pub fn epoch(&self, number: u32) -> u32 {
-        self.ballot(Epoch(number).into()).round()
+        self.ballot(Epoch::new(number).into()).round()
     }
 
     /// Returns the number to which this renaming shifts a round, ballot or phase number. Round 0 is
@@ -180,7 +180,7 @@ impl<T> Renamed for PhantomData<T> {}
 
 impl Renamed for Ballot {
     fn rename(&mut self, by: &Renaming) {
-        self.round.rename(by);
+        self.round.0.rename(by);
         self.proposer.rename(by);
         *self = by.ballot(*self);
     }
@@ -188,7 +188,7 @@ impl Renamed for Ballot {
 
 impl Renamed for Epoch {
     fn rename(&mut self, by: &Renaming) {
-        self.0 = by.epoch(by.round(self.0));
+        *self = Self::new(by.epoch(by.round(self.number())));
     }
 }
 

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 /// The name of the [`Figure::Text`] that has the lines of code of a step. Only the list of a
 /// counterexample's steps shows it.
-pub const CODE: &str = "(code)";
+pub const CODE: &str = quorate_kernel::Figure::CODE;
 
 /// How an event is drawn. It is no part of a file, and never makes two events differ.
 #[derive(Clone, Eq, Debug, Default)]

@@ -107,7 +107,12 @@ impl Experiment {
     ///
     /// # Errors
     /// If the question is invalid.
-    pub fn with(&self, question: Question) -> Result<Self> {
+    pub fn with(&self, mut question: Question) -> Result<Self> {
+        // If a proof for all ballots fails, bounded searches follow, and those have no certificate.
+        if self.question.has_any_rounds() && !question.has_any_rounds() {
+            question.files.certificate = None;
+            question.bounds.max_entries = None;
+        }
         Self::of(Arc::clone(&self.declared), question, Some(self))
     }
 

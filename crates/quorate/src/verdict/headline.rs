@@ -149,15 +149,8 @@ impl Report {
                         format!(": {} of {}", names.len(), count(all as u64, "requirement")),
                     ];
                 }
-                let first = |shown: usize| {
-                    format!(": {} and {} more", names[..shown].join(", "), all - shown)
-                };
-                let counted = format!(": {}", count(all as u64, "requirement"));
-                return [whole]
-                    .into_iter()
-                    .chain((1..all).rev().map(first))
-                    .chain([counted])
-                    .collect();
+                // If the names do not fit, the next line has all of them.
+                return vec![whole, format!(": {}", count(all as u64, "requirement"))];
             }
             (.., Outcome::Holds) => format!(
                 ": this run{}",

@@ -45,7 +45,7 @@ pub use self::question::scope::{
 };
 pub use self::question::symmetry::SymmetryClasses;
 pub use self::saturation::layers::BallotOptions;
-pub use self::saturation::layers::verify::{Rejection, VerifiedBallots};
+pub use self::saturation::layers::verify::{RealBallotSearch, Rejection, VerifiedBallots};
 pub use instance_search::{
     DEFAULT_TIMEOUTS, NetworkSearchOptions, NetworkSearchResult, ReplayableBivalentRun, all_inputs,
     decision_probabilities, find_bivalent_plan, saturate_ballots, saturate_instance,

@@ -73,6 +73,22 @@ pub(crate) enum ProcessState<P: Protocol> {
     Eavesdropper(BTreeSet<P::Message>),
 }
 
+impl<P: Protocol> ProcessState<P> {
+    /// Returns what the process has stored, unless it has halted or is Byzantine.
+    pub(crate) fn durable(&self) -> Option<&DurableState<P>> {
+        match self {
+            Self::Up(up) => Some(&up.durable),
+            Self::Down(durable) => Some(durable),
+            Self::Halted | Self::Traitor | Self::Eavesdropper(_) => None,
+        }
+    }
+
+    /// Returns the number of entries in the log that the process has stored.
+    pub(crate) fn log_length(&self) -> usize {
+        self.durable().map_or(0, |durable| quorate_kernel::Stable::log_length(&durable.stable))
+    }
+}
+
 /// The state of a running process.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct RunningProcessState<P: Protocol> {
@@ -505,6 +521,9 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
                 tosses.clone(),
                 *fired_rules,
                 details.draws.clone(),
+                // Outcomes that need different owners of the current ballot belong to different
+                // runs of a proof for all ballots, even if they have the same result.
+                details.footprint.owner,
             );
             let index = *indices.entry(key).or_insert(transitions.len());
             match transitions.get_mut(index) {

@@ -98,18 +98,28 @@ fn of_all_ballots(verified: &ballot_certificate::Verified) -> (String, Json) {
         bounds,
         assumes,
         states,
+        real,
         ..
     } = verified;
     let json = json!({
         "verdict": "proved", "protocol": question.subject.protocol, "question": question,
         "requirements": requirements, "bounds": bounds, "assumes": assumes,
-        "work": {"states": states},
+        "work": {"states": states, "real_ballots": real.ballots, "real_states": real.states},
     });
     let (names, checked) = (requirements.join(", "), plural((*states).into(), "state"));
     let up_to =
         if bounds.is_empty() { String::new() } else { format!(", up to {}", bounds.join(", ")) };
     let given = String::from_iter(assumes.iter().map(|rule| format!(", if {rule}")));
-    (format!("{names} for all {ballots}{up_to}{given} ({question}); checked {checked}"), json)
+    let claim = format!("{names} for all {ballots}{up_to}{given} ({question}); checked {checked}");
+
+    let compared = match (real.states, real.ballots) {
+        (0, _) => "The protocol is too large for a comparison with an exhaustive search.".into(),
+        (_, count) => format!(
+            "An exhaustive search with {} finds no state outside the certificate.",
+            plural(count as u128, "real ballot")
+        ),
+    };
+    (format!("{claim}\n{compared}"), json)
 }
 
 /// Says what a certificate of `check --all-sizes` shows.

@@ -217,7 +217,10 @@ impl Stable for AnyStable {
     type Record = AnyRecord;
 
     fn apply(&mut self, record: &AnyRecord) {
-        self.change().dyn_apply(record);
+        // The engines also apply records outside a step, to find what a crash leaves of it.
+        if crate::opaque::run_as_handler(|| self.change().dyn_apply(record)) {
+            crate::opaque::note_use_of_number();
+        }
     }
 
     fn log_length(&self) -> usize {

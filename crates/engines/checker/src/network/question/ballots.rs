@@ -40,6 +40,8 @@ pub struct Obstacle {
     pub event: String,
     /// The fields of the process before the step.
     pub state: String,
+    /// The lines of code with which the step has its effects, if the protocol reports them.
+    pub code: Vec<String>,
     /// The number of the latest ballot in which the process has acted.
     pub ballot: usize,
     /// A message without a ballot, with its sender, by which the process can have entered that one.
@@ -59,15 +61,19 @@ pub enum Reason {
     OpensOldBallot,
     /// The process opens two ballots in one step.
     OpensTwoBallots,
-    /// The process keeps more and more ballots.
+    /// The handler prints or encodes a ballot, or makes one from a number.
+    UsesNumber,
+    /// A state, a message or an output holds a ballot that its `Renamed` does not visit.
+    HidesBallot,
+    /// The process keeps more and more ballots, or sends that many in one message.
     KeepsManyBallots,
     /// The process begins with several different ballots.
     BeginsWithSeveralBallots,
     /// The process tosses a common coin, whose tosses are numbered without end.
     TossesCommonCoin,
-    /// A run with real ballots has ended in a state that the proof does not have. So some handler
-    /// depends on more than the order of ballots.
-    NotOpaque,
+    /// A random run with real ballots has reached a state that the proof lacks. That is a bug in
+    /// the proof, unless a handler has read a ballot's number through an interface for engines.
+    LacksState,
 }
 
 /// All states between two ballots, with what it takes to check that no run leaves them. A number

@@ -77,6 +77,19 @@ impl ItemSet {
         Self(words)
     }
 
+    /// Adds the members of another set.
+    pub(super) fn extend(&mut self, other: &Self) {
+        self.0.resize(self.0.len().max(other.0.len()), 0);
+        for (own, its) in self.0.iter_mut().zip(&other.0) {
+            *own |= its;
+        }
+    }
+
+    /// Returns the number of its 64-bit words.
+    pub(super) fn words(&self) -> usize {
+        self.0.len()
+    }
+
     pub(super) fn iter(&self) -> impl Iterator<Item = u32> {
         (0..)
             .step_by(64)

@@ -53,6 +53,13 @@ pub(super) struct Inbox {
 /// The node after one or two steps, and the items that they add.
 type Outcome = (Node, Vec<u32>);
 
+/// A step that no crash interrupts.
+struct CompletedStep {
+    outcome: Outcome,
+    /// The process to which the current ballot must belong, in a proof for all ballots.
+    owner: Option<Process>,
+}
+
 pub(super) struct LocalGraph<'q> {
     pub(super) interner: Interner<'q>,
     pub(super) items: Items,
@@ -75,7 +82,7 @@ pub(super) struct LocalGraph<'q> {
     pub(super) idle_rules: u64,
     /// Those steps themselves, as (local state, event), if the handlers report points of their
     /// code.
-    idle_steps: Vec<(u32, u32)>,
+    pub(super) idle_steps: Vec<(u32, u32)>,
 }
 
 impl<'q> LocalGraph<'q> {
@@ -172,6 +179,9 @@ impl<'q> LocalGraph<'q> {
         for (step, transition) in self.transitions(node, step)? {
             let effects = self.interner.table.effects_of(&transition);
             may_differ |= effects.details.has_records || effects.entry != 0;
+            // A step that changes nothing can be removed from every run. In a proof for all ballots,
+            // it may change nothing only because of the ballot that it was given, so that proof
+            // judges the draws of an event apart from its edges (`layers::draws`).
             if transition.is_no_op && effects.tosses.is_empty() {
                 self.idle_rules |= effects.fired_rules;
                 self.idle_steps.extend(
@@ -180,7 +190,10 @@ impl<'q> LocalGraph<'q> {
                 continue;
             }
             let outcome = self.outcome(node, transition);
-            completed.extend(has_restarts.then(|| outcome.clone()));
+            if has_restarts {
+                let owner = self.owner_of(&transition);
+                completed.push(CompletedStep { outcome: outcome.clone(), owner });
+            }
             match kind {
                 StepKind::Crash => self.add_restarts(step, outcome, cost)?,
                 // The edge of the crash has the restart already.
@@ -198,34 +211,45 @@ impl<'q> LocalGraph<'q> {
     }
 
     /// Returns the crashes within a step that do more than one after its `completed` outcomes.
+    ///
+    /// A crash within the step is left out only if a completed outcome and a crash after it lead to
+    /// the same state, send at least as much, and need the same owner of the current ballot.
     fn interruptions(
         &mut self,
         node: Node,
         step: Step,
-        completed: Vec<Outcome>,
+        completed: Vec<CompletedStep>,
     ) -> Result<Vec<(Step, Outcome)>> {
         let crash = self
             .interner
             .intern_event(ProcessEvent::Crash { who: Process(step.process), permanent: false });
-        let (mut later, mut all) = (Vec::new(), Vec::new());
-        for (after, items) in completed {
+        let mut later_crashes = Vec::new();
+        for CompletedStep { outcome: (after, items), owner } in completed {
             for (_, transition) in self.transitions(after, Step { event: crash, ..step })? {
                 let (down, more) = self.outcome(after, transition);
-                later.push((down, self.items.label(items.iter().copied().chain(more))));
+                let label = self.items.label(items.iter().copied().chain(more));
+                later_crashes.push((down, owner, label));
             }
         }
+
         let event = self.interner.interrupted(step.event, false);
+        let mut interruptions = Vec::new();
         for (step, transition) in self.transitions(node, Step { event, ..step })? {
             let (down, items) = self.outcome(node, transition);
-            let label = self.items.label(items.iter().copied());
-            if !later
-                .iter()
-                .any(|other| other.0 == down && self.items.cover([other.1, NOTHING], label))
-            {
-                all.push((step, (down, items)));
+            let (owner, label) = (self.owner_of(&transition), self.items.label(items.clone()));
+            let is_covered = later_crashes.iter().any(|&(later_down, later_owner, later_label)| {
+                (later_down, later_owner) == (down, owner)
+                    && self.items.cover([later_label, NOTHING], label)
+            });
+            if !is_covered {
+                interruptions.push((step, (down, items)));
             }
         }
-        Ok(all)
+        Ok(interruptions)
+    }
+
+    fn owner_of(&self, transition: &CachedTransition) -> Option<Process> {
+        self.interner.table.effects_of(transition).details.footprint.owner
     }
 
     /// A request that was stored in part may be stored again and again, so its retries are counted.
@@ -266,7 +290,8 @@ impl<'q> LocalGraph<'q> {
         for (restart, transition) in self.transitions(down, restart)? {
             let (up, more) = self.outcome(down, transition);
             self.add_edge((crash, Some(restart)), (up, [&items[..], &more].concat()), cost);
-            completed.push((up, more));
+            completed
+                .push(CompletedStep { outcome: (up, more), owner: self.owner_of(&transition) });
         }
         // The process stays down only to crash within its restart.
         let may_crash_again = self.budget.pay(Cost::RESTART).affordable().contains(Cost::RESTART);

@@ -7,6 +7,7 @@ use quorate_kernel::{Message, Value, substitute_names};
 use rustc_hash::FxHashMap;
 
 use super::cuts::CutSearch;
+use super::numbering::{for_display, union};
 use super::patterns::Patterns;
 use super::report::fields_text;
 use super::system::{Datum, System};
@@ -16,7 +17,23 @@ use crate::network::question::ballots::{BallotCertificate, Derivation};
 use crate::network::saturation::items::Item;
 
 impl System<'_> {
-    /// Returns the text of a local state, a message or a fact.
+    /// Returns the text of a local state, a message or a fact, for a reader. Its ballots are
+    /// numbered from 1, in their order among the sorted `ballots`.
+    pub(super) fn text_among(&mut self, datum: Datum, ballots: &[u64]) -> String {
+        let id = self.renumber(datum, for_display(ballots));
+        match datum {
+            Datum::Local(_) => self.text(Datum::Local(id)),
+            Datum::Item(_) => self.text(Datum::Item(id)),
+        }
+    }
+
+    /// Returns the same for some local states, whose ballots are numbered together.
+    pub(super) fn texts_of(&mut self, locals: &[u32]) -> Vec<String> {
+        let ballots = union(locals.iter().map(|local| self.local_ballots(*local)));
+        locals.iter().map(|local| self.text_among(Datum::Local(*local), &ballots)).collect()
+    }
+
+    /// Returns the text of a local state, a message or a fact, with the numbers of the proof.
     pub(super) fn text(&self, datum: Datum) -> String {
         let marked = match datum {
             Datum::Local(id) => {

@@ -147,6 +147,7 @@ impl<'k, 'q> CutSearch<'k, 'q> {
         let mut at = 0;
         while let Some(cut) = self.cuts.all.get(at) {
             let work = self.search.closures.graph.work();
+            // The cut that contains this one is not dropped, so it has been searched or will be.
             if at > 0 && self.cuts.is_covered(cut, Some(at as u32), work) {
                 self.cuts.all[at].is_dropped = true;
             } else if let Some(alarm) = self.search_layer(at as u32)? {
@@ -213,6 +214,7 @@ impl<'k, 'q> CutSearch<'k, 'q> {
         }
         // The later states have the larger sets, and their cuts contain those of the earlier ones.
         for state in (first..self.search.states.len()).rev() {
+            // A dropped state is contained in another one of this search, which is ended too.
             if !self.search.states[state].is_dropped {
                 self.end_layer(state as u32)?;
             }
@@ -285,6 +287,8 @@ impl<'k, 'q> CutSearch<'k, 'q> {
         let (system, mut items) =
             (&mut self.search.closures.graph.known.system, ItemSet::default());
         for item in self.search.states[state as usize].items.iter() {
+            // Owners and `SentNow` speak of this ballot alone. A message of the ballot is late from
+            // now on, and the audit delivers its pattern. A fact of the ballot has been audited too.
             let is_lasting = matches!(system.item(item), Item::Message { .. } | Item::Fact { .. });
             if is_lasting && system.highest(Datum::Item(item)) == 0 {
                 items.insert(item);
@@ -332,6 +336,7 @@ impl<'k, 'q> CutSearch<'k, 'q> {
         locals.sort_by_key(|local| known.system.local_ballots(*local).len());
         let mut all = Vec::new();
         for local in locals {
+            // Every run can be reordered so that it begins with the boots that draw no ballot.
             if !known.system.must_boot(local)? {
                 let found = self.representatives.find(known, local)?;
                 all.push((known.system.ballots(Datum::Local(found)), found));
@@ -350,7 +355,8 @@ impl<'k, 'q> CutSearch<'k, 'q> {
 impl CutSearch<'_, '_> {
     /// Returns the rules that the steps of the search have fired. Those steps were hypothetical
     /// until now, like all that were only compared, so they are made again for their coverage.
-    pub(super) fn cover(&mut self) -> u64 {
+    pub(super) fn cover(&mut self) -> Result<u64> {
+        let idle_steps = self.search.closures.graph.idle_steps();
         let Layer { known, steps, .. } = &mut self.search.closures.graph;
         let (interner, mut rules) = (&mut known.system.graph.interner, 0);
         let mut covered = FxHashSet::default();
@@ -375,7 +381,13 @@ impl CutSearch<'_, '_> {
                 state = taken.next;
             }
         }
-        interner.annotations.set_hypothetical(true);
-        rules | known.system.graph.idle_rules
+        for (state, event) in idle_steps {
+            interner.distinct_transitions(state, event);
+        }
+        if interner.question.scope.covers_code {
+            known.repeat_late_messages()?;
+        }
+        known.system.graph.interner.annotations.set_hypothetical(true);
+        Ok(rules | known.system.graph.idle_rules)
     }
 }

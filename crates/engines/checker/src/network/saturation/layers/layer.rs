@@ -8,12 +8,12 @@ use std::rc::Rc;
 
 use indexmap::{IndexMap, IndexSet};
 use quorate_kernel::monotone::Witnesses;
-use rustc_hash::{FxBuildHasher, FxHashMap};
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
-use super::numbering::{Ballots, NOW, old, old_by_rank};
+use super::numbering::{BALLOTS_MAX, Ballots, NOW, old, old_by_rank};
 use super::patterns::{Arrival, Instances, Patterns};
 use super::report::{Interruption, Result};
-use super::system::{Datum, Response, System, Transition};
+use super::system::{Datum, System, Transition};
 use crate::network::model::step::Step;
 use crate::network::protocol::InternTable;
 use crate::network::question::ballots::{Obstacle, Reason};
@@ -69,9 +69,28 @@ impl Trigger {
     }
 
     /// Returns true if every step on it is one of the current ballot.
-    pub(super) fn is_current(self) -> bool {
+    fn is_current(self) -> bool {
         matches!(self, Self::Current(_) | Self::Spontaneous(_))
     }
+
+    /// Returns true if an agent in this stage has entered the ballot once it is triggered.
+    pub(super) fn is_in_ballot(self, stage: Stage) -> bool {
+        stage == Stage::Entered || self.is_current()
+    }
+}
+
+/// Local states that have entered a ballot, and that differ in nothing that a handler can see.
+#[derive(Default)]
+struct Entered {
+    /// One state for each summary that the monitors keep, with its old ballots numbered by rank.
+    /// The same answer to a late message may be a different fact for each of them.
+    locals: Vec<u32>,
+    /// The number of the patterns that have been tried as late messages.
+    tried_patterns: usize,
+    /// The late messages that the handlers do not simply ignore.
+    heeded: Vec<u32>,
+    /// The numbers of the locals and of the heeded messages that have been checked together.
+    checked: (usize, usize),
 }
 
 /// The part of a [`Layer`] that stays valid when the search begins again.
@@ -81,8 +100,7 @@ pub(super) struct Knowledge<'q> {
     pub(super) patterns: Vec<Patterns>,
     pub(super) instances: Instances,
     /// The states that have entered a ballot, by their agent and what their handlers see of them.
-    /// Each has the number of patterns that it is known to ignore when they are late.
-    entered: IndexMap<(u16, u32, Ballots), (u32, usize), FxBuildHasher>,
+    entered: IndexMap<(u16, u32, Ballots), Entered, FxBuildHasher>,
     /// The steps in which those states answer an old message, each with the interner's state.
     pub(super) answers: Vec<(u32, (Step, Option<Step>))>,
     /// The facts that are judged in pairs, and how many of them were compared with the others.
@@ -161,39 +179,104 @@ impl<'q> Knowledge<'q> {
     /// Checks that every state which has entered a ballot ignores the messages of earlier ones, and
     /// that the facts of a ballot can be forgotten at its end.
     pub(super) fn audit(&mut self) -> Result<()> {
-        for at in 0..self.entered.len() {
-            let (local, known) = self.entered[at];
-            let agent = usize::from(self.system.local(local).agent);
-            let (held, count) =
-                (self.system.ballots(Datum::Local(local)), self.patterns[agent].all.len());
-            let Some(mut scratch) = self.system.scratch(local).filter(|_| known < count) else {
+        // An answer to a late message may have a new pattern, which the states before it have missed.
+        loop {
+            let patterns = self.pattern_count();
+            for at in 0..self.entered.len() {
+                self.audit_entered(at)?;
+            }
+            if self.pattern_count() == patterns {
+                return self.audit_facts();
+            }
+        }
+    }
+
+    fn pattern_count(&self) -> usize {
+        self.patterns.iter().map(|patterns| patterns.all.len()).sum()
+    }
+
+    fn audit_entered(&mut self, at: usize) -> Result<()> {
+        let Entered { ref locals, tried_patterns, .. } = self.entered[at];
+        let first = locals[0];
+        let count = self.patterns[usize::from(self.system.local(first).agent)].all.len();
+        if tried_patterns < count {
+            let heeded = self.heeded_late_messages(first, tried_patterns)?;
+            self.entered[at].heeded.extend(heeded);
+            self.entered[at].tried_patterns = count;
+        }
+
+        let Entered { ref locals, ref heeded, checked, .. } = self.entered[at];
+        let sizes = (locals.len(), heeded.len());
+        for local in 0..sizes.0 {
+            let first_message = if local < checked.0 { checked.1 } else { 0 };
+            for message in first_message..sizes.1 {
+                self.audit_late(self.entered[at].locals[local], self.entered[at].heeded[message])?;
+            }
+        }
+        self.entered[at].checked = sizes;
+        Ok(())
+    }
+
+    /// Delivers the patterns from an index on as late messages, in every order of their ballots.
+    /// Returns those that the state does not simply ignore.
+    fn heeded_late_messages(&mut self, local: u32, first_pattern: usize) -> Result<Vec<u32>> {
+        let mut heeded = Vec::new();
+        let Some(mut scratch) = self.system.scratch(local) else {
+            // A process that is down gets no messages.
+            return Ok(heeded);
+        };
+
+        let agent = usize::from(self.system.local(local).agent);
+        let held = self.system.ballots(Datum::Local(local));
+        for at in first_pattern..self.patterns[agent].all.len() {
+            // A message without a ballot is never forgotten, so the search itself delivers it.
+            let pattern = self.patterns[agent].all[at];
+            if self.system.highest(Datum::Item(pattern)) == 0 {
                 continue;
-            };
-            for pattern in known..count {
-                let pattern = self.patterns[agent].all[pattern];
-                if self.system.highest(Datum::Item(pattern)) == 0 {
-                    continue;
-                }
-                for &message in self.instances(pattern, Arrival::Late, &held).iter() {
-                    if self.system.respond(&mut scratch, message)? != Response::Ignored {
-                        self.audit_late(local, message)?;
-                    }
+            }
+            for &message in self.instances(pattern, Arrival::Late, &held).iter() {
+                if !self.system.ignores(&mut scratch, message)? {
+                    heeded.push(message);
                 }
             }
-            self.entered[at].1 = count;
         }
-        self.audit_facts()
+        self.system.graph.idle_rules |= scratch.fired_rules;
+        Ok(heeded)
+    }
+
+    /// Delivers all late messages again. The proof rests on the code that ignores them, so that
+    /// code counts as covered.
+    pub(super) fn repeat_late_messages(&mut self) -> Result<()> {
+        for at in 0..self.entered.len() {
+            self.heeded_late_messages(self.entered[at].locals[0], 0)?;
+        }
+        Ok(())
     }
 
     fn audit_late(&mut self, local: u32, message: u32) -> Result<()> {
-        for transition in self.system.transitions(local, Some(message))?.iter() {
+        let (from, trigger) = ((local, Stage::Entered), Trigger::Late(message));
+        for transition in self.checked_transitions(from, trigger)?.iter() {
             self.answers.extend(transition.steps.map(|steps| (transition.state, steps)));
-            if self.items_of((local, Stage::Entered), Trigger::Late(message), transition)?.is_some()
-            {
+            if self.items_of(from, trigger, transition)?.is_some() {
                 self.require_pattern(message, |patterns| &mut patterns.late)?;
             }
         }
         Ok(())
+    }
+
+    /// Notes a state that has entered the current ballot, for the next audit.
+    fn note_entered(&mut self, local: u32) {
+        let system = &mut self.system;
+        let held = system.ballots(Datum::Local(local));
+        let normal = system.renumber(Datum::Local(local), old_by_rank(&held));
+        let agent = system.local(local).agent;
+        let key = (agent, system.interned(normal), system.ballots(Datum::Local(normal)));
+
+        // States that differ only in their inputs have the same steps on every message.
+        let locals = &mut self.entered.entry(key).or_default().locals;
+        if locals.iter().all(|known| system.summary(*known) != system.summary(normal)) {
+            locals.push(normal);
+        }
     }
 
     /// A fact of one ballot may be forgotten if it is compatible with every fact of a later one.
@@ -226,81 +309,144 @@ impl<'q> Knowledge<'q> {
         &mut self,
         reason: Reason,
         (local, trigger): (u32, Trigger),
-        transition: &Transition,
-    ) -> Obstacle {
+        step: Option<Step>,
+    ) -> Interruption {
         let system = &mut self.system;
         let entering = self.patterns[usize::from(system.local(local).agent)].entering.first();
         let entering = entering.filter(|_| !system.local_ballots(local).contains(&NOW));
         let entered_by = entering.and_then(|message| system.message_text(*message));
-        Obstacle {
-            entered_by,
-            ..system.obstacle(reason, (local, trigger.message()), Some(transition))
-        }
+        Obstacle { entered_by, ..system.obstacle(reason, (local, trigger.message()), step) }.into()
     }
 
-    /// Returns the items that a transition adds, or `None` if it is no step of the current ballot.
-    /// Fails if it is one, and breaks a condition.
+    /// Returns the transitions on a trigger. Fails if one of its events draws a ballot in a way that
+    /// the proof cannot follow, even if that event has no transition.
+    fn checked_transitions(
+        &mut self,
+        (local, stage): (u32, Stage),
+        trigger: Trigger,
+    ) -> Result<Rc<[Transition]>> {
+        let transitions = self.system.transitions(local, trigger.message())?;
+        for draw in self.system.draws(local, trigger.message()) {
+            if let Some(reason) = draw.broken_condition(trigger.is_in_ballot(stage)) {
+                let step = Some(draw.step);
+                return Err(self.obstacle(reason, (local, trigger), step));
+            }
+        }
+        Ok(transitions)
+    }
+
+    /// Returns true if a transition is a step of the current ballot. Any other transition is
+    /// explored in the layer that it belongs to, so skipping it here loses no run.
+    fn is_of_this_layer(
+        &mut self,
+        stage: Stage,
+        trigger: Trigger,
+        transition: &Transition,
+    ) -> Result<bool> {
+        if transition.highest > NOW {
+            // The step belongs to the ballot that it opens. In that ballot its message is late, and
+            // arrives only if its pattern is listed. Other triggers are never forgotten.
+            assert_eq!(transition.footprint.new_ballots, 1, "only a draw gives a later ballot");
+            if let Some(message) = trigger.message()
+                && self.system.highest(Datum::Item(message)) > 0
+            {
+                self.require_pattern(message, |patterns| &mut patterns.late)?;
+            }
+            return Ok(false);
+        }
+        if trigger.is_in_ballot(stage) {
+            return Ok(true);
+        }
+
+        // An agent outside the ballot can enter it only by opening it. Its other steps belong to
+        // the last ballot that it has entered, or to the time before all ballots.
+        let opens_ballot = transition.highest == NOW;
+        assert!(!opens_ballot || transition.footprint.new_ballots == 1, "a ballot has no source");
+        Ok(if stage == Stage::Initial { !opens_ballot } else { opens_ballot })
+    }
+
+    /// Returns the items that a transition adds, or `None` if it is no step of the current ballot
+    /// or has no effect in it. Fails if it is such a step, and breaks a condition.
+    ///
+    /// The transition must be one of [`Knowledge::checked_transitions`].
     fn items_of(
         &mut self,
         (local, stage): (u32, Stage),
         trigger: Trigger,
         transition: &Transition,
     ) -> Result<Option<Vec<u32>>> {
-        let obstacle = |known: &mut Self, reason| {
-            Err(known.obstacle(reason, (local, trigger), transition).into())
-        };
-        let (footprint, system) = (transition.footprint, &mut self.system);
-        let is_within = stage == Stage::Entered || trigger.is_current();
-        if footprint.new_ballots > 1 {
-            return obstacle(self, Reason::OpensTwoBallots);
-        } else if is_within && footprint.is_above_older {
-            return obstacle(self, Reason::OpensOldBallot);
-        } else if transition.highest > NOW {
-            // The step belongs to the ballot that it opens, in which its message is late.
-            let timed = trigger.message().filter(|item| system.highest(Datum::Item(*item)) > 0);
-            return timed
-                .map_or(Ok(()), |item| self.require_pattern(item, |all| &mut all.late))
-                .map(|()| None);
-        } else if !is_within && (stage == Stage::Initial) == (transition.highest == NOW) {
+        if !self.is_of_this_layer(stage, trigger, transition)? {
             return Ok(None);
         }
-        let held = system.ballots(Datum::Local(local));
+        let step = transition.steps.map(|(step, _)| step);
+        let label = self.system.graph.items.of(transition.label).to_vec();
+
+        // Late and spontaneous messages are invented from their patterns. Their old ballots only
+        // stand for a place among those of the agent, so the agent must not keep them.
+        let held = self.system.ballots(Datum::Local(local));
         let is_foreign = |ballot: &u64| *ballot != NOW && !held.contains(ballot);
         let is_late = matches!(trigger, Trigger::Late(_));
         let is_invented = is_late || matches!(trigger, Trigger::Spontaneous(_));
+        let keeps_foreign = self.system.local_ballots(transition.next).iter().any(is_foreign);
         let is_answer = is_late && stage == Stage::Entered;
-        let after = system.ballots(Datum::Local(transition.next));
-        if is_answer && transition.next != local || is_invented && after.iter().any(is_foreign) {
-            return match system.panics(transition) {
-                true => obstacle(self, Reason::FailsOnOldMessage),
-                false => obstacle(self, Reason::HeedsOldMessage),
+        if is_answer && transition.next != local || is_invented && keeps_foreign {
+            let reason = match self.system.has_panic(&label) {
+                true => Reason::FailsOnOldMessage,
+                false => Reason::HeedsOldMessage,
             };
+            return Err(self.obstacle(reason, (local, trigger), step));
         }
-        system.check_ballot_count(transition.next)?;
-        let mut items = Vec::from_iter(
-            footprint.owner.map(|who| system.graph.items.intern(Item::Owner(who.0))),
-        );
-        for item in system.graph.items.of(transition.label).to_vec() {
+        self.system.check_ballot_count(transition.next)?;
+
+        // Owners exclude each other. Before the first ballot, a step can only draw a ballot that it
+        // discards, and every process may do that, so such a step has no owner.
+        let mut items = Vec::new();
+        if let Some(owner) = transition.footprint.owner
+            && stage != Stage::Initial
+        {
+            items.push(self.system.graph.items.intern(Item::Owner(owner.0)));
+        }
+
+        for item in label {
             let ballots = self.system.ballots(Datum::Item(item));
             let is_old = ballots.last().is_some_and(|highest| *highest < NOW);
-            match *self.system.item(item) {
-                Item::Toss(..) => return obstacle(self, Reason::TossesCommonCoin),
-                Item::Fact { requirement, .. } => self.note_fact(item, requirement, &ballots)?,
-                _ if is_old && !is_answer => {
-                    return obstacle(self, Reason::SendsOldMessage);
-                }
-                _ if is_old || is_invented && ballots.iter().any(is_foreign) => {
-                    self.require_pattern(item, |patterns| &mut patterns.spontaneous)?;
+            let broken_condition = match *self.system.item(item) {
+                Item::Toss(..) => Some(Reason::TossesCommonCoin),
+                Item::Fact { requirement, .. } => {
+                    self.note_fact(item, requirement, &ballots)?;
+                    items.push(item);
                     continue;
                 }
-                _ => _ = self.add_pattern(item, |patterns| &mut patterns.all)?,
+                _ if ballots.len() > BALLOTS_MAX => Some(Reason::KeepsManyBallots),
+                _ if is_old && !is_answer => Some(Reason::SendsOldMessage),
+                _ => None,
+            };
+            if let Some(reason) = broken_condition {
+                return Err(self.obstacle(reason, (local, trigger), step));
             }
+            assert!(self.system.message(item).is_some(), "without traitors, all else is a message");
+
+            // An answer to an invented message is not added. From now on, every instance of its
+            // pattern may arrive in every ballot, which includes this one.
+            if is_old || is_invented && ballots.iter().any(is_foreign) {
+                self.require_pattern(item, |patterns| &mut patterns.spontaneous)?;
+                continue;
+            }
+            self.add_pattern(item, |patterns| &mut patterns.all)?;
             items.push(item);
-            let is_untimed = ballots.is_empty() && self.system.message(item).is_some();
-            let sent_now = (is_untimed && stage != Stage::Initial).then_some(Item::SentNow(item));
-            items.extend(sent_now.map(|item| self.system.graph.items.intern(item)));
+
+            // A message without a ballot cannot arrive before it is sent. So it takes its receiver
+            // into the ballot in which it was sent.
+            if ballots.is_empty() && stage != Stage::Initial {
+                items.push(self.system.graph.items.intern(Item::SentNow(item)));
+            }
         }
-        Ok(Some(items).filter(|items| !is_answer || !items.is_empty()))
+
+        // An answer leaves its agent as it is, so without items it changes nothing.
+        if is_answer && items.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(items))
     }
 
     /// Facts without a ballot are kept for ever. Of the others, only those can be judged that are a
@@ -364,9 +510,7 @@ impl<'k, 'q> Layer<'k, 'q> {
             let system = &mut self.known.system;
             let (held, agent) = (system.ballots(Datum::Local(local)), system.local(local).agent);
             if stage == Stage::Entered {
-                let normal = system.renumber(Datum::Local(local), old_by_rank(&held));
-                let key = (agent, system.interned(normal), system.ballots(Datum::Local(normal)));
-                self.known.entered.entry(key).or_insert((normal, 0));
+                self.known.note_entered(local);
             }
             let Patterns { spontaneous, late, .. } = &self.known.patterns[usize::from(agent)];
             let spontaneous = spontaneous.iter().map(|pattern| (*pattern, Arrival::Current));
@@ -387,7 +531,7 @@ impl<'k, 'q> Layer<'k, 'q> {
         let (local, stage) = parts_of(from);
         let before = self.known.system.local(local);
         self.note_storage(from);
-        for transition in self.known.system.transitions(local, trigger.message())?.iter() {
+        for transition in self.known.checked_transitions((local, stage), trigger)?.iter() {
             let Some(items) = self.known.items_of((local, stage), trigger, transition)? else {
                 continue;
             };
@@ -406,6 +550,31 @@ impl<'k, 'q> Layer<'k, 'q> {
             self.steps.push((trigger, *transition));
         }
         Ok(())
+    }
+
+    /// Returns the steps without effect that the search has tried, as (state of the interner,
+    /// event). They are known only if the handlers report points of their code.
+    pub(super) fn idle_steps(&self) -> Vec<(u32, u32)> {
+        let system = &self.known.system;
+        let mut idle_steps = system.graph.idle_steps.clone();
+        if idle_steps.is_empty() {
+            return idle_steps;
+        }
+
+        // The system has also tried steps that only compare states with their representatives.
+        let mut tried = FxHashSet::default();
+        for (node, trigger) in self.adjacency.keys() {
+            let state = system.interned(parts_of(*node).0);
+            if let Some(&Item::Message { event, .. }) = trigger.message().map(|id| system.item(id))
+            {
+                tried.insert((state, event));
+            } else {
+                let timers = system.graph.interner.infos[state as usize].timers.iter();
+                tried.extend(timers.map(|timer| (state, *timer)));
+            }
+        }
+        idle_steps.retain(|step| tried.contains(step));
+        idle_steps
     }
 
     fn note_storage(&mut self, node: u32) {

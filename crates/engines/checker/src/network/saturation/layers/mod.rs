@@ -9,10 +9,14 @@
 //! 1. A process that has acted in a ballot is not changed by a message of an earlier one.
 //! 2. It sends no message of an earlier ballot, except as an answer to one, and opens none.
 //! 3. It keeps boundedly many ballots.
+//! 4. It only copies and compares them, and draws at most one new ballot in a step.
+//!
+//! Decision 0069 lists each place where a step is dropped or merged, with the reason.
 
 mod certificate;
 mod counterexample;
 mod cuts;
+mod draws;
 mod layer;
 mod lemmas;
 mod numbering;
@@ -141,7 +145,7 @@ pub(crate) fn prove(
             }
             Err(Interruption::NewParts | Interruption::Outdated) => continue,
         };
-        if obstacle.reason == Reason::NotOpaque || !prover.separate() {
+        if obstacle.reason == Reason::LacksState || !prover.separate() {
             let ballots = Some(BallotFindings { obstacle: Some(obstacle), ..Default::default() });
             break SearchFindings { ballots, ..Default::default() };
         }
@@ -261,7 +265,7 @@ impl<'q> Prover<'q> {
         let certificate = self.options.has_certificate.then(|| {
             search.certificate(self.queues_self_messages, self.widening < Widening::None).into()
         });
-        let fired_rules = search.cover();
+        let fired_rules = search.cover()?;
         let mut real = System::real(blueprint, self.unlimited_work());
         let mut lemmas = Lemmas::of(self.asked.config);
         let (runs, ballots_in_a_run) = search.test(&mut real, &mut lemmas, self.options.seed)?;

@@ -1,16 +1,18 @@
 //! Describes the step that keeps a protocol from being communication-closed.
 
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Message, Protocol, Value, marked_text};
+use quorate_kernel::{Annotations, Figure, Message, Protocol, Value, marked_text};
 
 use super::numbering::{BALLOTS_MAX, NOW, for_display, union};
 use super::report::{Result, fields_text};
-use super::system::{Datum, System, Transition};
-use crate::network::model::step::StepKind;
+use super::system::{Datum, System};
+use crate::network::model::step::{Step, StepKind};
 use crate::network::protocol::ProcessEvent;
 use crate::network::protocol::run_reconstruction::plain_event;
 use crate::network::question::ballots::{Obstacle, Reason};
-use crate::network::saturation::items::Item;
+
+/// The most lines of code that describe a step.
+const CODE_LINES_MAX: usize = 6;
 
 impl System<'_> {
     /// Fails if a local state holds more ballots than a proof can number.
@@ -21,34 +23,25 @@ impl System<'_> {
         }
     }
 
-    /// Returns true if the handler of a transition panics.
-    pub(super) fn panics(&self, transition: &Transition) -> bool {
-        let panics = self.blueprint.question.implicit_requirements();
-        self.graph.items.of(transition.label).iter().any(|item| {
-            matches!(self.item(*item), Item::Fact { requirement, .. }
-                if panics >> requirement & 1 == 1)
-        })
-    }
-
     /// Returns the text of an item that is a message, with its sender.
     pub(super) fn message_text(&self, item: u32) -> Option<String> {
         let ProcessEvent::Message { from, message, .. } = self.message(item)? else { return None };
         Some(format!("{} from {from}", message.label(&Value::marked)))
     }
 
-    /// Returns the obstacle that is a transition of a local state, on a message or on none.
+    /// Returns the obstacle that is a step of a local state, on a message or on none.
     pub(super) fn obstacle(
         &mut self,
         reason: Reason,
         (local, message): (u32, Option<u32>),
-        transition: Option<&Transition>,
+        step: Option<Step>,
     ) -> Obstacle {
         let data = [Datum::Local(local)].into_iter().chain(message.map(Datum::Item));
         let lists = Vec::from_iter(data.map(|datum| self.ballots(datum)));
         let ballots = union(lists.iter().map(|list| &list[..]).chain([&[NOW][..]]));
         let shown = self.renumber(Datum::Local(local), for_display(&ballots));
         let message = message.map(|item| self.renumber(Datum::Item(item), for_display(&ballots)));
-        let step = transition.and_then(|transition| transition.steps).map(|(step, _)| step);
+        let code = step.map(|step| self.code_of(local, step)).unwrap_or_default();
         let own = step.map(|step| plain_event(&self.graph.interner, &step));
         let own = own.map(|event| &self.graph.interner.events[event as usize]);
         let (handler, event) = match (message.and_then(|item| self.message_text(item)), own) {
@@ -67,8 +60,39 @@ impl System<'_> {
             handler,
             event,
             state: self.snapshot(shown).as_ref().map(fields_text).unwrap_or_default(),
+            code,
             ballot: ballots.partition_point(|ballot| *ballot <= NOW),
             entered_by: None,
         }
+    }
+
+    /// Runs a step again, and returns the lines of code that the protocol reports for it.
+    fn code_of(&mut self, local: u32, step: Step) -> Vec<String> {
+        let (state, interner) = (self.interned(local), &mut self.graph.interner);
+        let event = plain_event(interner, &step);
+        // The queue of requests is chosen with the first of them, so `state` may have none.
+        let is_request = matches!(interner.events[event as usize], ProcessEvent::Request { .. });
+        if is_request && interner.infos[state as usize].request.is_none() {
+            return Vec::new();
+        }
+
+        let mutation = interner.question.scope.mutation;
+        let recording = Annotations::new(true).with_mutation(mutation).in_ballot(NOW);
+        recording.set_hypothetical(true);
+        let usual = std::mem::replace(&mut interner.annotations, recording);
+        interner.distinct_transitions(state, event);
+        let figures = std::mem::replace(&mut interner.annotations, usual).take_figures();
+
+        let mut lines = Vec::new();
+        for (name, figure) in figures {
+            let (Figure::CODE, Figure::Text(label)) = (name, figure) else { continue };
+            for line in label.lines() {
+                if !lines.iter().any(|known| known == line) {
+                    lines.push(line.to_owned());
+                }
+            }
+        }
+        lines.truncate(CODE_LINES_MAX);
+        lines
     }
 }

@@ -117,7 +117,7 @@ impl<'q> CutSearch<'_, 'q> {
                 lemmas.check(real, &Vec::from_iter(run.locals.chunks(1)))?;
                 if !self.has(real, &run)? {
                     let local = (run.locals[agent], None);
-                    return Err(real.obstacle(Reason::NotOpaque, local, None).into());
+                    return Err(real.obstacle(Reason::LacksState, local, None).into());
                 }
             }
             most = most.max(union([&run.ballots[..]]).len() - 1);

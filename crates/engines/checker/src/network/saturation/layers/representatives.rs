@@ -12,7 +12,8 @@ use super::layer::{Knowledge, Stage, Trigger};
 use super::numbering::{Ballots, NOW, by_rank, old_by_rank, position, selections, union};
 use super::patterns::Arrival;
 use super::report::Result;
-use super::system::{Datum, Response, Transition};
+use super::shortcuts::Likeness;
+use super::system::{Datum, Transition};
 
 /// The most pairs of states that one comparison follows.
 const PAIRS_MAX: usize = 64;
@@ -192,15 +193,15 @@ impl Representatives {
                 if let Trigger::Current(message) = trigger
                     && known.system.highest(Datum::Item(message)) == NOW
                 {
-                    let own = match &mut scratch {
-                        _ if at < agreed => continue,
-                        Some(scratch) => known.system.respond(scratch, message)?,
-                        None => Response::Unknown,
+                    if at < agreed {
+                        continue;
+                    }
+                    let likeness = match &mut scratch {
+                        Some(scratch) => known.system.likeness(scratch, other, message)?,
+                        None => Likeness::Unknown,
                     };
-                    if own != Response::Unknown
-                        && own == known.system.known_response(other, message)?
-                    {
-                        has_answer |= own != Response::Ignored;
+                    if likeness != Likeness::Unknown {
+                        has_answer |= likeness == Likeness::SameEffect;
                         continue;
                     }
                     do_all_agree = false;
@@ -233,14 +234,18 @@ impl Representatives {
     ) -> Result<Option<usize>> {
         let (ours, theirs) =
             (steps(known, local, stage, trigger)?, steps(known, other, stage, trigger)?);
-        let effect = |step: &Transition| {
-            (
-                step.label,
-                step.footprint.owner,
-                step.footprint.is_above_older,
-                step.footprint.new_ballots,
-            )
+
+        // Only the representative is searched further. So if the state breaks a condition by a
+        // draw, which may have no transition, its representative must do so too.
+        let breaks_condition = |state: u32| {
+            let mut draws = known.system.draws(state, trigger.message()).iter();
+            draws.any(|draw| draw.broken_condition(trigger.is_in_ballot(stage)).is_some())
         };
+        if breaks_condition(local) != breaks_condition(other) {
+            return Ok(None);
+        }
+
+        let effect = |step: &Transition| (step.label, step.footprint.owner);
         let outcome = |step: &Transition| (effect(step), step.next);
         let has = |all: &[Transition], one: &Transition| {
             all.iter().any(|step| outcome(step) == outcome(one))
@@ -250,7 +255,11 @@ impl Representatives {
         } else if ours.len() != theirs.len() {
             return Ok(None);
         } else if matches!(trigger, Trigger::Late(_)) {
-            // Each state may give the same answer to a late message, if it stays as it is.
+            // Each state may give the same answer to a late message, if it stays as it is. Outside
+            // a ballot, such a step would take the pair into one, where it has not been compared.
+            if stage != Stage::Entered {
+                return Ok(None);
+            }
             let is_answer = |(one, its): (&Transition, &Transition)| {
                 effect(one) == effect(its) && (one.next, its.next) == (local, other)
             };
@@ -314,7 +323,7 @@ fn steps(
     stage: Stage,
     trigger: Trigger,
 ) -> Result<Vec<Transition>> {
-    let is_within = stage == Stage::Entered || trigger.is_current();
+    let is_within = trigger.is_in_ballot(stage);
     known.system.graph.work.spend(4)?;
     let all = known.system.transitions(local, trigger.message())?;
     Ok(all.iter().filter(|step| is_within || step.highest >= NOW).copied().collect())

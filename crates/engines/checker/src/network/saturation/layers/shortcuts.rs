@@ -1,20 +1,25 @@
-//! Runs handlers on messages that are only tried, and keeps at most a fingerprint of the result.
+//! Runs handlers on messages that are only tried, without making transitions of the results.
 //!
 //! Nearly all steps of a proof are of this kind, and nearly all have the expected result. Where one
-//! has not, the caller looks at the full transitions.
+//! has not, the caller looks at the full transitions. So a shortcut may always say that it does not
+//! know, and it does so for every handler that makes a choice or draws a ballot.
 
-use std::hash::{BuildHasher, Hash, Hasher};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use foldhash::quality::FixedState;
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::engine::{self, HandlerEvent};
-use quorate_kernel::{Effects, Footprint, Protocol, Randomness, Stable, TimerCommand};
+use quorate_kernel::{
+    Effects, Footprint, OutputOf, Process, Protocol, Randomness, RecordOf, Stable, TimerCommand,
+};
+use rustc_hash::FxHashMap;
 
 use super::report::Result;
-use super::system::{Response, System};
-use crate::network::protocol::{ProcessEvent, ProcessState, RunningProcessState};
+use super::system::System;
+use crate::network::protocol::{InternTable, ProcessEvent, ProcessState, RunningProcessState};
 use crate::network::saturation::limits::Work;
+
+type Storage = <AnyProtocol as Protocol>::Stable;
 
 /// Gives the first result of every choice, and notes whether there was another.
 #[derive(Default)]
@@ -38,103 +43,217 @@ impl Randomness for Choices {
     }
 }
 
-/// A copy of a process, which is used again as long as no handler changes it.
+/// All that a handler has done, and the process after it. If two processes have equal effects on a
+/// message, they have the same transitions on it.
+///
+/// Effects are compared as values, because the hash of a user's type may leave out fields.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Effect {
+    state: Option<AnyProtocol>,
+    stable: Storage,
+    timers: Arc<BTreeSet<<AnyProtocol as Protocol>::Timer>>,
+    /// The queue of requests, and how many of them have been made.
+    requests: (u16, u16),
+    records: Vec<RecordOf<AnyProtocol>>,
+    /// The storage after the first of several records, since a crash may come there.
+    early_stable: Option<Storage>,
+    sends: Vec<(Process, <AnyProtocol as Protocol>::Message)>,
+    outputs: Vec<OutputOf<AnyProtocol>>,
+    outputs_before_sends: Vec<(Process, usize)>,
+    footprint: Footprint,
+}
+
+/// What the handler of a message does with a process, in brief.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Response<E> {
+    Ignored,
+    Effect(E),
+    /// Only the full transitions can tell.
+    Unknown,
+}
+
+/// The responses of the states that many others are compared with.
+#[derive(Default)]
+pub(super) struct Responses {
+    /// For a state of the interner and a message, the response with the id of its effect.
+    known: FxHashMap<(u32, u32), Response<u32>>,
+    effects: InternTable<Effect>,
+}
+
+/// How the responses of two processes to a message compare.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Likeness {
+    BothIgnore,
+    SameEffect,
+    /// They differ, or only the full transitions can tell.
+    Unknown,
+}
+
+/// A copy of a process, on which one handler after another is tried.
 pub(super) struct Scratch {
     agent: u16,
     before: RunningProcessState<AnyProtocol>,
-    state: Option<AnyProtocol>,
-    stable: <AnyProtocol as Protocol>::Stable,
-    effects: Effects<AnyProtocol>,
+    /// The effect of the last handler. Its process is `before`, unless `is_changed`.
+    effect: Effect,
+    is_changed: bool,
+    pending: Effects<AnyProtocol>,
+    /// The rules that the handlers have fired, as bits.
+    pub(super) fired_rules: u64,
 }
 
 impl Scratch {
-    /// Takes the effects of a handler, and the state after it. Returns their fingerprint, unless
-    /// nothing has changed, and the variables of the engine that they write.
-    fn take_result(&mut self) -> (Option<u64>, u64) {
-        let (Self { before, state, stable, effects, .. }, mut writes) = (self, 0);
-        let (mut hasher, mut has_records) = (FixedState::default().build_hasher(), false);
-        let Ok(mut released) = effects.store(|records| {
-            has_records = !records.is_empty();
-            records.hash(&mut hasher);
-            // A crash may come after the first record, and the storages must be equal by then.
-            if let [first, _, ..] = records {
-                let mut early = before.durable.stable.clone();
-                early.apply(first);
-                early.hash(&mut hasher);
-            }
+    /// Takes back what the last handler has done.
+    fn reset(&mut self) {
+        if !std::mem::take(&mut self.is_changed) {
+            return;
+        }
+        let Self { before, effect, .. } = self;
+        effect.state = Some(before.state.clone());
+        effect.stable = before.durable.stable.clone();
+        effect.timers = Arc::clone(&before.timers);
+        effect.early_stable = None;
+        effect.records.clear();
+        effect.sends.clear();
+        effect.outputs.clear();
+        effect.outputs_before_sends.clear();
+    }
+
+    /// Completes the effect of a handler that has run with this footprint.
+    fn collect(&mut self, footprint: Footprint) {
+        let Self { before, effect, pending, .. } = self;
+        effect.footprint = footprint;
+        let Ok(mut released) = pending.store(|records| {
+            effect.records.extend_from_slice(records);
             Ok::<(), std::convert::Infallible>(())
         });
-        let is_silent = !(has_records || released.has_sends() || released.has_timers_or_outputs());
-        if is_silent && state.as_ref() == Some(&before.state) {
-            return (None, 0);
+        self.is_changed = !effect.records.is_empty()
+            || released.has_sends()
+            || released.has_timers_or_outputs()
+            || effect.state.as_ref() != Some(&before.state);
+        if !self.is_changed {
+            return;
         }
-        released.outputs_before_sends().for_each(|count| (0u8, count).hash(&mut hasher));
-        released.sends().for_each(|sent| (1u8, sent).hash(&mut hasher));
-        let mut timers = Arc::clone(&before.timers);
+
+        if let [first, _, ..] = &effect.records[..] {
+            effect.early_stable.insert(before.durable.stable.clone()).apply(first);
+        }
+        effect.outputs_before_sends.extend(released.outputs_before_sends());
+        effect.sends.extend(released.sends());
         for command in released.timers() {
-            writes |= Footprint::TIMERS;
+            effect.footprint.writes |= Footprint::TIMERS;
             match command {
-                TimerCommand::Set(timer, _) if timers.contains(&timer) => {}
-                TimerCommand::Set(timer, _) => _ = Arc::make_mut(&mut timers).insert(timer),
-                TimerCommand::Cancel(timer) => _ = Arc::make_mut(&mut timers).remove(&timer),
+                TimerCommand::Set(timer, _) if effect.timers.contains(&timer) => {}
+                TimerCommand::Set(timer, _) => _ = Arc::make_mut(&mut effect.timers).insert(timer),
+                TimerCommand::Cancel(timer) => _ = Arc::make_mut(&mut effect.timers).remove(&timer),
             }
         }
-        for output in released.outputs() {
-            writes |= Footprint::OBSERVATIONS;
-            (2u8, output).hash(&mut hasher);
+        effect.outputs.extend(released.outputs());
+        if !effect.outputs.is_empty() {
+            effect.footprint.writes |= Footprint::OBSERVATIONS;
         }
-        (3u8, &*state, &*stable, timers, before.durable.requests_done).hash(&mut hasher);
-        (*state, *stable) = (Some(before.state.clone()), before.durable.stable.clone());
-        (Some(hasher.finish()), writes)
     }
 }
 
 impl System<'_> {
     /// Returns a copy of a local state, if its process is up.
     pub(super) fn scratch(&self, local: u32) -> Option<Scratch> {
-        let ProcessState::Up(up) = &self.local_state(local).state else { return None };
-        let (state, stable) = (Some(up.state.clone()), up.durable.stable.clone());
-        let agent = self.local(local).agent;
-        Some(Scratch { agent, before: up.clone(), state, stable, effects: Effects::default() })
+        let local_state = self.local_state(local);
+        let ProcessState::Up(up) = &local_state.state else { return None };
+        let effect = Effect {
+            state: Some(up.state.clone()),
+            stable: up.durable.stable.clone(),
+            timers: Arc::clone(&up.timers),
+            requests: (local_state.initial_config, up.durable.requests_done),
+            records: Vec::new(),
+            early_stable: None,
+            sends: Vec::new(),
+            outputs: Vec::new(),
+            outputs_before_sends: Vec::new(),
+            footprint: Footprint::default(),
+        };
+        Some(Scratch {
+            agent: self.local(local).agent,
+            before: up.clone(),
+            effect,
+            is_changed: false,
+            pending: Effects::default(),
+            fired_rules: 0,
+        })
     }
 
-    /// Runs the handler for a message on a copy of a process.
-    pub(super) fn respond(&mut self, scratch: &mut Scratch, message: u32) -> Result<Response> {
+    /// Returns true if a process certainly has no transition on a message, and draws no ballot.
+    pub(super) fn ignores(&mut self, scratch: &mut Scratch, message: u32) -> Result<bool> {
+        Ok(self.respond(scratch, message)? == Response::Ignored)
+    }
+
+    /// Compares the response of a process to a message with that of the local state `other`.
+    pub(super) fn likeness(
+        &mut self,
+        scratch: &mut Scratch,
+        other: u32,
+        message: u32,
+    ) -> Result<Likeness> {
+        let response = self.respond(scratch, message)?;
+        if response == Response::Unknown {
+            return Ok(Likeness::Unknown);
+        }
+        Ok(match (response, self.known_response(other, message)?) {
+            (Response::Ignored, Response::Ignored) => Likeness::BothIgnore,
+            (Response::Effect(()), Response::Effect(id))
+                if self.responses.effects[id as usize] == scratch.effect =>
+            {
+                Likeness::SameEffect
+            }
+            _ => Likeness::Unknown,
+        })
+    }
+
+    /// Runs the handler for a message on a copy of a process, and leaves the effect in that copy.
+    fn respond(&mut self, scratch: &mut Scratch, message: u32) -> Result<Response<()>> {
         let Some(ProcessEvent::Message { from, to, message }) = self.message(message) else {
             return Ok(Response::Unknown);
         };
         let (question, annotations) = (self.blueprint.question, &self.graph.interner.annotations);
-        let (who, event) =
-            ((*to, question.group, question.config), HandlerEvent::Message(*from, message.clone()));
-        let (Scratch { state, stable, effects, .. }, mut choices) =
-            (&mut *scratch, Choices::default());
-        engine::step(who, state, event, stable, effects, &mut choices, annotations);
-        annotations.take_cited();
-        let (mut footprint, (fingerprint, writes)) =
-            (annotations.take_footprint(), scratch.take_result());
-        footprint.writes |= writes;
+        let who = (*to, question.group, question.config);
+        let event = HandlerEvent::Message(*from, message.clone());
+
+        scratch.reset();
+        let Scratch { effect: Effect { state, stable, .. }, pending, .. } = scratch;
+        let mut choices = Choices::default();
+        engine::step(who, state, event, stable, pending, &mut choices, annotations);
+        scratch.fired_rules |= annotations.take_cited();
+        scratch.collect(annotations.take_footprint());
+
+        let footprint = scratch.effect.footprint;
         self.learn_delivery(scratch.agent, footprint)?;
-        let cost = if fingerprint.is_some() { Work::CALL / 2 } else { 0 };
+        let cost = if scratch.is_changed { Work::CALL / 2 } else { 0 };
         self.graph.work.spend(cost + Work::STATE / 3 * question.scope.step_cost)?;
-        Ok(match fingerprint {
-            _ if choices.has_several => Response::Unknown,
-            None => Response::Ignored,
-            Some(result) => Response::Effect(FixedState::default().hash_one((result, footprint))),
-        })
+
+        // A handler that draws a ballot may seem to ignore a message only because of the ballot
+        // that it has got here.
+        if choices.has_several || footprint.needs_judging() {
+            return Ok(Response::Unknown);
+        }
+        Ok(if scratch.is_changed { Response::Effect(()) } else { Response::Ignored })
     }
 
-    /// Returns the same for a local state that many others are compared with.
-    pub(super) fn known_response(&mut self, local: u32, message: u32) -> Result<Response> {
+    /// Returns the response of a local state that many others are compared with.
+    fn known_response(&mut self, local: u32, message: u32) -> Result<Response<u32>> {
         let key = (self.interned(local), message);
         self.graph.work.done += Work::STATE / 8;
-        if let Some(known) = self.responses.get(&key) {
+        if let Some(known) = self.responses.known.get(&key) {
             return Ok(*known);
         }
-        let response = match self.scratch(local) {
-            Some(mut scratch) => self.respond(&mut scratch, message)?,
-            None => Response::Unknown,
+
+        let Some(mut scratch) = self.scratch(local) else { return Ok(Response::Unknown) };
+        let response = match self.respond(&mut scratch, message)? {
+            Response::Ignored => Response::Ignored,
+            Response::Unknown => Response::Unknown,
+            Response::Effect(()) => {
+                Response::Effect(self.responses.effects.insert_full(scratch.effect).0 as u32)
+            }
         };
-        self.responses.insert(key, response);
+        self.responses.known.insert(key, response);
         Ok(response)
     }
 }

@@ -7,17 +7,20 @@ use std::rc::Rc;
 
 use indexmap::IndexMap;
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::engine::{ballots_in, renumbering};
+use quorate_kernel::engine::{ballots_in, has_other_ballots, renumbering};
 use quorate_kernel::monotone::{History, LocalEvent};
-use quorate_kernel::{Footprint, Process, Protocol, Renamed, Renaming, Snapshot, Stable};
+use quorate_kernel::{Footprint, Process, Protocol, Renamed, Renaming, Snapshot};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
+use super::draws::Draw;
 use super::numbering::{NOW, union};
 use super::parts::Parts;
 use super::report::{Interruption, Result};
+use super::shortcuts::Responses;
 use crate::network::model::step::{Step, StepKind};
 use crate::network::model::transition::{InternedKind, ProcessFault};
 use crate::network::protocol::{DurableState, InternTable, LocalState, ProcessEvent, ProcessState};
+use crate::network::question::ballots::Reason;
 use crate::network::question::scope::NetworkQuestion;
 use crate::network::saturation::items::{Item, Label, NOTHING};
 use crate::network::saturation::limits::{Cost, Work};
@@ -58,16 +61,6 @@ pub(super) struct Transition {
     pub(super) state: u32,
 }
 
-/// What the handler of a message does with a process, in brief.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Response {
-    Ignored,
-    /// The fingerprint of its effects and of the state afterwards.
-    Effect(u64),
-    /// Only the full transitions can tell, as where the handler makes a choice.
-    Unknown,
-}
-
 /// What a [`System`] is made for.
 #[derive(Clone)]
 pub(super) struct Blueprint<'q> {
@@ -83,6 +76,7 @@ pub(super) struct Blueprint<'q> {
 pub(super) struct System<'q> {
     pub(super) graph: LocalGraph<'q>,
     pub(super) blueprint: Blueprint<'q>,
+    has_real_ballots: bool,
     pub(super) locals: InternTable<Local>,
     pub(super) renumberings: InternTable<Vec<(u64, u64)>>,
     /// Whether the bound on entries, and that on repeats of a request, have cut off a step.
@@ -93,8 +87,9 @@ pub(super) struct System<'q> {
     /// The results of all renumberings and of all steps, in the order in which they were made.
     pub(super) renumbered: IndexMap<(Datum, u32), u32, FxBuildHasher>,
     pub(super) transitions: IndexMap<(u32, Option<u32>), Rc<[Transition]>, FxBuildHasher>,
-    /// The responses of some states of the interner to some messages.
-    pub(super) responses: FxHashMap<(u32, u32), Response>,
+    /// The draws of each key of `transitions` that has some.
+    draws: FxHashMap<(u32, Option<u32>), Vec<Draw>>,
+    pub(super) responses: Responses,
     receivers: FxHashMap<u32, u16>,
 }
 
@@ -105,10 +100,11 @@ impl<'q> System<'q> {
         graph.facts.record_inputs();
         graph.interner.records_footprints = true;
         let (locals, renumberings, local_ballots, item_ballots) = Default::default();
-        let (renumbered, transitions, responses, receivers) = Default::default();
+        let (renumbered, transitions, draws, responses, receivers) = Default::default();
         Self {
             graph,
             blueprint,
+            has_real_ballots: true,
             locals,
             renumberings,
             exceeds_entries: false,
@@ -117,6 +113,7 @@ impl<'q> System<'q> {
             item_ballots,
             renumbered,
             transitions,
+            draws,
             responses,
             receivers,
         }
@@ -124,7 +121,7 @@ impl<'q> System<'q> {
 
     /// Creates the system in which a handler that asks for a ballot gets [`NOW`].
     pub(super) fn in_current_ballot(blueprint: Blueprint<'q>, work: Work<'q>) -> Self {
-        let mut system = Self::real(blueprint, work);
+        let mut system = Self { has_real_ballots: false, ..Self::real(blueprint, work) };
         let annotations = &mut system.graph.interner.annotations;
         *annotations = std::mem::take(annotations).in_ballot(NOW);
         system
@@ -314,7 +311,7 @@ impl<'q> System<'q> {
         Ok(Some(agent))
     }
 
-    fn part_of(&self, footprint: Footprint) -> u16 {
+    pub(super) fn part_of(&self, footprint: Footprint) -> u16 {
         self.blueprint.parts.as_ref().map_or(0, |parts| parts.of(footprint) as u16)
     }
 
@@ -349,7 +346,9 @@ impl<'q> System<'q> {
     }
 
     /// Returns the transitions of a local state on a message, or else on all events that need none.
-    /// Those that change nothing are left out.
+    ///
+    /// Those that change nothing are left out, and so are those beyond the bounds on logs and
+    /// retries. A proof must therefore also judge the [`System::draws`] of the same events.
     pub(super) fn transitions(
         &mut self,
         id: u32,
@@ -358,51 +357,115 @@ impl<'q> System<'q> {
         if let Some(known) = self.transitions.get(&(id, message)) {
             return Ok(Rc::clone(known));
         }
-        let (local, mut all) = (self.local(id), Vec::new());
-        let mut outcomes = Vec::new();
+
+        let (local, mut found) = (self.local(id), Outcomes::default());
+        let received = message.map(|item| self.ballots(Datum::Item(item))).unwrap_or_default();
         match message.map(|item| self.item(item)) {
             Some(&Item::Message { event, .. }) => {
-                self.add_outcomes(
-                    local.agent,
-                    local.node,
-                    (StepKind::Deliver, event),
-                    &mut outcomes,
-                )?;
+                self.add_outcomes(local.agent, local.node, (StepKind::Deliver, event), &mut found)?;
             }
             Some(_) => {}
-            None if local.is_new => self.add_boots(local, &mut outcomes)?,
-            None => self.add_own_outcomes(local, &mut outcomes)?,
+            None if local.is_new => self.add_boots(local, &mut found)?,
+            None => self.add_own_outcomes(local, &mut found)?,
         }
-        for Outcome { node, items, footprint, steps, state } in outcomes {
+
+        let mut all = Vec::new();
+        for Outcome { node, items, footprint, steps, state } in found.kept {
             let (mut inputs, added): (Vec<u32>, Vec<u32>) =
                 items.into_iter().partition(|item| self.graph.items.inputs.has(*item));
             inputs.extend(self.graph.items.of(local.inputs));
             let [inputs, label] = [inputs, added].map(|items| self.graph.items.label(items));
+
+            let known_data = (self.locals.len(), self.item_ballots.len());
             let next = self.intern(Local { node, inputs, is_new: false, ..local });
             let mut transition = Transition { next, label, footprint, highest: 0, steps, state };
-            transition.highest = self.ballots_after(&transition).pop().unwrap_or(0);
+            let ballots = self.ballots_after(&transition);
+            transition.highest = ballots.last().copied().unwrap_or(0);
+
+            let step = steps.map(|(step, _)| step);
+            if self.hides_ballot(known_data) {
+                return Err(self.obstacle(Reason::HidesBallot, (id, message), step).into());
+            }
+            if self.invents_ballot((id, &received), &ballots, footprint) {
+                return Err(self.obstacle(Reason::UsesNumber, (id, message), step).into());
+            }
             all.push(transition);
+        }
+
+        if !found.draws.is_empty() {
+            self.draws.insert((id, message), found.draws);
         }
         Ok(Rc::clone(self.transitions.entry((id, message)).or_insert(all.into())))
     }
 
-    fn add_boots(&mut self, local: Local, outcomes: &mut Vec<Outcome>) -> Result<()> {
+    /// Returns the events behind some [`System::transitions`] that have drawn a ballot, or read the
+    /// number of one. Those transitions must have been computed.
+    pub(super) fn draws(&self, id: u32, message: Option<u32>) -> &[Draw] {
+        debug_assert!(self.transitions.contains_key(&(id, message)), "the events have not run");
+        self.draws.get(&(id, message)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns true if a step of a proof ends with a ballot that it has neither held, nor received,
+    /// nor drawn. A constant in the configuration would be one.
+    fn invents_ballot(
+        &self,
+        (local, received): (u32, &[u64]),
+        ballots_after: &[u64],
+        footprint: Footprint,
+    ) -> bool {
+        let is_drawn = |ballot: &u64| footprint.new_ballots > 0 && *ballot >= NOW;
+        let has_source = |ballot: &u64| {
+            self.local_ballots(local).contains(ballot)
+                || received.contains(ballot)
+                || is_drawn(ballot)
+        };
+        !self.has_real_ballots && !ballots_after.iter().all(has_source)
+    }
+
+    /// Returns true if one of the local states and items from these ids on holds a ballot that no
+    /// renumbering would change. Such a ballot would pass for the current one in every later layer.
+    fn hides_ballot(&self, (first_local, first_item): (usize, usize)) -> bool {
+        for id in first_local as u32..self.locals.len() as u32 {
+            let histories = &self.graph.facts.summaries[self.summary(id) as usize];
+            if has_other_ballots(&(self.local_state(id), histories), self.local_ballots(id)) {
+                return true;
+            }
+        }
+        for (id, ballots) in (0..).zip(&self.item_ballots).skip(first_item) {
+            if has_other_ballots(&(self.item(id), self.message(id)), ballots) {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn add_boots(&mut self, local: Local, outcomes: &mut Outcomes) -> Result<()> {
         let before = self.graph.nodes[local.node as usize];
         let LocalState { process, state, .. } = self.graph.local_state(before).clone();
         let ProcessState::Down(durable) = state else { return Ok(()) };
         let boots = self.graph.interner.booted(process, 0, durable, Vec::new());
         let range = self.graph.interner.table.append(None, boots);
+        let event = self.graph.interner.intern_event(ProcessEvent::Restart { who: process });
+        let step = Step { kind: StepKind::Restart, process: process.0, event, branch: 0 };
         for boot in self.graph.interner.table.get(range).to_vec() {
             let footprint = self.graph.interner.table.effects_of(&boot).details.footprint;
             self.learn(footprint, true)?;
             let (after, items) = self.graph.outcome(before, boot);
+            outcomes.note_draw(step, self.judged_footprint(footprint, &items));
+
             // A first boot and a restart lead to the same states.
             let node = self.changed(after, |local| {
                 if let ProcessState::Up(up) = &mut local.state {
                     up.never_crashed = false;
                 }
             });
-            outcomes.push(Outcome { node, items, footprint, steps: None, state: before.state });
+            outcomes.kept.push(Outcome {
+                node,
+                items,
+                footprint,
+                steps: None,
+                state: before.state,
+            });
         }
         Ok(())
     }
@@ -414,7 +477,7 @@ impl<'q> System<'q> {
         self.graph.intern(Node { state, ..node })
     }
 
-    fn add_own_outcomes(&mut self, local: Local, outcomes: &mut Vec<Outcome>) -> Result<()> {
+    fn add_own_outcomes(&mut self, local: Local, outcomes: &mut Outcomes) -> Result<()> {
         let node = self.graph.nodes[local.node as usize];
         let info = self.graph.interner.info_of(node.state);
         let faults = info.faults.iter().filter_map(|&(fault, event)| match fault {
@@ -454,57 +517,123 @@ impl<'q> System<'q> {
         agent: u16,
         node: u32,
         (kind, event): (StepKind, u32),
-        outcomes: &mut Vec<Outcome>,
+        outcomes: &mut Outcomes,
     ) -> Result<()> {
         let state = self.graph.nodes[node as usize].state;
         let (from, to) = self.graph.edges_of(node, kind, event)?;
+        let plain_step = Step { kind, process: agent % self.processes(), event, branch: 0 };
+
+        // A crash and a restart happen to every part, and always have an edge.
         if !matches!(kind, StepKind::Crash | StepKind::Restart) {
             let footprint = self.footprint(state, event, false)?;
             if kind == StepKind::Deliver {
                 self.learn_delivery(agent, footprint)?;
             } else if self.part_of(footprint) != agent / self.processes() {
+                // The agent of the other part takes this step, and has the variables that it reads.
                 return Ok(());
             }
+            if footprint.needs_judging() {
+                self.note_draws(node, plain_step, outcomes);
+            }
         }
+
         for at in from as usize..to as usize {
             let (edge, (step, restart)) = (self.graph.edges[at], self.graph.steps[at]);
-            let (mut footprint, mut reached) = (Footprint::default(), state);
-            for Step { kind, event, branch, .. } in [step].into_iter().chain(restart) {
-                let (range, table) = (
-                    self.graph.interner.transition_range(reached, event),
-                    &self.graph.interner.table,
-                );
-                let taken = table.get(range)[branch as usize];
-                let own = table.effects_of(&taken).details.footprint;
-                self.learn(own, kind == StepKind::Restart)?;
-                let new_ballots = footprint.new_ballots + own.new_ballots;
-                (footprint, reached) =
-                    (Footprint { new_ballots, ..footprint.union(own) }, taken.next);
-            }
-            let entries = |state: u32| match &self.graph.interner.local_states[state as usize].state
-            {
-                ProcessState::Up(up) => up.durable.stable.log_length(),
-                ProcessState::Down(durable) => durable.stable.log_length(),
-                _ => 0,
-            };
+            let (footprint, reached) = self.follow(state, (step, restart))?;
+            let items = self.graph.items.of(edge.label).to_vec();
+            outcomes.note_draw(plain_step, self.judged_footprint(footprint, &items));
+
+            // The verdict states both bounds if they cut off a step. A log that begins with more
+            // entries than its bound may keep them.
+            let entries_max = self.entries_of(state).max(self.blueprint.entries.into());
             if edge.cost.contains(Cost::RETRY) {
                 self.exceeds_retries = true;
-            } else if entries(reached) > entries(state).max(self.blueprint.entries.into()) {
-                // A log that begins with more entries than the bound may keep them.
+            } else if self.entries_of(reached) > entries_max {
                 self.exceeds_entries = true;
             } else {
-                let (items, steps) =
-                    (self.graph.items.of(edge.label).to_vec(), Some((step, restart)));
-                outcomes.push(Outcome { node: edge.next, items, footprint, steps, state });
+                debug_assert_eq!(edge.cost, Cost::FREE, "only retries are counted");
+                let steps = Some((step, restart));
+                outcomes.kept.push(Outcome { node: edge.next, items, footprint, steps, state });
             }
         }
         Ok(())
+    }
+
+    /// Notes the draws of all outcomes of an event. Those that change nothing have no edge.
+    fn note_draws(&mut self, node: u32, step: Step, outcomes: &mut Outcomes) {
+        let node = self.graph.nodes[node as usize];
+        let range = self.graph.interner.transition_range(node.state, step.event);
+        for transition in self.graph.interner.table.get(range).to_vec() {
+            let footprint = self.graph.interner.table.effects_of(&transition).details.footprint;
+            let (_, items) = self.graph.outcome(node, transition);
+            outcomes.note_draw(step, self.judged_footprint(footprint, &items));
+        }
+    }
+
+    /// Returns the footprint by which the draws of a step with these items are judged.
+    ///
+    /// The message of a failed assertion may print ballots. That loses no counterexample, because
+    /// the panic itself ends the proof.
+    fn judged_footprint(&self, footprint: Footprint, items: &[u32]) -> Footprint {
+        Footprint { uses_numbers: footprint.uses_numbers && !self.has_panic(items), ..footprint }
+    }
+
+    /// Returns true if these items tell of a panic.
+    pub(super) fn has_panic(&self, items: &[u32]) -> bool {
+        let panics = self.blueprint.question.implicit_requirements();
+        items.iter().any(|item| {
+            matches!(self.item(*item), Item::Fact { requirement, .. }
+                if panics >> requirement & 1 == 1)
+        })
+    }
+
+    /// Follows a step and the restart after it. Returns their footprint, and the state of the
+    /// interner that they reach.
+    fn follow(&mut self, state: u32, steps: (Step, Option<Step>)) -> Result<(Footprint, u32)> {
+        let (mut both, mut reached) = (Footprint::default(), state);
+        for Step { kind, event, branch, .. } in [steps.0].into_iter().chain(steps.1) {
+            let range = self.graph.interner.transition_range(reached, event);
+            let taken = self.graph.interner.table.get(range)[branch as usize];
+            let footprint = self.graph.interner.table.effects_of(&taken).details.footprint;
+            self.learn(footprint, kind == StepKind::Restart)?;
+
+            // If the two name different owners, no run takes both, so keeping either only adds runs.
+            let new_ballots = both.new_ballots.saturating_add(footprint.new_ballots);
+            both = Footprint { new_ballots, ..both.union(footprint) };
+            reached = taken.next;
+        }
+        Ok((both, reached))
+    }
+
+    /// Returns the number of entries in the log of a state of the interner.
+    fn entries_of(&self, state: u32) -> usize {
+        self.graph.interner.local_states[state as usize].state.log_length()
     }
 
     /// Returns the sender and the content of an item that is a message.
     pub(super) fn message(&self, item: u32) -> Option<&ProcessEvent<AnyProtocol>> {
         let Item::Message { event, .. } = *self.item(item) else { return None };
         Some(&self.graph.interner.events[event as usize])
+    }
+}
+
+/// What some events do with a local state.
+#[derive(Default)]
+struct Outcomes {
+    kept: Vec<Outcome>,
+    /// At most one draw for each event.
+    draws: Vec<Draw>,
+}
+
+impl Outcomes {
+    fn note_draw(&mut self, step: Step, footprint: Footprint) {
+        if !footprint.needs_judging() {
+            return;
+        }
+        match self.draws.iter_mut().find(|draw| draw.step.event == step.event) {
+            Some(draw) => draw.footprint = draw.footprint.union(footprint),
+            None => self.draws.push(Draw { step, footprint }),
+        }
     }
 }
 

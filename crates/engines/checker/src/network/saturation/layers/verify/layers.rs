@@ -272,11 +272,8 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
                         && lasting.iter().all(|item| items.contains(item))
                 });
             ensure(is_listed, || {
-                let texts = wanted
-                    .iter()
-                    .filter_map(|set| set.first())
-                    .map(|local| system.text(Datum::Local(*local)));
-                format!("no cut has the state {}", Vec::from_iter(texts).join("; "))
+                let locals = Vec::from_iter(wanted.iter().filter_map(BTreeSet::first).copied());
+                format!("no cut has the state {}", system.texts_of(&locals).join("; "))
             })?;
         }
         Ok(())

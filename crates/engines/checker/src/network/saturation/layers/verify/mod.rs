@@ -1,16 +1,24 @@
 //! Verifies a [`BallotCertificate`].
 //!
-//! The verifier runs the protocol's handlers through the same [`System`] as the search, and uses
-//! nothing else of it. It compares no states with each other, and looks for no
-//! representative. It checks four things:
+//! The verifier compares no states with each other, and looks for no representative. It checks
+//! five things:
 //!
 //! 1. The beginning of a run leads into the cuts, and so does one ballot from each cut.
 //! 2. No state on the way violates a requirement.
 //! 3. Every step keeps the conditions of communication closure.
 //! 4. Each representative does all that the state does whose place it takes.
+//! 5. Every state of an exhaustive search with a few real ballots lies in a cut, and violates no
+//!    requirement.
+//!
+//! The first four get their transitions from the same [`System`] as the search. They use none of
+//! its shortcuts, and judge the draws of ballots on the plain executions of the handlers. The fifth
+//! knows nothing of layers, parts or that system, so it can find a mistake that the others share.
 
+mod executions;
 mod layers;
+mod membership;
 mod reader;
+mod real_ballots;
 mod replacements;
 mod steps;
 
@@ -19,12 +27,13 @@ use quorate_kernel::any::AnyProtocol;
 
 use self::layers::Explorer;
 use self::reader::Claims;
+pub use self::real_ballots::RealBallotSearch;
 use self::steps::Rules;
 use super::parts::Parts;
 use super::report::Interruption;
 use super::system::{Blueprint, System};
 use super::{Question, generalised};
-use crate::network::question::ballots::BallotCertificate;
+use crate::network::question::ballots::{BallotCertificate, Reason};
 use crate::network::saturation::limits::Work;
 use crate::network::saturation::served;
 use crate::{SearchProgress, StopReason};
@@ -34,6 +43,8 @@ use crate::{SearchProgress, StopReason};
 pub struct VerifiedBallots {
     /// The number of states within ballots, each with a set of local states for every process.
     pub states: u64,
+    /// The exhaustive search with real ballots, all of whose states lie in the cuts.
+    pub real: RealBallotSearch,
     /// Whether the certificate's bound on the entries of a log has ended some run.
     pub limits_entries: bool,
     /// Whether the bound on repeats of a half-stored request has ended some run.
@@ -59,6 +70,12 @@ impl From<Interruption> for Rejection {
     fn from(interruption: Interruption) -> Self {
         match interruption {
             Interruption::Stopped(reason) => Self::Stopped(reason),
+            Interruption::Obstacle(obstacle) if obstacle.reason == Reason::HidesBallot => {
+                Self::Invalid("a ballot is left out of the implementation of `Renamed`".into())
+            }
+            Interruption::Obstacle(_) => {
+                Self::Invalid("a step has a ballot that it has neither received nor drawn".into())
+            }
             _ => Self::Invalid("the parts of a process share a variable".into()),
         }
     }
@@ -98,10 +115,13 @@ pub(crate) fn verify(
     ensure(system.agents() <= 64, || "there are too many parts".into())?;
     let claims = Claims::read(&mut system, certificate)?;
     let mut rules = Rules::new(system, &claims);
-    replacements::check(&mut rules, &claims)?;
+    let replacements = replacements::check(&mut rules, &claims)?;
     let states = Explorer::new(&mut rules, &claims).check_all()?;
     rules.check_facts()?;
-    let System { exceeds_entries, exceeds_retries, graph, .. } = rules.system;
-    ensure(!graph.interner.is_truncated.get(), || "a step has too many outcomes".into())?;
-    Ok(VerifiedBallots { states, limits_entries: exceeds_entries, limits_retries: exceeds_retries })
+    let mut system = rules.system;
+    ensure(!system.graph.interner.is_truncated.get(), || "a step has too many outcomes".into())?;
+
+    let (limits_entries, limits_retries) = (system.exceeds_entries, system.exceeds_retries);
+    let real = real_ballots::compare(&mut system, &claims, &replacements)?;
+    Ok(VerifiedBallots { states, real, limits_entries, limits_retries })
 }

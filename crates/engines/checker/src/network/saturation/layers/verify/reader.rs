@@ -123,9 +123,14 @@ impl Claims {
         for (derivation, text) in &certificate.data {
             let made =
                 data.make(system, derivation, text)?.filter(|datum| system.text(*datum) == *text);
-            data.0.push(made.ok_or_else(|| {
-                Rejection::Invalid(format!("the protocol does not make \"{text}\""))
-            })?);
+            let Some(made) = made else {
+                return Err(Rejection::Invalid(format!(
+                    "the protocol does not make its state or message number {}. If the code has \
+                     changed, make a new certificate",
+                    data.0.len()
+                )));
+            };
+            data.0.push(made);
         }
         let mut patterns = BTreeMap::new();
         for pattern in data.items(&certificate.patterns)? {
@@ -139,10 +144,8 @@ impl Claims {
             let [one, its] =
                 [own, other].map(|local| (system.local(local).agent, system.local(local).inputs));
             ensure(fits && one == its, || {
-                format!(
-                    "\"{}\" cannot take the place of another state",
-                    system.text(Datum::Local(other))
-                )
+                let text = system.texts_of(&[other]).remove(0);
+                format!("\"{text}\" cannot take the place of another state")
             })?;
             representatives.insert(own, other);
         }

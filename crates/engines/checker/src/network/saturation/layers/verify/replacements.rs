@@ -1,92 +1,158 @@
 //! Checks that each representative simulates the state whose place it takes.
 
-use rustc_hash::FxHashSet;
+use std::rc::Rc;
 
+use indexmap::IndexSet;
+use rustc_hash::{FxBuildHasher, FxHashMap};
+
+use super::executions::{self, Execution};
 use super::reader::Claims;
 use super::steps::{Rules, Time};
 use super::{Result, ensure};
 use crate::network::saturation::layers::numbering::{
     BALLOTS_MAX, NOW, by_rank, old_by_rank, union,
 };
-use crate::network::saturation::layers::system::{Datum, Response, Transition};
+use crate::network::saturation::layers::system::{Datum, Transition};
 
 /// The most pairs of states that one representative may lead to.
 const PAIRS_MAX: usize = 10_000;
 
-/// The representative must have each step of the current ballot that the state has. If the two
-/// steps lead to different states, those must be alike in turn, in this ballot and in later ones.
-pub(super) fn check(rules: &mut Rules<'_, '_>, claims: &Claims) -> Result<()> {
-    let mut seen = FxHashSet::default();
-    for (&own, &other) in &claims.representatives {
-        let (mut open, most) = (vec![(own, other, Time::Earlier)], seen.len() + PAIRS_MAX);
-        while let Some(pair) = open.pop() {
-            let is_simulated = !seen.insert(pair)
-                || seen.len() <= most && simulates(rules, claims, pair, &mut open)?;
-            ensure(is_simulated, || {
-                let [own, other] = [own, other].map(|local| rules.system.text(Datum::Local(local)));
-                format!("\"{other}\" does not do all that \"{own}\" does")
-            })?;
-        }
-    }
-    Ok(())
-}
+/// A state, the state that simulates it, and the time of both.
+type Pair = (u32, u32, Time);
 
-fn simulates(
-    rules: &mut Rules<'_, '_>,
-    claims: &Claims,
-    (own, other, time): (u32, u32, Time),
-    open: &mut Vec<(u32, u32, Time)>,
-) -> Result<bool> {
-    let held = union([own, other].map(|local| rules.system.local_ballots(local)));
-    // Each event is a message or none, and whether it makes the agent enter the ballot.
-    let mut events = vec![(None, false)];
-    for pattern in rules.patterns_for(own) {
-        let has_ballot = rules.system.highest(Datum::Item(pattern)) > 0;
-        let enters = has_ballot || claims.entering.contains(&pattern);
-        events.extend(
-            rules
-                .instances(pattern, false, &held)
-                .into_iter()
-                .map(|message| (Some(message), enters)),
-        );
-        if has_ballot && (time == Time::Now || claims.late.contains(&pattern)) {
-            events.extend(
-                rules
-                    .instances(pattern, true, &held)
-                    .into_iter()
-                    .map(|message| (Some(message), false)),
-            );
-        }
-    }
-    let is_alike = rules.system.summary(own) == rules.system.summary(other);
-    let mut scratch = rules.system.scratch(own).filter(|_| is_alike);
-    for (message, enters) in events {
-        if let (Some(message), true, Some(scratch)) = (message, enters, &mut scratch) {
-            let response = rules.system.respond(scratch, message)?;
-            if response != Response::Unknown
-                && response == rules.system.known_response(other, message)?
-            {
-                continue;
+/// A message or none, and whether it makes the agent enter the ballot.
+type Event = (Option<u32>, bool);
+
+/// Checks that each representative has every step of the current ballot that its state has. If the
+/// two steps lead to different states, those must be alike in turn, in this ballot and later ones.
+///
+/// Returns each state between two ballots that was met, with the state that simulates it. The
+/// ballots of such a pair are numbered together by their rank.
+pub(super) fn check(rules: &mut Rules<'_, '_>, claims: &Claims) -> Result<Vec<(u32, u32)>> {
+    let mut claimed =
+        Vec::from_iter(claims.representatives.iter().map(|(own, other)| (*own, *other)));
+    claimed.sort_unstable_by_key(|(own, other)| (*other, *own));
+
+    let mut seen = IndexSet::<Pair, FxBuildHasher>::default();
+    for group in claimed.chunk_by(|a, b| a.1 == b.1) {
+        let mut simulation =
+            Simulation { rules, claims, open: Vec::new(), known: FxHashMap::default() };
+        for &(own, other) in group {
+            let most = seen.len() + PAIRS_MAX;
+            simulation.open.push((own, other, Time::Earlier));
+            while let Some(pair) = simulation.open.pop() {
+                let is_simulated =
+                    !seen.insert(pair) || seen.len() <= most && simulation.holds(pair)?;
+                ensure(is_simulated, || {
+                    let texts = simulation.rules.system.texts_of(&[own, other]);
+                    format!("\"{}\" does not do all that \"{}\" does", texts[1], texts[0])
+                })?;
             }
         }
-        let counts = |step: &&Transition| time == Time::Now || enters || step.highest >= NOW;
+    }
+
+    let between_ballots = seen.into_iter().filter(|(.., time)| *time == Time::Earlier);
+    Ok(between_ballots.map(|(own, other, _)| (own, other)).collect())
+}
+
+/// The check of the states that have one representative.
+struct Simulation<'s, 'c, 'q> {
+    rules: &'s mut Rules<'c, 'q>,
+    claims: &'s Claims,
+    /// The pairs that have yet to be checked.
+    open: Vec<Pair>,
+    /// The executions of the simulating states, by the state and the event's message.
+    known: FxHashMap<(u32, Option<u32>), Rc<[Execution]>>,
+}
+
+impl Simulation<'_, '_, '_> {
+    fn holds(&mut self, pair: Pair) -> Result<bool> {
+        for event in self.events(pair) {
+            if !self.holds_on(pair, event)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns all that can happen to a pair in the current ballot.
+    fn events(&mut self, (own, other, time): Pair) -> Vec<Event> {
+        let (rules, claims) = (&mut *self.rules, self.claims);
+        let held = union([own, other].map(|local| rules.system.local_ballots(local)));
+        let mut events = vec![(None, false)];
+        for pattern in rules.patterns_for(own) {
+            let has_ballot = rules.system.highest(Datum::Item(pattern)) > 0;
+            let enters = has_ballot || claims.entering.contains(&pattern);
+            for message in rules.instances(pattern, false, &held) {
+                events.push((Some(message), enters));
+            }
+            if has_ballot && (time == Time::Now || claims.late.contains(&pattern)) {
+                for message in rules.instances(pattern, true, &held) {
+                    events.push((Some(message), false));
+                }
+            }
+        }
+        events
+    }
+
+    fn executions(&mut self, local: u32, message: Option<u32>) -> Result<Vec<Execution>> {
+        match message {
+            Some(message) => executions::on_message(&mut self.rules.system, local, message),
+            None => Ok(executions::on_own_events(&self.rules.system, local)),
+        }
+    }
+
+    fn holds_on(&mut self, pair: Pair, (message, enters): Event) -> Result<bool> {
+        let (own, other, time) = pair;
+        let ours = self.executions(own, message)?;
+        if !self.known.contains_key(&(other, message)) {
+            let theirs = self.executions(other, message)?;
+            self.known.insert((other, message), theirs.into());
+        }
+        let theirs = Rc::clone(&self.known[&(other, message)]);
+
+        // Only the representative is followed further. So the verifier would not notice a draw that
+        // the state alone makes.
+        let is_now = time == Time::Now || enters;
+        let misuses = |executions| executions::misuse_of_ballots(executions, is_now).is_some();
+        if misuses(&ours) {
+            return Ok(misuses(&theirs));
+        }
+
+        let system = &self.rules.system;
+        let is_settled = message.is_some()
+            && (executions::are_idle(system, own, &ours)
+                || enters && executions::have_same_result(system, [own, other], [&ours, &theirs]));
+        if is_settled {
+            return Ok(true);
+        }
+        self.has_all_transitions(pair, (message, enters))
+    }
+
+    fn has_all_transitions(&mut self, pair: Pair, (message, enters): Event) -> Result<bool> {
+        let ((own, other, time), system) = (pair, &mut self.rules.system);
         let (ours, theirs) =
-            (rules.system.transitions(own, message)?, rules.system.transitions(other, message)?);
-        let (ours, theirs) = (
-            Vec::from_iter(ours.iter().filter(counts)),
-            Vec::from_iter(theirs.iter().filter(counts)),
-        );
-        let effect = |Transition { label, footprint, .. }: &Transition| {
-            (*label, footprint.owner, footprint.new_ballots, footprint.is_above_older)
-        };
+            (system.transitions(own, message)?, system.transitions(other, message)?);
+        let is_now = time == Time::Now || enters;
+        let counts = |step: &&Transition| is_now || step.highest >= NOW;
+        let ours = Vec::from_iter(ours.iter().filter(counts));
+        let theirs = Vec::from_iter(theirs.iter().filter(counts));
+
         // A late message must leave both states as they are, and not make one of the other.
-        let is_kept = |step: &Transition, from| (step.next == from) || step.highest > NOW;
         let is_late = time == Time::Now
             && !enters
-            && message.is_some_and(|item| rules.system.highest(Datum::Item(item)) > 0);
-        if is_late && !ours.iter().all(|step| is_kept(step, own)) {
+            && message.is_some_and(|item| system.highest(Datum::Item(item)) > 0);
+        if is_late && ours.iter().any(|step| step.next != own && step.highest <= NOW) {
             return Ok(false);
         }
+
+        // A step with a crash and a restart has the draws of two executions, so those count here.
+        let effect = |Transition { label, footprint, .. }: &Transition| {
+            let is_misuse = footprint.uses_numbers
+                || footprint.new_ballots > 1
+                || is_now && footprint.is_above_older;
+            (*label, footprint.owner, is_misuse)
+        };
         for (at, step) in ours.iter().enumerate() {
             if theirs.iter().any(|its| (effect(its), its.next) == (effect(step), step.next)) {
                 continue;
@@ -94,16 +160,16 @@ fn simulates(
             let Some(its) = theirs.get(at).filter(|its| effect(its) == effect(step)) else {
                 return Ok(false);
             };
-            let after = union([step, its].map(|one| rules.system.local_ballots(one.next)));
+            let after = union([step, its].map(|one| system.local_ballots(one.next)));
             if after.last() > Some(&NOW) || after.len() > BALLOTS_MAX {
                 return Ok(false);
             }
-            let [now, later] =
-                [&old_by_rank(&after) as &dyn Fn(u64) -> u64, &by_rank(&after)].map(|number| {
-                    [step, its].map(|one| rules.system.renumber(Datum::Local(one.next), number))
-                });
-            open.extend([(now[0], now[1], Time::Now), (later[0], later[1], Time::Earlier)]);
+
+            let next = [step.next, its.next].map(Datum::Local);
+            let now = next.map(|local| system.renumber(local, old_by_rank(&after)));
+            let later = next.map(|local| system.renumber(local, by_rank(&after)));
+            self.open.extend([(now[0], now[1], Time::Now), (later[0], later[1], Time::Earlier)]);
         }
+        Ok(true)
     }
-    Ok(true)
 }

@@ -6,13 +6,14 @@ use std::rc::Rc;
 use quorate_kernel::monotone::Witnesses;
 use rustc_hash::FxHashMap;
 
+use super::executions::Execution;
 use super::reader::Claims;
-use super::{Result, ensure};
+use super::{Rejection, Result, executions};
 use crate::network::saturation::items::{Item, ItemSet};
 use crate::network::saturation::layers::numbering::{
     BALLOTS_MAX, NOW, old, old_by_rank, placements, position,
 };
-use crate::network::saturation::layers::system::{Datum, Response, System, Transition};
+use crate::network::saturation::layers::system::{Datum, System, Transition};
 
 /// The time of an agent's last step.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -80,8 +81,19 @@ impl<'c, 'q> Rules<'c, 'q> {
         self.system.renumber(Datum::Item(message), number)
     }
 
-    fn require(&self, holds: bool, local: u32, what: &str) -> Result<()> {
-        ensure(holds, || format!("\"{}\" {what}", self.system.text(Datum::Local(local))))
+    fn require(&mut self, holds: bool, local: u32, what: &str) -> Result<()> {
+        if holds {
+            return Ok(());
+        }
+        Err(Rejection::Invalid(format!("\"{}\" {what}", self.system.texts_of(&[local])[0])))
+    }
+
+    /// Checks the draws of some executions of a local state, whether or not they have an effect.
+    fn check_draws(&mut self, local: u32, executions: &[Execution], is_now: bool) -> Result<()> {
+        match executions::misuse_of_ballots(executions, is_now) {
+            Some(what) => self.require(false, local, what),
+            None => Ok(()),
+        }
     }
 
     /// Returns the steps of an agent on an item of the state, or else all that need none.
@@ -151,13 +163,14 @@ impl<'c, 'q> Rules<'c, 'q> {
             return Ok(known.clone());
         }
         let (held, mut all) = (self.system.ballots(Datum::Local(local)), Vec::new());
-        let Some(mut scratch) = self.system.scratch(local) else { return Ok(all) };
         for pattern in self.patterns_for(local) {
             let has_ballot = self.system.highest(Datum::Item(pattern)) > 0;
             for message in
                 if has_ballot { self.instances(pattern, true, &held) } else { Vec::new() }
             {
-                if self.system.respond(&mut scratch, message)? == Response::Ignored {
+                let executions = executions::on_message(&mut self.system, local, message)?;
+                self.check_draws(local, &executions, true)?;
+                if executions::are_idle(&self.system, local, &executions) {
                     continue;
                 }
                 for step in self.system.transitions(local, Some(message))?.iter() {
@@ -210,6 +223,8 @@ impl<'c, 'q> Rules<'c, 'q> {
         step: &Transition,
     ) -> Result<bool> {
         let is_now = time == Time::Now || event.1;
+        // A step with a crash and a restart has the draws of two executions.
+        self.require(!step.footprint.uses_numbers, local, "reads the number of a ballot")?;
         self.require(step.footprint.new_ballots <= 1, local, "opens two ballots in one step")?;
         self.require(
             !(is_now && step.footprint.is_above_older),
@@ -239,7 +254,14 @@ impl<'c, 'q> Rules<'c, 'q> {
         event: (Option<u32>, bool),
         all: &mut Vec<Outcome>,
     ) -> Result<()> {
-        for step in self.system.transitions(agent.0, event.0)?.iter() {
+        let (local, time) = agent;
+        let executions = match event.0 {
+            Some(message) => executions::on_message(&mut self.system, local, message)?,
+            None => executions::on_own_events(&self.system, local),
+        };
+        self.check_draws(local, &executions, time == Time::Now || event.1)?;
+
+        for step in self.system.transitions(local, event.0)?.iter() {
             if self.is_of_this_ballot(agent, event, step)? {
                 self.require(
                     self.system.local_ballots(step.next).len() <= BALLOTS_MAX,
@@ -248,15 +270,15 @@ impl<'c, 'q> Rules<'c, 'q> {
                 )?;
                 let items = self.system.graph.items.of(step.label).to_vec();
                 let mut items = self.checked(agent, &items)?;
-                items.extend(
-                    step.footprint
-                        .owner
-                        .map(|who| self.system.graph.items.intern(Item::Owner(who.0))),
-                );
-                all.push((
-                    (step.next, if agent.1 == Time::Zero { Time::Zero } else { Time::Now }),
-                    items,
-                ));
+
+                // Before the first ballot there is none that could belong to a process.
+                if let Some(owner) = step.footprint.owner
+                    && time != Time::Zero
+                {
+                    items.push(self.system.graph.items.intern(Item::Owner(owner.0)));
+                }
+                let next_time = if time == Time::Zero { Time::Zero } else { Time::Now };
+                all.push(((step.next, next_time), items));
             }
         }
         Ok(())
@@ -279,6 +301,7 @@ impl<'c, 'q> Rules<'c, 'q> {
                 self.facts.extend(is_paired.then_some(item));
                 continue;
             }
+            self.require(own.len() <= BALLOTS_MAX, local, "sends too many ballots in a message")?;
             let pattern = self.pattern_of(item);
             self.require(
                 own.last().is_none_or(|highest| *highest == NOW),
@@ -300,15 +323,19 @@ impl<'c, 'q> Rules<'c, 'q> {
     /// Checks that no fact of one ballot, which is forgotten, contradicts a fact of a later one.
     pub(super) fn check_facts(&mut self) -> Result<()> {
         for &fact in &self.facts {
+            // A fact without a ballot is never forgotten.
             let earlier = self.system.renumber(Datum::Item(fact), |_| old(0));
-            for &later in self.facts.iter().filter(|_| earlier != fact) {
+            if earlier == fact {
+                continue;
+            }
+            for &later in &self.facts {
                 let mut pair = ItemSet::default();
-                [earlier, later].into_iter().for_each(|item| pair.insert(item));
-                let violated =
-                    self.system.graph.violated(&pair, 0, self.system.blueprint.served)?;
-                ensure(violated == 0, || {
-                    format!("\"{}\" matters after its ballot", self.system.text(Datum::Item(fact)))
-                })?;
+                pair.insert(earlier);
+                pair.insert(later);
+                if self.system.graph.violated(&pair, 0, self.system.blueprint.served)? != 0 {
+                    let text = self.system.text_among(Datum::Item(fact), &[NOW]);
+                    return Err(Rejection::Invalid(format!("\"{text}\" matters after its ballot")));
+                }
             }
         }
         Ok(())

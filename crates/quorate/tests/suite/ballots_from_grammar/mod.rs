@@ -1,0 +1,105 @@
+//! Tests the proof for all ballots by brute force, on programs that know nothing of what it expects.
+//!
+//! The proof may refuse a program. But if it proves one, the verifier must accept the certificate,
+//! and every state of its exhaustive search with four real ballots must lie in a cut. The engines are
+//! called directly, because the bounded searches after each refusal would take all the time.
+//! `python/tests/test_ballots_from_grammar.py` does the same through a file and a command.
+
+mod grammar;
+mod machine;
+
+use std::collections::BTreeMap;
+
+use quorate::internal::NetworkRunner;
+use quorate::prelude::*;
+use quorate::{Catalogue, Experiment, Result};
+use quorate_checker::network::{
+    ANY, BallotOptions, NetworkSearchOptions, Reason, SearchScope, saturate_ballots, verify_ballots,
+};
+use quorate_checker::{SearchBudget, SearchProgress};
+
+use self::grammar::Program;
+use self::machine::Machine;
+
+/// The work of one proof, which is that of about a fifth of a second.
+const WORK_MAX: u64 = 12_000_000;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Answer {
+    /// It is proved, and the certificate has all states with four real ballots.
+    Proved,
+    /// It is proved, and the verifier's work has sufficed only for fewer ballots.
+    ProvedWithFewerBallots,
+    Refused,
+    Violated,
+    /// The proof has spent its work.
+    Unfinished,
+}
+
+fn options(runner: &NetworkRunner<'_>, program: &Program) -> NetworkSearchOptions {
+    let model = &runner.instance.plan_generator.model;
+    let mut scope = SearchScope::for_model(model, false);
+    (scope.timeouts_max, scope.timer_ratio) = (None, None);
+    (scope.crashes, scope.restarts) = if program.has_restarts { (ANY, ANY) } else { (0, 0) };
+    NetworkSearchOptions {
+        scope,
+        inputs: vec![vec![Some(Value(0)), None]],
+        values: Vec::new(),
+        faulty: vec![Default::default()],
+        budget: SearchBudget { steps_max: Some(WORK_MAX), ..SearchBudget::default() },
+        wide_fingerprints: false,
+        threads: 1,
+        checkpoint_file: None,
+        hosts: None,
+    }
+}
+
+/// Tries the proof on the program with a seed, and checks it by brute force.
+fn answer(catalogue: &Catalogue, seed: u64) -> Result<Answer> {
+    let mut question = Question::new(2, 1).protocol("generated").set("program", seed);
+    question.subject.require = vec!["uniform-agreement".into()];
+    let experiment = Experiment::new(catalogue, &question)?;
+    let (runner, program) = (NetworkRunner::new(&experiment)?, Program::generate(seed));
+    let (instance, mut options) = (runner.instance.as_dyn(), options(&runner, &program));
+
+    let proof = BallotOptions { entries: u16::MAX, seed, has_certificate: true };
+    let found = saturate_ballots(&instance, &options, proof, &SearchProgress::default()).findings;
+    if !found.counterexamples.is_empty() {
+        return Ok(Answer::Violated);
+    }
+    let Some(ballots) = found.ballots else { return Ok(Answer::Unfinished) };
+    let Some(certificate) = ballots.certificate else {
+        let lacks_state =
+            ballots.obstacle.as_ref().is_some_and(|why| why.reason == Reason::LacksState);
+        assert!(!lacks_state, "seed {seed}: a random run leaves the proof\n{program:?}");
+        return Ok(Answer::Refused);
+    };
+
+    options.budget.steps_max = None;
+    match verify_ballots(&instance, &options, &certificate, &SearchProgress::default()) {
+        Ok(verified) if verified.real.is_complete => Ok(Answer::Proved),
+        Ok(_) => Ok(Answer::ProvedWithFewerBallots),
+        Err(rejection) => panic!("seed {seed}: {rejection:?}\n{program:?}"),
+    }
+}
+
+fn catalogue() -> Catalogue {
+    let mut catalogue = Catalogue::known().clone();
+    catalogue.add(protocol::<Machine>().into());
+    catalogue
+}
+
+#[test]
+#[expect(clippy::print_stdout, reason = "the log of a soak run tells what was tested")]
+fn every_state_with_four_real_ballots_lies_in_a_cut() -> Result<()> {
+    let (catalogue, mut counts) = (catalogue(), BTreeMap::<Answer, usize>::new());
+    for seed in quorate_seeds::seeds(12, 1000) {
+        *counts.entry(answer(&catalogue, seed)?).or_default() += 1;
+    }
+    println!("{counts:?}");
+
+    // Only the proofs test anything, so the grammar must not drift towards refusals.
+    let proved = counts.get(&Answer::Proved).copied().unwrap_or(0);
+    assert!(proved * 5 >= counts.values().sum(), "{counts:?}");
+    Ok(())
+}
