@@ -94,7 +94,9 @@ LEARNS = '            case "decided", value:\n                self.decide(value)
 def test_a_decision_that_is_told_is_named_as_the_obstacle(paxos):
     verdict = check(paxos(TELLS, more=LEARNS), **BRIEF)
     assert "ballots" not in verdict.unbounded
-    assert re.search(r"without a ballot, such as .*decided.* store that", str(verdict))
+    assert re.search(
+        r"without a ballot, such as .*decided.* store that", " ".join(str(verdict).split())
+    )
 
 
 def test_a_decision_that_is_told_and_stored_is_no_obstacle(paxos):

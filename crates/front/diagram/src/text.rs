@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, EventKind, RequirementVerdict, Trace, UnsentCause};
+use quorate_trace::{Event, EventKind, Trace, UnsentCause};
 
 use crate::TextOptions;
 use crate::canvas::{StyledLine, TextStyle, paragraph, render};

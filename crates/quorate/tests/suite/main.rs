@@ -5,6 +5,7 @@ mod adapter_liveness;
 mod all_sizes;
 mod all_sizes_beside_search;
 mod ballots;
+mod ballots_are_opaque;
 mod ballots_beside_search;
 mod ballots_from_grammar;
 mod common_coin_liveness_attack;

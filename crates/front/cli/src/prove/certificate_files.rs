@@ -104,7 +104,10 @@ fn of_all_ballots(verified: &ballot_certificate::Verified) -> (String, Json) {
     let json = json!({
         "verdict": "proved", "protocol": question.subject.protocol, "question": question,
         "requirements": requirements, "bounds": bounds, "assumes": assumes,
-        "work": {"states": states, "real_ballots": real.ballots, "real_states": real.states},
+        "work": {
+            "states": states, "real_ballots": real.ballots, "real_states": real.states,
+            "real_search_is_complete": real.is_complete,
+        },
     });
     let (names, checked) = (requirements.join(", "), plural((*states).into(), "state"));
     let up_to =

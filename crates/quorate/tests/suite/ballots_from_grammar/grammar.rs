@@ -94,8 +94,10 @@ pub(super) struct Program {
 
 impl Program {
     pub(super) fn generate(seed: u64) -> Self {
-        let mut random = Generator { random: Pcg64Mcg::seed_from_u64(seed), has_epochs: false };
+        let random = Pcg64Mcg::seed_from_u64(seed);
+        let mut random = Generator { random, has_epochs: false, compares_draws: false };
         random.has_epochs = random.below(4) == 0;
+        random.compares_draws = random.below(4) == 0;
         Self {
             has_restarts: random.below(3) == 0,
             has_epochs: random.has_epochs,
@@ -104,11 +106,11 @@ impl Program {
             on_input: random.rare_block(4),
             on_retry: random.rare_block(2),
             on_tick: random.block(),
-            on_lease: random.block(),
+            on_lease: random.rare_block(2),
             on_prepare: random.block(),
-            on_reply: random.block(),
+            on_reply: random.rare_block(2),
             on_note: random.block(),
-            on_old_message: random.rare_block(6),
+            on_old_message: random.rare_block(if random.compares_draws { 1 } else { 6 }),
         }
     }
 }
@@ -116,6 +118,9 @@ impl Program {
 struct Generator {
     random: Pcg64Mcg,
     has_epochs: bool,
+    /// Whether conditions often compare a new ballot. Most such programs are refused, so the others
+    /// do that seldom (swarm testing: Groce and others 2012).
+    compares_draws: bool,
 }
 
 impl Generator {
@@ -124,7 +129,7 @@ impl Generator {
     }
 
     fn block(&mut self) -> Vec<Statement> {
-        (0..=self.below(2)).map(|_| self.statement(2)).collect()
+        (0..=self.below(5) / 3).map(|_| self.statement(2)).collect()
     }
 
     /// Returns a block for one in so many programs, and otherwise no statement.
@@ -159,9 +164,15 @@ impl Generator {
     }
 
     fn condition(&mut self) -> Condition {
+        if self.compares_draws && self.below(3) == 0 {
+            let is_promise = self.below(2) == 0;
+            let promised = Expression::Variable(Variable::Promised);
+            let limit = if is_promise { promised } else { self.expression(0) };
+            return Condition::Less(Expression::Above(self.operand()), limit);
+        }
         match self.below(40) {
             0..=8 => Condition::Less(self.expression(1), self.expression(1)),
-            9..=11 => Condition::Less(self.draw(), self.expression(0)),
+            9..=11 => Condition::Less(self.expression(0), self.expression(0)),
             12..=16 => Condition::Equal(self.expression(1), self.expression(1)),
             17 | 18 => Condition::InSet(self.expression(1)),
             19 | 20 => Condition::MapSaysTrue(self.expression(1)),

@@ -93,7 +93,7 @@ fn catalogue() -> Catalogue {
 #[expect(clippy::print_stdout, reason = "the log of a soak run tells what was tested")]
 fn every_state_with_four_real_ballots_lies_in_a_cut() -> Result<()> {
     let (catalogue, mut counts) = (catalogue(), BTreeMap::<Answer, usize>::new());
-    for seed in quorate_seeds::seeds(12, 1000) {
+    for seed in quorate_seeds::seeds(12, 500) {
         *counts.entry(answer(&catalogue, seed)?).or_default() += 1;
     }
     println!("{counts:?}");

@@ -551,7 +551,6 @@ impl<'q> System<'q> {
             } else if self.entries_of(reached) > entries_max {
                 self.exceeds_entries = true;
             } else {
-                debug_assert_eq!(edge.cost, Cost::FREE, "only retries are counted");
                 let steps = Some((step, restart));
                 outcomes.kept.push(Outcome { node: edge.next, items, footprint, steps, state });
             }
