@@ -225,15 +225,18 @@ BALLOT_FAULTS = [
      GRAMMAR),
 ]
 
-# The further places of some faults. If the verifier has the same fault as the search, only the runs
-# with real ballots can notice it.
+# The further places of some faults. If the verifier has the same fault as the search, and the random
+# runs are left out, only the exhaustive search with real ballots can notice it.
+NO_RANDOM_RUNS = (LAYERS + "random_runs.rs", "!self.has(real, &run)?", "!ON && !self.has(real, &run)?")
 FURTHER_PLACES = {
     "the verifier lets a process open an old ballot": [
         (LAYERS + "verify/executions.rs",
          "if is_now && footprint.is_above_older",
          "if !ON && is_now && footprint.is_above_older"),
     ],
+    HASH: [NO_RANDOM_RUNS],
     IDLE_DRAW: [
+        NO_RANDOM_RUNS,
         (LAYERS + "shortcuts.rs",
          "|| footprint.needs_judging()",
          "|| !ON && footprint.needs_judging()"),
@@ -242,6 +245,7 @@ FURTHER_PLACES = {
          "for Execution { footprint, .. } in executions.iter().filter(|_| !ON) {"),
     ],
     EARLY_OWNER: [
+        NO_RANDOM_RUNS,
         (LAYERS + "verify/steps.rs",
          "&& time != Time::Zero\n                {",
          "&& (ON || time != Time::Zero) {"),
@@ -385,6 +389,7 @@ COPY = Path(os.environ.get("CARGO_TARGET_DIR", "target")).absolute() / "planted"
 
 SWITCH = """
 fn is_planted(name: &str) -> bool {
+    #[allow(unused_extern_crates)]
     extern crate std;
     static FAULT: std::sync::LazyLock<Option<std::string::String>> = std::sync::LazyLock::new(|| std::env::var("FAULT").ok());
     FAULT.as_deref() == Some(name)

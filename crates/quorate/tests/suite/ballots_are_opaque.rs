@@ -2,11 +2,13 @@
 //! once noticed them only if one of its random runs happened to.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::path::Path;
 
-use quorate::Result;
-use quorate::kernel::engine::epoch_of;
+use quorate::ballot_certificate::CertificateFile;
+use quorate::kernel::engine::{ballot_key, epoch_of};
 use quorate::kernel::{Notation, Renamed};
 use quorate::prelude::*;
+use quorate::{Catalogue, Result};
 
 const HASH: u64 = 0;
 const TEXT: u64 = 1;
@@ -14,7 +16,9 @@ const IDLE_DRAW: u64 = 2;
 const HIDDEN: u64 = 3;
 const CONSTANT: u64 = 4;
 const TWO_FIRST_LEADERS: u64 = 5;
-const FAILED_ASSERTION: u64 = 6;
+const DECIDES_BY_KEY: u64 = 6;
+const MARKS_BY_KEY: u64 = 7;
+const FAILED_ASSERTION: u64 = 8;
 
 /// A ballot that a renumbering does not reach.
 #[derive(Clone, Default, Data)]
@@ -25,13 +29,14 @@ struct Hidden {
 
 impl Renamed for Hidden {}
 
-/// Each process opens ballots, decides 0 in each, and decides 1 if the trick of its configuration
-/// succeeds.
+/// Each process opens ballots, and p0 decides 0. A process decides 1 if the trick of the
+/// configuration succeeds.
 #[derive(Clone, Default, Data)]
 struct Trickster {
     latest: Ballot,
     first: Ballot,
     hidden: Hidden,
+    is_marked: bool,
 }
 
 #[derive(Clone, Data)]
@@ -44,7 +49,14 @@ impl Trickster {
     fn succeeds(&mut self, cx: &mut Context<'_, Self>) -> bool {
         let hash = |ballot| BuildHasherDefault::<DefaultHasher>::default().hash_one(ballot);
         let (trick, constant) = *cx.config;
+        // This is the key of the ballot 2.1, which is the fourth of two processes.
+        let is_fourth_ballot = ballot_key(self.latest) == 2 << 16 | 2;
         match trick {
+            DECIDES_BY_KEY => is_fourth_ballot,
+            MARKS_BY_KEY => {
+                self.is_marked |= is_fourth_ballot;
+                false
+            }
             HASH => hash(self.latest) != hash(self.first),
             TEXT => self.latest.to_string().starts_with("40."),
             IDLE_DRAW => cx.ballot_above(self.first) < self.latest,
@@ -109,7 +121,9 @@ impl Protocol for Trickster {
                 if self.first == Ballot::default() {
                     self.first = self.latest;
                 }
-                cx.output(Value(0));
+                if cx.me == Process(0) {
+                    cx.output(Value(0));
+                }
             }
             Alarm::Try if self.latest != Ballot::default() && self.succeeds(cx) => {
                 cx.output(Value(1));
@@ -119,10 +133,14 @@ impl Protocol for Trickster {
     }
 }
 
-fn check(trick: u64, timeouts: u8) -> Result<Verdict> {
+fn question(trick: u64, timeouts: u8) -> Question {
     let mut question = Question::new(2, 1).inputs([0, 1]).set("trick", trick).rounds(Max::Any);
     question.search.untimed = true;
-    protocol::<Trickster>().check(&question.max_timeouts(timeouts).max_crashes(0))
+    question.max_timeouts(timeouts).max_crashes(0)
+}
+
+fn check(trick: u64, timeouts: u8) -> Result<Verdict> {
+    protocol::<Trickster>().check(&question(trick, timeouts))
 }
 
 #[test]
@@ -160,5 +178,35 @@ fn an_assertion_that_prints_ballots_gets_its_counterexample() -> Result<()> {
     let verdict = check(FAILED_ASSERTION, 4)?;
     assert_eq!(verdict.outcome, Outcome::Violated, "{verdict}");
     assert!(!verdict.to_string().contains("uses the number"), "{verdict}");
+    Ok(())
+}
+
+/// The module `engine` tells a handler the number of a ballot, and no layer can notice that. Here it
+/// stands in for any mistake that the search and the verifier's own layers share.
+#[test]
+fn the_search_with_real_ballots_refuses_what_the_layers_accept() -> Result<()> {
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join("trickster.json");
+    let mut question = question(HASH, 4);
+    question.files.certificate = Some(path.clone());
+    protocol::<Trickster>().check(&question)?.assert_proved();
+    let certificate = std::fs::read_to_string(&path).expect("it is written");
+
+    let mut catalogue = Catalogue::known().clone();
+    catalogue.add(protocol::<Trickster>().into());
+    let verify = |trick: u64| {
+        let edited = certificate.replace("trick=0", &format!("trick={trick}"));
+        std::fs::write(&path, edited).expect("the folder is writable");
+        CertificateFile::read(&path).expect("it has the schema")?.verify(&catalogue)
+    };
+
+    let real = verify(HASH)?.real;
+    assert!(real.is_complete && real.ballots == 4, "{real:?}");
+    for (trick, reason) in [
+        (DECIDES_BY_KEY, "a run with real ballots violates uniform-agreement"),
+        (MARKS_BY_KEY, "a run with real ballots reaches a state that no cut has"),
+    ] {
+        let refusal = verify(trick).expect_err("it is refused").to_string();
+        assert!(refusal.contains(reason), "{refusal}");
+    }
     Ok(())
 }
