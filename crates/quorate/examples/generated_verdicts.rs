@@ -38,6 +38,8 @@ fn on_a_network(
     let mut question = match parameters.adversary {
         ProcessFaultModel::None => asked(Faults::None),
         ProcessFaultModel::Crashes { crashes, restarts, .. } => {
+            // A larger bound has the same runs, and is refused.
+            let crashes = crashes.min(parameters.group.f as u8 + restarts);
             asked(Faults::Crash).max_crashes(crashes).max_restarts(restarts)
         }
         ProcessFaultModel::Lies { .. } | ProcessFaultModel::Twins => {

@@ -2,23 +2,27 @@
 //!
 //! The adapter is not trusted. Its evidence reaches the judge only after an audit, and after each
 //! run has been repeated by a fresh adapter whose `state` counts for nothing.
+//!
+//! A panic of the library fails every question. It also ends the search, so a second one then looks
+//! for a wrong answer that it may have hidden (decision 0071).
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_adapter::{Config, Coverage, Facts, Judged, Member, Naming, Session, Source};
+use quorate_catalogue::capabilities::OnPanic;
 use quorate_catalogue::{Capabilities, Catalogue, CatalogueEntry};
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Faults, Group, Links, Problem, Timing};
 use quorate_node::Node;
-use quorate_trace::Trace;
 use quorate_trace::text::quoted;
+use quorate_trace::{Outcome, Trace};
 
 use crate::ask::watched;
 use crate::engine::{NetworkRunner, difference, repeat};
 use crate::error::{Error, Result, TIME_IS_UP, refuse};
 use crate::evidence::{self, Evidence, Finding, Gap, Limit, Scope};
-use crate::experiment::Experiment;
+use crate::experiment::{Experiment, Required};
 use crate::judge::Verdict;
 use crate::note::Note;
 use crate::plan::{Ledger, gather};
@@ -120,10 +124,29 @@ impl Adapter {
             });
             let naming =
                 if question.method == Method::Run { Naming::History } else { Naming::State };
-            let session = this.open(name, n, naming, deadline)?;
+            let open = || this.open(name, n, naming, deadline);
+            let session = open()?;
             check_keys(&question)?;
-            let asked = experiment(&session, question)?;
-            this.judge(&session, &asked, gather(&asked).and_then(|it| recover_afresh(&asked, it)))
+            let asked = experiment(&session, question.clone())?;
+
+            let mut ledger = search(&asked);
+            session.check().map_err(Error::Adapter)?;
+            if let Some(ledger) = ledger.as_mut().ok().filter(|ledger| may_hide_worse(ledger))
+                && !session.is_overdue()
+            {
+                // This search has its own session, so that it cannot make the first one overdue.
+                match this.search_beyond_panics(&open()?, &asked) {
+                    Ok(Some(worse)) => return Ok(worse),
+                    Ok(None) => {
+                        let panic = ledger.evidence.iter_mut().find(|one| one.is_violated());
+                        panic.expect("it has a panic").notes.push(Note::NothingBeyondPanic);
+                    }
+                    // The panic stands, even if the time has run out since.
+                    Err(Error::Unfinished(_)) => {}
+                    Err(other) => return Err(other),
+                }
+            }
+            this.judge(&session, &asked, ledger)
         });
         answer.map_err(locate)
     }
@@ -134,22 +157,55 @@ impl Adapter {
     /// # Errors
     /// If the trace is not one of a library, or the adapter fails or contradicts itself.
     pub fn replay(&self, trace: &Trace) -> Result<Verdict> {
-        let mut trace = trace.clone();
+        let trace = trace.clone();
         self.watched(move |this| {
-            let session =
-                this.open(Some(&trace.header.protocol), trace.header.n, Naming::History, None)?;
             let judged = Judged::among(trace.footer.requirements.iter().map(|one| &one.name));
-            let faults = trace.header.model.faults.map(|faults| faults.process);
-            let (catalogue, name) = catalogue(&session, judged, faults);
-            trace.header.protocol = name.into();
-            let run = repeat(&catalogue, &trace);
-            let mut run = session.check().map_err(Error::Adapter).and(run)?;
-            run.experiment.question.node.clone_from(&this.command);
-            run.experiment.question.subject.values = None;
-            let asked = run.experiment.clone();
-            let evidence = vec![Evidence::of_run(run, &evidence::Source::Script)];
-            this.judge(&session, &asked, Ok(Ledger { evidence, ..Ledger::new(&asked) }))
+            let verdict = this.repeat(trace.clone(), judged)?;
+
+            // The trace may be of a wrong answer beyond a panic. If only that answer is repaired,
+            // the panic still fails the run.
+            let has_panicked = verdict.notes.iter().any(|note| matches!(note, Note::Panics { .. }));
+            if has_panicked && !judged.panics && verdict.outcome != Outcome::Violated {
+                return this.repeat(trace, Judged { panics: true, ..judged });
+            }
+            Ok(verdict)
         })
+    }
+
+    fn repeat(&self, mut trace: Trace, judged: Judged) -> Result<Verdict> {
+        let session =
+            self.open(Some(&trace.header.protocol), trace.header.n, Naming::History, None)?;
+        let faults = trace.header.model.faults.map(|faults| faults.process);
+        let (catalogue, name) = catalogue(&session, judged, faults);
+        trace.header.protocol = name.into();
+
+        let run = repeat(&catalogue, &trace);
+        let mut run = session.check().map_err(Error::Adapter).and(run)?;
+        run.experiment.question.node.clone_from(&self.command);
+        run.experiment.question.subject.values = None;
+        let asked = run.experiment.clone();
+        let evidence = vec![Evidence::of_run(run, &evidence::Source::Script)];
+        self.judge(&session, &asked, Ok(Ledger { evidence, ..Ledger::new(&asked) }))
+    }
+
+    /// Answers the question again, but lets a panic only stop its node. Returns the verdict if that
+    /// shows a wrong answer, which is worse than a panic.
+    fn search_beyond_panics(
+        &self,
+        session: &Arc<Session>,
+        asked: &Experiment,
+    ) -> Result<Option<Verdict>> {
+        let names = asked.requirements()?.required.into_iter().map(|required| required.name);
+        let judged = Judged { panics: false, ..Judged::among(names) };
+        let beyond = asked.with_code(entry(session, judged, asked.question.model.faults))?;
+
+        let ledger = search(&beyond);
+        session.check().map_err(Error::Adapter)?;
+        let ledger = ledger?;
+        if !violated(&ledger).any(is_wrong_answer) {
+            return Ok(None);
+        }
+        self.judge(session, &beyond, Ok(ledger)).map(Some)
     }
 
     /// Does `work`, and gives it up if a node in this process hangs. An adapter in a process of its
@@ -197,6 +253,13 @@ impl Adapter {
             asked.question.subject.set.get("rounds").and_then(|last| last.parse().ok());
         let (mut ledger, coverage) = (ledger?, session.coverage(last_round.unwrap_or(u32::MAX)));
         let is_clean = !ledger.evidence.iter().any(Evidence::is_violated);
+        let judges_views = asked.descriptor.promises.contains(&Facts::CONVERGES);
+        if let Some(view) = coverage.unreadable_view.as_ref().filter(|_| is_clean && judges_views) {
+            return Err(Error::Adapter(format!(
+                "writes `now alive {view}`, which cannot be compared with the nodes that are up: \
+                list only those, as in `now alive p0 p2`, and give other data another key"
+            )));
+        }
         let is_whole =
             |one: &Evidence| matches!(one.scope, Scope::Network(..)) && one.stopped.is_none();
         let may_prove = is_clean && ledger.evidence.iter().any(is_whole);
@@ -215,6 +278,11 @@ impl Adapter {
         let mut statistics = Statistics::default();
         ledger.evidence.iter().for_each(|one| statistics.add(&one.statistics));
         let mut notes = notes(asked, &coverage, is_clean.then_some(steps));
+        // A step may also panic beyond the bounds, in a traitor, or while a run is being minimised.
+        if !violated(&ledger).any(|required| is_no_panic(required.name)) {
+            let panics = coverage.panics.clone();
+            notes.extend(panics.map(|(steps, first)| Note::Panics { steps, first }));
+        }
         notes.extend(notes_on_time(session, asked, &ledger, &statistics)?);
         for one in &mut ledger.evidence {
             one.counterexamples().try_for_each(|(_, found)| self.confirm(session, &found.run))?;
@@ -244,14 +312,41 @@ impl Adapter {
     }
 }
 
+fn search(asked: &Experiment) -> Result<Ledger> {
+    gather(asked).and_then(|ledger| recover_afresh(asked, ledger))
+}
+
+fn violated(ledger: &Ledger) -> impl Iterator<Item = &Required> {
+    ledger.evidence.iter().flat_map(Evidence::counterexamples).map(|(required, _)| required)
+}
+
+/// Returns true for a requirement that only a wrong answer of the library violates.
+fn is_wrong_answer(required: &Required) -> bool {
+    !required.class.is_liveness() && !is_no_panic(required.name)
+}
+
+/// Returns true if a panic has ended a search that also looks for wrong answers.
+fn may_hide_worse(ledger: &Ledger) -> bool {
+    let (asked, files) = (&ledger.asked, &ledger.asked.question.files);
+    let asks_for_answers =
+        asked.requirements().is_ok_and(|selection| selection.required.iter().any(is_wrong_answer));
+    // The saved results of a sweep belong to one search.
+    let has_results = files.results.is_some() || !files.merge.is_empty();
+    let is_stopped = ledger.is_interrupted() || asked.is_time_up();
+    violated(ledger).any(|required| is_no_panic(required.name))
+        && asks_for_answers
+        && !(has_results || is_stopped)
+}
+
 /// An adapter does not say whether its library is made for traitors, so the question is believed.
 fn entry(session: &Arc<Session>, judged: Judged, faults: Option<Faults>) -> CatalogueEntry {
     let (mut description, session) =
         (session.description(LIBRARY_PREFIX, judged), Arc::clone(session));
     description.faults = faults.filter(|it| *it == Faults::Byzantine).unwrap_or(description.faults);
     let configure = move |setup: &_| Config::new(&session, setup, judged);
+    let on_panic = if judged.panics { OnPanic::Violation } else { OnPanic::StopsNode };
     CatalogueEntry {
-        capabilities: Capabilities::LIBRARY,
+        capabilities: Capabilities { on_panic, ..Capabilities::LIBRARY },
         ..CatalogueEntry::of::<Member>(description, configure)
     }
 }
@@ -275,7 +370,7 @@ fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experime
         let (catalogue, name) = catalogue(session, judged, question.model.faults);
         Experiment::new(&catalogue, &question.clone().protocol(name))
     };
-    let named = Judged::among(&question.subject.require);
+    let named = Judged { panics: true, ..Judged::among(&question.subject.require) };
     let asked = new(&question, named)?;
     let is_guided = question.method == Method::Check
         && !asked.is_bounded()
@@ -410,12 +505,12 @@ fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<N
         notes.extend((is_searched && !has_states).then_some(Note::UnnamedStates));
         let judges_progress = asked.descriptor.promises.contains(&Facts::PROGRESS);
         notes.extend(unexercised(coverage, judges_progress).filter(|_| audited.is_some()));
+        let judges_views = asked.descriptor.promises.contains(&Facts::CONVERGES);
+        let lacks_views = judges_views && coverage.changing_facts > 0 && !coverage.has_views;
+        notes.extend((lacks_views && audited.is_some()).then_some(Note::NoViews));
         // The steps that have met a bound were asked for too, and their rounds do not count.
         let last_round = if asked.is_bounded() { 0 } else { coverage.last_round };
         notes.push(Note::Coverage(Coverage { last_round, ..coverage.clone() }));
-    }
-    if !asked.question.subject.require.iter().any(|name| is_no_panic(name)) {
-        notes.extend(coverage.panics.clone().map(|(steps, first)| Note::Panics { steps, first }));
     }
     notes
 }
@@ -447,9 +542,8 @@ fn notes_on_time(
     let runner = NetworkRunner::new(asked)?;
     let config = runner.instance.config.get::<Config>();
     let Question { method, subject, .. } = &asked.question;
-    let mut violated = ledger.evidence.iter().flat_map(Evidence::counterexamples).peekable();
-    if violated.peek().is_some() {
-        let is_stuck = violated.all(|(required, _)| required.class.is_liveness());
+    if violated(ledger).next().is_some() {
+        let is_stuck = violated(ledger).all(|required| required.class.is_liveness());
         let is_assumed = is_stuck && !session.has_exact_durations();
         return Ok(Vec::from_iter(is_assumed.then_some(Note::RestartedTimers)));
     }
@@ -477,6 +571,10 @@ fn limit_to(coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidenc
     let has_recovered = if is_one_run { coverage.panics.is_none() } else { recoveries > 0 };
     let is_open = statistics.unfinished_recoveries > recoveries
         || !is_one_run && recoveries == 0 && evidence.stopped.is_some();
+    // A detector that never notices a death is right as long as all nodes stay up.
+    let may_crash = evidence.experiment.faults == Faults::Crash && evidence.experiment.group.f > 0;
+    let lacks_crashes =
+        coverage.has_views && may_crash && !is_one_run && statistics.recoveries[1] == 0;
     for (required, finding) in &mut evidence.findings {
         let is_tested = match required.name {
             Facts::AGREEMENT => !coverage.keys.is_empty(),
@@ -491,6 +589,9 @@ fn limit_to(coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidenc
                 *finding = Finding::Open(Gap::Unrecovered);
             }
             _ if !is_tested => *finding = Finding::Vacuous,
+            _ if lacks_crashes && required.name == Facts::CONVERGES => {
+                *finding = Finding::Open(Gap::NoLastingCrash);
+            }
             Finding::Exhausted | Finding::CutOff(_) if !coverage.has_states => {
                 *finding = Finding::CutOff(vec![Limit::UnnamedStates]);
             }

@@ -76,6 +76,15 @@ pub enum Note {
     #[display("The library panicked in {}, which stopped that node (for a run: --require \
         no-panic). The first panic: {first}", count(*steps, "distinct step"))]
     Panics { steps: u64, first: String },
+    #[display(
+        "The search was made again, with a panic stopping only its node. It found no wrong answer."
+    )]
+    NothingBeyondPanic,
+    #[display(
+        "The values of `now` were only compared with each other. To test that the library notices \
+        which nodes are up, say `now alive p0 p2`."
+    )]
+    NoViews,
     #[display("The library answers otherwise than in the trace. Of its {}, {}. That is one run: to \
         look for others, check again.",
         count(*events as u64, "event"), match &skipped[..] {
@@ -107,8 +116,6 @@ pub enum Note {
     SilentTraitors(String),
     #[display("This holds if no process fails. To let one crash, add -f 1.")]
     NothingFails,
-    #[display("In rounds at most f = {_0} crash, whatever --max-crashes says. For more, raise -f.")]
-    CrashesBeyondF(u16),
     #[display(
         "Liveness is judged only where the network settles (GST). Otherwise it need not \
         hold: ask with --timing asynchronous and --require."
@@ -437,10 +444,10 @@ impl Note {
                 | Self::LastingPartition
                 | Self::SilentTraitors(_)
                 | Self::NothingFails
-                | Self::CrashesBeyondF(_)
                 | Self::WorstNotSearched
                 | Self::Audited { .. }
                 | Self::Unexercised(_)
+                | Self::NoViews
                 | Self::Stuck { .. }
                 | Self::LibraryTwins { .. }
                 | Self::RunLength(_)

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::Fact;
-use crate::lines::{Effects, Event};
+use crate::lines::{Effects, Event, excerpt};
 use crate::table::{DOWN, Id, Step, Table};
 use crate::text::Text;
+use crate::view::{ALIVE, View};
 
 /// What the steps of a session have shown.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +37,10 @@ pub struct Coverage {
     pub member_sets: usize,
     /// The number of different facts that may change.
     pub changing_facts: usize,
+    /// Whether one of those has said which nodes are up, or which of them leads.
+    pub has_views: bool,
+    /// A value of `now alive` that is no list of nodes, if there was one.
+    pub unreadable_view: Option<String>,
     /// Whether some node had data that was not synced.
     pub has_unsynced: bool,
     /// The number of steps in which the library has panicked, and the text of the first panic.
@@ -68,6 +73,13 @@ impl Coverage {
             panics: first_panic.map(|text| (panics, text.to_string())),
             ..Self::default()
         };
+        for (key, value) in statuses().flat_map(|status| &status.now) {
+            if View::read(&key.text, &value.text, table.n).is_some() {
+                new.has_views = true;
+            } else if *key.text == ALIVE && new.unreadable_view.is_none() {
+                new.unreadable_view = Some(excerpt(&value.text));
+            }
+        }
         for (&(from, event), step) in taken() {
             match &table.events[event as usize] {
                 Event::Timer(name) => insert_kind(&mut new.timers, name),

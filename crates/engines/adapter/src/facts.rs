@@ -12,6 +12,7 @@ use quorate_kernel::{
 };
 
 use crate::text::Text;
+use crate::view::View;
 
 /// The least id of a *probe*: a call that is made once all faults have ended.
 pub(crate) const FIRST_PROBE: u32 = 10_001;
@@ -19,11 +20,12 @@ pub(crate) const FIRST_PROBE: u32 = 10_001;
 /// Which requirements are judged besides those of safety.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash, Debug)]
 pub struct Judged {
-    /// Whether a new command must be applied after the faults.
+    /// Whether commands must be applied and other calls must succeed after the faults.
     pub progress: bool,
-    /// Whether the facts that may change must come to agree after the faults.
+    /// Whether the facts that may change must come to be equal and true after the faults.
     pub converges: bool,
-    /// Whether a panic of the library is one of the handler. Otherwise it only stops its node.
+    /// Whether a panic of the library violates `no-panic`, which ends the run. Otherwise it only
+    /// stops its node.
     pub panics: bool,
 }
 
@@ -67,6 +69,10 @@ impl Members {
         Self(self.0 | 1 << who.0)
     }
 
+    fn without(self, who: Process) -> Self {
+        Self(self.0 & !(1 << who.0))
+    }
+
     fn iter(self) -> impl Iterator<Item = Process> {
         (0..u16::BITS as u16).map(Process).filter(move |who| self.contains(*who))
     }
@@ -82,13 +88,23 @@ impl fmt::Display for Members {
 #[derive(Clone, Data)]
 pub struct Call(pub(crate) u32);
 
+/// A kind of call, with the circumstances that may decide whether it can succeed.
+#[derive(Clone, Data)]
+pub(crate) struct Occasion {
+    pub(crate) kind: Text,
+    /// For a call about a member, the members that its node knows. `None` stands for any.
+    pub(crate) members: Option<Vec<Members>>,
+}
+
 /// What a node states. The facts of one step count in this order, which demands the least.
 #[derive(Clone, Data)]
 pub enum Fact {
     /// It boots with this one of so many disks that its crash may have left. The first has only
     /// what was synced.
     Boot(u32, u32),
-    /// It gets the call with this name, member and id.
+    /// It gets a *command*, which is the first kind of call, with this name, member and id.
+    Command(Text, Option<Process>, u32),
+    /// It gets a call of another kind.
     Call(Text, Option<Process>, u32),
     /// The call with this id comes again after a crash, and is dropped.
     Retry(u32),
@@ -143,15 +159,42 @@ pub struct Facts {
     all_members: BTreeSet<Members>,
     /// The present values of the facts that may change.
     now: BTreeMap<Text, BTreeMap<Process, Text>>,
-    /// Whether a probe has been made, and whether the log has grown since.
+    /// The commands from before the end of the faults, by id.
+    commands: BTreeMap<u32, Command>,
+    /// The highest index that each node has reached since the first of those commands.
+    reached_by: BTreeMap<Process, u64>,
+    /// Whether a probe has been made, and whether the log has grown or any members have changed
+    /// since.
     is_probed: bool,
     has_grown: bool,
-    /// The nodes that have applied a probe.
+    have_members_changed: bool,
+    /// The nodes that have applied a command that is a probe.
     served: Members,
+    /// The probes that are no commands, by id.
+    other_probes: BTreeMap<u32, OtherProbe>,
     /// The nodes that have stopped, and not restarted.
     stopped: BTreeSet<Process>,
     disagreement: Option<Witness>,
     stale_read: Option<Witness>,
+}
+
+/// How far a command from before the end of the faults has spread.
+#[derive(Clone, Default, Data)]
+struct Command {
+    /// The nodes that have said `done`.
+    done: Members,
+    /// Those of them that have not restarted since. A restart may lose a command for good.
+    holders: Members,
+    /// What the first of them had reached by then, so the command is in the log up to this index.
+    index: Option<u64>,
+}
+
+/// A probe that is no command. The clients make one only if its kind has succeeded before.
+#[derive(Clone, Data)]
+struct OtherProbe {
+    kind: Text,
+    names_member: bool,
+    has_succeeded: bool,
 }
 
 #[derive(Clone, Default, Data)]
@@ -165,7 +208,7 @@ impl Facts {
     pub const AGREEMENT: &str = "agreement";
     /// The name of the requirement on `reach`, `begin` and `end`.
     pub const FRESH_READS: &str = "fresh-reads";
-    /// The name of the requirement on `done` and `members`.
+    /// The name of the requirement on `done`, `end` and `members`.
     pub const PROGRESS: &str = "progress";
     /// The name of the requirement on `now`.
     pub const CONVERGES: &str = "converges";
@@ -187,50 +230,192 @@ impl Facts {
             && self.all_members.iter().all(|set| 2 * up(set) > set.iter().count())
     }
 
-    /// An adapter that names no members is asked only for some new entry at some node.
-    fn check_progress(&self, end: &RunEnd) -> Result<(), Violation> {
-        let up = |set: Members| set.iter().filter(|who| end.correct(*who));
-        if !(end.complete && self.is_probed && self.can_progress(end)) {
-            return Ok(());
+    fn observe_reach(&mut self, who: Process, index: u64) {
+        if index > self.reached.0 {
+            self.reached = (index, who);
+            self.has_grown |= self.is_probed;
         }
-        let waiting = |who: Process| {
-            let members = self.members.get(&who).into_iter().flatten().flat_map(|set| up(*set));
-            (who, BTreeSet::from_iter(members.filter(|other| !self.served.contains(*other))))
-        };
-        let (witnesses, text) = match up(self.served).map(waiting).min_by_key(|it| it.1.len()) {
-            Some((_, waiting)) if waiting.is_empty() => return Ok(()),
-            None if self.all_members.is_empty() && self.has_grown => return Ok(()),
-            Some((who, waiting)) => {
-                let names = Vec::from_iter(waiting.iter().map(Process::to_string)).join(" or ");
-                (waiting, format!("new commands are applied at {who}, but never at {names}"))
-            }
-            None => (BTreeSet::new(), "no node applies a new command".into()),
-        };
-        Err(Violation { witnesses: witnesses.into_iter().collect(), text })
+
+        // A search for safety observes no commands, so that this gives it no further states.
+        if !self.commands.is_empty() {
+            let reached = self.reached_by.entry(who).or_default();
+            *reached = index.max(*reached);
+        }
     }
 
-    /// A node that has not joined, or that another takes for removed, need not agree.
-    fn check_convergence(&self, end: &RunEnd) -> Result<(), Violation> {
-        let views =
-            self.members.iter().filter(|(who, sets)| end.correct(**who) && !sets.is_empty());
-        let is_member =
-            |who: Process| views.clone().all(|(_, sets)| sets.iter().any(|set| set.contains(who)));
-        let mut up = end.group.processes().filter(|who| end.correct(*who) && is_member(*who));
-        // A run in which the faults never end has no GST.
-        let is_due = end.complete && end.gst > 0 && self.stopped.is_empty();
-        let Some(first) = up.next().filter(|_| is_due) else { return Ok(()) };
-        for (other, (key, values)) in up.flat_map(|who| self.now.iter().map(move |it| (who, it))) {
-            let says = |who: Process| match values.get(&who) {
-                Some(value) => format!("{who} says {key} = {value}"),
-                None => format!("{who} says nothing of {key}"),
-            };
-            if values.get(&first) != values.get(&other) {
-                let text = format!("{}, and {}", says(first), says(other));
-                return Err(Violation { witnesses: Vec::new(), text });
+    fn observe_done(&mut self, who: Process, id: u32) {
+        if let Some(probe) = self.other_probes.get_mut(&id) {
+            probe.has_succeeded = true;
+        } else if id >= FIRST_PROBE {
+            self.served = self.served.with(who);
+        } else if let Some(command) = self.commands.get_mut(&id) {
+            command.done = command.done.with(who);
+            command.holders = command.holders.with(who);
+            command
+                .index
+                .get_or_insert(self.reached_by.get(&who).map_or(1, |index| *index.max(&1)));
+        }
+    }
+
+    fn check_progress(&self, end: &RunEnd) -> Result<(), Violation> {
+        if !(have_faults_ended(end) && self.can_progress(end)) {
+            return Ok(());
+        }
+        self.check_old_commands(end)?;
+
+        // The clients wait for the old commands, because a new one could carry them along.
+        if !self.is_probed {
+            return Ok(());
+        }
+        self.check_new_commands(end)?;
+        self.check_other_probes()
+    }
+
+    /// Checks that what one node has applied is applied by all members. A command that no node has
+    /// applied need not ever be, because its message may be lost and no client repeats it.
+    fn check_old_commands(&self, end: &RunEnd) -> Result<(), Violation> {
+        // A node may get a command within a snapshot, and then says only `reach`.
+        let has_applied = |command: &Command, who: Process| {
+            let reached = self.reached_by.get(&who).copied();
+            command.done.contains(who) || command.index.is_some() && reached >= command.index
+        };
+
+        // An adapter may say `done` only where the client waits. Then it never shows a command
+        // at two nodes, and the silence of the others means nothing.
+        let is_shared = |command: &Command| {
+            end.group.processes().filter(|who| has_applied(command, *who)).count() > 1
+        };
+        if !self.commands.values().any(is_shared) {
+            return Ok(());
+        }
+
+        for (id, command) in &self.commands {
+            if !command.holders.iter().any(|who| end.correct(who)) {
+                continue;
+            }
+            let (who, lagging) = self
+                .lagging_members(end, |who| has_applied(command, who))
+                .expect("a holder is up, and has applied the command");
+            if !lagging.is_empty() {
+                let text = format!("call {id} is applied at {who}, but never at {}", or(&lagging));
+                return Err(Violation { witnesses: lagging, text });
             }
         }
         Ok(())
     }
+
+    /// An adapter that names no members is asked only for some new entry at some node.
+    fn check_new_commands(&self, end: &RunEnd) -> Result<(), Violation> {
+        let (witnesses, text) = match self.lagging_members(end, |who| self.served.contains(who)) {
+            Some((_, lagging)) if lagging.is_empty() => return Ok(()),
+            None if self.all_members.is_empty() && self.has_grown => return Ok(()),
+            Some((who, lagging)) => {
+                let names = or(&lagging);
+                (lagging, format!("new commands are applied at {who}, but never at {names}"))
+            }
+            None => (Vec::new(), "no node applies a new command".into()),
+        };
+        Err(Violation { witnesses, text })
+    }
+
+    /// Returns a node that is up and has applied something, with those of its members that are up
+    /// and have not. A node may not know that the members have changed, so the one with the fewest
+    /// is taken.
+    fn lagging_members(
+        &self,
+        end: &RunEnd,
+        has_applied: impl Fn(Process) -> bool,
+    ) -> Option<(Process, Vec<Process>)> {
+        let up = || end.group.processes().filter(|who| end.correct(*who));
+        let lagging_for = |who: Process| {
+            let sets = self.members.get(&who).map_or(&[][..], Vec::as_slice);
+            let members = up().filter(|other| sets.iter().any(|set| set.contains(*other)));
+            (who, Vec::from_iter(members.filter(|other| !has_applied(*other))))
+        };
+        up().filter(|who| has_applied(*who)).map(lagging_for).min_by_key(|(_, all)| all.len())
+    }
+
+    /// Checks that some probe of each kind has succeeded, at any node.
+    fn check_other_probes(&self) -> Result<(), Violation> {
+        // A call about a member is made because it has succeeded among the members that its node
+        // knows. Among others it may make no sense, as the removal of the last one does not.
+        let views = BTreeSet::from_iter(self.members.values().filter(|sets| !sets.is_empty()));
+        let are_members_fixed = views.len() == 1 && !self.have_members_changed;
+
+        let (mut due, mut succeeded) = (BTreeSet::new(), BTreeSet::new());
+        for probe in self.other_probes.values() {
+            if probe.has_succeeded {
+                succeeded.insert(&probe.kind);
+            } else if are_members_fixed || !probe.names_member {
+                due.insert(&probe.kind);
+            }
+        }
+        let Some(kind) = due.difference(&succeeded).next() else { return Ok(()) };
+        Err(Violation { witnesses: Vec::new(), text: format!("no call {kind} succeeds any more") })
+    }
+
+    fn check_convergence(&self, end: &RunEnd) -> Result<(), Violation> {
+        if !(have_faults_ended(end) && self.stopped.is_empty()) {
+            return Ok(());
+        }
+
+        // A node that has not joined, or that another takes for removed, need not agree.
+        let views =
+            self.members.iter().filter(|(who, sets)| end.correct(**who) && !sets.is_empty());
+        let is_member =
+            |who: Process| views.clone().all(|(_, sets)| sets.iter().any(|set| set.contains(who)));
+        let up = end.group.processes().filter(|who| end.correct(*who) && is_member(*who));
+        let up = Vec::from_iter(up);
+        let Some(&first) = up.first() else { return Ok(()) };
+
+        for (key, values) in &self.now {
+            let says = |who: Process| match values.get(&who) {
+                Some(value) => format!("{who} says {key} = {value}"),
+                None => format!("{who} says nothing of {key}"),
+            };
+            let violation = |text| Err(Violation { witnesses: Vec::new(), text });
+            if let Some(other) = up.iter().find(|who| values.get(who) != values.get(&first)) {
+                return violation(format!("{}, and {}", says(first), says(*other)));
+            }
+
+            // All say the same, which may still be false.
+            let view = values
+                .get(&first)
+                .and_then(|value| View::read(&key.text, &value.text, end.group.n));
+            if let Some(truth) = view.and_then(|view| self.refutation(view, &up, end)) {
+                return violation(format!("{}, but {truth}", says(first)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a fact that contradicts a view, if these members are `up`. A traitor, and a node
+    /// that is up and no member, may be taken for up or for down.
+    fn refutation(&self, view: View, up: &[Process], end: &RunEnd) -> Option<String> {
+        let is_down = |who: &Process| !end.correct(*who) && !end.byzantine.contains(*who);
+        let down = match view {
+            View::Alive(alive) => {
+                if let Some(missing) = up.iter().find(|who| !alive.contains(**who)) {
+                    return Some(format!("{missing} is up"));
+                }
+                alive.iter().find(is_down)
+            }
+            // Without a majority, no other leader can be elected.
+            View::Leader(leader) => {
+                Some(leader).filter(|who| is_down(who) && self.can_progress(end))
+            }
+        };
+        down.map(|who| format!("{who} is down for good"))
+    }
+}
+
+/// A run in which the faults never end has no GST.
+fn have_faults_ended(end: &RunEnd) -> bool {
+    end.complete && end.gst > 0
+}
+
+fn or(nodes: &[Process]) -> String {
+    Vec::from_iter(nodes.iter().map(Process::to_string)).join(" or ")
 }
 
 fn verdict(witness: Option<&Witness>) -> Result<(), Violation> {
@@ -265,13 +450,13 @@ impl Problem for Facts {
                 ),
                 Requirement::new(
                     Self::PROGRESS,
-                    "once faults end and a majority is up, a new command is applied",
+                    "once faults end and a majority is up, commands are applied and calls succeed",
                     RequirementClass::Liveness,
                     Self::check_progress,
                 ),
                 Requirement::new(
                     Self::CONVERGES,
-                    "once faults end, the nodes that are up come to say the same with `now`",
+                    "once faults end, all that are up say the same with `now`, and `alive` is true",
                     RequirementClass::Persistence,
                     Self::check_convergence,
                 ),
@@ -284,8 +469,10 @@ impl Problem for Facts {
             Fact::Boot(0, _) => "loses what it has not synced".into(),
             Fact::Boot(_, 2) => "keeps what it has not synced".into(),
             Fact::Boot(index, _) => format!("keeps line {index} of `unsynced`"),
-            Fact::Call(name, None, id) => format!("{name} {id}"),
-            Fact::Call(name, Some(member), id) => format!("{name}:{member} {id}"),
+            Fact::Command(name, member, id) | Fact::Call(name, member, id) => match member {
+                Some(member) => format!("{name}:{member} {id}"),
+                None => format!("{name} {id}"),
+            },
             Fact::Done(id) => format!("applied call {id}"),
             Fact::Members(sets) if sets.is_empty() => "knows no members".into(),
             Fact::Members(sets) => {
@@ -306,7 +493,7 @@ impl Problem for Facts {
     }
 
     fn precedes_messages(fact: &Fact) -> bool {
-        matches!(fact, Fact::Call(..) | Fact::Begin(_))
+        matches!(fact, Fact::Command(..) | Fact::Call(..) | Fact::Begin(_))
     }
 }
 
@@ -328,13 +515,18 @@ impl Observations<Self> for Facts {
                     self.disagreement.get_or_insert(Witness { processes: vec![*by, who], text });
                 }
             }
-            Fact::Reach(index) if *index > self.reached.0 => {
-                self.reached = (*index, who);
-                self.has_grown |= self.is_probed;
+            Fact::Reach(index) => self.observe_reach(who, *index),
+            Fact::Command(.., FIRST_PROBE..) => self.is_probed = true,
+            Fact::Command(.., id) => _ = self.commands.insert(*id, Command::default()),
+            Fact::Call(kind, member, id @ FIRST_PROBE..) => {
+                let (kind, names_member) = (kind.clone(), member.is_some());
+                self.other_probes
+                    .insert(*id, OtherProbe { kind, names_member, has_succeeded: false });
+                self.is_probed = true;
             }
-            Fact::Call(.., FIRST_PROBE..) => self.is_probed = true,
-            Fact::Done(FIRST_PROBE..) => self.served = self.served.with(who),
+            Fact::Done(id) => self.observe_done(who, *id),
             Fact::Members(sets) => {
+                self.have_members_changed |= self.is_probed;
                 self.all_members.extend(sets);
                 self.members.insert(who, sets.clone());
             }
@@ -345,6 +537,7 @@ impl Observations<Self> for Facts {
             Fact::Begin(id) => _ = self.reads.insert(*id, self.reached),
             Fact::End(id, index) => {
                 self.ended.insert(*id);
+                self.other_probes.entry(*id).and_modify(|probe| probe.has_succeeded = true);
                 if let Some((due, by)) = self.reads.get(id).filter(|(due, _)| index < due) {
                     let text = format!(
                         "read {id} ends at {index} on {who}, but {by} had reached {due} before it \
@@ -357,12 +550,15 @@ impl Observations<Self> for Facts {
                 self.disagreement.get_or_insert_default();
                 self.stale_read.get_or_insert_default();
             }
-            Fact::Boot(..) | Fact::Call(..) | Fact::Done(_) | Fact::Reach(_) | Fact::Retry(_) => {}
+            Fact::Boot(..) | Fact::Call(..) | Fact::Retry(_) => {}
         }
     }
 
     fn restarted(&mut self, who: Process, _: u64) {
         self.stopped.remove(&who);
         self.now.values_mut().for_each(|values| _ = values.remove(&who));
+        for command in self.commands.values_mut() {
+            command.holders = command.holders.without(who);
+        }
     }
 }

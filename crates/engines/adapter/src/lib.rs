@@ -14,6 +14,7 @@ mod protocol;
 mod session;
 mod table;
 mod text;
+mod view;
 
 pub use connection::Source;
 pub use coverage::Coverage;

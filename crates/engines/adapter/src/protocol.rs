@@ -4,14 +4,15 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use quorate_fuzzer::{AFTER_FAULTS, RECOVERY_DURATIONS};
+use quorate_fuzzer::{AFTER_FAULTS, Clients, RECOVERY_DURATIONS};
+use quorate_kernel::any::{AnyOutput, AnyProblem, AnyProtocol};
 use quorate_kernel::{
     Action, Context, Data, DefaultSearch, Description, Domain, Fairness, Field, Fields, Group,
-    Inputs, Notation, Parameter, Process, Protocol, Request, Requirement, Setup, Stable, Term,
-    Value,
+    Inputs, Notation, Parameter, Problem, Process, Protocol, Request, Requirement, Setup, Stable,
+    Term, Value,
 };
 
-use crate::facts::{Call, FIRST_PROBE, Fact, Facts, Judged, Members};
+use crate::facts::{Call, FIRST_PROBE, Fact, Facts, Judged, Members, Occasion};
 use crate::lines::{CallKind, Event, Status};
 use crate::session::{Session, Transition};
 use crate::table::{DOWN, Id};
@@ -22,6 +23,9 @@ const CALL_TICKS: u64 = 200_000;
 
 /// The most calls at each node. A guided search has that many, which is more than its runs make.
 const CALLS_MAX: u32 = 48;
+
+/// The most kinds of call that are made together after the faults. It keeps all ids below 2^16.
+const PROBED_KINDS_MAX: usize = 64;
 
 /// What is added to the ids of a twin's calls, so that its commands differ from those of its
 /// original.
@@ -85,8 +89,46 @@ impl Config {
         !self.judged.progress || is_static || self.session.usual_liveness(n - self.joiners).progress
     }
 
+    /// Lets the clients make the call with this name after the faults, such as `read` or
+    /// `remove:p2`, because a saved run has made it then.
+    pub fn probe_with(&self, name: &str) {
+        let name = name.split_once(':').map_or(name, |(name, _)| name);
+        if let Some(call) = self.session.hello.calls.iter().find(|call| *call.name.text == name) {
+            self.session.note_success(Occasion { kind: call.name.clone(), members: None });
+        }
+    }
+
     fn key(&self) -> impl Eq + Hash + Debug {
         (&self.calls, self.calls_each, self.joiners, self.last_round, self.judged)
+    }
+}
+
+impl Clients for Config {
+    fn is_only_for_liveness(&self, output: &AnyOutput) -> bool {
+        !AnyProblem::is_panic(output) && matches!(output.get(), Fact::Command(..))
+    }
+
+    /// After a command, these are the kinds of call that have succeeded in any run so far. Any
+    /// other kind may be unable to show its success, or may keep a right group from recovering.
+    fn probes(&self, node: &AnyProtocol, are_all_up: bool) -> Vec<u64> {
+        let (calls, members) = (&self.session.hello.calls, &node.get::<Member>().members);
+        if calls.len() == 1 {
+            // The kind is not drawn then. The first choice is that of a member, which is free.
+            return vec![0];
+        }
+
+        let mut probes = vec![1];
+        for (index, call) in calls.iter().enumerate().take(PROBED_KINDS_MAX).skip(1) {
+            let has_succeeded = |members| {
+                self.session.has_succeeded(&Occasion { kind: call.name.clone(), members })
+            };
+            // A change of members may be refused if some are down, or in another configuration.
+            let may_change = are_all_up && !members.is_empty();
+            if has_succeeded(None) || may_change && has_succeeded(Some(members.clone())) {
+                probes.push(1 << index);
+            }
+        }
+        probes
     }
 }
 
@@ -188,6 +230,8 @@ pub struct Member {
     now: Vec<(Text, Text)>,
     /// The facts since the boot, in order. An adapter may repeat them, and each is put out once.
     stated: Arc<Vec<Fact>>,
+    /// If progress is judged, its calls since the boot that are no commands and have not succeeded.
+    open_calls: Arc<Vec<(u32, Occasion)>>,
 }
 
 /// A trace has no number of a state, since that depends on the search.
@@ -228,11 +272,22 @@ impl Member {
             if let Err(at) = self.stated.binary_search(fact) {
                 Arc::make_mut(&mut self.stated).insert(at, fact.clone());
                 cx.output(fact.clone());
+                if let Fact::Done(id) | Fact::End(id, _) = fact {
+                    self.close_call(*id, &config.session);
+                }
             }
         }
         self.put_out_changes(&status, cx);
         self.tasks.clone_from(&status.tasks);
         self.set_timers(&status.timers, (event, is_heeded), cx);
+    }
+
+    /// Tells the session that a call has succeeded. Only the node that got it knows its kind,
+    /// because the same id is of other kinds in other runs.
+    fn close_call(&mut self, id: u32, session: &Session) {
+        if let Some(at) = self.open_calls.iter().position(|(open, _)| *open == id) {
+            session.note_success(Arc::make_mut(&mut self.open_calls).remove(at).1);
+        }
     }
 
     /// Puts out those facts that may change, and have changed.
@@ -313,13 +368,26 @@ impl Protocol for Member {
         if id == cx.stable().last_call {
             return cx.output(Fact::Retry(id));
         }
-        let CallKind { name, names_member } = match &cx.config.calls[..] {
-            _ if id >= FIRST_PROBE => &cx.config.session.hello.calls[0],
+
+        // The parameter `calls` selects only the calls that are made during the faults.
+        let config = cx.config;
+        let kinds = if id >= FIRST_PROBE { &config.session.hello.calls } else { &config.calls };
+        let CallKind { name, names_member } = match &kinds[..] {
             [only] => only,
-            calls => &calls[cx.choose(calls.len() as u32) as usize],
+            kinds => &kinds[cx.choose(kinds.len() as u32) as usize],
         };
         let member = names_member.then(|| Process(cx.choose(cx.group.n.into()) as u16));
-        cx.output(Fact::Call(name.clone(), member, id));
+
+        if *name == config.session.hello.calls[0].name {
+            cx.output(Fact::Command(name.clone(), member, id));
+        } else {
+            cx.output(Fact::Call(name.clone(), member, id));
+            if config.judged.progress {
+                let members = names_member.then(|| self.members.clone());
+                let occasion = Occasion { kind: name.clone(), members };
+                Arc::make_mut(&mut self.open_calls).push((id, occasion));
+            }
+        }
         self.step(&Event::Call(name.clone(), member, id), cx);
     }
 
@@ -354,7 +422,8 @@ impl Protocol for Member {
             let at_ticks = u64::from(number + 1) * CALL_TICKS;
             all.extend(Request::at_start(calls).into_iter().map(|it| Request { at_ticks, ..it }));
         }
-        for number in (0..CALLS_MAX).filter(|_| config.judged.progress) {
+        let kinds = config.session.hello.calls.len().min(PROBED_KINDS_MAX) as u32;
+        for number in (0..CALLS_MAX * kinds).filter(|_| config.judged.progress) {
             let probes = (0..n).map(|at| Some(Call(FIRST_PROBE + number * n + at)));
             let probes = Request::at_start(probes).into_iter();
             all.extend(probes.map(|it| Request { at_ticks: AFTER_FAULTS, ..it }));

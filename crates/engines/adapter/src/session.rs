@@ -12,7 +12,7 @@ use quorate_kernel::Process;
 use crate::audit::{audit, compare, compare_tables};
 use crate::connection::{Source, lock};
 use crate::coverage::Coverage;
-use crate::facts::Judged;
+use crate::facts::{Judged, Occasion};
 use crate::lines::{Effects, Event, Hello, Status};
 use crate::table::{DOWN, Id, Naming, Table};
 
@@ -27,6 +27,8 @@ pub struct Session {
     new_steps: AtomicU64,
     deadline: Option<Instant>,
     is_overdue: AtomicBool,
+    /// The calls other than commands that have succeeded in any run.
+    successes: Mutex<BTreeSet<Occasion>>,
 }
 
 /// A step as a process takes it.
@@ -56,6 +58,7 @@ impl Session {
             new_steps,
             deadline,
             is_overdue: false.into(),
+            successes: Mutex::default(),
         }))
     }
 
@@ -77,6 +80,14 @@ impl Session {
         };
         let effects = Arc::clone(&table.effects[step.effects as usize]);
         Some(Transition { to: step.to, status: Arc::clone(table.status(step.to)), effects })
+    }
+
+    pub(crate) fn note_success(&self, occasion: Occasion) {
+        lock(&self.successes).insert(occasion);
+    }
+
+    pub(crate) fn has_succeeded(&self, occasion: &Occasion) -> bool {
+        lock(&self.successes).contains(occasion)
     }
 
     /// Returns the number of steps for which the adapter was asked since the last call.
@@ -148,13 +159,13 @@ impl Session {
     }
 
     /// Returns the liveness that the first boot of p0 among `n` members asks for: progress if it
-    /// names the members, and convergence if it states a fact that may change.
+    /// names the members, and convergence if it states a fact that may change. Panics count too.
     pub fn usual_liveness(&self, n: u16) -> Judged {
         let status = self.first_status(Process(0), n);
         Judged {
             progress: !status.members.is_empty() && self.has_calls(),
             converges: !status.now.is_empty(),
-            panics: false,
+            panics: true,
         }
     }
 

@@ -49,7 +49,7 @@ pub(crate) struct Step {
 pub(crate) struct Table {
     connection: Connection,
     naming: Naming,
-    n: u16,
+    pub(crate) n: u16,
     texts: Texts,
     pub(crate) hello: Hello,
     pub(crate) states: Vec<State>,

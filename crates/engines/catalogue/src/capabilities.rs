@@ -53,7 +53,8 @@ pub enum OnPanic {
     Defect,
     /// The panic violates the requirement `no-panic`.
     Violation,
-    /// The panic only stops its node, unless the question names the requirement `no-panic`.
+    /// The panic only stops its node. A library is searched like that once a panic is known, to
+    /// look for a wrong answer beyond it.
     StopsNode,
 }
 
@@ -101,7 +102,6 @@ impl Capabilities {
     /// The capabilities of a library behind an adapter.
     pub const LIBRARY: Self = Self {
         origin: Origin::Library,
-        on_panic: OnPanic::StopsNode,
         durations: Durations::Any,
         states: States::Opaque,
         links_include_order: true,

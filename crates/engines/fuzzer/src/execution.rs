@@ -16,7 +16,7 @@ use quorate_simulator::{ByzantineTwin, TypeErasedInstance};
 
 use crate::adversary::Adversary;
 use crate::history::{Histories, Update};
-use crate::job::{AFTER_FAULTS, Job};
+use crate::job::{AFTER_FAULTS, Clients, Job};
 use crate::random::Random;
 use crate::transitions::{Draw, Event, Id, Transition, Transitions};
 
@@ -237,6 +237,10 @@ pub(crate) struct Execution<'a> {
     pub(crate) minimise_work: u64,
     pub(crate) is_overdue: &'a dyn Fn() -> bool,
     precondition: Option<&'a Requirement<AnyProblem>>,
+    pub(crate) clients: Option<&'a dyn Clients>,
+    /// Whether the outputs that only liveness needs are observed. That must be so from the boot on
+    /// in a run whose faults end.
+    pub(crate) observes_liveness: bool,
     /// The requirements that count: bit k stands for requirement k.
     judged: u64,
     /// Whether all requirements are standard, so that a violation persists and times are
@@ -260,6 +264,8 @@ impl<'a> Execution<'a> {
             minimise_work,
             is_overdue: job.is_overdue,
             precondition: job.precondition,
+            clients: job.clients,
+            observes_liveness: false,
             judged,
             is_standard: instance.requirements.iter().all(|one| one.is_standard()),
             observes_states: AnyProtocol::observes_states(&instance.config),
@@ -415,7 +421,10 @@ impl<'a> Execution<'a> {
     }
 
     fn observe_step(&mut self, state: &mut GlobalState, node: u8, event: Event, index: Id) {
-        let (who, update) = (Process(node.into()), Update::Step(index));
+        let (who, filter) =
+            (Process(node.into()), self.clients.filter(|_| !self.observes_liveness));
+        let update =
+            if filter.is_some() { Update::StepForSafety(index) } else { Update::Step(index) };
         if contains(state.initial.byzantine, node) {
             if self.observes_states && event == Event::Boot && who.0 < self.instance.group.n {
                 let hidden = Step::<AnyProtocol>::hidden();
@@ -428,7 +437,9 @@ impl<'a> Execution<'a> {
         self.observe(state, node, update, |observations, known, at| {
             let transition = &known.transitions[index as usize];
             for output in &transition.outputs {
-                observations.observe(who, at, Observation::Output(output));
+                if !filter.is_some_and(|clients| clients.is_only_for_liveness(output)) {
+                    observations.observe(who, at, Observation::Output(output));
+                }
             }
             if observes_states {
                 let message = |id: Id| known.messages[id as usize].clone();
@@ -587,6 +598,25 @@ impl Randomness for CommonCoin<'_> {
         let coin = self.source.common_coin(toss);
         self.known.push((toss, coin));
         coin
+    }
+}
+
+/// Draws the first choice of a step among some results, or among all if none of those is possible.
+pub(crate) struct FirstChoice<'r> {
+    /// Bit k stands for result k.
+    pub(crate) allowed: u64,
+    pub(crate) random: &'r mut Random,
+}
+
+impl Randomness for FirstChoice<'_> {
+    fn choose(&mut self, options: u32) -> u32 {
+        let allowed = std::mem::take(&mut self.allowed);
+        let all = Vec::from_iter((0..options.min(u64::BITS)).filter(|at| allowed >> at & 1 == 1));
+        if all.is_empty() { self.random.choose(options) } else { self.random.pick(&all) }
+    }
+
+    fn common_coin(&mut self, toss: u64) -> bool {
+        self.random.common_coin(toss)
     }
 }
 

@@ -12,7 +12,7 @@ use quorate_simulator::RunPlan;
 use crate::execution::{Action, Execution, InitialConfig, LoggedStep};
 use crate::job::{FoundBy, Job};
 use crate::random::Random;
-use crate::recovery::{End, RECOVERY_SEEDS, RECOVERY_TIMEOUTS, extended, recover};
+use crate::recovery::{End, extended, recover_with_any_seed};
 use crate::schedule::{Ending, Replay, Schedule};
 use crate::transitions::{Draw, Id, Transition};
 
@@ -53,6 +53,7 @@ impl Job<'_> {
         crashed: Option<&[Process]>,
     ) -> Followed {
         let mut execution = Execution::new(self);
+        execution.observes_liveness = crashed.is_some();
         let initial = InitialConfig::draw(&mut execution, Process(0), &mut Random::new(self.seed));
         let boot = |node| LoggedStep { node, action: Action::Boot, transition: Rc::default() };
         let steps = (0..initial.identities.len() as u8).map(boot).collect();
@@ -80,23 +81,11 @@ impl Job<'_> {
         }
         if let Some(crashed) = crashed.filter(|_| replay.violated.is_none()) {
             let crashed = crashed.iter().map(|who| 1 << who.0).sum();
-            let mut seeds = 0..RECOVERY_SEEDS;
-            let (end, steps) = loop {
-                let run = recover(
-                    &mut execution,
-                    &replay,
-                    crashed,
-                    seeds.next().unwrap_or(0),
-                    RECOVERY_TIMEOUTS,
-                );
-                if seeds.is_empty() || !matches!(run.0, End::Stuck(_)) {
-                    break run;
-                }
-            };
+            let (end, steps) = recover_with_any_seed(&mut execution, &replay, crashed, 0);
             if end != End::TooLong {
                 let mut plan = extended(&mut execution, replay, &steps, crashed);
                 // The simulator takes the last half of the time after GST for all that follows.
-                if matches!(end, End::Recovers | End::Idle) {
+                if matches!(end, End::Recovers | End::Unsure | End::Idle) {
                     plan.end_time += plan.end_time - plan.gst;
                 }
                 return Followed { plan, skipped };

@@ -13,6 +13,8 @@ pub(crate) enum Update {
     Input(Id),
     /// It takes a step with the transition of this index.
     Step(Id),
+    /// The same, but the outputs that only liveness needs are left out.
+    StepForSafety(Id),
     Restart,
 }
 

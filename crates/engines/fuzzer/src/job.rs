@@ -1,7 +1,7 @@
 //! A job: a fixed amount of work on one configured protocol, by one method.
 
 use quorate_kernel::Requirement;
-use quorate_kernel::any::AnyProblem;
+use quorate_kernel::any::{AnyOutput, AnyProblem, AnyProtocol};
 use quorate_simulator::{RunPlan, SimulationRunner, TypeErasedInstance};
 
 /// The work of one event in the simulator, in units of a memoised step.
@@ -27,6 +27,8 @@ pub struct Job<'a> {
     pub judged: u64,
     /// What liveness presupposes. A run that violates it does not count as one that has recovered.
     pub precondition: Option<&'a Requirement<AnyProblem>>,
+    /// The clients of a library, which test its liveness once the faults have ended.
+    pub clients: Option<&'a dyn Clients>,
     /// The seed of all random choices.
     pub seed: u64,
     /// The work after which the job ends, in steps whose result is known. Such a step takes about
@@ -48,6 +50,18 @@ pub struct Job<'a> {
     pub is_stopped: &'a dyn Fn() -> bool,
     /// Returns true if it is too late even to minimise a run that was found, or to finish one.
     pub is_overdue: &'a dyn Fn() -> bool,
+}
+
+/// What the fuzzer must know about the requests of a library, to judge whether it recovers.
+pub trait Clients {
+    /// Returns true for an output on which no safety requirement depends. It is observed only in a
+    /// run whose faults have ended, because each change of the observations steers the searches.
+    fn is_only_for_liveness(&self, output: &AnyOutput) -> bool;
+
+    /// Returns the requests that a node in this state gets after the faults. Each is given by the
+    /// results that the first choice of its step may have: bit k stands for result k. The first
+    /// request is always made, and the others only until the group has recovered.
+    fn probes(&self, node: &AnyProtocol, are_all_up: bool) -> Vec<u64>;
 }
 
 /// How a job searches. All but the first seven and the last search by views.

@@ -33,7 +33,7 @@ mod view;
 mod walk;
 
 pub use follow::{Followed, NamedEvent};
-pub use job::{AFTER_FAULTS, Finding, FoundBy, Job, JobResult, MINIMISE_WORK, Method};
+pub use job::{AFTER_FAULTS, Clients, Finding, FoundBy, Job, JobResult, MINIMISE_WORK, Method};
 pub use random::Random;
 pub use recovery::{RECOVERY_DURATIONS, RECOVERY_SEEDS, RECOVERY_TIMEOUTS};
 pub use run::PREFIX_EVENTS;

@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::rc::Rc;
 
-use quorate_kernel::{Process, Randomness};
+use quorate_kernel::Process;
 
 use crate::execution::{
-    Action, Envelope, Execution, GlobalState, InitialConfig, LoggedStep, NodeSet, Status, Timer,
-    contains,
+    Action, Envelope, Execution, FirstChoice, GlobalState, InitialConfig, LoggedStep, NodeSet,
+    Status, Timer, contains,
 };
 use crate::job::{FoundBy, Job, JobResult, Method};
 use crate::random::Random;
@@ -125,24 +125,6 @@ impl Rates {
     }
 }
 
-/// Draws the first choice of a step among some results, or among all if none of those is possible.
-struct FirstChoice<'r> {
-    allowed: u64,
-    random: &'r mut Random,
-}
-
-impl Randomness for FirstChoice<'_> {
-    fn choose(&mut self, options: u32) -> u32 {
-        let allowed = std::mem::take(&mut self.allowed);
-        let all = Vec::from_iter((0..options.min(u64::BITS)).filter(|at| allowed >> at & 1 == 1));
-        if all.is_empty() { self.random.choose(options) } else { self.random.pick(&all) }
-    }
-
-    fn common_coin(&mut self, toss: u64) -> bool {
-        self.random.common_coin(toss)
-    }
-}
-
 /// A run so far. Its methods break with the index of a safety requirement that is violated.
 struct LongRun<'r, 'a> {
     execution: &'r mut Execution<'a>,
@@ -197,7 +179,12 @@ pub(crate) fn play_long_runs(job: &Job<'_>, method: Method) -> JobResult {
         result.finding = match (end, method) {
             (Break(broken), _) => Some(schedule.finding(&mut execution, broken, FoundBy::LongRun)),
             (_, Method::Recovery { may_crash }) => {
-                recovery::judge(&mut execution, job, schedule, may_crash, &mut random, &mut result)
+                execution.observes_liveness = true;
+                let (random, result) = (&mut random, &mut result);
+                let finding =
+                    recovery::judge(&mut execution, job, schedule, may_crash, random, result);
+                execution.observes_liveness = false;
+                finding
             }
             _ => None,
         };

@@ -1,12 +1,15 @@
 //! Ends the faults of a run, and judges whether the group recovers (decision 0065).
 //!
 //! From then on messages are much faster than timers, and timers fire in the order in which they
-//! expire. The clients make the requests that wait for that moment. A group that has not recovered
-//! within the bound is reported only if it does not with several other seeds either.
+//! expire. Once the group has finished its old work, the clients make the requests that wait for
+//! that moment. A group that has not recovered within the bound is reported only if it does not
+//! with several other seeds either.
 
 use quorate_kernel::{Process, TimerCommand};
 
-use crate::execution::{Action, Envelope, Execution, GlobalState, LoggedStep, NodeSet, contains};
+use crate::execution::{
+    Action, Envelope, Execution, FirstChoice, GlobalState, LoggedStep, NodeSet, contains,
+};
 use crate::job::{Finding, FoundBy, Job, JobResult};
 use crate::random::Random;
 use crate::schedule::{Ending, Replay, Schedule};
@@ -19,6 +22,10 @@ pub const RECOVERY_DURATIONS: u64 = 4;
 
 /// The number of seeds with which a group must fail to recover.
 pub const RECOVERY_SEEDS: u64 = 8;
+
+/// If nodes stay down, one more run has this many times the timeouts. A right failure detector may
+/// count many short periods before it gives a node up.
+const PATIENCE: u64 = 10;
 
 /// The timeouts for each node for which a group must stay recovered. An earlier fault may show
 /// late, and views that change back and forth are equal now and then.
@@ -49,6 +56,8 @@ pub(crate) enum End {
     /// No liveness requirement was ever pending, or none is due.
     Idle,
     Recovers,
+    /// The group recovers with some seeds, and is stuck with others.
+    Unsure,
     /// The liveness requirement with this index is still not met at the bound.
     Stuck(usize),
     /// The safety requirement with this index is violated.
@@ -69,6 +78,8 @@ struct Recovery<'r, 'a> {
     durations: (u64, u64),
     /// The node that gets the next request, or one after it.
     client: usize,
+    /// Whether the clients have begun to make requests.
+    is_probing: bool,
     violated: Option<usize>,
 }
 
@@ -89,10 +100,10 @@ pub(crate) fn judge(
     members.truncate(most.min(1 + random.below(most)));
     let mut crashed: NodeSet = members.into_iter().map(|node| 1 << node).sum();
     let replay = schedule.replay(execution);
-    let (end, steps) = recover(execution, &replay, crashed, seed, RECOVERY_TIMEOUTS);
+    let (end, mut steps) = recover_with_any_seed(execution, &replay, crashed, seed);
     match end {
         End::Recovers => result.recoveries[usize::from(crashed != 0)] += 1,
-        End::TooLong => result.unfinished_recoveries += 1,
+        End::Unsure | End::TooLong => result.unfinished_recoveries += 1,
         End::Unsafe(broken) => {
             let whole = Schedule { steps: [replay.taken, steps].concat(), ..schedule };
             return Some(whole.finding(execution, broken, FoundBy::LongRun));
@@ -100,33 +111,30 @@ pub(crate) fn judge(
         End::Idle | End::Stuck(_) => {}
     }
     let End::Stuck(requirement) = end else { return None };
-    // It returns the steps of the first seed, if the group is stuck with all.
-    let stuck = |execution: &mut Execution<'_>, replay: &Replay, crashed, (seeds, timeouts)| {
-        let mut runs =
-            (seed..seed + seeds).map(|seed| recover(execution, replay, crashed, seed, timeouts));
-        let (_, steps) = runs.next().filter(|run| replay.violated.is_none() && run.0 == end)?;
-        runs.all(|run| run.0 == end).then_some(steps)
+
+    // The run is simpler without crashes, and with fewer steps before its faults end.
+    let stuck = |execution: &mut Execution<'_>, replay: &Replay, crashed| {
+        let (other_end, steps) = recover_with_any_seed(execution, replay, crashed, seed);
+        (other_end == end).then_some(steps)
     };
-    let (mut replay, always) = (replay, (RECOVERY_SEEDS, RECOVERY_TIMEOUTS));
-    let Some(mut steps) = stuck(execution, &replay, crashed, always) else {
-        result.unfinished_recoveries += 1;
-        return None;
-    };
-    if let Some(with_all) = (crashed != 0).then(|| stuck(execution, &replay, 0, always)).flatten() {
+    let mut replay = replay;
+    if let Some(with_all) = (crashed != 0).then(|| stuck(execution, &replay, 0)).flatten() {
         (steps, crashed) = (with_all, 0);
     }
     // A short trial may take a slow group for a stuck one. The whole bound is used only then.
-    for trial in [(TRIAL_SEEDS, TRIAL_TIMEOUTS), always] {
+    for (seeds, timeouts) in [(TRIAL_SEEDS, TRIAL_TIMEOUTS), (RECOVERY_SEEDS, RECOVERY_TIMEOUTS)] {
         let work_max = execution.transitions.work + execution.minimise_work;
-        let fails = &mut |execution: &mut Execution<'_>, it: &Replay| {
-            stuck(execution, it, crashed, trial).is_some()
+        let fails = &mut |execution: &mut Execution<'_>, replay: &Replay| {
+            let is_stuck = |seed| recover(execution, replay, crashed, seed, timeouts).0 == end;
+            replay.violated.is_none() && (seed..seed + seeds).all(is_stuck)
         };
         let shorter = schedule.clone().minimise(execution, work_max, fails).replay(execution);
-        if let Some(after) = stuck(execution, &shorter, crashed, always) {
+        if let Some(after) = stuck(execution, &shorter, crashed) {
             (replay, steps) = (shorter, after);
             break;
         }
     }
+
     let plan = extended(execution, replay, &steps, crashed);
     let is_confirmed = job.runner.run(&plan, u64::MAX).violates(requirement);
     result.unfinished_recoveries += u64::from(!is_confirmed);
@@ -148,9 +156,42 @@ pub(crate) fn extended(
     replay.plan(execution, &Ending::Recovers { gst, crashed })
 }
 
+/// Goes on from a safe run with seeds from `first_seed` on, until the group is not stuck with one.
+/// Returns how that ends, and the steps of that seed. If it is stuck with all, they are the steps
+/// of the first.
+pub(crate) fn recover_with_any_seed(
+    execution: &mut Execution<'_>,
+    replay: &Replay,
+    crashed: NodeSet,
+    first_seed: u64,
+) -> (End, Vec<LoggedStep>) {
+    assert!(replay.violated.is_none(), "a run ends at its first violation");
+    let first = recover(execution, replay, crashed, first_seed, RECOVERY_TIMEOUTS);
+    if !matches!(first.0, End::Stuck(_)) {
+        return first;
+    }
+
+    for seed in first_seed + 1..first_seed + RECOVERY_SEEDS {
+        match recover(execution, replay, crashed, seed, RECOVERY_TIMEOUTS) {
+            (End::Stuck(_), _) => {}
+            (End::Recovers | End::Idle, steps) => return (End::Unsure, steps),
+            other => return other,
+        }
+    }
+
+    if crashed != 0 {
+        let patient = recover(execution, replay, crashed, first_seed, PATIENCE * RECOVERY_TIMEOUTS);
+        // If that run has too many steps, the group has still been stuck for the usual bound.
+        if matches!(patient.0, End::Recovers | End::Unsafe(_)) {
+            return patient;
+        }
+    }
+    first
+}
+
 /// Goes on from a run without further faults, for at least so many timeouts for each node. Returns
 /// how that ends, and its steps.
-pub(crate) fn recover(
+fn recover(
     execution: &mut Execution<'_>,
     replay: &Replay,
     crashed: NodeSet,
@@ -175,6 +216,7 @@ pub(crate) fn recover(
         steps: Vec::new(),
         down,
         durations: (replay.shortest_timer, replay.longest_timer),
+        is_probing: false,
         violated: None,
     };
     (recovery.run(timeouts_max), recovery.steps)
@@ -187,11 +229,12 @@ fn jitter(ticks: u64, random: &mut Random) -> u64 {
 
 impl Recovery<'_, '_> {
     fn run(&mut self, timeouts_max: u64) -> End {
-        let (start, n) = (self.state.clock, self.state.initial.inputs.len() as u64);
+        let (mut start, n) = (self.state.clock, self.state.initial.inputs.len() as u64);
         let (mut timeouts, mut deadline, mut next_request, mut last_pending) = (0, None, 0, 0);
         let stretch = if self.execution.keeps_durations { ORDERED_STRETCH } else { 1 };
         self.request();
         let mut was_pending = self.execution.pending_at(&self.state).is_some();
+
         while self.steps.len() < STEPS_MAX && !(self.execution.is_overdue)() {
             let is_quiet = !self.exchange();
             if let Some(broken) = self.violated {
@@ -203,6 +246,13 @@ impl Recovery<'_, '_> {
             if !is_quiet && next.is_none_or(|timer| timer.due > self.state.clock) {
                 continue;
             }
+
+            // The requests get the whole bound, however long the old work has taken.
+            if !self.is_probing && self.request() {
+                (start, timeouts, deadline) = (self.state.clock, 0, None);
+                (next_request, last_pending) = (0, 0);
+                continue;
+            }
             if timeouts >= next_request {
                 next_request =
                     timeouts + 1 + self.random.below(3) as u64 + timeouts / REQUEST_SPACING;
@@ -210,6 +260,7 @@ impl Recovery<'_, '_> {
                     continue;
                 }
             }
+
             let pending = self.execution.pending_at(&self.state);
             if pending.is_some() {
                 (was_pending, last_pending) = (true, timeouts);
@@ -221,12 +272,14 @@ impl Recovery<'_, '_> {
             let is_late = deadline.is_some_and(|deadline| self.state.clock >= deadline);
             match (pending, next) {
                 (None, _) if is_stable || next.is_none() => {
-                    let is_tested = was_pending && !self.execution.is_excused(&self.state);
+                    // A request that succeeds within its step is never seen pending.
+                    let is_tested =
+                        (was_pending || self.is_probing) && !self.execution.is_excused(&self.state);
                     return if is_tested { End::Recovers } else { End::Idle };
                 }
                 (Some(broken), _) if is_late => return End::Stuck(broken),
                 (_, Some(timer)) => {
-                    self.step(timer.node, Action::Timeout(timer.id));
+                    self.step(timer.node, Action::Timeout(timer.id), 0);
                     timeouts += 1;
                 }
                 // Without timers, only the clients can still change anything.
@@ -245,7 +298,7 @@ impl Recovery<'_, '_> {
             let runs =
                 self.state.timers.iter().any(|it| (it.node, it.id) == (timer.node, timer.id));
             if runs && self.execution.is_action(timer.id) {
-                self.step(timer.node, Action::Timeout(timer.id));
+                self.step(timer.node, Action::Timeout(timer.id), 0);
             }
         }
         let mut messages = std::mem::take(&mut self.state.network);
@@ -255,7 +308,7 @@ impl Recovery<'_, '_> {
         let link = |one: &Envelope| u64::from(one.from) << 8 | u64::from(one.to);
         messages.sort_by_key(|one| crate::scene::mix(order, link(one)));
         for Envelope { from, to, message, .. } in messages {
-            self.step(to, Action::Receive { from, message });
+            self.step(to, Action::Receive { from, message }, 0);
         }
         let has_steps = self.steps.len() > before;
         if has_steps && self.durations.1 > 0 {
@@ -264,25 +317,48 @@ impl Recovery<'_, '_> {
         has_steps
     }
 
-    /// Makes a request at the next node in turn. Returns false if none has any left.
+    /// Makes the requests of the next node in turn. Returns false if none has any left, or if the
+    /// clients are still waiting to begin.
     fn request(&mut self) -> bool {
         let has_request =
             |node: &u8| !contains(self.down, *node) && self.state.next_probe(*node).is_some();
         let n = self.state.nodes.len();
         let mut nodes = (self.client..self.client + n).map(|at| (at % n) as u8);
-        let Some(node) = nodes.find(has_request) else { return false };
-        self.client = usize::from(node) + 1;
-        self.step(node, Action::Probe);
+        let (Some(node), Some(clients)) = (nodes.find(has_request), self.execution.clients) else {
+            return false;
+        };
+
+        // A new request could carry an old one along, which would hide that it was forgotten.
+        let is_pending = self.execution.pending_at(&self.state).is_some();
+        if is_pending && !self.is_probing {
+            return false;
+        }
+
+        let local = self.state.nodes[usize::from(node)].local;
+        let state = self.execution.transitions.locals[local as usize].state.as_ref();
+        let mut probes = clients.probes(state.expect("the node has booted"), self.down == 0);
+        if self.is_probing && !is_pending {
+            probes.truncate(1);
+        }
+        // A right library may refuse one kind of request while another is under way.
+        self.random.shuffle(&mut probes);
+        for choices in probes {
+            if self.state.next_probe(node).is_some() {
+                self.step(node, Action::Probe, choices);
+            }
+        }
+        (self.is_probing, self.client) = (true, usize::from(node) + 1);
         true
     }
 
     /// Takes a step. Unless durations count, each timer that it sets takes up to twice as long,
-    /// since an adapter has fixed what the library would draw.
-    fn step(&mut self, node: u8, action: Action) {
+    /// since an adapter has fixed what the library would draw. `choices` is as in [`FirstChoice`].
+    fn step(&mut self, node: u8, action: Action, choices: u64) {
         if self.violated.is_some() {
             return;
         }
-        let transition = self.execution.step(&mut self.state, node, action, &mut self.random);
+        let source = &mut FirstChoice { allowed: choices, random: &mut self.random };
+        let transition = self.execution.step(&mut self.state, node, action, source);
         for command in &transition.timers {
             let TimerCommand::Set(id, ticks) = *command else { continue };
             if self.execution.is_action(id) {

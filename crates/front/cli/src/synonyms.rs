@@ -143,6 +143,11 @@ const GUESSES: &[(&str, Meaning)] = &[
         ),
     ),
     (
+        "--max-term --max-terms --terms --max-ballot --max-ballots --ballots --max-view \
+         --max-views --views --max-epoch --max-epochs --epochs --max-round --max-rounds",
+        Advice("Rounds, terms, ballots and views are all bounded with --rounds."),
+    ),
+    (
         "--safety --liveness",
         Advice("Name a requirement, as in --require agreement or --require termination."),
     ),
@@ -201,6 +206,18 @@ fn respell_all(command: &Command, given: &[OsString]) -> (Vec<OsString>, Vec<(St
     (args, replaced)
 }
 
+/// Says what the value of an option means if other tools give it in another unit. A rate of loss is
+/// often a probability there.
+fn unit_of(option: &str, args: &[OsString]) -> String {
+    let value = args.iter().skip_while(|arg| *arg != option).nth(1);
+    match value.map(|value| value.to_string_lossy()) {
+        Some(value) if option == "--loss" => {
+            format!(", so {} % of the messages are lost", value.trim_end_matches('%'))
+        }
+        _ => String::new(),
+    }
+}
+
 /// Explains a format that is a picture.
 fn advice_on_format(error: &clap::Error) -> Option<String> {
     let option = error.get(ContextKind::InvalidArg)?.to_string();
@@ -242,8 +259,9 @@ pub(crate) fn parse(
         let error = match command.try_get_matches_from_mut(&args) {
             Ok(matches) => {
                 let said = replaced.iter().filter(|(_, real)| !real.is_empty());
-                let line =
-                    |(word, real): &(_, _)| format!("{}: `{word}` is read as `{real}`.\n", name());
+                let line = |(word, real): &(String, String)| {
+                    format!("{}: `{word}` is read as `{real}`{}.\n", name(), unit_of(real, &args))
+                };
                 return Ok((matches, said.map(line).collect()));
             }
             Err(error) => error,

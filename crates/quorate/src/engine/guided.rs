@@ -5,7 +5,7 @@ use std::fmt;
 
 use quorate_adapter::{Config, Facts};
 use quorate_checker::StopReason;
-use quorate_fuzzer::{FoundBy, Job, MINIMISE_WORK, Method, Random};
+use quorate_fuzzer::{Clients, FoundBy, Job, MINIMISE_WORK, Method, Random};
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Claim, Requirement};
 use quorate_protocols::claim_applies;
@@ -120,6 +120,7 @@ impl NetworkRunner<'_> {
             runner: &*self.simulator(),
             judged: u64::MAX,
             precondition: adapter.map(|_| Requirement::of(Facts::PRECONDITION)).as_ref(),
+            clients: adapter.map(|config| config as &dyn Clients),
             seed: self.experiment.seed(),
             work: 0,
             handler_cost: capabilities.handler_cost,

@@ -18,14 +18,24 @@ impl NetworkRunner<'_> {
             one.verdict == Outcome::Violated && one.class.is_some_and(|class| class.is_liveness())
         });
         let gst = trace.header.time.as_ref().filter(|_| is_stuck).map(|time| time.gst);
-        let (mut is_unnamed, mut crashed) = (false, Vec::new());
+        let (mut is_unnamed, mut is_probe_unnamed, mut crashed) = (false, false, Vec::new());
         for event in trace.events.iter().filter(|event| event.process < trace.header.n) {
             let named = match &event.kind {
                 EventKind::Crash { .. } if gst.is_some() && event.at >= gst => {
                     crashed.push(Process(event.process));
                     continue;
                 }
-                _ if gst.is_some() && event.at >= gst => continue,
+                // The kinds of call that were due in the trace are due again.
+                EventKind::Output { value } if gst.is_some() && event.at >= gst => {
+                    if std::mem::take(&mut is_probe_unnamed) {
+                        config.probe_with(value.split(' ').next().unwrap_or_default());
+                    }
+                    continue;
+                }
+                kind if gst.is_some() && event.at >= gst => {
+                    is_probe_unnamed |= matches!(kind, EventKind::Request { .. });
+                    continue;
+                }
                 // A message of a node to itself belongs to the step that sent it.
                 &EventKind::Receive { from, sent } | &EventKind::Duplicate { from, sent }
                     if from != event.process =>

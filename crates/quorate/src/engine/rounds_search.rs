@@ -52,7 +52,7 @@ impl RoundsRunner<'_> {
     /// Refuses what a search in rounds cannot honour, unless it has no effect.
     pub(crate) fn check_searchable(&self) -> Result<()> {
         let Question { bounds, search, files, .. } = &self.experiment.question;
-        // Rounds have no timers, and the model has the losses.
+        // The plan has refused timers and crashes beyond f, and the model has the losses.
         let Bounds {
             max_timeouts: _,
             max_crashes,

@@ -208,13 +208,7 @@ impl Experiment {
     }
 
     fn judges_panics(&self) -> bool {
-        match self.capabilities.on_panic {
-            OnPanic::Defect => false,
-            OnPanic::Violation => true,
-            OnPanic::StopsNode => {
-                self.question.subject.require.iter().any(|name| is_no_panic(name))
-            }
-        }
+        self.capabilities.on_panic == OnPanic::Violation
     }
 
     fn asks_if_reachable(&self, name: &str) -> bool {

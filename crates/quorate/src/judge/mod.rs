@@ -229,6 +229,9 @@ fn weakest(asked: &Experiment, all: &[Judgment]) -> Outcome {
         }
         // The absence of panics does not make up for requirements that were not tested.
         Outcome::Proved | Outcome::Holds => !is_no_panic(judgment.required.name) || all.len() == 1,
+        Outcome::NoViolation if asked.capabilities.has_opaque_states() => {
+            !is_no_panic(judgment.required.name) || all.len() == 1
+        }
         _ => true,
     };
     let order = [

@@ -50,8 +50,10 @@ pub(super) fn completed(asked: &Experiment) -> Result<Experiment> {
 pub(super) fn declared(asked: &Experiment) -> Bounds {
     let (search, has_traitors) = (&asked.descriptor.search, asked.faults == Faults::Byzantine);
     let has_restarts = asked.model().is_some_and(|model| model.restarts) && !has_traitors;
-    let faulty = asked.model().map_or(0, |model| model.faulty_max).max(asked.group.f);
-    let crashes = has_restarts.then_some(Max::Count(faulty.clamp(1, 100) as u8));
+    // With the usual one restart, a run has at most one crash more than those that last.
+    let lasting = asked.model().map_or(0, |model| model.faulty_max);
+    let crashes = asked.group.f.clamp(lasting, lasting + 1).clamp(1, 100);
+    let crashes = has_restarts.then_some(Max::Count(crashes as u8));
     Bounds {
         max_timeouts: Some(search.timers.into()),
         max_lies: search.lies.filter(|_| has_traitors).map(Max::Count),

@@ -331,8 +331,11 @@ fn first_pass(asked: &Experiment) -> Result<Vec<(Method, u64)>> {
     let runner = NetworkRunner::new(asked)?;
     let config = runner.instance.config.get::<Config>();
     let all = PASS.iter().map(|(_, steps)| steps).sum();
+    // Every question judges panics, but they get searches of their own only if they are named.
+    let named = &asked.question.subject.require;
+    let is_liveness = |name: &String| [Facts::PROGRESS, Facts::CONVERGES].contains(&name.as_str());
     let mut pass = match asked.timing() {
-        _ if runner.required.iter().all(|required| required.class.is_liveness()) => Vec::new(),
+        _ if !named.is_empty() && named.iter().all(is_liveness) => Vec::new(),
         Timing::Synchronous => vec![(Method::RandomRuns, all)],
         // Scenes fire timers in any order.
         _ if config.session.has_exact_durations() => vec![(Method::LongRuns, all)],

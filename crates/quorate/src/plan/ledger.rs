@@ -26,7 +26,7 @@ impl Ledger {
     }
 
     /// Returns true if the user has interrupted the work.
-    pub(super) fn is_interrupted(&self) -> bool {
+    pub(crate) fn is_interrupted(&self) -> bool {
         self.evidence.iter().any(|evidence| evidence.stopped == Some(Stop::HALT))
     }
 

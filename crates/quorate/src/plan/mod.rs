@@ -18,6 +18,7 @@ mod rounds;
 mod saturated;
 mod scheduler;
 mod unbounded;
+mod unreachable_bounds;
 
 use quorate_kernel::Faults;
 use quorate_trace::Outcome;
@@ -38,6 +39,8 @@ use crate::question::{self, Bounds, Max, Method, Question};
 /// # Errors
 /// If no engine can answer the question as it is asked, or two engines disagree.
 pub(crate) fn gather(asked: &Experiment) -> Result<Ledger> {
+    unreachable_bounds::check(asked)?;
+
     // A report can learn of an interruption before the search has begun. A search that is to be
     // saved must begin all the same, so its question gets no interim verdicts.
     let reports = asked.question.method == Method::Check && !asked.question.files.has_checkpoint();

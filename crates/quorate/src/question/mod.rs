@@ -205,6 +205,8 @@ sections! {
         max_timeouts: Option<Max<u8>> = "K|any",
         /// Largest number of crashes [default: f; one more if processes restart, and at least
         /// `max-restarts`]
+        ///
+        /// It adds no crashes to the model: each one beyond `f` needs a restart.
         max_crashes: Option<Max<u8>> = "K|any",
         /// Largest number of restarts [default: 1 if processes restart, else 0]
         ///

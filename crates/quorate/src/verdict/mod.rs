@@ -21,7 +21,7 @@ pub use crate::evidence::Condition;
 use crate::evidence::{Evidence, Scope, Stop};
 use crate::experiment::{Ambiguity, Experiment, Required};
 pub use crate::note::{Note, Survival};
-use crate::question::{Bounds, Max, Method, Question, SWEEP_RUNS, Sweep};
+use crate::question::{Bounds, Method, Question, SWEEP_RUNS, Sweep};
 use crate::run::{Run, Witness};
 pub use crate::statistics::{
     AllSizes, JobOutcome, JobRecord, SearchStatistics, SizeStatus, Statistics, SweepStatistics,
@@ -271,8 +271,6 @@ impl Report {
         let is_cut = self.has_lasting_partition() && self.requirements.iter().any(is_unmet);
         let idle = self.correct_processes().filter(|(_, has_input)| is_stuck && !has_input);
         let (idle, silent) = (Vec::from_iter(idle.map(|(who, _)| who)), subject.silent_traitors());
-        let max_crashes =
-            self.asked.question.bounds.max_crashes.and_then(Max::count).map(u16::from);
         let has_other_faults = |model: &SystemModel| model.restarts || model.roles.have_faults();
         let is_faultless = group.f == 0 && !subject.model().is_some_and(has_other_faults);
         let notes = [
@@ -293,8 +291,6 @@ impl Report {
                 .then_some(Note::WeakerTiming { name, assumed: own.timing }),
             (is_clean && is_faultless && given.f.is_none() && group.n > 1)
                 .then_some(Note::NothingFails),
-            (subject.network.is_none() && max_crashes > Some(group.f))
-                .then_some(Note::CrashesBeyondF(group.f)),
             (is_clean
                 && subject.timing() == Timing::Partial
                 && self.requirements.iter().any(is_live))

@@ -156,6 +156,8 @@ fn question_of(model: &mut Parameters, random: &mut Random) -> Question {
         ProcessFaultModel::None => question.faults(Faults::None),
         ProcessFaultModel::Crashes { crashes, restarts, lossy_disks } => {
             question.model.lossy_disks = lossy_disks;
+            // A larger bound has the same runs, and is refused.
+            let crashes = crashes.min(model.group.f as u8 + restarts);
             question.faults(Faults::Crash).max_crashes(crashes).max_restarts(restarts)
         }
         ProcessFaultModel::Lies { lies } => {

@@ -128,6 +128,7 @@ fn arrives_twice(plan_generator: FaultPlanGenerator, method: Method, hangs_in: &
         is_stopped: &|| false,
         is_overdue: &|| false,
         precondition: None,
+        clients: None,
     };
     (0..20).any(|seed| job(seed * 100).run(method).finding.is_some())
 }

@@ -1,0 +1,84 @@
+//! Refuses a bound that names faults which no run of the model has.
+//!
+//! Such a bound is true of every run, so a search could ignore it. But who asks for up to two
+//! crashes takes "proved" to cover two. Only the question that was asked is examined, because the
+//! plan may derive others whose bounds are loose.
+
+use quorate_checker::network::SearchScope;
+use quorate_kernel::Faults;
+
+use crate::error::{Result, refuse};
+use crate::experiment::Experiment;
+use crate::question::{Adversary, Max};
+
+/// # Errors
+/// If a bound or an option asks for crashes, lies or timeouts that the model does not have.
+pub(super) fn check(asked: &Experiment) -> Result<()> {
+    let (bounds, search) = (&asked.question.bounds, &asked.question.search);
+    check_crashes(asked)?;
+
+    let has_traitors = asked.faults == Faults::Byzantine && asked.group.f > 0;
+    let add_traitors = "add `faults = byzantine` with an `f` of at least 1";
+    if !has_traitors && bounds.max_lies > Some(Max::Count(0)) {
+        refuse!("max-lies" => "no process lies in this model: leave out `max-lies`, or \
+            {add_traitors}");
+    }
+    if !has_traitors && search.adversary == Some(Adversary::Messages) {
+        refuse!("adversary" => "no process lies in this model: leave out `adversary`, or \
+            {add_traitors}");
+    }
+
+    let about_timers = [
+        ("max-timeouts", bounds.max_timeouts > Some(Max::Count(0))),
+        ("timer-ratio", bounds.timer_ratio.is_some()),
+    ];
+    for (key, is_given) in about_timers {
+        if is_given && asked.network.is_none() {
+            refuse!(key => "synchronous rounds have no timers: leave out `{key}`, or search a \
+                network with `timing = asynchronous`");
+        }
+    }
+    Ok(())
+}
+
+fn check_crashes(asked: &Experiment) -> Result<()> {
+    let bounds = &asked.question.bounds;
+    let Some(wanted) = bounds.max_crashes else { return Ok(()) };
+
+    // At most f processes stay down, so each further crash needs a restart.
+    let (faulty, restarts) = match asked.model() {
+        None => (asked.fault_model().faulty_max, Max::Count(0)),
+        // A search refuses every crash beside a traitor, and says why.
+        Some(model) if model.faults == Faults::Byzantine => return Ok(()),
+        Some(model) if !model.restarts => (model.faulty_max, Max::Count(0)),
+        Some(model) => {
+            let usual = match asked.question.has_any_rounds() {
+                true => Max::Any,
+                false => Max::Count(SearchScope::for_model(model, false).restarts),
+            };
+            (model.faulty_max, bounds.max_restarts.unwrap_or(usual))
+        }
+    };
+    let Max::Count(restarts) = restarts else { return Ok(()) };
+    let most = faulty + u16::from(restarts);
+
+    let crashes = match wanted {
+        Max::Count(count) if u16::from(count) > most => u16::from(count),
+        Max::Any if restarts == 0 && most + 1 < asked.group.n => asked.group.n - 1,
+        _ => return Ok(()),
+    };
+    let needed_f = crashes - most + asked.group.f;
+    let remedy = if faulty == 0 && asked.group.f > 0 {
+        "add `faults = crash`".to_owned()
+    } else if restarts > 0 {
+        format!("take `max-restarts = {}` or `f = {needed_f}`", crashes - faulty)
+    } else {
+        format!("take `f = {needed_f}`")
+    };
+    let limit = match restarts {
+        0 => format!("at most {faulty} can crash in this model"),
+        _ => format!("at most {faulty} can stay down in this model, and {restarts} can restart"),
+    };
+    refuse!("max-crashes" => "`max-crashes` does not add crashes, and {limit}: for {crashes}, \
+        {remedy}")
+}
