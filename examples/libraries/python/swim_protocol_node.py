@@ -55,7 +55,7 @@ class Member(quorate_node.AsyncNode):
         self.say(f"agree own-status/{local.name} {local.status.name}")
         others = [it for it in self.members.non_local if it.status & Status.AVAILABLE]
         available = sorted([local, *others])
-        self.say(f"now available {' '.join(it.name for it in available)}")
+        self.say(f"now alive {' '.join(it.name for it in available)}")
         self.say(f"now metadata {' '.join(f'{it.name}={value(it.metadata)}' for it in available)}")
 
     def label(self, packet):

@@ -7,6 +7,7 @@ has one vote in a term, and a leader needs a majority of them. So no term has tw
 Processes crash and restart, and only attributes that are declared with q.durable survive. Links
 lose, repeat and reorder messages. In the end a majority is up, and messages take at most 10 ms.
 Within 3 s, all that are up must then name one term and one leader that is up, and keep them.
+A process that hears nothing more must send something within 3 s, whatever its role is or was.
 
 Keep properties.py beside this file, and redefine only its abstract methods.
 Its attributes that begin with _ are private.

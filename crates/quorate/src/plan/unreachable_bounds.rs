@@ -1,8 +1,8 @@
 //! Refuses a bound that names faults which no run of the model has.
 //!
-//! Such a bound is true of every run, so a search could ignore it. But who asks for up to two
-//! crashes takes "proved" to cover two. Only the question that was asked is examined, because the
-//! plan may derive others whose bounds are loose.
+//! Such a bound is true of every run, so a search could ignore it. But a user who asks for up
+//! to two crashes takes "proved" to cover two. Only the question that was asked is examined, because
+//! the plan may derive others whose bounds are loose.
 
 use quorate_checker::network::SearchScope;
 use quorate_kernel::Faults;
@@ -64,7 +64,8 @@ fn check_crashes(asked: &Experiment) -> Result<()> {
 
     let crashes = match wanted {
         Max::Count(count) if u16::from(count) > most => u16::from(count),
-        Max::Any if restarts == 0 && most + 1 < asked.group.n => asked.group.n - 1,
+        // On a network, `any` lifts the search's own bound. Rounds have none that it could lift.
+        Max::Any if asked.network.is_none() && most + 1 < asked.group.n => asked.group.n - 1,
         _ => return Ok(()),
     };
     let needed_f = crashes - most + asked.group.f;

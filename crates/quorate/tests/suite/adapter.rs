@@ -129,17 +129,13 @@ fn a_wrong_adapter_gets_no_verdict() {
     }
 }
 
+/// A panic once only stopped its node, and the verdict was clean.
 #[test]
-fn a_panic_stops_only_its_node_unless_it_is_asked_for() -> quorate::Result<()> {
+fn a_panic_is_a_violation_whatever_is_required() -> quorate::Result<()> {
     for keys in SEARCHES {
-        let verdict = ask::<PANICS_AT_OLD_TERM>(keys)?;
-        verdict.assert_no_violation();
-        let is_told =
-            |it: &Note| matches!(it, Note::Panics { first, .. } if first.contains("old term"));
-        assert!(verdict.notes.iter().any(is_told), "{verdict}");
-        assert!(verdict.requirements.iter().all(|it| it.required.name != "no-panic"));
-        ask::<PANICS_AT_OLD_TERM>(&format!("{keys}\nrequire = ['no-panic']"))?
-            .assert_violated("no-panic");
+        for require in ["", "require = ['agreement']", "require = ['no-panic']"] {
+            ask::<PANICS_AT_OLD_TERM>(&format!("{keys}\n{require}"))?.assert_violated("no-panic");
+        }
     }
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// The maximum length of `ARCHITECTURE.md`, in lines.
 const ARCHITECTURE_LINES_MAX: usize = 300;
@@ -54,6 +55,37 @@ fn every_path_that_a_document_names_exists() {
         for path in paths(&read(&document)) {
             assert!(root().join(path).exists(), "{document} names {path}");
         }
+    }
+}
+
+/// Returns true if a line installs the package `quorate` from a registry of Python packages.
+fn installs_by_bare_name(line: &str) -> bool {
+    let installers = ["pip install", "pip3 install", "pipx install", "pipx run", "uvx"];
+    let others = ["uv add", "uv tool install", "poetry add"];
+    let commands = installers.iter().chain(&others).flat_map(|start| line.split(start).skip(1));
+    commands.filter_map(|rest| rest.split(['&', ';', '#', '`', '|']).next()).any(|arguments| {
+        let mut words = arguments.split(|letter| " \"'=<>~[,".contains(letter));
+        words.any(|word| word.trim_end_matches('.').eq_ignore_ascii_case("quorate"))
+    })
+}
+
+/// That name belongs to an unrelated tool. The recipe for a nightly job once installed it.
+#[test]
+fn nothing_installs_the_python_package_of_another_project() {
+    let command = |arguments| format!("- run: pip install {arguments} && quorate check");
+    for arguments in ["quorate", "-U 'quorate>=1'", "pytest quorate[all]"] {
+        assert!(installs_by_bare_name(&command(arguments)), "{arguments}");
+    }
+    for arguments in ["./python", "quorate_check-*.whl", "./quorate/python"] {
+        assert!(!installs_by_bare_name(&command(arguments)), "{arguments}");
+    }
+
+    let mut git = Command::new("git");
+    let found = git.args(["grep", "-Iin", "--untracked", "quorate"]).current_dir(root()).output();
+    let found = found.expect("git can be started");
+    assert!(found.status.success(), "git cannot search the files of the project");
+    for line in String::from_utf8_lossy(&found.stdout).lines() {
+        assert!(!installs_by_bare_name(line), "{line}");
     }
 }
 

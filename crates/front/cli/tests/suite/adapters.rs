@@ -224,12 +224,15 @@ fn a_group_that_is_stuck_is_saved_and_tried_on_a_repair() {
 fn liveness_that_nothing_has_exercised_is_not_tested() {
     assert_begins(&ask("check --guided 1 --require converges", "reads p0"), 20, "not-tested");
     assert_rejected(&ask("check --require progress", "rounds"), 2, "progress without calls");
-    // A panic excuses a run, and an adapter that never says `done` may only lack that line.
-    for story in ["idle panics", "idle"] {
-        let output = ask("check --guided 1 --require progress", story);
-        assert_begins(&output, 20, "not-tested: progress");
-        assert!(output.out.contains("a line `done`"), "{output:#?}");
-    }
+
+    // An adapter that never says `done` may only lack that line.
+    let output = ask("check --guided 1 --require progress", "idle");
+    assert_begins(&output, 20, "not-tested: progress");
+    assert!(output.out.contains("a line `done`"), "{output:#?}");
+
+    // A panic once excused a run from making progress.
+    let output = ask("check --guided 1 --require progress", "idle panics");
+    assert_begins(&output, 10, "violated: no-panic");
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod distributed_search;
 mod fuzz;
 mod impossibility_proofs;
 mod interim_verdicts;
+mod libraries;
 mod lists;
 mod output;
 mod program;

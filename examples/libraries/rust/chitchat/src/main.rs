@@ -113,7 +113,7 @@ impl Node for Member {
         say!(out, "timer gossip {}", ROUND.as_millis());
         let chitchat = self.server.chitchat();
         let chitchat = chitchat.try_lock().expect("the server is idle");
-        let mut view = Vec::new();
+        let (mut alive, mut view) = (Vec::new(), Vec::new());
         for (id, state) in chitchat.node_states() {
             let owner = format!("{}.{}", id.node_id, id.generation_id);
             let keys = BTreeMap::from_iter(state.key_values());
@@ -123,9 +123,11 @@ impl Node for Member {
             }
             if chitchat.live_nodes().any(|live| live == id) {
                 view.push(format!("{owner} {keys:?}"));
+                alive.push(owner);
             }
         }
-        say!(out, "now alive {}", view.join(", "));
+        say!(out, "now alive {}", alive.join(" "));
+        say!(out, "now keys {}", view.join(", "));
         self.server.chitchat_id().generation_id
     }
 }

@@ -1,0 +1,125 @@
+//! Small libraries, some with a flaw that once got a clean verdict (decision 0071).
+
+use crate::program::{ProgramOutput, assert_rejected, run_args, split, temp_folder};
+
+/// Asks about an adapter in the folder `libraries`, which is named with its argument.
+fn ask(line: &str, adapter: &str) -> ProgramOutput {
+    let (file, flaw) = adapter.split_once(' ').unwrap_or((adapter, ""));
+    let root = env!("CARGO_MANIFEST_DIR");
+    let node = format!(
+        "env 'PYTHONPATH={root}/../../../examples/libraries/python' python3 -B -S \
+        '{root}/tests/suite/libraries/{file}.py' {flaw}"
+    );
+    run_args(&[split(line), vec!["--node".into(), node]].concat())
+}
+
+#[track_caller]
+fn assert_answer(output: &ProgramOutput, code: i32, start: &str, part: &str) {
+    let is_expected = output.out.starts_with(start) && output.out.contains(part);
+    assert!(output.code == code && is_expected, "{output:#?}");
+}
+
+/// Asserts a violation of liveness, whose saved run fails again, and holds for the repair.
+#[track_caller]
+fn assert_stuck(requirement: &str, (adapter, repair): (&str, &str), shown: &str) {
+    let folder = temp_folder(&adapter.replace(' ', "-"));
+    let (file, start) = (folder.join("run.toml"), format!("violated: {requirement}"));
+    let file = file.display();
+
+    let check = format!("check --require {requirement} --guided 3 --trace '{file}'");
+    assert_answer(&ask(&check, adapter), 12, &start, shown);
+    assert_answer(&ask(&format!("run '{file}'"), adapter), 12, &start, shown);
+    assert_answer(&ask(&format!("run '{file}'"), repair), 0, "holds", "");
+}
+
+/// The answer was `no-violation` with exit code 0, so a nightly job stayed green.
+#[test]
+#[ignore = "needs python3"]
+fn a_panic_fails_every_question() {
+    let trace = temp_folder("library-panic").join("run.jsonl").display().to_string();
+    for line in ["check --guided 1", "check --guided 1 --require agreement", "sweep"] {
+        let found = ask(&format!("{line} --trace '{trace}'"), "small_log panics");
+        assert_answer(&found, 10, "violated: no-panic", "a gap in the log");
+        assert!(found.out.contains("It found no wrong answer"), "{found:#?}");
+    }
+
+    let replay = format!("replay '{trace}'");
+    assert_answer(&ask(&replay, "small_log panics"), 0, "violated: no-panic", "");
+    assert_answer(&ask(&replay, "small_log none"), 0, "holds", "");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_panic_does_not_hide_a_wrong_answer() {
+    let found = ask("check --guided 3", "small_log splits");
+    assert_answer(&found, 10, "violated: agreement", "a gap in the log");
+}
+
+/// Only commands were made after the faults, so no other kind of call could be missed.
+#[test]
+#[ignore = "needs python3"]
+fn each_kind_of_call_that_has_succeeded_must_succeed_again() {
+    assert_stuck("progress", ("small_log mute", "small_log none"), "no call read succeeds");
+
+    let jammed = ask("check --guided 3", "small_log jammed");
+    assert_answer(&jammed, 12, "violated: progress", "no call flush succeeds");
+}
+
+/// The new commands carried the forgotten one along, so the group seemed to recover.
+#[test]
+#[ignore = "needs python3"]
+fn an_old_command_must_be_finished_without_a_new_one() {
+    assert_stuck("progress", ("small_log lazy", "small_log snapshots"), "but never at");
+}
+
+/// Views were only compared with each other, and all were wrong in the same way.
+#[test]
+#[ignore = "needs python3"]
+fn a_view_must_name_just_the_nodes_that_are_up() {
+    let blind = ask("check --require converges --guided 20", "blind_detector");
+    assert_answer(&blind, 12, "violated: converges", "is down for good");
+
+    assert_stuck("converges", ("detector blind", "detector none"), "is down for good");
+    assert_stuck("converges", ("detector shuns", "detector none"), "but p2 is up");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_leader_must_be_up() {
+    let found = ask("check --guided 10", "detector leader");
+    assert_answer(&found, 12, "violated: converges", "p0 is down for good");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_view_that_cannot_be_compared_gets_no_verdict() {
+    let output = ask("check --guided 1", "detector numbered");
+    assert_rejected(&output, 3, "a number of nodes");
+    assert!(output.err.contains("as in `now alive p0 p2`"), "{output:#?}");
+}
+
+fn assert_no_alarm(adapters: [&str; 2]) {
+    let (share, seed) = (quorate_seeds::size(3, 30), quorate_seeds::seed(1));
+    for adapter in adapters {
+        let output = ask(&format!("check --guided {share} --seed {seed}"), adapter);
+        assert_answer(&output, 0, "no-violation", "group recovered");
+    }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn right_logs_raise_no_alarm() {
+    assert_no_alarm(["small_log none", "small_log snapshots"]);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn right_detectors_raise_no_alarm() {
+    assert_no_alarm(["detector none", "detector slow"]);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn right_crdts_raise_no_alarm() {
+    assert_no_alarm(["crdt set", "crdt register"]);
+}

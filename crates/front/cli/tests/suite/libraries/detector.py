@@ -1,0 +1,46 @@
+"""A failure detector with heartbeats, and one flaw that the first argument names.
+
+none      it is right, and gives a node up after 3 periods of silence
+slow      it is right, and waits for 100 periods
+blind     it never gives a node up
+leader    the same, and it names only the lowest node that it takes for alive
+shuns     it takes p2 for dead, and so does p2 itself
+numbered  it is right, but says how many are alive
+"""
+
+import sys
+
+import quorate_node
+
+FLAW = sys.argv[1]
+PERIODS = 100 if FLAW == "slow" else 3
+
+
+class Member(quorate_node.Node):
+    NAME, LINKS, RESTARTS, CALLS, EXACT_DURATIONS = f"detector ({FLAW})", "lossy", True, (), True
+
+    def __init__(self, me, n, disk):
+        self.me, self.n, self.silence = me, n, {me: 0}
+
+    def timer(self, name):
+        for other in set(range(self.n)) - {self.me}:
+            self.send(other, "beat")
+            if other in self.silence and FLAW not in ("blind", "leader"):
+                self.silence[other] = min(self.silence[other] + 1, PERIODS)
+
+    def receive(self, sender, message):
+        self.silence[sender] = 0
+
+    def describe(self):
+        alive = sorted(node for node, periods in self.silence.items() if periods < PERIODS)
+        names = [f"p{node}" for node in alive if (FLAW, node) != ("shuns", 2)]
+        self.say("timer beat 100")
+        if FLAW == "leader":
+            self.say(f"now leader {names[0]}")
+        elif FLAW == "numbered":
+            self.say(f"now alive {len(names)} nodes")
+        else:
+            self.say(f"now alive {' '.join(names) or '-'}")
+
+
+quorate_node.serve(Member)
