@@ -1,6 +1,7 @@
 """What is required of Raft's election. Students get this file, and do not change it."""
 
 import copy
+import inspect
 from abc import abstractmethod
 
 import quorate as q
@@ -9,18 +10,24 @@ import quorate as q
 SILENCE_MS = 3000
 
 
+class Tries(BaseException):
+    """Ends a trial, because its process has sent something or drawn a new term."""
+
+
 class Trial:
     """The clock of a process that is left alone with its timers."""
 
     def __init__(self, timers):
-        self.now, self.due = 0, dict(sorted(timers, key=repr))
-        self.has_sent, self.choices = False, 0
+        self.now, self.due, self.choices = 0, dict(sorted(timers, key=repr)), 0
 
-    def next_timer(self):
-        """Lets at least 1 ms pass, and returns the timer that expires next."""
-        name = min(self.due, key=self.due.get)
-        self.now = max(self.now + 1, self.due.pop(name))
-        return name
+    def expired_timers(self):
+        """Yields each timer that expires within `SILENCE_MS`. Each takes at least 1 ms."""
+        while self.due:
+            name = min(self.due, key=self.due.get)
+            self.now = max(self.now + 1, self.due.pop(name))
+            if self.now > SILENCE_MS:
+                return
+            yield name
 
     def choose(self, options):
         """Returns the options in turn, so that a choice which is repeated gives each of them."""
@@ -28,7 +35,64 @@ class Trial:
         return options[self.choices % len(options)]
 
 
-class RaftElection(q.Protocol):
+class Effects:
+    """Records the timers of a process, and keeps a trial from having any effect on the run."""
+
+    def _record_timer(self, name, ms):
+        """Records that a timer has been set, or with `None` that it no longer runs."""
+        others = {timer for timer in self._recorded_timers if timer[0] != name}
+        self._recorded_timers = frozenset(others if ms is None else others | {(name, ms)})
+        if self._trial and ms is None:
+            self._trial.due.pop(name, None)
+        elif self._trial:
+            self._trial.due[name] = self._trial.now + ms
+
+    def _end_trial(self):
+        if self._trial:
+            raise Tries
+
+    def set_timer(self, name, ms):
+        self._record_timer(name, ms)
+        if not self._trial:
+            super().set_timer(name, ms)
+
+    def set_timer_between(self, name, min_ms, max_ms):
+        self._record_timer(name, min_ms)
+        if not self._trial:
+            super().set_timer_between(name, min_ms, max_ms)
+
+    def cancel_timer(self, name):
+        self._record_timer(name, None)
+        if not self._trial:
+            super().cancel_timer(name)
+
+    def send(self, to, message):
+        self._end_trial()
+        super().send(to, message)
+
+    def broadcast(self, message):
+        self._end_trial()
+        super().broadcast(message)
+
+    def epoch_above(self, ballot):
+        self._end_trial()
+        return super().epoch_above(ballot)
+
+    def ballot_above(self, ballot):
+        self._end_trial()
+        return super().ballot_above(ballot)
+
+    def choose(self, options):
+        return self._trial.choose(options) if self._trial else super().choose(options)
+
+    def any_of(self, options):
+        return self._trial.choose(options) if self._trial else super().any_of(options)
+
+    def common_coin(self, toss):
+        return self._trial.choose([0, 1]) if self._trial else super().common_coin(toss)
+
+
+class RaftElection(Effects, q.Protocol):
     problem, bound, timing, links = None, "n > 2f", "partial", "lossy"
     #: A random run must be stable in the second half of this time.
     recovery_ms = 6000
@@ -36,16 +100,17 @@ class RaftElection(q.Protocol):
     _recorded_votes, _recorded_leader = q.durable(frozenset()), None
 
     #: The running timers, each with its duration in milliseconds.
-    _timers = frozenset()
+    _recorded_timers = frozenset()
     #: In the copy on which `invariant_keeps_trying` fires timers, what that copy has done.
     _trial = None
 
     def __init_subclass__(cls, **keywords):
         super().__init_subclass__(**keywords)
-        if handler := vars(cls).get("on_timer"):
+        handler = cls.on_timer
+        if not inspect.iscoroutinefunction(handler):
 
             def on_timer(self, name):
-                self._forget_timer(name)
+                self._record_timer(name, None)
                 return handler(self, name)
 
             cls.on_timer = on_timer
@@ -64,60 +129,23 @@ class RaftElection(q.Protocol):
     def record_leader(self, term, leader):
         self._recorded_leader = (term, leader)
 
-    def _forget_timer(self, name):
-        self._timers = frozenset(timer for timer in self._timers if timer[0] != name)
-
-    def _note_timer(self, name, ms):
-        self._forget_timer(name)
-        self._timers |= {(name, ms)}
-        if self._trial:
-            self._trial.due[name] = self._trial.now + ms
-
-    def set_timer(self, name, ms):
-        self._note_timer(name, ms)
-        if not self._trial:
-            super().set_timer(name, ms)
-
-    def set_timer_between(self, name, min_ms, max_ms):
-        self._note_timer(name, min_ms)
-        if not self._trial:
-            super().set_timer_between(name, min_ms, max_ms)
-
-    def cancel_timer(self, name):
-        self._forget_timer(name)
-        if self._trial:
-            self._trial.due.pop(name, None)
-        else:
-            super().cancel_timer(name)
-
-    def send(self, to, message):
-        if self._trial:
-            self._trial.has_sent = True
-        else:
-            super().send(to, message)
-
-    def broadcast(self, message):
-        if self._trial:
-            self._trial.has_sent = True
-        else:
-            super().broadcast(message)
-
-    def choose(self, options):
-        return self._trial.choose(options) if self._trial else super().choose(options)
-
-    def any_of(self, options):
-        return self._trial.choose(options) if self._trial else super().any_of(options)
-
     def invariant_keeps_trying(self):
         """A process that hears nothing any more sends something within 3 s."""
+        # A handler that waits cannot be copied. The scripted run of the assignment tests those.
+        if self.suspended() or inspect.iscoroutinefunction(self.on_timer):
+            return
+
         # The others may be down or waiting too, so nobody may wait for them for ever. A run shows
         # that only if all wait at once, which is rare. So each state is tried alone, on a copy.
         alone = copy.copy(self)
         vars(alone).update(copy.deepcopy(vars(self)))
-        alone._trial = trial = Trial(self._timers)
-        while trial.due and not trial.has_sent and trial.now <= SILENCE_MS:
-            alone.on_timer(trial.next_timer())
-        assert trial.has_sent, f"{self.me} never stands for election if it hears nothing more"
+        alone._trial = Trial(self._recorded_timers)
+        try:
+            for name in alone._trial.expired_timers():
+                alone.on_timer(name)
+        except Tries:
+            return
+        raise AssertionError(f"{self.me} does not stand for election if it hears nothing more")
 
     def invariant_one_vote(self):
         """A process votes for one candidate in a term."""

@@ -1,8 +1,8 @@
 //! Refuses a bound that names faults which no run of the model has.
 //!
 //! Such a bound is true of every run, so a search could ignore it. But a user who asks for up
-//! to two crashes takes "proved" to cover two. Only the question that was asked is examined, because
-//! the plan may derive others whose bounds are loose.
+//! to two crashes takes "proved" to cover two. Only the question that was asked is examined,
+//! because the plan may derive others whose bounds are loose.
 
 use quorate_checker::network::SearchScope;
 use quorate_kernel::Faults;
