@@ -84,18 +84,20 @@ def members(node, verb, *words):
 
 
 def progress(node, verb, *words):
-    """A node applies each call, and tells the others. With an argument only p0 does that, and
-    with `gaps` a node ignores p0 once it has missed something."""
+    """A node applies each call, and tells the others, again in each period. With an argument only
+    p0 takes calls. With `gaps` nothing is repeated, so a node that has missed a call ignores p0."""
     if verb == "boot":
-        node.state = [0, 0, 0]
-    sender = node.me if verb == "call" else int(words[0]) if verb == "recv" else None
+        node.state = []
+    others, new = {0, 1, 2} - {node.me}, []
     if verb == "call" and (not argument or node.me == 0):
-        node.state[sender] += 1
-        yield f"done {words[1]}"
-        yield from [f"send {to} apply {words[1]} {node.state[sender]}" for to in {0, 1, 2} - {sender}]
-    elif verb == "recv" and (argument != "gaps" or int(words[3]) == node.state[sender] + 1):
-        node.state[sender] += 1
-        yield f"done {words[2]}"
+        new = [words[1]]
+        yield from [f"send {to} apply {len(node.state)} {words[1]}" for to in others]
+    elif verb == "recv" and (argument != "gaps" or int(words[2]) == len(node.state)):
+        new = [id for id in words[3:] if id not in node.state]
+    elif verb == "timer" and argument != "gaps" and node.state:
+        yield from [f"send {to} apply 0 {' '.join(node.state)}" for to in others]
+    node.state = sorted(node.state + new)
+    yield from [f"done {id}" for id in new]
     yield from ["members 0 1 2", "timer tick 100", "agree version 1"]
 
 

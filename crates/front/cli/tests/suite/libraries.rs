@@ -76,11 +76,13 @@ fn an_old_command_must_be_finished_without_a_new_one() {
 #[test]
 #[ignore = "needs python3"]
 fn a_view_must_name_just_the_nodes_that_are_up() {
-    let blind = ask("check --require converges --guided 20", "blind_detector");
+    let blind = ask("check --require converges --guided 10", "blind_detector");
     assert_answer(&blind, 12, "violated: converges", "is down for good");
 
     assert_stuck("converges", ("detector blind", "detector none"), "is down for good");
-    assert_stuck("converges", ("detector shuns", "detector none"), "but p2 is up");
+
+    let shunned = ask("check --guided 1", "detector shuns");
+    assert_answer(&shunned, 12, "violated: converges", "but p2 is up");
 }
 
 #[test]

@@ -20,12 +20,12 @@ class Member(quorate_node.Node):
     NAME, LINKS, RESTARTS, CALLS, EXACT_DURATIONS = f"detector ({FLAW})", "lossy", True, (), True
 
     def __init__(self, me, n, disk):
-        self.me, self.n, self.silence = me, n, {me: 0}
+        self.me, self.n, self.silence = me, n, dict.fromkeys(range(n), 0)
 
     def timer(self, name):
         for other in set(range(self.n)) - {self.me}:
             self.send(other, "beat")
-            if other in self.silence and FLAW not in ("blind", "leader"):
+            if FLAW not in ("blind", "leader"):
                 self.silence[other] = min(self.silence[other] + 1, PERIODS)
 
     def receive(self, sender, message):

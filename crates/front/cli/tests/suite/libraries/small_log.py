@@ -6,7 +6,7 @@ mute       once a follower has missed an entry, the leader never answers a read 
 jammed     after the same, it never finishes a flush again
 lazy       a follower asks for a missing entry only when a later one arrives
 panics     a follower raises an error if an entry arrives early
-splits     it panics like that, and after a fourth entry it applies a duplicate again
+splits     it panics like that, and after a second entry it applies a duplicate again
 """
 
 import sys
@@ -57,7 +57,7 @@ class Member(quorate_node.Node):
                 self.send(sender, ("entry", index + 1, self.log[index]))
 
     def receive_entry(self, index, id):
-        if index == len(self.log) + 1 or FLAW == "splits" and index == len(self.log) >= 4:
+        if index == len(self.log) + 1 or FLAW == "splits" and index == len(self.log) >= 2:
             self.apply(id)
         elif index > len(self.log) and FLAW in ("panics", "splits"):
             raise IndexError("a gap in the log")
