@@ -524,6 +524,10 @@ fn unexercised(coverage: &Coverage, judges_progress: bool) -> Option<Note> {
     let has_snapshots = messages.iter().any(|kind| kind.to_lowercase().contains("snap"));
     let others = [
         (judges_progress && !coverage.shows_progress(), "a line `done`, by which progress shows"),
+        (
+            judges_progress && has_log && *last_index == 0,
+            "a line `reach`, by which old commands are followed",
+        ),
         (*member_sets == 1, "a change of members"),
         (*reads == (true, false), "the answer to a read"),
         (has_log && !has_snapshots, "a message that is named like a snapshot"),

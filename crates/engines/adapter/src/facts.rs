@@ -285,7 +285,7 @@ impl Facts {
         let is_shared = |command: &Command| {
             end.group.processes().filter(|who| has_applied(command, *who)).count() > 1
         };
-        if !self.commands.values().any(is_shared) || self.may_overwrite_commands(end) {
+        if !self.commands.values().any(is_shared) || self.may_skip_commands(end) {
             return Ok(());
         }
 
@@ -304,15 +304,19 @@ impl Facts {
         Ok(())
     }
 
-    /// Returns true for a library that replicates values and no log, as a CRDT does. A command may
-    /// be overwritten before it reaches a node, so only `converges` can tell that one is missing.
-    fn may_overwrite_commands(&self, end: &RunEnd) -> bool {
-        let has_log =
-            self.reached.0 > 0 || self.values.keys().any(|key| key.text.starts_with("log/"));
+    /// Returns true if a node may get the effect of a command and state nothing of it. Without
+    /// `reach`, that is so of a log that sends snapshots. It is also so of a CRDT, whose commands
+    /// overwrite each other, and there `converges` tells whether one is missing.
+    fn may_skip_commands(&self, end: &RunEnd) -> bool {
+        if self.reached.0 > 0 {
+            return false;
+        }
+
+        let has_log = self.values.keys().any(|key| key.text.starts_with("log/"));
         let is_data = |(key, values): (&Text, &BTreeMap<Process, Text>)| {
             values.values().all(|value| View::read(&key.text, &value.text, end.group.n).is_none())
         };
-        !has_log && self.now.iter().any(is_data)
+        has_log || self.now.iter().any(is_data)
     }
 
     /// An adapter that names no members is asked only for some new entry at some node.

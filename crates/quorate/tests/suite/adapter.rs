@@ -108,7 +108,7 @@ fn a_forgotten_vote_is_found_and_its_run_holds_after_the_repair() -> quorate::Re
 #[test]
 fn a_proof_needs_bounds_and_states_and_says_what_it_assumes() -> quorate::Result<()> {
     let proved = ask::<RIGHT>(SEARCHES[1])?;
-    assert_eq!(proved.names(Outcome::Proved), ["agreement"]);
+    assert_eq!(proved.names(Outcome::Proved), ["agreement", "no-panic"]);
     assert_eq!(proved.names(Outcome::NotTested), ["fresh-reads"]);
     assert!(proved.notes.iter().any(|it| matches!(it, Note::Audited { steps: 2_000.., .. })));
     assert_eq!(ask::<RIGHT>(SEARCHES[0])?.outcome, Outcome::NoViolation);

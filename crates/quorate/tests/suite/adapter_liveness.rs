@@ -38,8 +38,13 @@ impl Spoken for ReplicatedLog {
     }
 
     fn lines(output: &LogOutput) -> Option<String> {
-        let LogOutput::Command { slot, payload: Value(id), .. } = output else { return None };
-        Some(format!("agree log/{slot} {id}\ndone {id}"))
+        match output {
+            LogOutput::Command { slot, payload: Value(id), .. } => {
+                Some(format!("agree log/{slot} {id}\nreach {slot}\ndone {id}"))
+            }
+            LogOutput::Installed { through, .. } => Some(format!("reach {through}")),
+            _ => None,
+        }
     }
 }
 

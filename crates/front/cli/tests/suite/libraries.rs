@@ -114,6 +114,14 @@ fn right_logs_raise_no_alarm() {
     assert_no_alarm(["small_log none", "small_log snapshots"]);
 }
 
+/// A follower that got a command within a snapshot was taken for one that had missed it.
+#[test]
+#[ignore = "needs python3"]
+fn a_log_without_indexes_is_told_that_old_commands_are_not_followed() {
+    let output = ask("check --guided 2 --require progress", "small_log unindexed");
+    assert_answer(&output, 0, "no-violation", "a line `reach`");
+}
+
 #[test]
 #[ignore = "needs python3"]
 fn right_detectors_raise_no_alarm() {

@@ -2,6 +2,7 @@
 
 none       it is right
 snapshots  it is right, and a follower that has missed something gets the whole log at once
+unindexed  the same, but its adapter never says `reach`
 mute       once a follower has missed an entry, the leader never answers a read again
 jammed     after the same, it never finishes a flush again
 lazy       a follower asks for a missing entry only when a later one arrives
@@ -14,6 +15,7 @@ import sys
 import quorate_node
 
 FLAW = sys.argv[1]
+HAS_SNAPSHOTS = FLAW in ("snapshots", "unindexed")
 
 
 class Member(quorate_node.Node):
@@ -35,8 +37,13 @@ class Member(quorate_node.Node):
 
     def apply(self, id):
         self.log.append(id)
-        for line in f"agree log/{len(self.log)} put {id}", f"reach {len(self.log)}", f"done {id}":
-            self.say(line)
+        self.say(f"agree log/{len(self.log)} put {id}")
+        self.say(f"done {id}")
+        self.say_index()
+
+    def say_index(self):
+        if FLAW != "unindexed":
+            self.say(f"reach {len(self.log)}")
 
     def receive(self, sender, message):
         kind, first, second = message
@@ -48,8 +55,8 @@ class Member(quorate_node.Node):
             self.receive_entry(first, second)
         elif kind == "snapshot" and first > len(self.log):
             self.log = list(second)
-            self.say(f"reach {first}")
-        elif kind == "have" and first < len(self.log) and FLAW == "snapshots":
+            self.say_index()
+        elif kind == "have" and first < len(self.log) and HAS_SNAPSHOTS:
             self.send(sender, ("snapshot", len(self.log), tuple(self.log)))
         elif kind == "have" and first < len(self.log):
             self.has_resent = True
@@ -74,7 +81,7 @@ class Member(quorate_node.Node):
     def describe(self):
         if self.me:
             self.say("timer ask 100")
-        self.say("members 0 1 2" if FLAW in ("lazy", "snapshots") else "members 0")
+        self.say("members 0 1 2" if FLAW == "lazy" or HAS_SNAPSHOTS else "members 0")
         return self.log
 
 
