@@ -100,8 +100,8 @@ fn a_view_that_cannot_be_compared_gets_no_verdict() {
     assert!(output.err.contains("as in `now alive p0 p2`"), "{output:#?}");
 }
 
-fn assert_no_alarm(adapters: [&str; 2]) {
-    let (share, seed) = (quorate_seeds::size(3, 30), quorate_seeds::seed(1));
+fn assert_no_alarm(adapters: [&str; 2], short_share: u64) {
+    let (share, seed) = (quorate_seeds::size(short_share, 40), quorate_seeds::seed(1));
     for adapter in adapters {
         let output = ask(&format!("check --guided {share} --seed {seed}"), adapter);
         assert_answer(&output, 0, "no-violation", "group recovered");
@@ -111,7 +111,7 @@ fn assert_no_alarm(adapters: [&str; 2]) {
 #[test]
 #[ignore = "needs python3"]
 fn right_logs_raise_no_alarm() {
-    assert_no_alarm(["small_log none", "small_log snapshots"]);
+    assert_no_alarm(["small_log none", "small_log snapshots"], 3);
 }
 
 /// A follower that got a command within a snapshot was taken for one that had missed it.
@@ -125,11 +125,11 @@ fn a_log_without_indexes_is_told_that_old_commands_are_not_followed() {
 #[test]
 #[ignore = "needs python3"]
 fn right_detectors_raise_no_alarm() {
-    assert_no_alarm(["detector none", "detector slow"]);
+    assert_no_alarm(["detector none", "detector slow"], 10);
 }
 
 #[test]
 #[ignore = "needs python3"]
 fn right_crdts_raise_no_alarm() {
-    assert_no_alarm(["crdt set", "crdt register"]);
+    assert_no_alarm(["crdt set", "crdt register"], 3);
 }

@@ -81,7 +81,9 @@ class Member(quorate_node.Node):
     def describe(self):
         if self.me:
             self.say("timer ask 100")
-        self.say("members 0 1 2" if FLAW == "lazy" or HAS_SNAPSHOTS else "members 0")
+        self.say("members 0")
+        if FLAW == "lazy" or HAS_SNAPSHOTS:
+            self.say("members 0 1 2")
         return self.log
 
 
