@@ -17,15 +17,14 @@ pub(super) fn check(asked: &Experiment) -> Result<()> {
     let (bounds, search) = (&asked.question.bounds, &asked.question.search);
     check_crashes(asked)?;
 
-    let has_traitors = asked.faults == Faults::Byzantine && asked.group.f > 0;
-    let add_traitors = "add `faults = byzantine` with an `f` of at least 1";
+    let has_traitors = asked.faults == Faults::Byzantine;
     if !has_traitors && bounds.max_lies > Some(Max::Count(0)) {
-        refuse!("max-lies" => "no process lies in this model: leave out `max-lies`, or \
-            {add_traitors}");
+        refuse!("max-lies" => "no process lies in this model: leave out `max-lies`, or add \
+            `faults = byzantine`");
     }
     if !has_traitors && search.adversary == Some(Adversary::Messages) {
-        refuse!("adversary" => "no process lies in this model: leave out `adversary`, or \
-            {add_traitors}");
+        refuse!("adversary" => "no process lies in this model: leave out `adversary`, or add \
+            `faults = byzantine`");
     }
 
     let about_timers = [
