@@ -297,7 +297,11 @@ impl Facts {
                 .lagging_members(end, |who| has_applied(command, who))
                 .expect("a holder is up, and has applied the command");
             if !lagging.is_empty() {
-                let text = format!("call {id} is applied at {who}, but never at {}", or(&lagging));
+                let text = format!(
+                    "call {id} is applied at {who}, but never at {} (after a snapshot, an adapter \
+                    must say `reach`)",
+                    or(&lagging)
+                );
                 return Err(Violation { witnesses: lagging, text });
             }
         }

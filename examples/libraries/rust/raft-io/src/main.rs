@@ -23,7 +23,10 @@ impl Member {
                 Action::Snapshot { index, .. } => {
                     self.snapshot = Some(Event::Snapshot { index, data: self.applied.clone() });
                 }
-                Action::RestoreSnapshot { data, .. } => self.applied = data,
+                Action::RestoreSnapshot { index, data, .. } => {
+                    say!(out, "reach {index}");
+                    self.applied = data;
+                }
                 Action::ReadReady { id, .. } => say!(out, "end {id} {}", self.node.last_applied()),
                 _ => {}
             }
