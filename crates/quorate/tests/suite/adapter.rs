@@ -108,7 +108,7 @@ fn a_forgotten_vote_is_found_and_its_run_holds_after_the_repair() -> quorate::Re
 #[test]
 fn a_proof_needs_bounds_and_states_and_says_what_it_assumes() -> quorate::Result<()> {
     let proved = ask::<RIGHT>(SEARCHES[1])?;
-    assert_eq!(proved.names(Outcome::Proved), ["agreement"]);
+    assert_eq!(proved.names(Outcome::Proved), ["agreement", "no-panic"]);
     assert_eq!(proved.names(Outcome::NotTested), ["fresh-reads"]);
     assert!(proved.notes.iter().any(|it| matches!(it, Note::Audited { steps: 2_000.., .. })));
     assert_eq!(ask::<RIGHT>(SEARCHES[0])?.outcome, Outcome::NoViolation);
@@ -129,17 +129,13 @@ fn a_wrong_adapter_gets_no_verdict() {
     }
 }
 
+/// A panic once only stopped its node, and the verdict was clean.
 #[test]
-fn a_panic_stops_only_its_node_unless_it_is_asked_for() -> quorate::Result<()> {
+fn a_panic_is_a_violation_whatever_is_required() -> quorate::Result<()> {
     for keys in SEARCHES {
-        let verdict = ask::<PANICS_AT_OLD_TERM>(keys)?;
-        verdict.assert_no_violation();
-        let is_told =
-            |it: &Note| matches!(it, Note::Panics { first, .. } if first.contains("old term"));
-        assert!(verdict.notes.iter().any(is_told), "{verdict}");
-        assert!(verdict.requirements.iter().all(|it| it.required.name != "no-panic"));
-        ask::<PANICS_AT_OLD_TERM>(&format!("{keys}\nrequire = ['no-panic']"))?
-            .assert_violated("no-panic");
+        for require in ["", "require = ['agreement']", "require = ['no-panic']"] {
+            ask::<PANICS_AT_OLD_TERM>(&format!("{keys}\n{require}"))?.assert_violated("no-panic");
+        }
     }
     Ok(())
 }
