@@ -224,6 +224,20 @@ impl Catalogue {
         &BUILT_IN
     }
 
+    /// Returns the built-in protocols with the generated mutants too, which only tests may use: see
+    /// [`ProtocolDescriptor::add_omissions`].
+    #[doc(hidden)]
+    pub fn with_omissions() -> &'static Self {
+        static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| {
+            let mut catalogue = BUILT_IN.clone();
+            for entry in &mut catalogue.entries {
+                entry.descriptor.add_omissions();
+            }
+            catalogue
+        });
+        &CATALOGUE
+    }
+
     /// Adds a protocol to the catalogue, replacing any with the same name.
     pub fn add(&mut self, entry: CatalogueEntry) {
         self.entries.retain(|known| known.descriptor.name != entry.descriptor.name);

@@ -78,14 +78,8 @@ fn rules(Description { rules, mutants, .. }: &Description) -> Result<(), String>
         if let Some(id) = mutant.breaks.iter().find(|id| !ids.contains(*id)) {
             return Err(format!("the mutant {name} breaks the rule {id:?}: add that to `rules`"));
         }
-        match mutant.mutation {
-            Mutation::Custom(_) => {}
-            Mutation::OmitRule(index) if usize::from(index) < count => {}
-            _ => {
-                return Err(format!(
-                    "the mutant {name} changes nothing: declare it with `mutants!`"
-                ));
-            }
+        if !matches!(mutant.mutation, Mutation::Custom(_)) {
+            return Err(format!("the mutant {name} changes nothing: declare it with `mutants!`"));
         }
     }
     Ok(())

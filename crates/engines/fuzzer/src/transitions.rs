@@ -6,9 +6,9 @@
 use std::rc::Rc;
 
 use indexmap::IndexSet;
-use quorate_kernel::any::{AnyConfig, AnyData, AnyMessage, AnyOutput, AnyProtocol, AnyStable};
+use quorate_kernel::any::{AnyProblem, AnyConfig, AnyData, AnyMessage, AnyOutput, AnyProtocol, AnyStable};
 use quorate_kernel::engine::{self, HandlerEvent};
-use quorate_kernel::{
+use quorate_kernel::{Problem, 
     Annotations, Effects, Fields, Group, Process, Protocol, Randomness, Term, TimerCommand,
 };
 use rustc_hash::{FxBuildHasher, FxHashMap};
@@ -79,6 +79,13 @@ pub(crate) struct Transition {
     pub(crate) sends: Vec<(Process, Id)>,
     pub(crate) timers: Vec<TimerCommand<Id>>,
     pub(crate) outputs: Vec<AnyOutput>,
+}
+
+impl Transition {
+    /// Returns true if the step has an output that is not auxiliary, such as a decision.
+    pub(crate) fn has_visible_output(&self) -> bool {
+        !self.outputs.iter().all(AnyProblem::is_auxiliary)
+    }
 }
 
 /// What a step does next, after the draws that it has made so far.

@@ -311,7 +311,7 @@ impl View<'_, '_> {
     fn decides(&self, node: u8, transition: &Transition) -> bool {
         let observations = || self.execution.histories.get(self.state.observations);
         let is_done = || observations().complete(&|who| who.0 == u16::from(node));
-        !transition.outputs.is_empty() && (!self.is_correct(node) || is_done())
+        transition.has_visible_output() && (!self.is_correct(node) || is_done())
     }
 
     fn is_trigger(&self, transition: &Transition) -> bool {
@@ -322,7 +322,7 @@ impl View<'_, '_> {
             Trigger::Sends(kind) => {
                 transition.sends.iter().any(|(_, message)| kind_of[*message as usize] == kind)
             }
-            Trigger::Outputs => !transition.outputs.is_empty(),
+            Trigger::Outputs => transition.has_visible_output(),
         }
     }
 

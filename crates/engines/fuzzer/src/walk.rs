@@ -247,7 +247,7 @@ impl Walker<'_> {
             }
         }
         // The messages of a decision often prove it to all.
-        let is_muted = !transition.outputs.is_empty() && self.random.chance(6);
+        let is_muted = transition.has_visible_output() && self.random.chance(6);
         for one in state.network.drain(..) {
             if contains(*side, node) == contains(*side, one.to) {
                 let action = Action::Receive { from: node, message: one.message };

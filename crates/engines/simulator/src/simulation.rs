@@ -469,6 +469,12 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             if at >= surviving && !P::Problem::precedes_messages(&output) {
                 continue;
             }
+            if P::Problem::is_auxiliary(&output) {
+                if is_observed {
+                    self.observe_auxiliary(who, output);
+                }
+                continue;
+            }
             any = true;
             if is_observed {
                 if let Some(vacuity_samples) = self.vacuity_samples.as_mut()
@@ -492,6 +498,18 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         }
         if any {
             self.update_completion();
+        }
+    }
+
+    /// Shows an auxiliary output to the monitors. It is no event of the run.
+    fn observe_auxiliary(&mut self, who: Process, output: <P::Problem as Problem>::Output) {
+        self.observe(who, |observations, now| {
+            observations.observe(who, now, Observation::Output(&output))
+        });
+        if let Some(samples) = self.vacuity_samples.as_mut()
+            && samples.outputs.len() < VacuitySamples::<P::Problem>::MAX
+        {
+            samples.outputs.push(output);
         }
     }
 

@@ -68,15 +68,16 @@ impl VariantOrStruct<'_> {
         self.fields.members().map(name).collect()
     }
 
-    /// Returns the index, the name and the type of each field that is no `PhantomData`. The name of
-    /// a positional field is empty.
+    /// Returns the index, the name and the type of each field that is neither a `PhantomData` nor a
+    /// `MutantState`. The name of a positional field is empty.
     fn shown_fields(&self) -> impl Iterator<Item = (usize, String, &Type)> {
-        let is_phantom = |ty: &Type| {
-            matches!(ty, Type::Path(ty)
-                if ty.path.segments.last().is_some_and(|last| last.ident == "PhantomData"))
+        let is_hidden = |ty: &Type| {
+            let Type::Path(ty) = ty else { return false };
+            let name = ty.path.segments.last().map(|last| &last.ident);
+            name.is_some_and(|name| name == "PhantomData" || name == "MutantState")
         };
         let all = self.fields.iter().zip(self.field_names()).enumerate();
-        all.filter(move |(_, (field, _))| !is_phantom(&field.ty)).map(|(index, (field, name))| {
+        all.filter(move |(_, (field, _))| !is_hidden(&field.ty)).map(|(index, (field, name))| {
             (index, if field.ident.is_some() { name } else { String::new() }, &field.ty)
         })
     }

@@ -71,7 +71,7 @@ pub use data::{
 pub use figure::Figure;
 pub use lie_space::LieSpace;
 pub use lockstep::{InRound, Lockstep, LockstepConfig};
-pub use mutation::{Mutant, Mutation};
+pub use mutation::{Mutant, MutantState, Mutation};
 pub use problem::{
     Monitor, Observation, Observations, Problem, Requirement, RequirementClass, RunEnd, Violation,
     monotone,

@@ -3,9 +3,8 @@
 //! A protocol declares its mutants with [`mutants!`](crate::mutants), next to its rules, and calls
 //! `has_mutation` on the line that a mutant changes. Nothing is compiled twice: the engine selects
 //! the active mutation at run time through the [`Annotations`](crate::Annotations).
-//!
-//! In addition, any rule can be omitted without support from the protocol: see
-//! [`Mutation::OmitRule`].
+
+use crate::{Bits, Data, Domain};
 
 /// The deliberate bug that is active in a run, if any.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -13,17 +12,35 @@ pub enum Mutation {
     /// No mutation: the correct protocol.
     #[default]
     None,
-    /// Omits the rule with this index: a step that cites it has no effect.
+    /// Drops every step that cites the rule with this index. Only the tests of the engines use it,
+    /// because it is not the protocol without that rule: a dropped refusal still refuses.
     ///
     /// Steps are atomic, so the whole step is undone, whichever other rules it fired: the state is
     /// unchanged, nothing is persisted, no effects are released and no rule is cited. A booting
     /// process has no earlier state to restore, so it only loses its effects. In synchronous
     /// rounds, a `start` that cites the rule is rerun without an input, and a `send` that cites it
     /// sends nothing in that round.
+    #[doc(hidden)]
     OmitRule(u8),
     /// A protocol-specific mutation, identified by the key that [`mutants!`](crate::mutants)
     /// generated.
     Custom(&'static str),
+}
+
+/// A field of a process's state that only a mutant changes.
+///
+/// The correct protocol has no such field, so `#[derive(Data)]` does not show it, and it has no
+/// bits that could flip.
+#[derive(Clone, Default, Data)]
+#[data(except(Bits, Message))]
+pub struct MutantState<T>(pub T);
+
+impl<T> Bits for MutantState<T> {
+    fn bits(&self, _: Domain) -> u32 {
+        0
+    }
+
+    fn flip(&mut self, _: u32, _: Domain) {}
 }
 
 /// The description of a mutant: a variant of a protocol with a deliberate bug.

@@ -42,6 +42,9 @@ pub trait Problem: Data + Sized {
     /// that message. If not, a crash within a handler loses all its outputs.
     const ORDERS_OUTPUTS: bool = !Self::STANDARD;
 
+    /// The names of the requirements that read [auxiliary](Self::is_auxiliary) outputs.
+    const AUXILIARY_REQUIREMENTS: &'static [&'static str] = &[];
+
     /// Returns all known requirements of this problem, in reporting order.
     fn requirements() -> &'static [Requirement<Self>];
 
@@ -62,6 +65,14 @@ pub trait Problem: Data + Sized {
     fn is_response(output: &Self::Output) -> bool {
         let _ = output;
         true
+    }
+
+    /// Returns true if the output only tells the monitors of a step inside the protocol, such as a
+    /// vote (an auxiliary variable: Owicki, Gries 1976). No trace shows it, and no statistic counts
+    /// it. A protocol makes it only if [`Setup::auxiliary_outputs`](crate::Setup) is true.
+    fn is_auxiliary(output: &Self::Output) -> bool {
+        let _ = output;
+        false
     }
 
     /// Returns true if the output represents a panic in a handler. Only [`crate::any`] has such

@@ -29,6 +29,9 @@ pub struct Setup {
     pub restarts: bool,
     /// Whether a timeout may come at any time in every run, as under asynchrony.
     pub asynchronous: bool,
+    /// Whether a requirement is judged that reads [auxiliary](crate::Problem::is_auxiliary)
+    /// outputs. If not, a protocol leaves them out, because they multiply the states of a search.
+    pub auxiliary_outputs: bool,
 }
 
 impl Setup {
@@ -51,6 +54,7 @@ impl Setup {
             duplicates: false,
             restarts: false,
             asynchronous: false,
+            auxiliary_outputs: true,
         }
     }
 

@@ -2,8 +2,9 @@
 
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
-use quorate_kernel::monotone::{Witnesses, each_output};
+use quorate_kernel::monotone::{History, LocalEvent, Witnesses, outputs_where};
 use quorate_kernel::{
     Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation, marked_text,
 };
@@ -18,7 +19,17 @@ use crate::one_shot_problems::{
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Consensus;
 
-type ConsensusObservations = OneShotObservations<Value, Value>;
+pub(crate) type ConsensusObservations = OneShotObservations<Value, Value>;
+
+/// A form of the consensus problem. It has the requirements of [`Consensus`], and may have more
+/// outputs and requirements.
+pub trait ConsensusProblem: Problem<Input = Value> {
+    /// Returns the value that an output decides, if it is a decision.
+    fn decision(output: &Self::Output) -> Option<Value>;
+
+    /// Returns the proposals and the decisions among the observations of a run.
+    fn decisions(observations: &Self::Observations) -> &OneShotObservations<Value, Value>;
+}
 
 impl Problem for Consensus {
     const NAME: &'static str = "consensus";
@@ -37,75 +48,115 @@ impl Problem for Consensus {
     }
 }
 
-const REQUIREMENTS: &[Requirement<Consensus>] = &[
+impl ConsensusProblem for Consensus {
+    fn decision(output: &Value) -> Option<Value> {
+        Some(*output)
+    }
+
+    fn decisions(observations: &ConsensusObservations) -> &ConsensusObservations {
+        observations
+    }
+}
+
+const REQUIREMENTS: &[Requirement<Consensus>] = &[agreement(), uniform_agreement(), irrevocability(), integrity(), weak_integrity(), validity_all(), validity_proposed(), termination(), deadline()];
+
+/// Returns one fact for each decision of a step.
+fn each_decision<P: ConsensusProblem>(_: &mut History<P>, step: &[LocalEvent<P>]) -> Vec<History<P>> {
+    outputs_where(step, |output| P::decision(output).is_some())
+}
+
+pub(crate) const fn agreement<P: ConsensusProblem>() -> Requirement<P> {
     Requirement {
         name: "agreement",
         aliases: &[],
         text: "no two correct processes decide differently",
         source: "Coulouris et al. 2012, 15.5.1; Lynch 1996, 6.1",
         class: RequirementClass::Safety,
-        monitor: Monitor::Monotone(Witnesses::Two, each_output, |observations, end| {
-            check_agreement(observations, |p| end.correct(p))
+        monitor: Monitor::Monotone(Witnesses::Two, each_decision::<P>, |observations, end| {
+            check_agreement(P::decisions(observations), |p| end.correct(p))
         }),
-    },
+    }
+}
+
+pub(crate) const fn uniform_agreement<P: ConsensusProblem>() -> Requirement<P> {
     Requirement {
         name: "uniform-agreement",
         aliases: &[],
         text: "no two processes decide differently, whether they are correct or fail later",
         source: "Hadzilacos, Toueg 1993; Charron-Bost, Schiper 2004",
         class: RequirementClass::Safety,
-        monitor: Monitor::Monotone(Witnesses::Two, each_output, |observations, end| {
-            check_agreement(observations, |p| !end.byzantine.contains(p))
+        monitor: Monitor::Monotone(Witnesses::Two, each_decision::<P>, |observations, end| {
+            check_agreement(P::decisions(observations), |p| !end.byzantine.contains(p))
         }),
-    },
+    }
+}
+
+pub(crate) const fn irrevocability<P: ConsensusProblem>() -> Requirement<P> {
     Requirement {
         name: "irrevocability",
         aliases: &[],
         text: "a process that has decided never decides anything else",
         source: "Lynch 1996, 6.1",
         class: RequirementClass::Safety,
-        monitor: Monitor::Monotone(Witnesses::Two, each_output, check_irrevocability),
-    },
+        monitor: Monitor::Monotone(Witnesses::Two, each_decision::<P>, |observations, end| {
+ check_irrevocability(P::decisions(observations), end)
+}),
+    }
+}
+
+pub(crate) const fn integrity<P: ConsensusProblem>() -> Requirement<P> {
     Requirement {
         name: "integrity",
         aliases: &["byzantine-integrity", "validity-correct", "strong-unanimity"],
         text: "if all correct processes propose the same value, no correct process decides another",
         source: "Coulouris et al. 2012, 15.5.1; Neiger 1994",
         class: RequirementClass::Validity,
-        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_output, |observations, end| {
-            unanimity(observations, end, |p| end.correct(p))
+        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_decision::<P>, |observations, end| {
+            unanimity(P::decisions(observations), end, |p| end.correct(p))
         }),
-    },
+    }
+}
+
+pub(crate) const fn weak_integrity<P: ConsensusProblem>() -> Requirement<P> {
     Requirement {
         name: "weak-integrity",
         aliases: &["validity-correct-proposed"],
         text: "a value that a correct process decides was proposed by a correct process",
         source: "Neiger 1994 (strong consensus); the course's weak integrity",
         class: RequirementClass::Validity,
-        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_output, |observations, end| {
-            decisions_were_proposed(observations, end, "a correct process", |p| end.correct(p))
+        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_decision::<P>, |observations, end| {
+            decisions_were_proposed(P::decisions(observations), end, "a correct process", |p| end.correct(p))
         }),
-    },
+    }
+}
+
+pub(crate) const fn validity_all<P: ConsensusProblem>() -> Requirement<P> {
     Requirement {
         name: "validity-all",
         aliases: &["unanimity"],
         text: "if all processes propose the same value, no correct process decides another",
         source: "Fischer, Lynch, Paterson 1985; Lynch 1996, 6.2",
         class: RequirementClass::Validity,
-        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_output, |observations, end| {
-            unanimity(observations, end, |_| true)
+        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_decision::<P>, |observations, end| {
+            unanimity(P::decisions(observations), end, |_| true)
         }),
-    },
+    }
+}
+
+pub(crate) const fn validity_proposed<P: ConsensusProblem>() -> Requirement<P> {
     Requirement {
         name: "validity-proposed",
         aliases: &["validity"],
         text: "a value that a correct process decides was proposed by some process",
         source: "Chandra, Toueg 1996; Lynch 1996, 6.2.1",
         class: RequirementClass::Validity,
-        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_output, |observations, end| {
-            decisions_were_proposed(observations, end, "any process", |_| true)
+        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_decision::<P>, |observations, end| {
+            decisions_were_proposed(P::decisions(observations), end, "any process", |_| true)
         }),
-    },
+    }
+}
+
+pub(crate) const fn termination<P: ConsensusProblem>() -> Requirement<P> {
     Requirement {
         name: "termination",
         aliases: &[],
@@ -113,18 +164,21 @@ const REQUIREMENTS: &[Requirement<Consensus>] = &[
         source: "Coulouris et al. 2012, 15.5.1",
         class: RequirementClass::Liveness,
         monitor: Monitor::Plain(|observations, end| {
-            check_termination(observations, end, |p| end.correct(p))
+            check_termination(P::decisions(observations), end, |p| end.correct(p))
         }),
-    },
+    }
+}
+
+pub(crate) const fn deadline<P: ConsensusProblem>() -> Requirement<P> {
     Requirement {
         name: "deadline",
         aliases: &[],
         text: "every correct process decides by the round that the protocol promises for the number of processes that really fail",
         source: "Dolev, Reischuk, Strong 1990; Charron-Bost, Schiper 2004",
         class: RequirementClass::Liveness,
-        monitor: Monitor::Plain(check_deadline),
-    },
-];
+        monitor: Monitor::Plain(|observations, end| check_deadline(P::decisions(observations), end)),
+    }
+}
 
 /// Checks that if all proposals of the processes selected by `counts` are the same value, no
 /// correct process decides another. It holds if none of those processes proposes.

@@ -18,6 +18,7 @@ extern crate alloc;
 mod atomic_commitment;
 mod byzantine_generals;
 mod consensus;
+mod consensus_by_votes;
 mod coordinated_attack;
 mod failure_detection;
 mod interactive_consistency;
@@ -31,7 +32,8 @@ mod unspecified;
 
 pub use atomic_commitment::{AtomicCommitment, CommitmentObservations};
 pub use byzantine_generals::Generals;
-pub use consensus::Consensus;
+pub use consensus::{Consensus, ConsensusProblem};
+pub use consensus_by_votes::{ConsensusByVotes, VoteObservations, VoteOrDecision};
 pub use coordinated_attack::CoordinatedAttack;
 pub use failure_detection::{DetectorHistory, DetectorOutput, DowntimeInterval, FailureDetection};
 pub use interactive_consistency::InteractiveConsistency;

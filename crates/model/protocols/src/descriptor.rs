@@ -7,7 +7,7 @@ use core::ops::{Deref, DerefMut};
 
 use quorate_kernel::{DefaultSearch, Description, Problem, Protocol, Rounds, Timing};
 
-use crate::mutants::{MutantInfo, all_mutants};
+use crate::mutants::{MutantInfo, omissions, written_mutants};
 
 /// The human-readable description of one requirement of a problem.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,6 +38,8 @@ pub struct ProtocolDescriptor {
     pub problem: &'static str,
     /// The correctness requirements of the problem that the protocol solves.
     pub requirements: Vec<RequirementInfo>,
+    /// The names of the requirements that read auxiliary outputs. See [`Problem::is_auxiliary`].
+    pub auxiliary_requirements: &'static [&'static str],
     /// True if the requirements of the protocol's problem depend on whether messages were lost. See
     /// [`Problem::COUNTS_LOSSES`].
     pub counts_losses: bool,
@@ -52,8 +54,7 @@ pub struct ProtocolDescriptor {
     pub signed: bool,
     /// The default search bounds of `quorate check` for a message-passing protocol.
     pub search: DefaultSearch,
-    /// All mutants (deliberately faulty variants) of the protocol: those that it declares, and one
-    /// per rule that disables that rule.
+    /// The mutants (deliberately faulty variants) that the protocol declares.
     pub mutant_variants: Vec<MutantInfo>,
 }
 
@@ -76,6 +77,15 @@ impl ProtocolDescriptor {
     /// protocol's own system model.
     pub fn is_searched_exhaustively(&self) -> bool {
         self.in_rounds || (self.search == DefaultSearch::WHOLE && !self.restarts)
+    }
+
+    /// Adds a mutant `without-RULE` for each rule, which drops every step that cites the rule.
+    ///
+    /// Tests use them as a supply of broken protocols, and as evidence that a rule fires. They must
+    /// not be offered to users, because a step may do more than its rule says (decision 0072).
+    #[doc(hidden)]
+    pub fn add_omissions(&mut self) {
+        omissions(&self.description, &mut self.mutant_variants);
     }
 
     /// Creates the descriptor (catalogue metadata) of a protocol that runs in synchronous rounds.
@@ -136,13 +146,14 @@ fn descriptor<P: Problem>(mut description: Description, type_name: &str) -> Prot
         idea: idea(type_name),
         problem: P::NAME,
         requirements: requirements.collect(),
+        auxiliary_requirements: P::AUXILIARY_REQUIREMENTS,
         counts_losses: P::COUNTS_LOSSES,
         watches_crashes: P::WATCHES_CRASHES,
         has_own_problem: !P::STANDARD,
         in_rounds: false,
         signed: false,
         search: description.default_search.unwrap_or(search),
-        mutant_variants: all_mutants(&description),
+        mutant_variants: written_mutants(&description),
         description,
     }
 }

@@ -1,5 +1,5 @@
-//! Lists the mutants (deliberately faulty variants) of a protocol: the declared ones, and for each
-//! protocol rule one that omits it.
+//! Lists the mutants (deliberately faulty variants) of a protocol: the declared ones, and for tests
+//! the generated ones.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -7,6 +7,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use quorate_kernel::{Description, Mutant, Mutation};
+use quorate_threshold::{Count, RoundView};
 
 /// The description of a mutant: a protocol with one deliberate error.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -24,36 +25,50 @@ pub struct MutantInfo {
     pub mutation: Mutation,
 }
 
-/// Returns a protocol's declared mutants, followed by one for each rule that omits it. A variant of
-/// another protocol gets only its declared mutants.
-///
-/// A generated mutant undoes every step that executes its rule. Where such a step also does other
-/// work, the protocol can declare a mutant of the same name that leaves out the rule alone.
-pub(crate) fn all_mutants(description: &Description) -> Vec<MutantInfo> {
-    let rules = if description.variant_of.is_some() { &[] } else { &description.rules[..] };
-    let mut all: Vec<MutantInfo> = Vec::new();
-    // Subprotocols may use the same mutant names or rule ids, so duplicates get a numeric suffix.
-    let mut add = |id: String, mutant: MutantInfo| {
-        let numbered = (2..).map(|count| format!("{id}-{count}"));
-        let mut names = core::iter::once(id.clone()).chain(numbered);
-        let free = names.find(|name| all.iter().all(|mutant| mutant.id != *name));
-        all.push(MutantInfo { id: free.unwrap_or_default(), ..mutant });
-    };
+/// Returns the mutants that a protocol declares.
+pub(crate) fn written_mutants(description: &Description) -> Vec<MutantInfo> {
+    let mut all = Vec::new();
     for Mutant { id, breaks, text, source, mutation } in description.mutants.iter().copied() {
-        let (breaks, text) = (breaks.to_vec(), text.to_string());
-        add(id.to_string(), MutantInfo { id: String::new(), breaks, text, source, mutation });
-    }
-    for (rule, index) in rules.iter().zip(0..=u8::MAX) {
-        let id = format!("without-{}", slug(rule.id));
-        if description.mutants.iter().any(|own| own.id == id && own.breaks == [rule.id]) {
-            continue;
-        }
-        let text = format!("leaves rule {} out: {}", rule.id, rule.text);
-        let (breaks, mutation) = (vec![rule.id], Mutation::OmitRule(index));
-        let mutant = MutantInfo { id: String::new(), breaks, text, source: "", mutation };
-        add(id, mutant);
+        let (id, breaks, text) = (id.to_string(), breaks.to_vec(), text.to_string());
+        push_with_free_name(&mut all, MutantInfo { id, breaks, text, source, mutation });
     }
     all
+}
+
+/// Adds to `all` one mutant for each rule, which drops every step that cites the rule. A variant of
+/// another protocol gets none, and neither does a rule whose written mutant has that name.
+pub(crate) fn omissions(description: &Description, all: &mut Vec<MutantInfo>) {
+    if description.variant_of.is_some() {
+        return;
+    }
+
+    for (rule, index) in description.rules.iter().zip(0..=u8::MAX) {
+        let id = format!("without-{}", slug(rule.id));
+        if description.mutants.iter().any(|written| written.id == id && written.breaks == [rule.id]) {
+            continue;
+        }
+        let text = format!("drops every step that executes rule {}", rule.id);
+        let (breaks, mutation) = (vec![rule.id], Mutation::OmitRule(index));
+        push_with_free_name(all, MutantInfo { id, breaks, text, source: "", mutation });
+    }
+}
+
+/// Subprotocols may use the same mutant names or rule ids, so a duplicate gets a numeric suffix.
+fn push_with_free_name(all: &mut Vec<MutantInfo>, mutant: MutantInfo) {
+    let numbered = (2..).map(|count| format!("{}-{count}", mutant.id));
+    let mut names = core::iter::once(mutant.id.clone()).chain(numbered);
+    let id = names.find(|name| all.iter().all(|other| other.id != *name)).unwrap_or_default();
+    all.push(MutantInfo { id, ..mutant });
+}
+
+/// Returns true in the last round. The mutant `early` decides so many `rounds` before that, if the
+/// run is long enough, and then does not decide again.
+pub(crate) fn is_time_to_decide<M: Ord>(view: &RoundView<'_, M>, early: Mutation, rounds: u32) -> bool {
+    if view.has_mutation(early) && view.last > Count::from(rounds) {
+        view.round + rounds == view.last
+    } else {
+        view.round >= view.last
+    }
 }
 
 /// Converts a rule id to lower-case words joined by hyphens, for use on the command line.

@@ -32,6 +32,10 @@ impl NetworkRunner<'_> {
                 self.monotone().is_empty(),
                 "it decides only requirements on outputs that stay violated once they are",
             ),
+            (
+                self.monotone().iter().all(|name| experiment.is_auxiliary(name)),
+                "it forgets the votes of a ballot at its end, so it cannot tell what was chosen",
+            ),
         ];
         all.into_iter().find(|(is_so, _)| *is_so).map(|(_, why)| why)
     }

@@ -432,7 +432,24 @@ impl Experiment {
             duplicates: self.has_duplicates(),
             asynchronous: self.timing().min(self.descriptor.timing) == Timing::Asynchronous,
             restarts: self.model().is_some_and(|model| model.restarts),
+            auxiliary_outputs: self.judges_auxiliary_outputs(),
             ..Setup::of(self.group, self.domain)
+        }
+    }
+
+    /// Returns true if a requirement reads auxiliary outputs, such as the votes of Paxos.
+    pub(crate) fn is_auxiliary(&self, requirement: &str) -> bool {
+        self.descriptor.auxiliary_requirements.contains(&requirement)
+    }
+
+    /// Returns true unless the requirements that read auxiliary outputs are left out.
+    pub(crate) fn judges_auxiliary_outputs(&self) -> bool {
+        let Question { subject, search, .. } = &self.question;
+        if subject.require.is_empty() {
+            // The search for a run without a decision takes every output for one.
+            search.undecided.is_none()
+        } else {
+            subject.require.iter().any(|name| self.is_auxiliary(name))
         }
     }
 

@@ -157,12 +157,20 @@ impl Experiment {
             (self.capabilities, self.capabilities.contains_panics());
         for name in named.iter().filter(|name| !contains_panics || !is_no_panic(name)) {
             let one = self.find_requirement(&known, name)?;
+            if self.is_auxiliary(one.name) {
+                assert!(self.judges_auxiliary_outputs(), "{} must have no alias", one.name);
+                if self.question.search.undecided.is_some() {
+                    refuse!("undecided" => "a search for a run without a decision does not judge \
+                        {name}: leave out one of the two");
+                }
+            }
             monitors
                 .extend(monitors.iter().all(|other| other.name != one.name).then(|| one.clone()));
         }
         if named.is_empty() {
             let here = promised(claims, terms, &settings);
             known.retain(|one| has_deadline || one.name != "deadline");
+            known.retain(|one| self.judges_auxiliary_outputs() || !self.is_auxiliary(one.name));
             known.retain(|one| self.reachability().all(|name| name != one.name));
             let (claimed, others): (Vec<_>, Vec<_>) =
                 known.into_iter().partition(|one| here.contains(&one.name) || is_claimed(one.name));

@@ -65,7 +65,14 @@ pub(super) fn mutant(
     let Some(name) = name else { return Ok(None) };
     let (all, protocol) = (&descriptor.mutant_variants, descriptor.name);
     let Some(mutant) = all.iter().find(|mutant| mutant.id == name) else {
-        let near = hint(name, all.iter().map(|mutant| mutant.id.as_str()));
+        let names = Vec::from_iter(all.iter().map(|mutant| mutant.id.as_str()));
+        if name.starts_with("without-") {
+            let written = if names.is_empty() { "none".into() } else { names.join(", ") };
+            refuse!("mutant" => "{protocol} has no mutant {name:?}. A rule cannot be left out \
+                automatically, because its step may do other work too. The written mutants are: \
+                {written} (`quorate explain {protocol}` describes them)");
+        }
+        let near = hint(name, names);
         refuse!("mutant" =>
             "{protocol} has no mutant {name:?}{near} (`quorate explain {protocol}` lists them)");
     };

@@ -112,6 +112,12 @@ fn experiments(asked: &Experiment) -> Result<Vec<Experiment>> {
     if asked.question.has_any_rounds() && question.subject.require.is_empty() {
         question.subject.require = runner.monotone().into_iter().map(String::from).collect();
     }
+    // The proof forgets what happened in a ballot at its end, so it cannot count votes. Their
+    // outputs would also tie a proposer to the acceptor beside it, which the proof must keep apart.
+    if runner.required.iter().any(|required| asked.is_auxiliary(required.name)) {
+        let provable = runner.monotone().into_iter().filter(|name| !asked.is_auxiliary(name));
+        question.subject.require = provable.map(String::from).collect();
+    }
     let restarts = asked.model().is_some_and(|model| model.restarts).then_some(Max::Any);
     question.bounds = Bounds {
         max_timeouts: given.max_timeouts.or(Some(Max::Any)),

@@ -102,7 +102,14 @@ pub(super) fn prove<'d>(
     asked: &'d Experiment,
 ) -> Result<Option<Deepening<'d>>> {
     let runner = NetworkRunner::new(asked)?;
-    if are_proved(asked, &scheduler.ledger.evidence, &runner.monotone()) {
+    let mut wanted = runner.monotone();
+    // The proof for all ballots leaves out the requirements on votes. Unless they are named, they
+    // are not worth a second, bounded proof: the verdict says that they were only tested.
+    let has_ballot_proof = scheduler.ledger.evidence.iter().any(|one| one.ballots().is_some());
+    if has_ballot_proof && asked.question.subject.require.is_empty() {
+        wanted.retain(|name| !asked.is_auxiliary(name));
+    }
+    if are_proved(asked, &scheduler.ledger.evidence, &wanted) {
         return Ok(None);
     }
     let budget = asked.question.budget.budget.map(|time| time.as_secs_f64().min(1e6));

@@ -69,8 +69,20 @@ pub fn tested_requirements<P: Problem>(
         u64::MAX => end.end_time,
         deadline => end.end_time.max(deadline + 1),
     };
-    for who in end.group.processes().filter(|who| !end.byzantine.contains(*who)) {
-        for output in outputs {
+    let honest = || end.group.processes().filter(|who| !end.byzantine.contains(*who));
+
+    // No single vote chooses a value, so the auxiliary outputs are tried all at once.
+    let auxiliary = || outputs.iter().filter(|output| P::is_auxiliary(output));
+    if found != candidates && auxiliary().next().is_some() {
+        let mut after = observations.clone();
+        for output in auxiliary() {
+            honest().for_each(|who| after.observe(who, at, Observation::Output(output)));
+        }
+        found |= violated(&after, &open, candidates & !found);
+    }
+
+    for who in honest() {
+        for output in outputs.iter().filter(|output| !P::is_auxiliary(output)) {
             if found == candidates {
                 return found;
             }

@@ -45,6 +45,10 @@ impl Problem for AnyProblem {
         output.0.precedes_messages()
     }
 
+    fn is_auxiliary(output: &AnyOutput) -> bool {
+        output.0.is_auxiliary()
+    }
+
     fn is_panic(output: &AnyOutput) -> bool {
         Panic::of(output.0.as_any()).is_some()
     }
@@ -65,6 +69,10 @@ pub trait DynOutput: DynData + Reflect + Renamed {
     fn show(&self, name: &dyn Fn(Value) -> String) -> String;
     /// See [`Problem::precedes_messages`].
     fn precedes_messages(&self) -> bool {
+        false
+    }
+    /// See [`Problem::is_auxiliary`].
+    fn is_auxiliary(&self) -> bool {
         false
     }
 }
@@ -127,6 +135,10 @@ impl<P: Problem> DynOutput for TypedOutput<P> {
 
     fn precedes_messages(&self) -> bool {
         P::precedes_messages(&self.0)
+    }
+
+    fn is_auxiliary(&self) -> bool {
+        P::is_auxiliary(&self.0)
     }
 }
 

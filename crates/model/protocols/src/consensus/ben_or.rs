@@ -23,7 +23,7 @@ use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Cost, Data, Description, Domain, Group, LieSpace, Rule, TailProbability, Value, mutants, rules,
+    Cost, Data, Description, Domain, Group, LieSpace, MutantState, Rule, TailProbability, Value, mutants, rules,
 };
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{
@@ -59,6 +59,11 @@ mutants! {
     COMMON_COIN = "common-coin" breaks TOSS: "uses one coin for all: the first toss reveals it to \
         an adversary while others can still be led to either value",
         "common knowledge; found by Aguilera, Toueg 2012";
+    NEVER_TOSSES = "never-tosses" breaks TOSS: "keeps its estimate, and tosses no coin", "";
+    NEVER_ABSTAINS = "never-abstains" breaks ABSTAIN: "proposes the most frequent value of the \
+        reports, however few name it", "";
+    IGNORES_DECISIONS = "ignores-decisions" breaks LEARN_DECISION: "does not decide what other \
+        processes announce", "";
     BELIEVES_ONE = "believes-one" breaks LEARN_DECISION: "decides what a single process tells, \
         traitors or not", "";
 }
@@ -107,6 +112,8 @@ impl BenOrFaultModel for CrashFaults {
 pub struct BenOrProcess<K: BenOrFaultModel> {
     /// The estimate. In the second step of a round it is the proposal instead, and `None` is "?".
     value: Option<Value>,
+    /// In the second step of a round, the estimate, which only the mutant without a coin needs.
+    estimate: MutantState<Option<Value>>,
     kind: PhantomData<K>,
 }
 
@@ -132,7 +139,11 @@ impl<K: BenOrFaultModel> BenOrProcess<K> {
         view.draw_tally("of n-f or more reports, equal:", most, || {
             view.threshold("propose", majority)
         });
-        self.value = most.filter(is_enough).map(|(value, _)| value);
+        if view.has_mutation(NEVER_TOSSES) {
+            self.estimate = MutantState(self.value);
+        }
+        let proposed = if view.has_mutation(NEVER_ABSTAINS) { most } else { most.filter(is_enough) };
+        self.value = proposed.map(|(value, _)| value);
         view.cite(if self.value.is_some() { PROPOSE } else { ABSTAIN });
     }
 
@@ -145,6 +156,7 @@ impl<K: BenOrFaultModel> BenOrProcess<K> {
         };
         let most = view.tally(Message::value).most_frequent();
         view.draw_tally("of n-f or more proposals:", most, || view.threshold("decide", enough));
+        let estimate = self.estimate.0.take();
         self.value = Some(match most {
             Some((value, most)) if most >= view.threshold("decide", enough) => {
                 view.cite(DECIDE);
@@ -153,6 +165,10 @@ impl<K: BenOrFaultModel> BenOrProcess<K> {
             Some((value, most)) if adopts(most) => {
                 view.cite(ADOPT);
                 value
+            }
+            _ if view.has_mutation(NEVER_TOSSES) => {
+                view.cite(TOSS);
+                estimate.unwrap_or(Value::DEFAULT)
             }
             _ => {
                 view.cite(TOSS);
@@ -178,7 +194,7 @@ impl<K: BenOrFaultModel> ThresholdRounds for BenOrProcess<K> {
     }
 
     fn start(input: Option<Value>) -> Self {
-        Self { value: input, kind: PhantomData }
+        Self { value: input, estimate: MutantState(None), kind: PhantomData }
     }
 
     fn send(&self, step: u16, scope: &Scope<'_>) -> Option<Message> {
@@ -225,6 +241,9 @@ impl<K: BenOrFaultModel> AsynchronousRounds for BenOrProcess<K> {
     }
 
     fn believes<'a>(announcers: Count<'a>, scope: &Scope<'a>) -> bool {
+        if scope.has_mutation(IGNORES_DECISIONS) {
+            return false;
+        }
         let believes = announcers > Self::lies(scope) || scope.has_mutation(BELIEVES_ONE);
         if believes {
             scope.cite(LEARN_DECISION);

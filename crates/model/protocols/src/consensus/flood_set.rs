@@ -16,10 +16,12 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{
     Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, LieSpace, Message,
-    Parameter, Process, Renamed, Renaming, Value, mutants, rules,
+    MutantState, Parameter, Process, Renamed, Renaming, Value, mutants, rules,
 };
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, RoundView, Scope, Synchronous, ThresholdRounds};
+
+use crate::mutants::is_time_to_decide;
 
 rules! {
     FLOOD = "1": "in every round send the values not sent before to all";
@@ -47,6 +49,8 @@ pub struct FloodSetProcess {
     seen: BTreeSet<Value>,
     /// The known values that this process has already broadcast.
     sent: BTreeSet<Value>,
+    /// Whether the mutant `quiet-round` has decided, which it does only once.
+    has_decided: MutantState<bool>,
 }
 
 /// A FloodSet message: a set of proposed values.
@@ -105,7 +109,7 @@ impl ThresholdRounds for FloodSetProcess {
     }
 
     fn start(input: Option<Value>) -> Self {
-        Self { seen: input.into_iter().collect(), sent: BTreeSet::new() }
+        Self { seen: input.into_iter().collect(), sent: BTreeSet::new(), has_decided: MutantState(false) }
     }
 
     fn send(&self, _: u16, scope: &Scope<'_>) -> Option<ValueSetMessage> {
@@ -131,10 +135,10 @@ impl ThresholdRounds for FloodSetProcess {
             self.seen.insert(*value);
         }
         let quiet = view.has_mutation(QUIET_ROUND) && self.seen == self.sent;
-        let early = view.has_mutation(EARLY) && view.round + 1 == view.last;
-        if view.round < view.last && !quiet && !early {
+        if self.has_decided.0 || !(is_time_to_decide(view, EARLY, 1) || quiet) {
             return None;
         }
+        self.has_decided.0 = quiet;
         view.cite(DECIDE);
         Some(self.seen.first().copied().unwrap_or(Value::DEFAULT))
     }

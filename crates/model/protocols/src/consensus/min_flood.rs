@@ -19,6 +19,8 @@ use quorate_kernel::{
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, RoundView, Scope, Synchronous, ThresholdRounds};
 
+use crate::mutants::is_time_to_decide;
+
 rules! {
     FLOOD = "1": "send the smallest value known to all, if it has not been sent yet";
     LEARN = "2": "keep the smallest value received";
@@ -77,8 +79,7 @@ impl ThresholdRounds for MinFloodProcess {
             self.smallest = *value;
         }
         self.unsent = learnt.is_some() && !view.has_mutation(OWN_ONLY);
-        let early = view.has_mutation(EARLY) && view.round + 1 == view.last;
-        if view.round < view.last && !early {
+        if !is_time_to_decide(view, EARLY, 1) {
             return None;
         }
         view.cite(DECIDE);

@@ -22,11 +22,11 @@ use alloc::string::String;
 
 use quorate_kernel::{
     Ballot, Bound, Claim, Composition, Context, Cost, Data, DefaultSearch, Description, Domain,
-    Faults, Figure, Group, Lemma, Links, Mutation, Parameter, Part, Process, ProcessSet,
+    Epoch, Faults, Figure, Group, Lemma, Links, Mutation, Parameter, Part, Process, ProcessSet,
     ProofBounds, Protocol, Setup, Snapshot, Stable, Timing, Value, WeakerAssumption, mutants,
     rules,
 };
-use quorate_problems::Consensus;
+use quorate_problems::{ConsensusByVotes, VoteOrDecision};
 use quorate_threshold::{QuorumSize, quorum_size};
 
 use crate::quorum::majority;
@@ -68,7 +68,14 @@ mutants! {
         vote, so that a promise makes an old vote look new", "Moraru, Andersen, Kaminsky 2013 \
         (Egalitarian Paxos); found by Sutra 2019";
     HEEDS_SMALLER = "heeds-smaller" breaks ACCEPTED: "accepts a ballot although a larger one was \
-        promised", "";
+        promised, and lowers its promise to that ballot", "";
+    SHARES_BALLOTS = "shares-ballots" breaks PREPARE: "numbers its ballots 1, 2, 3 without its own \
+        id, so that two proposers can use the same one", "";
+    REUSES_BALLOT = "reuses-ballot" breaks PREPARE: "forgets in a restart which ballots it has \
+        used, and uses them again", "";
+    NEVER_REJECTS = "never-rejects" breaks REFUSE: "ignores a ballot that is smaller than the \
+        promised one, and sends no rejection", "";
+    NEVER_RETRIES = "never-retries" breaks RETRY: "starts no ballot when its timer runs out", "";
 }
 
 /// An acceptor's vote: a ballot and the value accepted in it.
@@ -88,6 +95,8 @@ pub struct Config {
     /// The time for which a proposer waits before it retries. It should exceed the five message
     /// delays that a ballot takes.
     pub retry_timeout_ticks: u64,
+    /// True if acceptors tell the monitors of their votes, as `one-value-chosen` needs.
+    pub reports_votes: bool,
 }
 
 /// What a proposer keeps in stable storage.
@@ -268,6 +277,10 @@ impl Acceptor {
             return Self::reject(from, ballot, cx);
         }
         cx.cite(ACCEPTED);
+        let is_new = cx.stable().accepted != Some((ballot, value));
+        if is_new && cx.config.reports_votes && cx.is_monitored() {
+            cx.output(VoteOrDecision::Vote(ballot, value));
+        }
         match cx.has_mutation(NO_VOTE) {
             true => cx.persist(AcceptorRecord::Promised(ballot)),
             false => cx.persist(AcceptorRecord::Accepted(ballot, value)),
@@ -280,13 +293,16 @@ impl Acceptor {
     }
 
     fn reject(proposer: Process, ballot: Ballot, cx: &mut Context<'_, Self>) {
+        if cx.has_mutation(NEVER_REJECTS) {
+            return;
+        }
         cx.cite(REFUSE);
         cx.send(proposer, Message::Nack(ballot, cx.stable().promised));
     }
 }
 
 impl Protocol for Acceptor {
-    type Problem = Consensus;
+    type Problem = ConsensusByVotes;
     type Config = Config;
     type Message = Message;
     type Timer = Retry;
@@ -337,11 +353,28 @@ fn keeps_p2c(all: &[Snapshot<Paxos>], group: Group) -> bool {
     })
 }
 
+/// Returns the first ballot above `above` that has no owner, so that every proposer can get it.
+fn shared_ballot_above(above: Ballot, cx: &mut Cx<'_>) -> Ballot {
+    let mut epoch = cx.epoch_above(Epoch::default());
+    // A handler cannot turn a ballot into an epoch, so it counts up. It gives up after a while,
+    // because a lie or a flipped bit can make `above` huge.
+    for _ in 0..u16::MAX {
+        if Ballot::from(epoch) > above {
+            break;
+        }
+        epoch = cx.epoch_above(epoch);
+    }
+    epoch.into()
+}
+
 impl Proposer {
     fn prepare(&mut self, cx: &mut Cx<'_>) {
         cx.cite(PREPARE);
         cx.draw("role", || Figure::Role("proposer"));
-        self.ballot = cx.ballot_above(self.ballot);
+        self.ballot = match cx.has_mutation(SHARES_BALLOTS) {
+            true => shared_ballot_above(self.ballot, cx),
+            false => cx.ballot_above(self.ballot),
+        };
         cx.persist(ProposerRecord::Highest(self.ballot));
         self.forget_votes(cx);
         self.phase = Phase::Preparing { from: ProcessSet::new(), best: None };
@@ -417,7 +450,7 @@ impl Proposer {
         self.decided = Some(value);
         cx.persist(ProposerRecord::Chosen(value));
         cx.cancel_timer(Retry);
-        cx.output(value);
+        cx.output(VoteOrDecision::Decision(value));
     }
 
     fn on_nack(&mut self, promised: Ballot, cx: &mut Cx<'_>) {
@@ -434,7 +467,7 @@ impl Proposer {
 }
 
 impl Protocol for Proposer {
-    type Problem = Consensus;
+    type Problem = ConsensusByVotes;
     type Config = Config;
     type Message = Message;
     type Timer = Retry;
@@ -451,12 +484,13 @@ impl Protocol for Proposer {
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        let ProposerDisk { highest: ballot, chosen: decided, .. } = *cx.stable();
+        let ProposerDisk { highest, chosen: decided, .. } = *cx.stable();
+        let ballot = if cx.has_mutation(REUSES_BALLOT) { Ballot::default() } else { highest };
         let mut new =
             Self { phase: Phase::Idle, ballot, votes: BTreeMap::new(), tried: true, decided };
         match decided {
             // The crash may have come between the record and the output.
-            Some(value) => cx.output(value),
+            Some(value) => cx.output(VoteOrDecision::Decision(value)),
             None => new.retry_later(cx),
         }
         new
@@ -505,6 +539,8 @@ impl Protocol for Proposer {
             for other in cx.group.others(cx.me) {
                 cx.send(other, Message::Ask);
             }
+            self.retry_later(cx);
+        } else if cx.has_mutation(NEVER_RETRIES) {
             self.retry_later(cx);
         } else {
             cx.cite(RETRY);
@@ -564,6 +600,7 @@ impl Protocol for Proposer {
             all_at_once: setup.choice(&START)? == "all",
             all_learn: setup.choice(&LEARN)? == "all",
             retry_timeout_ticks: setup.number("patience", default_timeout, 1, 1 << 40)?,
+            reports_votes: setup.auxiliary_outputs,
         })
     }
 
@@ -606,7 +643,7 @@ fn claims() -> Vec<Claim> {
             .over(Links::Lossy)
             .with_restarts()
     };
-    let chosen = safe("uniform-agreement").breaks_under(&[(WeakerAssumption::LossyDisks, (3, 1))]);
+    let uniform = safe("uniform-agreement").breaks_under(&[(WeakerAssumption::LossyDisks, (3, 1))]);
     // Proposers that retry before a round trip is over interrupt each other for ever.
     let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
         .unless(&[("patience", "")])
@@ -614,5 +651,5 @@ fn claims() -> Vec<Claim> {
         .over(Links::Lossy)
         .with_restarts()
         .breaks(&[(2, 1), (4, 2)]);
-    [safe("agreement"), chosen, safe("irrevocability"), safe("validity-proposed"), decided].into()
+    [safe("agreement"), uniform, safe("irrevocability"), safe("validity-proposed"), safe("one-value-chosen"), decided].into()
 }

@@ -21,6 +21,8 @@ use quorate_kernel::{
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, ThresholdRounds};
 
+use crate::mutants::is_time_to_decide;
+
 rules! {
     VOTE = "1": "in the first round of a phase send x to all";
     COUNT = "2": "maj = the most frequent value received, mult = how often it came";
@@ -114,8 +116,7 @@ impl ThresholdRounds for PhaseKingProcess {
             }
             self.sure = false;
         }
-        let early = view.has_mutation(EARLY) && view.round + 2 == view.last;
-        if view.round < view.last && !early {
+        if !is_time_to_decide(view, EARLY, 2) {
             return None;
         }
         view.cite(DECIDE);

@@ -24,6 +24,8 @@ use quorate_kernel::{
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, Tally, ThresholdRounds};
 
+use crate::mutants::is_time_to_decide;
+
 rules! {
     VOTE = "1": "in the first round of a phase send V to all";
     PROPOSE = "2": "V = the value that came at least n-f times, 2 if none did";
@@ -251,8 +253,7 @@ impl ThresholdRounds for PhaseKing3fProcess {
             1 => self.adopt(view),
             _ => self.apply_king_value(view),
         }
-        let early = view.has_mutation(EARLY) && view.round + 3 == view.last;
-        if view.round < view.last && !early {
+        if !is_time_to_decide(view, EARLY, 3) {
             return None;
         }
         view.cite(DECIDE);

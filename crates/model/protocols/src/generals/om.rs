@@ -267,8 +267,9 @@ impl Rounds for OralMessages {
         if self.order.is_none() && round <= view.config.depth(view.group, view.last) {
             self.gather(round, inbox, view);
         }
-        let early = view.has_mutation(EARLY) && round + 1 == view.last;
-        if round < view.last && !early {
+        let is_early = view.has_mutation(EARLY) && view.last > 1;
+        let is_due = if is_early { round + 1 == view.last } else { round >= view.last };
+        if !is_due {
             return None;
         }
         if self.order.is_some() {

@@ -143,7 +143,7 @@ impl Rounds for HybridOralMessages {
             let early = view.has_mutation(EARLY) || view.last == 1;
             return early.then_some(self.received.unwrap_or(Value::DEFAULT));
         }
-        if round > 2 {
+        if round > 2 || view.has_mutation(EARLY) {
             return None;
         }
         view.cite(MAJORITY);

@@ -22,7 +22,7 @@ use alloc::vec::Vec;
 use quorate_kernel::{
     Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Field, Fields,
     Group, Inbox, LieSpace, Message, Outgoing, Process, Reflect, Renamed, Renaming, Rounds, Setup,
-    Signed, Value, View, marked_text, mutants, rules,
+    MutantState, Signed, Value, View, marked_text, mutants, rules,
 };
 use quorate_problems::Generals;
 
@@ -41,6 +41,7 @@ mutants! {
         that brought nothing new", "";
     FIRST_ONLY = "relays-the-first" breaks RELAY: "passes an order on only if it is the first that \
         it accepts", "";
+    NEVER_RELAYS = "never-relays" breaks RELAY: "passes no order on", "";
 }
 
 /// The signed content of a message: an order and the commander that gave it.
@@ -156,6 +157,8 @@ pub struct SignedGenerals<const TWO: bool> {
     accepted: BTreeSet<Value>,
     /// The signature chains accepted in the previous round, which are relayed in this one.
     news: SignatureChains,
+    /// Whether a mutant has chosen before the last round, after which it does not choose again.
+    has_chosen: MutantState<bool>,
 }
 
 /// The signed messages algorithm SM(m) as published, in which a lieutenant keeps every order that
@@ -264,7 +267,7 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
     fn start(input: Option<Value>, view: &View<'_, Config>) -> Self {
         let is_commander = view.me == view.config.commander;
         let order = is_commander.then_some(input.unwrap_or(Value::DEFAULT));
-        Self { order, accepted: BTreeSet::new(), news: SignatureChains::default() }
+        Self { order, accepted: BTreeSet::new(), news: SignatureChains::default(), has_chosen: MutantState(false) }
     }
 
     fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<SignatureChains> {
@@ -277,6 +280,7 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
                 Outgoing::To(others.map(|to| (to, message.clone())).collect())
             }
             Some(_) => Outgoing::Nothing,
+            None if view.has_mutation(NEVER_RELAYS) => Outgoing::Nothing,
             None => self.relay(view),
         }
     }
@@ -292,9 +296,10 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
         }
         let quiet = view.has_mutation(QUIET_ROUND) && round > 1 && self.news.0.is_empty();
         let early = view.has_mutation(EARLY) && round + 1 == view.last;
-        if round < view.last && !early && !quiet {
+        if self.has_chosen.0 || round < view.last && !early && !quiet {
             return None;
         }
+        self.has_chosen.0 = round < view.last;
         if self.order.is_some() {
             view.cite(OWN_ORDER);
             return self.order;

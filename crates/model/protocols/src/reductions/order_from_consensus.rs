@@ -26,7 +26,7 @@ use quorate_kernel::{
     Context, Data, Description, Domain, Group, Process, Protocol, Reflect, Renamed, Renaming,
     Request, Rule, Setup, Stable, SubProtocol, Value, mutants, rules,
 };
-use quorate_problems::{Delivery, Multicast};
+use quorate_problems::{ConsensusProblem, Delivery, Multicast};
 
 use self::description::ConsensusForTotalOrder;
 use crate::multicast::common::{Config as Common, MulticastId, MulticastMessage, send_others};
@@ -237,7 +237,7 @@ impl<C: ConsensusForTotalOrder> TotalOrderFromConsensus<C> {
             timer: &|timer| Timer { instance: k, timer },
         };
         let outputs = cx.part(&part, CONSENSUS_RULE_OFFSET, handler);
-        outputs.first().map(|bit| *bit == ONE)
+        outputs.iter().find_map(<C::Problem as ConsensusProblem>::decision).map(|bit| bit == ONE)
     }
 
     /// Returns the id of the multicast whose delivery the current consensus instance decides on.
@@ -407,7 +407,7 @@ impl<C: ConsensusForTotalOrder> Protocol for TotalOrderFromConsensus<C> {
 
     fn configure(setup: &Setup) -> Result<Self::Config, String> {
         setup.check_known_with(&[], Common::NUMERIC_KEYS)?;
-        let bits = Setup { domain: Domain::BINARY, settings: Vec::new(), ..setup.clone() };
+        let bits = Setup { domain: Domain::BINARY, settings: Vec::new(), auxiliary_outputs: false, ..setup.clone() };
         let multicast = UniformReliableMulticast::configure(setup)?;
         Ok(Config { multicast, consensus: C::configure(&bits)? })
     }

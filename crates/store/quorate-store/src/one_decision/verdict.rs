@@ -10,7 +10,7 @@ use bytes::Bytes;
 use quorate::internal::{NetworkRunner, judge_observed};
 use quorate::{Experiment, Verdict};
 use quorate_catalogue::ConfiguredProtocol;
-use quorate_kernel::any::{AnyData, AnyMessage, AnyProblem, AnyProtocol};
+use quorate_kernel::any::{AnyData, AnyMessage, AnyOutput, AnyProblem, AnyProtocol};
 use quorate_kernel::engine::decode_for;
 use quorate_kernel::{
     Message, Observation, Observations, Problem, Process, ProcessSet, Protocol, Reflect, Request,
@@ -96,6 +96,10 @@ fn repeat(
     }
     let time = trace.header.time.as_ref();
     let time = time.ok_or_else(|| Failure::file("the trace of p0 has no times"))?;
+    // The votes after a node's last decision count too.
+    for (who, node) in group.processes().zip(&mut replay.nodes) {
+        while next_visible_output(node, &mut replay.run, who, time.end_time).is_some() {}
+    }
     let traitors: ProcessSet = experiment.traitors.iter().map(|(who, _)| *who).collect();
     replay.run.outcome.conclude(|who| !traitors.contains(who));
     replay.run.outcome.end = RunEnd {
@@ -110,6 +114,23 @@ fn repeat(
         lost: Some(false),
     };
     Ok(replay.run)
+}
+
+/// Takes a node's outputs up to the next one that a trace shows, and returns that. The auxiliary
+/// outputs before it go straight to the monitors.
+fn next_visible_output(
+    node: &mut AnyNode<MemoryDisk>,
+    run: &mut SimulatedRun<AnyProtocol>,
+    who: Process,
+    at: u64,
+) -> Option<AnyOutput> {
+    loop {
+        let output = node.application().pop()?;
+        if !AnyProblem::is_auxiliary(&output) {
+            return Some(output);
+        }
+        run.observations.observe(who, at, Observation::Output(&output));
+    }
 }
 
 /// The nodes of a cluster, without sockets and disks.
@@ -161,8 +182,7 @@ impl Replay<'_> {
                 self.in_flight.insert(event.i, bytes);
             }
             EventKind::Decide { value } | EventKind::Output { value } => {
-                let output = node.application().pop();
-                let output = output
+                let output = next_visible_output(node, &mut self.run, who, at)
                     .filter(|one| names.text(&AnyProblem::show(one, &Value::marked)) == *value)?;
                 self.run.observations.observe(who, at, Observation::Output(&output));
                 self.run.outcome.output(who, at, node.state()?.round());

@@ -48,8 +48,10 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             return found;
         }
         let names = (self.question.group, P::domain(self.question.config));
-        let outputs = outputs_to_try(self.outputs(), names);
-        let outputs: Vec<_> = sample(&outputs, SAMPLED_OUTPUTS_MAX).cloned().collect();
+        // The many auxiliary outputs must not crowd the others out of the sample.
+        let (auxiliary, visible): (Vec<_>, Vec<_>) =
+            outputs_to_try(self.outputs(), names).into_iter().partition(P::Problem::is_auxiliary);
+        let outputs: Vec<_> = sample(&visible, SAMPLED_OUTPUTS_MAX).cloned().chain(auxiliary).collect();
         for (observations, traitors) in self.input_only_observations() {
             let end = self.run_end(RunStatus { traitors, ..RunStatus::default() });
             found |=

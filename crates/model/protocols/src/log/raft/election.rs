@@ -7,7 +7,7 @@ use quorate_problems::{LogOutput, Payload};
 
 use super::data::members::ClusterConfig;
 use super::{
-    ADOPT, ASK_NEW_MEMBERS, BECOME_LEADER, CAMPAIGN, COUNTS_NO, Cx, GRANT_PRE_VOTE, HeartbeatMode,
+    ADOPT, ANY_LOG, ASK_NEW_MEMBERS, BECOME_LEADER, CAMPAIGN, COUNTS_NO, Cx, GRANT_PRE_VOTE, HeartbeatMode,
     IGNORE_VOTE_REQUEST, IGNORES_OFFER, KEEPS_TERM, LOG_UP_TO_DATE, LOWEST_OFFER, LeaderState,
     Message, NEW_MAJORITY_ONLY, NO_VOTE_LEASE, NON_VOTER_CAMPAIGNS, OFFER_LOG, PRE_VOTE, Raft,
     Record, Role, STALE, TIMEOUT, Timer, UNSTORED_VOTE, VOTE, VOTES_EMPTY, VOTES_TWICE,
@@ -275,6 +275,9 @@ impl<C: Payload> Raft<C> {
     /// of the requested term or a later one: that term already has a leader, which may have changed
     /// the configuration.
     fn may_vote_by_log(&self, request: VoteRequest, cx: &Cx<'_, C>) -> bool {
+        if cx.has_mutation(ANY_LOG) {
+            return true;
+        }
         if cx.stable().last().term >= request.term {
             return false;
         }
@@ -294,7 +297,7 @@ impl<C: Payload> Raft<C> {
     /// Returns `None` if the candidate's log is at least as up to date.
     fn missing_log(&self, request: VoteRequest, cx: &Cx<'_, C>) -> Option<Arc<VoterLogSuffix<C>>> {
         let (stable, last) = (cx.stable(), cx.stable().last());
-        if last <= request.last {
+        if last <= request.last || cx.has_mutation(ANY_LOG) {
             return None;
         }
         cx.cite(OFFER_LOG);

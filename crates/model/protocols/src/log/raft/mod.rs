@@ -171,6 +171,10 @@ mutants! {
     FORGETS_VOTE = "forgets-vote" breaks VOTE: "forgets its vote when it becomes a follower in the \
         same term",
         "akka-raft 56; hazelcast 16643; camunda 5356; CCF 8094";
+    ANY_LOG = "votes-for-any-log" breaks LOG_UP_TO_DATE, OFFER_LOG: "votes without comparing the \
+        candidate's log with its own, and so sends no entries with its vote either", "";
+    STAYS_LEADER = "stays-leader" breaks TERM: "stores the later term of a message, and goes on \
+        leading in it", "";
     IGNORES_OFFER = "ignores-offer" breaks ADOPT: "leads with its own log although a vote brought \
         a more up-to-date one", "";
     LOWEST_OFFER = "lowest-offer" breaks ADOPT: "adopts the least up-to-date log of its voters", "";
@@ -481,7 +485,9 @@ impl<C: Payload> Raft<C> {
     fn enter_term(&mut self, term: u32, voted_for: Option<Process>, cx: &mut Cx<'_, C>) {
         if term > self.term {
             cx.cite(TERM);
-            self.step_down(cx);
+            if !(cx.has_mutation(STAYS_LEADER) && matches!(self.role, Role::Leader(_))) {
+                self.step_down(cx);
+            }
         }
         self.term = term;
         cx.persist(Record::Term(term, voted_for));

@@ -2,7 +2,7 @@
 
 use quorate_kernel::{Mutant, Mutation};
 
-use super::{INSTALL, LATEST_CONFIG, MUTANTS, RULES, Raft, SINGLE_CHANGE, TIMEOUT};
+use super::{ANY_LOG, INSTALL, LATEST_CONFIG, LOG_UP_TO_DATE, MUTANTS, RULES, Raft, SINGLE_CHANGE, TIMEOUT};
 
 /// The injected bug in which a leader changes the membership before it has committed an entry of
 /// its own term. Like the next three, it applies to only one Raft variant.
@@ -136,6 +136,12 @@ impl RaftVariant for PlainRaft {
             uncommitted",
         source: "Ongaro 2014, 4.2.2; braft 432",
         mutation: EXCLUDED_NEVER_CAMPAIGNS,
+    }, Mutant {
+        id: "votes-for-any-log",
+        breaks: &[RULES[LOG_UP_TO_DATE.0 as usize].id],
+        text: "votes without comparing the candidate's log with its own",
+        source: "",
+        mutation: ANY_LOG,
     }];
 }
 

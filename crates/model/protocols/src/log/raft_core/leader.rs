@@ -5,9 +5,9 @@ use quorate_problems::{LogOutput, MembershipChange, TargetRole};
 
 use super::{
     ANSWER, ANY_TERM, APPEND, CHANGE, CHANGE_BEFORE_TERM, COMMIT, Cx, EntryPayload, HEARTBEAT,
-    LeaderState, LogEntry, Message, MinimalRaft, READ, READS_AT_ONCE, READS_BEFORE_TERM,
+    LeaderState, LogEntry, Message, MinimalRaft, ONE_COPY_FEWER, READ, READS_AT_ONCE, READS_BEFORE_TERM,
     REFUSAL_CONFIRMS, RESEND_FROM_HINT, Role, Timer, Value, WHEN_APPLIED, active_configs,
-    is_quorum,
+    is_nearly_quorum, is_quorum,
 };
 
 impl MinimalRaft {
@@ -88,7 +88,8 @@ impl MinimalRaft {
             cx.has_mutation(ANY_TERM) || id.is_some_and(|id| id.term == self.term)
         };
         let mut new = (self.commit + 1..=last).rev().filter(own);
-        let Some(through) = new.find(|index| is_quorum(self, &stored(*index), cx)) else { return };
+        let is_enough = if cx.has_mutation(ONE_COPY_FEWER) { is_nearly_quorum } else { is_quorum };
+        let Some(through) = new.find(|index| is_enough(self, &stored(*index), cx)) else { return };
         cx.cite(COMMIT);
         self.commit_through(through, cx);
         self.try_change_members(cx);

@@ -103,6 +103,24 @@ mutants! {
         reaches", "CCF, in Howard and others 2025";
     BY_POSITION = "commits-by-position" breaks FOLLOWER_COMMIT: "commits its own entries up to the \
         leader's commit index before it compares the logs", "MongoDB; Schultz 2019";
+    ANY_LOG = "votes-for-any-log" breaks VOTE: "votes without comparing the candidate's log with \
+        its own", "";
+    LONGEST_LOG = "compares-lengths" breaks VOTE: "compares the lengths of the two logs, and not \
+        their last terms", "";
+    VOTES_TWICE = "votes-twice" breaks VOTE: "votes for every candidate of a term whose log is up \
+        to date", "";
+    OWN_VOTE_UNSTORED = "own-vote-not-stored" breaks CAMPAIGN: "counts its own vote without \
+        storing it, and so can vote for another candidate too", "";
+    ONE_VOTE_FEWER = "one-vote-fewer" breaks BECOME_LEADER: "becomes leader with one vote fewer \
+        than a quorum", "";
+    ONE_COPY_FEWER = "half-quorum" breaks COMMIT: "commits what one process fewer than a quorum \
+        has stored", "";
+    UNCHECKED = "unchecked" breaks REJECT_APPEND, STORE: "stores entries without checking that it \
+        has the entry before them", "";
+    ACCEPTS_STALE = "heeds-earlier" breaks TERM: "takes entries from the leader of an earlier \
+        term", "";
+    STAYS_LEADER = "stays-leader" breaks TERM: "stores the later term of a message, and goes on \
+        leading in it", "";
 }
 
 /// The role of a server of minimal Raft in its term: follower, candidate or leader.
@@ -176,6 +194,12 @@ fn is_quorum(process: &MinimalRaft, voters: &ProcessSet, cx: &Cx<'_>) -> bool {
     active_configs.iter().all(|(_, members)| majority(members))
 }
 
+/// Returns true if `voters` is a quorum, or would be one with one more process.
+fn is_nearly_quorum(process: &MinimalRaft, voters: &ProcessSet, cx: &Cx<'_>) -> bool {
+    let with = |other: Process| voters.iter().chain([other]).collect();
+    cx.group.processes().any(|other| is_quorum(process, &with(other), cx))
+}
+
 /// Returns true if every member that could win the next election has all entries that some process
 /// knows to be committed. This is leader completeness (5.4.3), stated between two terms.
 fn has_leader_completeness(all: &[Snapshot<MinimalRaft>], members: &ProcessSet) -> bool {
@@ -218,7 +242,9 @@ impl MinimalRaft {
             cx.cite(TERM);
             cx.persist(Record::Term(term, None));
             self.term = term;
-            self.follow(cx);
+            if !(cx.has_mutation(STAYS_LEADER) && matches!(self.role, Role::Leader(_))) {
+                self.follow(cx);
+            }
         }
         term == self.term
     }
@@ -243,7 +269,8 @@ impl MinimalRaft {
         }
         cx.cite(CAMPAIGN);
         self.term = cx.epoch_above(self.term);
-        cx.persist(Record::Term(self.term, Some(cx.me)));
+        let vote = if cx.has_mutation(OWN_VOTE_UNSTORED) { None } else { Some(cx.me) };
+        cx.persist(Record::Term(self.term, vote));
         self.role = Role::Candidate(ProcessSet::new());
         self.draw(cx);
         let last = cx.stable().last();
@@ -260,7 +287,13 @@ impl MinimalRaft {
         let removed =
             cx.config.majority_of_each && !member && !cx.has_mutation(REFUSES_WHEN_REMOVED);
         let own = if removed { cx.stable().log_id(self.commit) } else { None };
-        if vote.is_some_and(|voted| voted != from) || last < own.unwrap_or(cx.stable().last()) {
+        let own = own.unwrap_or(cx.stable().last());
+        let is_behind = match cx.has_mutation(LONGEST_LOG) {
+            true => last.index < own.index,
+            false => last < own && !cx.has_mutation(ANY_LOG),
+        };
+        let has_voted = vote.is_some_and(|voted| voted != from) && !cx.has_mutation(VOTES_TWICE);
+        if has_voted || is_behind {
             return;
         }
         cx.cite(VOTE);
@@ -288,7 +321,8 @@ impl MinimalRaft {
             }
             _ => Figure::None,
         });
-        if is_quorum(self, &votes, cx) {
+        let is_enough = if cx.has_mutation(ONE_VOTE_FEWER) { is_nearly_quorum } else { is_quorum };
+        if is_enough(self, &votes, cx) {
             cx.cite(BECOME_LEADER);
             self.become_leader(cx);
         }
@@ -306,6 +340,11 @@ impl MinimalRaft {
         if cx.has_mutation(BY_POSITION) {
             self.commit_through(commit.min(last), cx);
         }
+        // The mutant takes its own entry at that index for the right one, or else its last entry.
+        let before = match cx.has_mutation(UNCHECKED) {
+            true => cx.stable().log_id(before.index).unwrap_or(cx.stable().last()),
+            false => before,
+        };
         if cx.stable().log_id(before.index) != Some(before) {
             cx.cite(REJECT_APPEND);
             let through = last.min(before.index.saturating_sub(1));
@@ -455,7 +494,8 @@ impl Protocol for MinimalRaft {
             }
         };
         let retired = cx.has_mutation(RETIRES) && !is_member(u64::MAX, cx);
-        if retired || !self.check_term(term, cx) {
+        let heeds_any_term = cx.has_mutation(ACCEPTS_STALE) && matches!(message, Message::Append(..));
+        if retired || !(self.check_term(term, cx) || heeds_any_term) {
             return;
         }
         match message {
@@ -487,7 +527,7 @@ impl Protocol for MinimalRaft {
             title: "the rules of Raft that its safety rests on, small enough to search every run",
             source: "Ongaro, Ousterhout 2014, figure 2; Ongaro 2014 (thesis), 4 and 6.4",
             notes: "A run starts with p0 as the leader of term 1. A process that does not lead \
-                ignores reads and membership changes. The mutants are published errors: `quorate \
+                ignores reads and membership changes. Most mutants are published errors: `quorate \
                 errata` describes them.\n\n\
                 --set members=N makes the first N processes the members. change= requests \
                 membership changes, as in raft. each=TIMES sets how often each process proposes \

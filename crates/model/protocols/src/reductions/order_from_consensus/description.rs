@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use quorate_kernel::{
     Bound, Claim, DefaultSearch, Description, Faults, Links, ProofBounds, Protocol, Timing,
 };
-use quorate_problems::Consensus;
+use quorate_problems::ConsensusProblem;
 
 use super::{MUTANTS, rules_with};
 use crate::consensus::ben_or::BenOr;
@@ -13,7 +13,7 @@ use crate::consensus::chandra_toueg::ChandraToueg;
 use crate::consensus::paxos::Paxos;
 
 /// A consensus protocol on which the catalogue builds a total order multicast.
-pub trait ConsensusForTotalOrder: Protocol<Problem = Consensus> {
+pub trait ConsensusForTotalOrder: Protocol<Problem: ConsensusProblem> {
     /// The name of the resulting multicast protocol on the command line.
     const ORDER: &'static str;
     /// The one-line summary of the total order multicast built on this consensus protocol.
