@@ -146,8 +146,8 @@ test("Paxos is not blamed if its only proposer crashes", async () => {
 test("a reason is true of the run, and does not excuse a changed rule", async () => {
   const delays = "+--delay+5ms+--slow+0";
   for (const [run, reason] of [
-    [`paxos+--inputs+0,-,-+--mutant+without-2b${delays}`, undefined],
-    [`two-phase-commit+--mutant+without-4${delays}`, undefined],
+    [`paxos+--inputs+-,0,-+--mutant+never-retries${delays}`, undefined],
+    [`two-phase-commit+--inputs+1,1,0+--mutant+majority-commits${delays}`, undefined],
     [`sequencer+-f+1+--inputs+-,0,1+--mutant+one-place${delays}`, undefined],
     [`b-multicast+-f+1+--inputs+-,0,1+--require+total-order${delays}`, "b-multicast never claims it"],
     [`sequencer+-f+1+--inputs+-,0,1+--message+p0>p1%230=lost${delays}`, "no message is lost"],
@@ -195,6 +195,14 @@ test("a known error breaks on the page of another", async () => {
   await page.getByLabel("it breaks").click();
   await click("Break it");
   await until(".status", /^It breaks\. You were right\./);
+});
+
+// Nobody learns the first value, so the run keeps agreement. The page was once green.
+test("a run that chooses two values is red", async () => {
+  await open("#chapter=paxos&scene=4");
+  await click(/^2a/);
+  await choose("Instead: asks all to accept its own value, whatever was reported");
+  await until(".violation", "one-value-chosen is violated");
 });
 
 test("a scene shows the rules that it needs, and the others on request", async () => {

@@ -6,10 +6,12 @@
 use std::rc::Rc;
 
 use indexmap::IndexSet;
-use quorate_kernel::any::{AnyProblem, AnyConfig, AnyData, AnyMessage, AnyOutput, AnyProtocol, AnyStable};
+use quorate_kernel::any::{
+    AnyConfig, AnyData, AnyMessage, AnyOutput, AnyProblem, AnyProtocol, AnyStable,
+};
 use quorate_kernel::engine::{self, HandlerEvent};
-use quorate_kernel::{Problem, 
-    Annotations, Effects, Fields, Group, Process, Protocol, Randomness, Term, TimerCommand,
+use quorate_kernel::{
+    Annotations, Effects, Fields, Group, Problem, Process, Protocol, Randomness, Term, TimerCommand,
 };
 use rustc_hash::{FxBuildHasher, FxHashMap};
 

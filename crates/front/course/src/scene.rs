@@ -71,7 +71,7 @@ pub struct Scene {
     /// The ids of the rules that the text needs. The first is the one that it is about, and is lit
     /// in the last frame. The others are folded away. By default, those that fire are shown.
     #[serde(default)]
-    rules: Vec<String>,
+    pub(crate) rules: Vec<String>,
     /// The requirements that the text introduces. From here on, a picture names them if they hold.
     #[serde(default)]
     teaches: Vec<String>,

@@ -4,7 +4,7 @@
 //! `has_mutation` on the line that a mutant changes. Nothing is compiled twice: the engine selects
 //! the active mutation at run time through the [`Annotations`](crate::Annotations).
 
-use crate::{Bits, Data, Domain};
+use crate::{Bits, Data, Domain, Renamed};
 
 /// The deliberate bug that is active in a run, if any.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -35,7 +35,7 @@ pub enum Mutation {
 #[data(except(Bits, Message))]
 pub struct MutantState<T>(pub T);
 
-impl<T> Bits for MutantState<T> {
+impl<T: Renamed> Bits for MutantState<T> {
     fn bits(&self, _: Domain) -> u32 {
         0
     }

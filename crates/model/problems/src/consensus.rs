@@ -58,10 +58,23 @@ impl ConsensusProblem for Consensus {
     }
 }
 
-const REQUIREMENTS: &[Requirement<Consensus>] = &[agreement(), uniform_agreement(), irrevocability(), integrity(), weak_integrity(), validity_all(), validity_proposed(), termination(), deadline()];
+const REQUIREMENTS: &[Requirement<Consensus>] = &[
+    agreement(),
+    uniform_agreement(),
+    irrevocability(),
+    integrity(),
+    weak_integrity(),
+    validity_all(),
+    validity_proposed(),
+    termination(),
+    deadline(),
+];
 
 /// Returns one fact for each decision of a step.
-fn each_decision<P: ConsensusProblem>(_: &mut History<P>, step: &[LocalEvent<P>]) -> Vec<History<P>> {
+fn each_decision<P: ConsensusProblem>(
+    _: &mut History<P>,
+    step: &[LocalEvent<P>],
+) -> Vec<History<P>> {
     outputs_where(step, |output| P::decision(output).is_some())
 }
 
@@ -99,8 +112,8 @@ pub(crate) const fn irrevocability<P: ConsensusProblem>() -> Requirement<P> {
         source: "Lynch 1996, 6.1",
         class: RequirementClass::Safety,
         monitor: Monitor::Monotone(Witnesses::Two, each_decision::<P>, |observations, end| {
- check_irrevocability(P::decisions(observations), end)
-}),
+            check_irrevocability(P::decisions(observations), end)
+        }),
     }
 }
 
@@ -111,9 +124,11 @@ pub(crate) const fn integrity<P: ConsensusProblem>() -> Requirement<P> {
         text: "if all correct processes propose the same value, no correct process decides another",
         source: "Coulouris et al. 2012, 15.5.1; Neiger 1994",
         class: RequirementClass::Validity,
-        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_decision::<P>, |observations, end| {
-            unanimity(P::decisions(observations), end, |p| end.correct(p))
-        }),
+        monitor: Monitor::Monotone(
+            Witnesses::OneWithInputs,
+            each_decision::<P>,
+            |observations, end| unanimity(P::decisions(observations), end, |p| end.correct(p)),
+        ),
     }
 }
 
@@ -124,9 +139,15 @@ pub(crate) const fn weak_integrity<P: ConsensusProblem>() -> Requirement<P> {
         text: "a value that a correct process decides was proposed by a correct process",
         source: "Neiger 1994 (strong consensus); the course's weak integrity",
         class: RequirementClass::Validity,
-        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_decision::<P>, |observations, end| {
-            decisions_were_proposed(P::decisions(observations), end, "a correct process", |p| end.correct(p))
-        }),
+        monitor: Monitor::Monotone(
+            Witnesses::OneWithInputs,
+            each_decision::<P>,
+            |observations, end| {
+                decisions_were_proposed(P::decisions(observations), end, "a correct process", |p| {
+                    end.correct(p)
+                })
+            },
+        ),
     }
 }
 
@@ -137,9 +158,11 @@ pub(crate) const fn validity_all<P: ConsensusProblem>() -> Requirement<P> {
         text: "if all processes propose the same value, no correct process decides another",
         source: "Fischer, Lynch, Paterson 1985; Lynch 1996, 6.2",
         class: RequirementClass::Validity,
-        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_decision::<P>, |observations, end| {
-            unanimity(P::decisions(observations), end, |_| true)
-        }),
+        monitor: Monitor::Monotone(
+            Witnesses::OneWithInputs,
+            each_decision::<P>,
+            |observations, end| unanimity(P::decisions(observations), end, |_| true),
+        ),
     }
 }
 
@@ -150,9 +173,13 @@ pub(crate) const fn validity_proposed<P: ConsensusProblem>() -> Requirement<P> {
         text: "a value that a correct process decides was proposed by some process",
         source: "Chandra, Toueg 1996; Lynch 1996, 6.2.1",
         class: RequirementClass::Validity,
-        monitor: Monitor::Monotone(Witnesses::OneWithInputs, each_decision::<P>, |observations, end| {
-            decisions_were_proposed(P::decisions(observations), end, "any process", |_| true)
-        }),
+        monitor: Monitor::Monotone(
+            Witnesses::OneWithInputs,
+            each_decision::<P>,
+            |observations, end| {
+                decisions_were_proposed(P::decisions(observations), end, "any process", |_| true)
+            },
+        ),
     }
 }
 
@@ -176,7 +203,9 @@ pub(crate) const fn deadline<P: ConsensusProblem>() -> Requirement<P> {
         text: "every correct process decides by the round that the protocol promises for the number of processes that really fail",
         source: "Dolev, Reischuk, Strong 1990; Charron-Bost, Schiper 2004",
         class: RequirementClass::Liveness,
-        monitor: Monitor::Plain(|observations, end| check_deadline(P::decisions(observations), end)),
+        monitor: Monitor::Plain(|observations, end| {
+            check_deadline(P::decisions(observations), end)
+        }),
     }
 }
 

@@ -44,7 +44,8 @@ pub(crate) fn omissions(description: &Description, all: &mut Vec<MutantInfo>) {
 
     for (rule, index) in description.rules.iter().zip(0..=u8::MAX) {
         let id = format!("without-{}", slug(rule.id));
-        if description.mutants.iter().any(|written| written.id == id && written.breaks == [rule.id]) {
+        if description.mutants.iter().any(|written| written.id == id && written.breaks == [rule.id])
+        {
             continue;
         }
         let text = format!("drops every step that executes rule {}", rule.id);
@@ -63,7 +64,11 @@ fn push_with_free_name(all: &mut Vec<MutantInfo>, mutant: MutantInfo) {
 
 /// Returns true in the last round. The mutant `early` decides so many `rounds` before that, if the
 /// run is long enough, and then does not decide again.
-pub(crate) fn is_time_to_decide<M: Ord>(view: &RoundView<'_, M>, early: Mutation, rounds: u32) -> bool {
+pub(crate) fn is_time_to_decide<M: Ord>(
+    view: &RoundView<'_, M>,
+    early: Mutation,
+    rounds: u32,
+) -> bool {
     if view.has_mutation(early) && view.last > Count::from(rounds) {
         view.round + rounds == view.last
     } else {

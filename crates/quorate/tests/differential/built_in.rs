@@ -77,7 +77,7 @@ fn every_scenario() {
 #[test]
 #[ignore = "slow: a sweep of each mutant"]
 fn every_mutant() {
-    assert_all_repeatable(Catalogue::known().descriptors().flat_map(|protocol| {
+    assert_all_repeatable(Catalogue::with_omissions().descriptors().flat_map(|protocol| {
         protocol.mutant_variants.iter().map(|mutant| {
             let mut question = Question::default().method(Method::Sweep).runs(20).seed(seed(1));
             question.sweep.no_minimise = true;
@@ -88,11 +88,12 @@ fn every_mutant() {
 }
 
 fn assert_all_repeatable(questions: impl Iterator<Item = Question>) {
+    let catalogue = Catalogue::with_omissions();
     let (mut runs, mut failures) = (0, 0);
     for question in questions {
         let repeated = quorate::contain(|| {
-            let verdict = quorate::ask(Catalogue::known(), &question).expect("it is valid");
-            verdict.trace().map(|_| assert_repeatable(Catalogue::known(), &verdict))
+            let verdict = quorate::ask(catalogue, &question).expect("it is valid");
+            verdict.trace().map(|_| assert_repeatable(catalogue, &verdict))
         });
         match repeated {
             Ok(run) => runs += usize::from(run.is_some()),

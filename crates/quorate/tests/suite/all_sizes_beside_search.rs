@@ -11,7 +11,7 @@ use quorate_reference::generator::Random;
 use quorate_seeds::{seed, size};
 
 fn entry(name: &str) -> &'static CatalogueEntry {
-    Catalogue::known().find(name).expect("it is built in")
+    Catalogue::with_omissions().find(name).expect("it is built in")
 }
 
 /// Returns the protocol without a mutant, and with each. Where proofs are long, the fast tier takes
@@ -68,7 +68,8 @@ fn compare(question: &Question, n: u16, f: u16) -> bool {
 
     // An option that a proof for all sizes refuses keeps the check from adding one.
     let sized = question.clone().group(Group { n, f }).faults(model).max_flips(0);
-    let searched = quorate::check(&names.iter().fold(sized, |it, name| it.require(name)))
+    let sized = names.iter().fold(sized, |question, name| question.require(name));
+    let searched = quorate::ask(Catalogue::with_omissions(), &sized)
         .expect("the question is valid");
     let (violated, context) =
         (searched.violated(), format!("{question} -n {n} -f {f}: {unproved:?}\n{searched}"));

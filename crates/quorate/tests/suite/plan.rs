@@ -42,7 +42,7 @@ fn fifty_questions() -> Vec<Question> {
     ];
     let of = |name: &str| {
         let plain = Question::default().protocol(name).seed(seed(1));
-        let mutants = &Catalogue::known().find(name).expect(name).descriptor.mutant_variants;
+        let mutants = &Catalogue::with_omissions().find(name).expect(name).descriptor.mutant_variants;
         let mutants = mutants.iter().cycle().take(4).map(|mutant| plain.clone().mutant(&mutant.id));
         Vec::from_iter(mutants.chain([plain.clone()]))
     };
@@ -57,7 +57,7 @@ fn verdicts_are_equal_with_one_thread_and_with_four() {
         let [one, four] = [1, 4].map(|threads| {
             let mut question = question.clone();
             question.budget.threads = Some(threads);
-            let verdict = quorate::check(&question).expect("the question is valid");
+            let verdict = quorate::ask(Catalogue::with_omissions(), &question).expect("it is valid");
             (verdict.leading_outcome(), verdict.headline(), verdict.lines(), ledger(&verdict))
         });
         assert_eq!(one, four, "{question}");
@@ -134,7 +134,8 @@ fn a_message_in_flight_is_not_lost_in_a_run_with_durations() {
     for links in ["lossy", "tcp"] {
         let keys =
             "protocol = 'three-phase-commit'; n = 2; mutant = 'without-2'; max-timeouts = 'any'";
-        let verdict = check(&format!("{keys}; require = 'abort-validity'; links = '{links}'"));
+        let asked = question(&format!("{keys}; require = 'abort-validity'; links = '{links}'"));
+        let verdict = quorate::ask(Catalogue::with_omissions(), &asked).expect(keys);
         verdict.assert_violated("abort-validity");
     }
 }

@@ -197,7 +197,10 @@ pub(crate) fn every_rule_fires(descriptor: &ProtocolDescriptor) {
     let mutants = violating_mutants(descriptor.name);
     let mut descriptor_with_omissions = descriptor.clone();
     descriptor_with_omissions.add_omissions();
-    let shown = descriptor_with_omissions.mutant_variants.iter().filter(|mutant| mutants.contains(&mutant.id));
+    let shown = descriptor_with_omissions
+        .mutant_variants
+        .iter()
+        .filter(|mutant| mutants.contains(&mutant.id));
     let shown = Vec::from_iter(shown.flat_map(|mutant| &mutant.breaks));
     let rules = descriptor.rules.iter().filter(|rule| !shown.contains(&&rule.id));
     let mut idle = Vec::from_iter(rules.map(|rule| rule.text));

@@ -9,7 +9,6 @@ use std::fmt::Write;
 use std::sync::LazyLock;
 
 use quorate::{Catalogue, Question};
-use quorate_kernel::Mutation;
 use quorate_protocols::{MutantInfo, ProtocolDescriptor};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
@@ -215,24 +214,11 @@ pub fn explain(descriptor: &ProtocolDescriptor, out: &mut String) {
         return;
     }
     let _ = writeln!(out, "\nmutants (--mutant NAME)");
-    let is_handwritten = |mutant: &&MutantInfo| !matches!(mutant.mutation, Mutation::OmitRule(_));
-    let width = descriptor
-        .mutant_variants
-        .iter()
-        .filter(is_handwritten)
-        .map(|mutant| mutant.id.chars().count() + 1)
-        .max();
-    for mutant in descriptor.mutant_variants.iter().filter(is_handwritten) {
+    let mutants = &descriptor.mutant_variants;
+    let width = mutants.iter().map(|mutant| mutant.id.chars().count() + 1).max();
+    for mutant in mutants {
         let id = format!("  {:<1$}", mutant.id, width.unwrap_or(0));
         let rules = format!(" (rule {})", mutant.breaks.join(", "));
         let _ = writeln!(out, "{}", hanging(&id, &format!("{}{rules}", mutant.text)));
     }
-    let left_out: Vec<&str> = descriptor
-        .mutant_variants
-        .iter()
-        .filter(|mutant| !is_handwritten(mutant))
-        .map(|mutant| mutant.id.as_str())
-        .collect();
-    let text = format!("{}: without-RULE skips every step that executes RULE", left_out.join(", "));
-    let _ = writeln!(out, "{}", wrapped(&text, "  "));
 }

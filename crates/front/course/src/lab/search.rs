@@ -9,9 +9,7 @@ use std::time::Duration;
 
 use quorate::question::Model;
 use quorate::{Catalogue, Experiment, Method, Question, Result, Verdict};
-use quorate_kernel::Mutation;
 use quorate_protocols::MutantInfo;
-use serde::Deserialize;
 
 use crate::explain::museum::{self, Exhibit};
 
@@ -23,20 +21,12 @@ const SEARCHED_MAX: u16 = 6;
 /// The number of random runs where a model is not searched whole.
 const SAMPLED_RUNS: u64 = 500;
 
-/// What `search.toml` says about a protocol of the course. Its header describes the keys.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Entry {
-    #[serde(default)]
-    pub(super) switches: Vec<String>,
-    question: Option<Question>,
-}
-
-pub(super) static ENTRIES: LazyLock<BTreeMap<String, Entry>> =
+/// The bounded check of each protocol of the course that needs one.
+static QUESTIONS: LazyLock<BTreeMap<String, Question>> =
     LazyLock::new(|| toml::from_str(include_str!("search.toml")).expect("the tests read it"));
 
 pub(super) fn prepare() {
-    LazyLock::force(&ENTRIES);
+    LazyLock::force(&QUESTIONS);
     museum::experiments();
 }
 
@@ -45,13 +35,11 @@ fn showing(protocol: &str, mutant: &str) -> Option<Question> {
     museum::exhibits(protocol, mutant).iter().find_map(Exhibit::quick_violation)
 }
 
-/// Returns true if a mutant changes only its own rules, and "Break it" shows what that breaks. The
-/// museum knows nothing of a user's protocol, whose written mutants are all offered.
+/// Returns true if "Break it" shows what a mutant breaks. The museum knows nothing of a user's
+/// protocol, whose mutants are all offered.
 pub(super) fn is_offered(protocol: &str, mutant: &MutantInfo) -> bool {
-    let is_switch = ENTRIES.get(protocol).is_some_and(|own| own.switches.contains(&mutant.id));
     let is_unknown = museum::exhibits(protocol, &mutant.id).is_empty();
-    (is_switch || !matches!(mutant.mutation, Mutation::OmitRule(_)))
-        && (is_unknown || showing(protocol, &mutant.id).is_some())
+    is_unknown || showing(protocol, &mutant.id).is_some()
 }
 
 /// Returns the names of the thresholds that a student can move.
@@ -80,7 +68,7 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
         let verdict = if is_large { sample() } else { ask(shown.clone()) }?;
         return known_error.filter(|_| verdict.violated().is_empty()).map_or(Ok(verdict), ask);
     }
-    let bounded = ENTRIES.get(name).and_then(|own| own.question.clone()).map(|mut bounded| {
+    let bounded = QUESTIONS.get(name).cloned().map(|mut bounded| {
         bounded.subject.mutant.clone_from(&shown.subject.mutant);
         bounded.protocol(name)
     });

@@ -7,7 +7,6 @@ use quorate::{Catalogue, Method, Question};
 use serde_json::{Value as Json, json};
 
 use crate::exercise;
-use crate::scene::Recorded;
 
 fn call(request: &Json) -> Json {
     super::call(Catalogue::known(), &request.to_string())
@@ -90,26 +89,50 @@ fn no_key_reads_or_writes_the_file_that_it_names() {
     fs::remove_dir_all(folder).expect("the folder can be removed");
 }
 
-/// A generated mutant undoes each step that executes its rule. Switching off rule 4 of Phase King
-/// once took rule 6 with it, so that nobody decided.
+/// Returns the reply to a call about a run of a protocol, with a mutant or without.
+fn about_run(call_name: &str, protocol: &str, mutant: Option<&str>) -> Json {
+    let mut question = Question::default().protocol(protocol).method(Method::Run);
+    question.subject.mutant = mutant.map(String::from);
+    call(&json!({call_name: question}))
+}
+
+/// No entry of a menu dropped the comparison of logs or the coin, which the proofs are about.
 #[test]
-fn no_step_has_a_rule_with_a_switch_beside_another_rule() {
-    let known = Catalogue::known();
-    for (protocol, entry) in super::search::ENTRIES.iter() {
-        let own = &known.find(protocol).expect(protocol).descriptor;
-        let random = |seed| {
-            let question = Question::default().protocol(protocol).method(Method::Run).seed(seed);
-            Recorded::new(known, &question).expect(protocol).trace.events
-        };
-        let events = Vec::from_iter((1..=10).flat_map(random));
-        for switch in &entry.switches {
-            let mutant = own.mutant_variants.iter().find(|one| one.id == *switch).expect(switch);
-            assert!(super::search::is_offered(protocol, mutant), "{protocol} {switch}");
-            for event in
-                events.iter().filter(|one| one.rules.iter().any(|id| id == mutant.breaks[0]))
-            {
-                assert_eq!(event.rules, mutant.breaks, "{protocol} {switch}");
-            }
-        }
+fn the_menus_can_break_the_central_rules() {
+    for (protocol, rule, mutant) in [
+        ("paxos", "1a", "shares-ballots"),
+        ("paxos", "1b", "hides-vote"),
+        ("raft-core", "5.2 vote", "votes-for-any-log"),
+        ("raft-core", "5.3 refuse", "unchecked"),
+        ("ben-or", "3c", "never-tosses"),
+    ] {
+        let run = about_run("change", protocol, None);
+        let mutants = run["algorithm"]["mutants"].as_array().expect(protocol);
+        let entry = mutants.iter().find(|entry| entry["id"] == mutant).expect(mutant);
+        assert_eq!(entry["is_offered"], true, "{entry}");
+        assert!(entry["rules"].as_array().expect(mutant).contains(&json!(rule)), "{entry}");
+
+        let shown = about_run("change", protocol, Some(mutant));
+        let answer = call(&json!({"break": shown["check"]}));
+        assert_eq!(answer["outcome"], "violated", "{protocol} {mutant}");
     }
+}
+
+/// Switching off the rule `ask` once stopped the timer too, and so the retries of every proposer.
+#[test]
+fn a_link_with_a_generated_mutant_is_refused() {
+    let error = about_run("ask", "paxos", Some("without-ask"))["error"].to_string();
+    assert!(error.contains("paxos has no mutant"), "{error}");
+}
+
+/// Nobody learns the first value, so the run keeps agreement. The page once showed it as correct.
+#[test]
+fn a_run_that_chooses_two_values_is_shown_as_violated() {
+    let question = Question::scenario("paxos-two-values-chosen").expect("it is built in");
+    let answer = call(&json!({"ask": question.method(Method::Run)}));
+    let requirements = answer["run"]["timeline"]["requirements"].as_array().expect("it is drawn");
+    let violated = requirements.iter().filter(|required| required["verdict"] == "violated");
+    let violated =
+        Vec::from_iter(violated.map(|required| (&required["name"], &required["excuse"])));
+    assert_eq!(violated, [(&json!("one-value-chosen"), &Json::Null)]);
 }

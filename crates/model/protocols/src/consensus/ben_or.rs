@@ -23,7 +23,8 @@ use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Cost, Data, Description, Domain, Group, LieSpace, MutantState, Rule, TailProbability, Value, mutants, rules,
+    Cost, Data, Description, Domain, Group, LieSpace, MutantState, Rule, TailProbability, Value,
+    mutants, rules,
 };
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{
@@ -142,7 +143,8 @@ impl<K: BenOrFaultModel> BenOrProcess<K> {
         if view.has_mutation(NEVER_TOSSES) {
             self.estimate = MutantState(self.value);
         }
-        let proposed = if view.has_mutation(NEVER_ABSTAINS) { most } else { most.filter(is_enough) };
+        let proposed =
+            if view.has_mutation(NEVER_ABSTAINS) { most } else { most.filter(is_enough) };
         self.value = proposed.map(|(value, _)| value);
         view.cite(if self.value.is_some() { PROPOSE } else { ABSTAIN });
     }

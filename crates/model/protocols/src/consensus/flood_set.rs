@@ -109,7 +109,11 @@ impl ThresholdRounds for FloodSetProcess {
     }
 
     fn start(input: Option<Value>) -> Self {
-        Self { seen: input.into_iter().collect(), sent: BTreeSet::new(), has_decided: MutantState(false) }
+        Self {
+            seen: input.into_iter().collect(),
+            sent: BTreeSet::new(),
+            has_decided: MutantState(false),
+        }
     }
 
     fn send(&self, _: u16, scope: &Scope<'_>) -> Option<ValueSetMessage> {

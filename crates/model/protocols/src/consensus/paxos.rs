@@ -10,6 +10,8 @@
 //! must propose the value with the highest reported ballot, which is the chosen one.
 //!
 //! A process is a proposer and an acceptor, which share no state. The proposer is also a learner.
+//! Acceptors report their votes to the monitors, because a value can be chosen although no process
+//! knows it.
 //!
 //! What differs: accepting a ballot also raises the promise, which the paper leaves open and which
 //! is needed with three or more ballots. An acceptor that rejects a ballot reports its promise, and
@@ -73,6 +75,7 @@ mutants! {
         id, so that two proposers can use the same one", "";
     REUSES_BALLOT = "reuses-ballot" breaks PREPARE: "forgets in a restart which ballots it has \
         used, and uses them again", "";
+    HIDES_VOTE = "hides-vote" breaks PROMISE: "promises without reporting what it has accepted", "";
     NEVER_REJECTS = "never-rejects" breaks REFUSE: "ignores a ballot that is smaller than the \
         promised one, and sends no rejection", "";
     NEVER_RETRIES = "never-retries" breaks RETRY: "starts no ballot when its timer runs out", "";
@@ -267,6 +270,9 @@ impl Acceptor {
         }
         if cx.has_mutation(ONE_BALLOT) {
             accepted = accepted.map(|(_, value)| (promised, value));
+        }
+        if cx.has_mutation(HIDES_VOTE) {
+            accepted = None;
         }
         cx.send(from, Message::Promise(ballot, accepted));
     }
@@ -651,5 +657,13 @@ fn claims() -> Vec<Claim> {
         .over(Links::Lossy)
         .with_restarts()
         .breaks(&[(2, 1), (4, 2)]);
-    [safe("agreement"), uniform, safe("irrevocability"), safe("validity-proposed"), safe("one-value-chosen"), decided].into()
+    [
+        safe("agreement"),
+        uniform,
+        safe("irrevocability"),
+        safe("validity-proposed"),
+        safe("one-value-chosen"),
+        decided,
+    ]
+    .into()
 }

@@ -21,8 +21,8 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{
     Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Field, Fields,
-    Group, Inbox, LieSpace, Message, Outgoing, Process, Reflect, Renamed, Renaming, Rounds, Setup,
-    MutantState, Signed, Value, View, marked_text, mutants, rules,
+    Group, Inbox, LieSpace, Message, MutantState, Outgoing, Process, Reflect, Renamed, Renaming,
+    Rounds, Setup, Signed, Value, View, marked_text, mutants, rules,
 };
 use quorate_problems::Generals;
 
@@ -267,7 +267,12 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
     fn start(input: Option<Value>, view: &View<'_, Config>) -> Self {
         let is_commander = view.me == view.config.commander;
         let order = is_commander.then_some(input.unwrap_or(Value::DEFAULT));
-        Self { order, accepted: BTreeSet::new(), news: SignatureChains::default(), has_chosen: MutantState(false) }
+        Self {
+            order,
+            accepted: BTreeSet::new(),
+            news: SignatureChains::default(),
+            has_chosen: MutantState(false),
+        }
     }
 
     fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<SignatureChains> {

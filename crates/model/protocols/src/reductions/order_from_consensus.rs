@@ -407,7 +407,12 @@ impl<C: ConsensusForTotalOrder> Protocol for TotalOrderFromConsensus<C> {
 
     fn configure(setup: &Setup) -> Result<Self::Config, String> {
         setup.check_known_with(&[], Common::NUMERIC_KEYS)?;
-        let bits = Setup { domain: Domain::BINARY, settings: Vec::new(), auxiliary_outputs: false, ..setup.clone() };
+        let bits = Setup {
+            domain: Domain::BINARY,
+            settings: Vec::new(),
+            auxiliary_outputs: false,
+            ..setup.clone()
+        };
         let multicast = UniformReliableMulticast::configure(setup)?;
         Ok(Config { multicast, consensus: C::configure(&bits)? })
     }

@@ -51,7 +51,8 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         // The many auxiliary outputs must not crowd the others out of the sample.
         let (auxiliary, visible): (Vec<_>, Vec<_>) =
             outputs_to_try(self.outputs(), names).into_iter().partition(P::Problem::is_auxiliary);
-        let outputs: Vec<_> = sample(&visible, SAMPLED_OUTPUTS_MAX).cloned().chain(auxiliary).collect();
+        let outputs: Vec<_> =
+            sample(&visible, SAMPLED_OUTPUTS_MAX).cloned().chain(auxiliary).collect();
         for (observations, traitors) in self.input_only_observations() {
             let end = self.run_end(RunStatus { traitors, ..RunStatus::default() });
             found |=

@@ -15,6 +15,18 @@ use quorate::problems::OneShotObservations;
 
 use more_cases::{MinValueConsensus, TrustsFirstProcess};
 
+/// The built-in protocols that have their generated mutants in this program.
+const WITH_OMISSIONS: [&str; 8] = [
+    "chandra-toueg",
+    "consensus-order",
+    "fifo",
+    "heartbeat",
+    "paxos",
+    "raft",
+    "simplex",
+    "two-generals",
+];
+
 type Decisions = OneShotObservations<Value, Value>;
 
 fn all_decide_at_once(seen: &Decisions, _: &RunEnd) -> Result<(), Violation> {
@@ -42,7 +54,15 @@ pub(crate) fn main() -> ExitCode {
         quorate::protocol_as::<TrustsFirstProcess>(description)
     };
     let minimum = Description { name: "minimum-at-once", ..MinValueConsensus::describe() };
-    quorate_cli::Program::new()
+
+    // Some faults of the engines have only been seen with a generated mutant.
+    let mut program = quorate_cli::Program::new();
+    for name in WITH_OMISSIONS {
+        let entry = quorate::Catalogue::with_omissions().find(name).expect(name);
+        program = program.with_entry(entry.clone());
+    }
+
+    program
         .protocol::<cases::MessageBeforeInputBug>()
         .protocol::<cases::RequirementAliasProtocol>()
         .protocol::<cases::MisspeltClaimProtocol>()

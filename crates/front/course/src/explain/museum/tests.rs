@@ -12,16 +12,18 @@ use std::time::Duration;
 use quorate::internal::NetworkRunner;
 use quorate::question::Keyword;
 use quorate::{Experiment, Method, Outcome, Verdict};
+use quorate_kernel::Mutation;
 use quorate_protocols::descriptors;
 
 use super::*;
+use crate::Chapter;
 
 /// Asks on one thread and in effect without a time limit, so that every machine answers alike.
 fn answer(question: &Question) -> Verdict {
     let mut question = question.clone().budget(Duration::from_secs(3600));
     question.budget.threads = Some(1);
     question.sweep.no_minimise = question.method == Method::Sweep;
-    quorate::ask(Catalogue::known(), &question)
+    quorate::ask(Catalogue::with_omissions(), &question)
         .unwrap_or_else(|error| panic!("{question}: {error}"))
 }
 
@@ -61,7 +63,7 @@ const SHORT_RUNS: u64 = 3;
 /// Returns the first of the seeds whose run violates the one requirement of a sweep. The run is not
 /// recorded, since that takes minutes for a run that never ends.
 fn first_failure(sweep: &Question, seeds: impl IntoIterator<Item = u64>) -> Option<u64> {
-    let asked = Experiment::new(Catalogue::known(), sweep).expect("the question is valid");
+    let asked = Experiment::new(Catalogue::with_omissions(), sweep).expect("the question is valid");
     let runner = NetworkRunner::new(&asked).expect("a sweep has a network");
     let simulator = runner.simulator();
     seeds.into_iter().find(|seed| simulator.run_to_violation(&simulator.plan(*seed), 0).violates(0))
@@ -203,14 +205,21 @@ fn cells(exhibit: &Exhibit) -> String {
 
 const DOCUMENT_HEADER: &str = "# The museum
 
-Bugs that were put into the protocols on purpose (mutants), and what each of them breaks. Decision
-0012 defines what it means to leave a rule out. `quorate list --museum` describes each mutant and
-gives the command that exposes it. A test writes this file. Other tests check each row, and that
+Bugs that were put into the protocols on purpose (mutants), and what each of them breaks. Each one
+is written by hand, beside the rule that it changes. `quorate list --museum` describes each mutant
+and gives the command that exposes it. A test writes this file. Other tests check each row, and that
 the correct protocol satisfies each requirement under the same question.
 
 | protocol | mutant | rule | outcome | engine |
 | - | - | - | - | - |
 ";
+
+/// Returns false for a generated mutant, which users cannot name.
+fn is_written(exhibit: &Exhibit) -> bool {
+    let protocol = exhibit.entry.question.subject.protocol.as_deref().expect("it is named");
+    let descriptor = &Catalogue::known().find(protocol).expect(protocol).descriptor;
+    descriptor.mutant_variants.iter().any(|mutant| mutant.id == exhibit.mutant)
+}
 
 fn document() -> String {
     let mut out = String::from(DOCUMENT_HEADER);
@@ -225,7 +234,9 @@ fn document() -> String {
     }
     out.push_str("\n## Mutants that survive\n\n");
     for exhibit in experiments().iter().flat_map(Entry::exhibits) {
-        if let Effect::Preserves(kept) = exhibit.outcome {
+        if let Effect::Preserves(kept) = exhibit.outcome
+            && is_written(&exhibit)
+        {
             let _ = writeln!(out, "- `{}`. {}", exhibit.trial().command(), kept.why);
         }
     }
@@ -261,7 +272,6 @@ const RULES_WITHOUT_VIOLATING_MUTANT: &[(&str, &str)] = &[
     ("zab", "f.3.2"),
     ("zab", "f.3.3"),
     ("zab", "request"),
-    ("raft", "5.4.1 log"),
     ("raft", "T3.10 call"),
     ("raft", "T3.10 called"),
     ("raft", "6 step down"),
@@ -277,7 +287,8 @@ const RULES_WITHOUT_VIOLATING_MUTANT: &[(&str, &str)] = &[
 #[test]
 fn every_rule_is_broken_by_a_mutant_that_violates_something() {
     let (mut spared, mut count) = (Vec::new(), 0);
-    for descriptor in descriptors() {
+    for mut descriptor in descriptors() {
+        descriptor.add_omissions();
         let mut covered = BTreeSet::new();
         for mutant in &descriptor.mutant_variants {
             let all = exhibits(descriptor.name, &mutant.id);
@@ -303,6 +314,102 @@ fn every_rule_is_broken_by_a_mutant_that_violates_something() {
     assert_eq!(all.count(), count, "an exhibit names a mutant that does not exist");
 }
 
+/// The rules on which the correctness arguments of the papers rest. The others serve speed, or
+/// progress after a loss, or a feature such as snapshots.
+const CENTRAL_RULES: &[(&str, &[&str])] = &[
+    ("paxos", &["1a", "1b", "2a", "2b", "learn", "retry"]),
+    ("ben-or", &["2a", "2b", "3a", "3b", "3c", "4"]),
+    (
+        "raft-core",
+        &[
+            "5.1",
+            "5.2 stand",
+            "5.2 vote",
+            "5.2 lead",
+            "5.3 append",
+            "5.3 store",
+            "5.3 refuse",
+            "5.3 back",
+            "5.4.2 commit",
+            "5.3 heard",
+            "T6.4 read",
+            "T6.4 answer",
+            "T4.1 change",
+            "6 members",
+        ],
+    ),
+    (
+        "raft",
+        &[
+            "5.1 term",
+            "5.1 stale",
+            "5.2 vote",
+            "5.4.1 log",
+            "5.2 lead",
+            "5.3 append",
+            "5.3 store",
+            "5.3 refuse",
+            "5.3 match",
+            "5.4.2 commit",
+            "5.3 heard",
+            "5.3 apply",
+            "T6.4 read",
+            "T6.4 confirm",
+            "6 force",
+            "6 joint",
+            "6 new",
+            "offer",
+            "adopt",
+        ],
+    ),
+    ("raft-plain", &["5.4.1 log"]),
+];
+
+/// Raft "without" its vote restriction once passed. Its only mutant was a generated one, which
+/// dropped the step that refuses, and so refused too.
+#[test]
+fn every_central_rule_has_a_written_mutant_with_a_counterexample() {
+    for (protocol, rules) in CENTRAL_RULES {
+        let mutants =
+            &Catalogue::known().find(protocol).expect(protocol).descriptor.mutant_variants;
+        let is_exposed = |mutant: &MutantInfo| {
+            exhibits(protocol, &mutant.id).iter().any(|exhibit| exhibit.violated().is_some())
+        };
+        for rule in *rules {
+            let has_one =
+                mutants.iter().any(|mutant| mutant.breaks.contains(rule) && is_exposed(mutant));
+            assert!(has_one, "{protocol} needs a mutant of the rule {rule}");
+        }
+    }
+}
+
+#[test]
+fn the_rules_that_the_proofs_of_the_course_cite_are_central() {
+    let mut cited = 0;
+    for step in Chapter::all().iter().flat_map(|chapter| &chapter.proof.steps) {
+        let protocol = step.run.as_ref().and_then(|run| run.subject.protocol.as_deref());
+        let Some((protocol, central)) =
+            CENTRAL_RULES.iter().find(|(name, _)| Some(*name) == protocol)
+        else {
+            continue;
+        };
+        for rule in &step.rules {
+            assert!(central.contains(&rule.as_str()), "a proof cites {rule} of {protocol}");
+            cited += 1;
+        }
+    }
+    assert!(cited > 0);
+}
+
+#[test]
+fn users_are_offered_no_generated_mutant() {
+    for descriptor in Catalogue::known().descriptors() {
+        for mutant in &descriptor.mutant_variants {
+            assert!(matches!(mutant.mutation, Mutation::Custom(_)), "{}", mutant.id);
+        }
+    }
+}
+
 #[test]
 fn seeds_and_slow_mutants_name_mutants_of_their_question() {
     for entry in experiments() {
@@ -314,7 +421,7 @@ fn seeds_and_slow_mutants_name_mutants_of_their_question() {
 
 #[test]
 fn mutant_names_are_unique_and_shell_safe() {
-    for descriptor in descriptors() {
+    for descriptor in Catalogue::with_omissions().descriptors() {
         let names: BTreeSet<&str> =
             descriptor.mutant_variants.iter().map(|mutant| mutant.id.as_str()).collect();
         assert_eq!(names.len(), descriptor.mutant_variants.len(), "{}", descriptor.name);

@@ -7,11 +7,11 @@ use quorate_problems::{LogOutput, Payload};
 
 use super::data::members::ClusterConfig;
 use super::{
-    ADOPT, ANY_LOG, ASK_NEW_MEMBERS, BECOME_LEADER, CAMPAIGN, COUNTS_NO, Cx, GRANT_PRE_VOTE, HeartbeatMode,
-    IGNORE_VOTE_REQUEST, IGNORES_OFFER, KEEPS_TERM, LOG_UP_TO_DATE, LOWEST_OFFER, LeaderState,
-    Message, NEW_MAJORITY_ONLY, NO_VOTE_LEASE, NON_VOTER_CAMPAIGNS, OFFER_LOG, PRE_VOTE, Raft,
-    Record, Role, STALE, TIMEOUT, Timer, UNSTORED_VOTE, VOTE, VOTES_EMPTY, VOTES_TWICE,
-    VoteRequest, VoterLogSuffix,
+    ADOPT, ANY_LOG, ASK_NEW_MEMBERS, BECOME_LEADER, CAMPAIGN, COUNTS_NO, Cx, GRANT_PRE_VOTE,
+    HeartbeatMode, IGNORE_VOTE_REQUEST, IGNORES_OFFER, KEEPS_TERM, LOG_UP_TO_DATE, LOWEST_OFFER,
+    LeaderState, Message, NEW_MAJORITY_ONLY, NO_VOTE_LEASE, NON_VOTER_CAMPAIGNS, OFFER_LOG,
+    PRE_VOTE, Raft, Record, Role, STALE, TIMEOUT, Timer, UNSTORED_VOTE, VOTE, VOTES_EMPTY,
+    VOTES_TWICE, VoteRequest, VoterLogSuffix,
 };
 
 /// The longest election timeout, which leaves room to add the jitter and the present time.

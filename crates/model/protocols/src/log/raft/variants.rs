@@ -2,7 +2,9 @@
 
 use quorate_kernel::{Mutant, Mutation};
 
-use super::{ANY_LOG, INSTALL, LATEST_CONFIG, LOG_UP_TO_DATE, MUTANTS, RULES, Raft, SINGLE_CHANGE, TIMEOUT};
+use super::{
+    ANY_LOG, INSTALL, LATEST_CONFIG, LOG_UP_TO_DATE, MUTANTS, RULES, Raft, SINGLE_CHANGE, TIMEOUT,
+};
 
 /// The injected bug in which a leader changes the membership before it has committed an entry of
 /// its own term. Like the next three, it applies to only one Raft variant.
@@ -129,20 +131,23 @@ impl RaftVariant for PlainRaft {
     const JOINT: bool = true;
     const REJECTS_REMOVED: bool = false;
     const RULES: usize = super::CHECK_QUORUM.0 as usize;
-    const MUTANTS: &'static [Mutant] = &[Mutant {
-        id: "rests-outside",
-        breaks: &[RULES[TIMEOUT.0 as usize].id],
-        text: "does not campaign once its latest configuration excludes it, even if that is \
+    const MUTANTS: &'static [Mutant] = &[
+        Mutant {
+            id: "rests-outside",
+            breaks: &[RULES[TIMEOUT.0 as usize].id],
+            text: "does not campaign once its latest configuration excludes it, even if that is \
             uncommitted",
-        source: "Ongaro 2014, 4.2.2; braft 432",
-        mutation: EXCLUDED_NEVER_CAMPAIGNS,
-    }, Mutant {
-        id: "votes-for-any-log",
-        breaks: &[RULES[LOG_UP_TO_DATE.0 as usize].id],
-        text: "votes without comparing the candidate's log with its own",
-        source: "",
-        mutation: ANY_LOG,
-    }];
+            source: "Ongaro 2014, 4.2.2; braft 432",
+            mutation: EXCLUDED_NEVER_CAMPAIGNS,
+        },
+        Mutant {
+            id: "votes-for-any-log",
+            breaks: &[RULES[LOG_UP_TO_DATE.0 as usize].id],
+            text: "votes without comparing the candidate's log with its own",
+            source: "",
+            mutation: ANY_LOG,
+        },
+    ];
 }
 
 /// Raft without PreVote.

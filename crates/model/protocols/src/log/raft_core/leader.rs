@@ -5,9 +5,9 @@ use quorate_problems::{LogOutput, MembershipChange, TargetRole};
 
 use super::{
     ANSWER, ANY_TERM, APPEND, CHANGE, CHANGE_BEFORE_TERM, COMMIT, Cx, EntryPayload, HEARTBEAT,
-    LeaderState, LogEntry, Message, MinimalRaft, ONE_COPY_FEWER, READ, READS_AT_ONCE, READS_BEFORE_TERM,
-    REFUSAL_CONFIRMS, RESEND_FROM_HINT, Role, Timer, Value, WHEN_APPLIED, active_configs,
-    is_nearly_quorum, is_quorum,
+    LeaderState, LogEntry, Message, MinimalRaft, ONE_COPY_FEWER, OVERWRITES, READ, READS_AT_ONCE,
+    READS_BEFORE_TERM, REFUSAL_CONFIRMS, RESEND_FROM_HINT, Role, Timer, Value, WHEN_APPLIED,
+    active_configs, is_nearly_quorum, is_quorum,
 };
 
 impl MinimalRaft {
@@ -50,7 +50,10 @@ impl MinimalRaft {
             return;
         }
         cx.cite(APPEND);
-        let last = cx.stable().last().index;
+        let mut last = cx.stable().last().index;
+        if cx.has_mutation(OVERWRITES) && last > self.commit {
+            last -= 1;
+        }
         self.replace_entries(last, [LogEntry { term: self.term, item }].into(), cx);
         cx.group.others(cx.me).for_each(|other| self.send_after(last, other, cx));
         self.advance_commit(cx);

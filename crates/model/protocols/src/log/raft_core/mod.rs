@@ -115,6 +115,8 @@ mutants! {
         than a quorum", "";
     ONE_COPY_FEWER = "half-quorum" breaks COMMIT: "commits what one process fewer than a quorum \
         has stored", "";
+    OVERWRITES = "overwrites-own-entry" breaks APPEND: "puts a new entry in the place of its last \
+        one, if that is not committed yet", "";
     UNCHECKED = "unchecked" breaks REJECT_APPEND, STORE: "stores entries without checking that it \
         has the entry before them", "";
     ACCEPTS_STALE = "heeds-earlier" breaks TERM: "takes entries from the leader of an earlier \
@@ -494,7 +496,8 @@ impl Protocol for MinimalRaft {
             }
         };
         let retired = cx.has_mutation(RETIRES) && !is_member(u64::MAX, cx);
-        let heeds_any_term = cx.has_mutation(ACCEPTS_STALE) && matches!(message, Message::Append(..));
+        let heeds_any_term =
+            cx.has_mutation(ACCEPTS_STALE) && matches!(message, Message::Append(..));
         if retired || !(self.check_term(term, cx) || heeds_any_term) {
             return;
         }
