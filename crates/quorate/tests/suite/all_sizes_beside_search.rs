@@ -69,8 +69,8 @@ fn compare(question: &Question, n: u16, f: u16) -> bool {
     // An option that a proof for all sizes refuses keeps the check from adding one.
     let sized = question.clone().group(Group { n, f }).faults(model).max_flips(0);
     let sized = names.iter().fold(sized, |question, name| question.require(name));
-    let searched = quorate::ask(Catalogue::with_omissions(), &sized)
-        .expect("the question is valid");
+    let searched =
+        quorate::ask(Catalogue::with_omissions(), &sized).expect("the question is valid");
     let (violated, context) =
         (searched.violated(), format!("{question} -n {n} -f {f}: {unproved:?}\n{searched}"));
     assert!(

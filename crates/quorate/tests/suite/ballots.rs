@@ -207,8 +207,8 @@ fn check_mutants(name: &str, harmless: &[&str], deep: &[&str]) -> Result<()> {
 }
 
 #[test]
-fn mutants_of_paxos_are_never_proved() -> Result<()> {
-    check_mutants("paxos", &[], &["mixed-ballots"])
+fn mutants_of_paxos_are_proved_only_if_they_merely_delay() -> Result<()> {
+    check_mutants("paxos", &["never-rejects", "never-retries"], &["mixed-ballots"])
 }
 
 /// If only the proposer counts the votes, the shortest known run with this error has five ballots.

@@ -42,7 +42,8 @@ fn fifty_questions() -> Vec<Question> {
     ];
     let of = |name: &str| {
         let plain = Question::default().protocol(name).seed(seed(1));
-        let mutants = &Catalogue::with_omissions().find(name).expect(name).descriptor.mutant_variants;
+        let mutants =
+            &Catalogue::with_omissions().find(name).expect(name).descriptor.mutant_variants;
         let mutants = mutants.iter().cycle().take(4).map(|mutant| plain.clone().mutant(&mutant.id));
         Vec::from_iter(mutants.chain([plain.clone()]))
     };
@@ -57,7 +58,8 @@ fn verdicts_are_equal_with_one_thread_and_with_four() {
         let [one, four] = [1, 4].map(|threads| {
             let mut question = question.clone();
             question.budget.threads = Some(threads);
-            let verdict = quorate::ask(Catalogue::with_omissions(), &question).expect("it is valid");
+            let verdict =
+                quorate::ask(Catalogue::with_omissions(), &question).expect("it is valid");
             (verdict.leading_outcome(), verdict.headline(), verdict.lines(), ledger(&verdict))
         });
         assert_eq!(one, four, "{question}");

@@ -199,7 +199,12 @@ impl Execution for NetworkExecution<'_> {
         if group.processes().all(|p| !checked.outcome.end.correct(p)) {
             return Ok(DecisionOutcome::Missing);
         }
+
+        // Only decisions count here, and not the votes that lead to them.
+        let auxiliary = self.runner.experiment.descriptor.auxiliary_requirements;
         let unmet = checked.violations.iter().chain(&checked.undecided);
-        Ok(DecisionOutcome::of(unmet.map(|(index, _)| self.runner.required[*index].class)))
+        let unmet = unmet.map(|(index, _)| &self.runner.required[*index]);
+        let on_decisions = unmet.filter(|required| !auxiliary.contains(&required.name));
+        Ok(DecisionOutcome::of(on_decisions.map(|required| required.class)))
     }
 }

@@ -37,7 +37,7 @@ const TRIED: [(&str, &str); 6] = [
 fn every_mutant_is_listed_with_commands_that_expose_it() {
     let (shown, json) = (quorate("list --museum"), quorate("list --museum --format json").json());
     let mutants = items(&json["pieces"]);
-    assert!(mutants.len() > 300, "{}", mutants.len());
+    assert!(mutants.len() > 280, "{}", mutants.len());
     for entry in mutants {
         let (name, exhibits) = (text(&entry["mutant"]), items(&entry["exhibits"]));
         assert!(shown.out.contains(&format!("\n  {name}\n")) && !exhibits.is_empty(), "{entry}");

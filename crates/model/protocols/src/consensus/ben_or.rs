@@ -63,8 +63,6 @@ mutants! {
     NEVER_TOSSES = "never-tosses" breaks TOSS: "keeps its estimate, and tosses no coin", "";
     NEVER_ABSTAINS = "never-abstains" breaks ABSTAIN: "proposes the most frequent value of the \
         reports, however few name it", "";
-    IGNORES_DECISIONS = "ignores-decisions" breaks LEARN_DECISION: "does not decide what other \
-        processes announce", "";
     BELIEVES_ONE = "believes-one" breaks LEARN_DECISION: "decides what a single process tells, \
         traitors or not", "";
 }
@@ -243,9 +241,6 @@ impl<K: BenOrFaultModel> AsynchronousRounds for BenOrProcess<K> {
     }
 
     fn believes<'a>(announcers: Count<'a>, scope: &Scope<'a>) -> bool {
-        if scope.has_mutation(IGNORES_DECISIONS) {
-            return false;
-        }
         let believes = announcers > Self::lies(scope) || scope.has_mutation(BELIEVES_ONE);
         if believes {
             scope.cite(LEARN_DECISION);

@@ -318,7 +318,8 @@ fn every_rule_is_broken_by_a_mutant_that_violates_something() {
 /// progress after a loss, or a feature such as snapshots.
 const CENTRAL_RULES: &[(&str, &[&str])] = &[
     ("paxos", &["1a", "1b", "2a", "2b", "learn", "retry"]),
-    ("ben-or", &["2a", "2b", "3a", "3b", "3c", "4"]),
+    ("ben-or", &["2a", "2b", "3a", "3b", "3c"]),
+    ("ben-or-byzantine", &["4"]),
     (
         "raft-core",
         &[

@@ -485,7 +485,9 @@ impl<C: Payload> Raft<C> {
     fn enter_term(&mut self, term: u32, voted_for: Option<Process>, cx: &mut Cx<'_, C>) {
         if term > self.term {
             cx.cite(TERM);
-            if !(cx.has_mutation(STAYS_LEADER) && matches!(self.role, Role::Leader(_))) {
+            if cx.has_mutation(STAYS_LEADER) && matches!(self.role, Role::Leader(_)) {
+                cx.output(quorate_problems::LogOutput::Leads { term });
+            } else {
                 self.step_down(cx);
             }
         }

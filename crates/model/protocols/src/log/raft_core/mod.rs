@@ -244,7 +244,9 @@ impl MinimalRaft {
             cx.cite(TERM);
             cx.persist(Record::Term(term, None));
             self.term = term;
-            if !(cx.has_mutation(STAYS_LEADER) && matches!(self.role, Role::Leader(_))) {
+            if cx.has_mutation(STAYS_LEADER) && matches!(self.role, Role::Leader(_)) {
+                cx.output(LogOutput::leads(term));
+            } else {
                 self.follow(cx);
             }
         }
