@@ -16,7 +16,7 @@ use quorate_kernel::Mutation;
 use quorate_protocols::descriptors;
 
 use super::*;
-use crate::Chapter;
+use crate::chapter::Chapter;
 
 /// Asks on one thread and in effect without a time limit, so that every machine answers alike.
 fn answer(question: &Question) -> Verdict {
