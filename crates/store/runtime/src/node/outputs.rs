@@ -1,6 +1,6 @@
 //! Delivery of a protocol's outputs to its application.
 
-use quorate_kernel::{OutputOf, Protocol};
+use quorate_kernel::{OutputOf, Problem, Protocol};
 use quorate_wal::Disk;
 
 use super::Node;
@@ -18,7 +18,10 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
             let _ = self.store();
         }
         for output in outputs.drain(..) {
-            if let Some(recording) = &mut self.recording {
+            // An auxiliary output, such as a vote, is for the monitors alone. No trace shows it.
+            if let Some(recording) = &mut self.recording
+                && !P::Problem::is_auxiliary(&output)
+            {
                 recording.output::<P>(now, &output);
             }
             self.application.apply(output, self.state.as_ref(), &self.stable);
