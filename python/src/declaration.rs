@@ -2,6 +2,7 @@
 
 use pyo3::prelude::*;
 use quorate::CodePoint;
+use quorate::internal::REPEAT_REQUESTS;
 use quorate::kernel::{
     Assumption, Bound as Resilience, Claim, Description, Faults, Footprint, Group, Inputs, Links,
     Parameter, Problem, Process, Timing,
@@ -28,6 +29,12 @@ pub(crate) struct Declaration {
     optional_requests: bool,
     /// The rules that the class relies on, as indices into [`Assumption::ALL`].
     assumes: Vec<usize>,
+    /// What the class declares about its services, as clauses for the verdict.
+    pub(crate) guarantees: Vec<String>,
+    /// Whether a request may outlast the step that receives it, so that a crash can interrupt it.
+    has_waiting_requests: bool,
+    /// Whether such a request is made again after the restart, unless the question says otherwise.
+    pub(crate) repeat_requests: bool,
     pub(crate) code_points: Vec<Point>,
     /// Whether the promises are made for every model, as an assignment demands them.
     is_graded: bool,
@@ -51,8 +58,8 @@ pub(crate) struct Declaration {
     /// The attributes that the footprints of steps tell apart, or none if there are no footprints.
     pub(crate) variables: Vec<String>,
     pub(crate) lemmas: Vec<Property>,
-    /// Maps n, f, the numbers of values and of rounds, the settings, and whether the model has
-    /// duplicates, restarts, and duplicates under asynchrony, to a `Driver`.
+    /// Maps n, f, the numbers of values and of rounds, the settings, and the fields of a `Model` of
+    /// `_handlers.py`, to a `Driver`.
     pub(crate) driver: Py<PyAny>,
 }
 
@@ -63,6 +70,7 @@ pub(crate) struct Point {
     text: String,
     line: u32,
     function: Option<usize>,
+    predicate: String,
 }
 
 impl Point {
@@ -72,6 +80,7 @@ impl Point {
             "function" => CodePoint::Function(text),
             "change" => CodePoint::Change(text),
             "sensitive" => CodePoint::Sensitive(text),
+            "premise" => CodePoint::Premise { property: self.predicate.clone(), text },
             "mention" => CodePoint::Mention(text),
             _ => CodePoint::Statement { function: *function, file: text, line: *line },
         }
@@ -95,12 +104,13 @@ pub(crate) struct Role {
     pub(crate) actions: Vec<(String, u8)>,
 }
 
-/// The durable attribute by which a process tells the calls of its lives apart, as in `_tasks.py`.
-const INCARNATION: &str = "(incarnation)";
+/// The durable attributes that `_tasks.py` adds to a process: the number of its boots, and its
+/// requests.
+const DURABLE: [&str; 2] = ["(incarnation)", "(requests)"];
 
 impl Role {
     pub(crate) fn is_durable(&self, name: &Tree) -> bool {
-        name.text() == INCARNATION || self.durable.get().0.attribute(name.text()).is_some()
+        DURABLE.contains(&name.text()) || self.durable.get().0.attribute(name.text()).is_some()
     }
 
     fn to_kernel(&self) -> quorate::kernel::Role {
@@ -135,6 +145,8 @@ pub(crate) struct Property {
     pub(crate) sees_messages: bool,
     pub(crate) sees_outputs: bool,
     pub(crate) sees_disks: bool,
+    /// Whether it names a single service, whose disk it gets even while that service is down.
+    pub(crate) names_service: bool,
     /// Maps a `Key` to the truth of the predicate, and to the points of its code that have run.
     pub(crate) evaluate: Py<PyAny>,
 }
@@ -180,7 +192,12 @@ impl Declaration {
             values: Vec::from_iter(values.iter().map(|value| leak(value))).leak(),
             text: "a parameter of the class",
         });
-        Vec::from_iter(own.chain(self.has_many_inputs.then_some(EACH))).leak()
+        let repeat = self.has_waiting_requests.then_some(Parameter {
+            key: REPEAT_REQUESTS,
+            values: if self.repeat_requests { &["1", "0"] } else { &["0", "1"] },
+            text: "whether a request that a crash leaves unfinished is made again",
+        });
+        Vec::from_iter(own.chain(self.has_many_inputs.then_some(EACH)).chain(repeat)).leak()
     }
 
     pub(crate) fn description(&self) -> Description {
@@ -203,12 +220,13 @@ impl Declaration {
             claim.timed(Timing::Asynchronous).over(Links::Lossy).with_restarts()
         };
         let parameters = self.parameters();
-        let ranges = parameters.iter().map(|parameter| {
-            match parameter.key == EACH.key && !self.has_own_problem {
+        // Nobody claims that a class is right for both values of a rule of the model.
+        let claimed = parameters.iter().filter(|parameter| parameter.key != REPEAT_REQUESTS);
+        let ranges =
+            claimed.map(|parameter| match parameter.key == EACH.key && !self.has_own_problem {
                 true => (parameter.key, &["2", "3"][..]),
                 false => (parameter.key, &parameter.values[1..]),
-            }
-        });
+            });
         Description {
             claims: promises.iter().filter(|_| self.is_graded).map(in_every_model).collect(),
             title: leak(&self.title),

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use quorate::CatalogueEntry;
+use quorate::internal::REPEAT_REQUESTS;
 use quorate::kernel::{Problem, Requirement, Setup, Value};
 use quorate::problems::{
     AtomicCommitment, Consensus, CoordinatedAttack, FailureDetection, Generals,
@@ -41,12 +42,19 @@ fn configure<C: Send + Sync + 'static>(
     move |setup| {
         let (session, declaration) = &subject;
         setup.check_known(parameters)?;
-        setup.number(EACH.key, 1, 1, 100)?;
-        let own =
-            Vec::from_iter(setup.settings.iter().filter(|setting| setting.0 != EACH.key).cloned());
-        // Only the numbers of calls depend on the model.
-        let model = [setup.duplicates, setup.restarts, setup.duplicates && setup.asynchronous];
-        let model = model.map(|has| has && declaration.has_tasks);
+        let requests = setup.number(EACH.key, 1, 1, 100)?;
+        let repeats = setup.number(REPEAT_REQUESTS, declaration.repeat_requests.into(), 0, 1)? == 1;
+        let mut own = setup.settings.clone();
+        own.retain(|(key, _)| key != EACH.key && key != REPEAT_REQUESTS);
+
+        // Only handlers that wait depend on the model. Other classes share their steps among models.
+        let model = if declaration.has_tasks {
+            let merges_retries = setup.duplicates && setup.asynchronous;
+            let repeatable = if repeats && setup.restarts { requests } else { 0 };
+            (setup.duplicates, setup.restarts, merges_retries, setup.synchronous, repeatable)
+        } else {
+            (false, false, false, false, 0)
+        };
         let key = (setup.group.n, setup.group.f, setup.domain.size, setup.rounds, own, model);
         if let Some((_, config)) = lock(&known).iter().find(|(other, _)| *other == key) {
             return Ok(ByAddress::clone(config));
@@ -122,6 +130,7 @@ pub(crate) fn entry(
     };
     let mut entry = make(&subject, properties);
     entry.code_points = subject.1.code_points.iter().map(Point::to_catalogue).collect();
+    entry.guarantees = subject.1.guarantees.iter().cloned().collect();
     entry.descriptor.signed = subject.1.is_signed;
     entry.code.no_panic = Requirement::no_exception;
     entry.capabilities.handler_cost = HANDLER_COST;

@@ -22,6 +22,9 @@ const RESULTS_MAX: usize = 200_000;
 /// The size of the largest state whose result is remembered, in nodes.
 const SIZE_MAX: u64 = 500;
 
+/// The attribute that marks the disk of a process that is down, as in `_properties.py`.
+const DOWN: &str = "(down)";
+
 /// All that a result depends on: the group, the parameters, the process and what is read.
 type Key = (Group, Vec<(String, String)>, Option<Process>, Tree);
 
@@ -113,10 +116,13 @@ impl Property {
         let processes = state.group().processes().map(|p| {
             let up = state.process(p).map(|local| &local.0);
             let disk = state.stable(p).map(|stable| &stable.0);
-            let is_there = up.is_some() || self.sees_disks && disk.is_some();
+            let sees_disk = self.sees_disks || self.names_service;
+            let is_there = up.is_some() || sees_disk && disk.is_some();
             let entries = up.into_iter().chain(disk).flat_map(Tree::entries);
+            let is_down = up.is_none() && !self.sees_disks;
+            let mark = is_down.then(|| [Tree::Text(DOWN.into()), Tree::None]);
             match is_there && (self.sees_others || who == Some(p)) {
-                true => Tree::dict(entries.filter(is_read).cloned()),
+                true => Tree::dict(entries.filter(is_read).cloned().chain(mark)),
                 false => Tree::None,
             }
         });

@@ -277,23 +277,45 @@ impl Covered {
                 (!is_exercised).then(|| "no run comes to an end, so is_final is never asked".into())
             }
             Modality::Always | Modality::EventuallyAlways => {
-                let fields = self.unchanged(entry, property)?;
-                // A flag that a handler sets only if something goes wrong is right to stay as it
-                // is. The same holds for an output.
-                let has = |is_meant: &dyn Fn(&CodePoint) -> bool| {
-                    let mut points = entry.code_points.iter().enumerate();
-                    points.any(|(at, point)| is_meant(point) && self.has_point(at))
-                };
-                let reads_outputs = property.reads().is_some_and(|reads| reads.outputs);
-                let is_read = |own: &str| fields.contains(&own) || own == "output" && reads_outputs;
-                let is_guarded = self.flags & (STATE_CHANGE | MESSAGE) != 0
-                    && has(&|point| matches!(point, CodePoint::Mention(own) if is_read(own)))
-                    && has(&|point| matches!(point, CodePoint::Sensitive(own) if own == name));
-                let what =
-                    if fields.is_empty() { "what it reads".into() } else { fields.join(" or ") };
-                (!is_guarded).then(|| format!("no step changes {what}"))
+                self.constant_fields(entry, property).or_else(|| self.false_premise(entry, name))
             }
         }
+    }
+
+    /// Says which fields never change, if a predicate holds for no other reason.
+    fn constant_fields(&self, entry: &CatalogueEntry, property: &StateProperty) -> Option<String> {
+        let fields = self.unchanged(entry, property)?;
+
+        // A flag that a handler sets only if something goes wrong is right to stay as it is. The
+        // same holds for an output.
+        let has = |is_meant: &dyn Fn(&CodePoint) -> bool| {
+            let mut points = entry.code_points.iter().enumerate();
+            points.any(|(at, point)| is_meant(point) && self.has_point(at))
+        };
+        let reads_outputs = property.reads().is_some_and(|reads| reads.outputs);
+        let is_read = |field: &str| fields.contains(&field) || field == "output" && reads_outputs;
+        let is_guarded = self.flags & (STATE_CHANGE | MESSAGE) != 0
+            && has(&|point| matches!(point, CodePoint::Mention(field) if is_read(field)))
+            && has(&|point| matches!(point, CodePoint::Sensitive(name) if name == property.name));
+
+        let what = if fields.is_empty() { "what it reads".into() } else { fields.join(" or ") };
+        (!is_guarded).then(|| format!("no step changes {what}"))
+    }
+
+    /// Describes the first implication of a predicate whose premise is true in none of these runs.
+    ///
+    /// One such implication is enough, because a predicate with two assertions must not get a
+    /// better verdict than two predicates with one each.
+    fn false_premise(&self, entry: &CatalogueEntry, name: &str) -> Option<String> {
+        for (at, point) in entry.code_points.iter().enumerate() {
+            if let CodePoint::Premise { property, text } = point
+                && property == name
+                && !self.has_point(at)
+            {
+                return Some(text.clone());
+            }
+        }
+        None
     }
 
     /// Returns the functions, lines, actions and timers that have not run, each as a phrase.

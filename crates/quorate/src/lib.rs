@@ -81,6 +81,7 @@ mod work;
 pub mod internal {
     pub use crate::ask::{ask_unwatched, judge_observed};
     pub use crate::engine::{NetworkRunner, RoundsRunner, erase_inputs};
+    pub use crate::experiment::REPEAT_REQUESTS;
     pub use crate::resources::Resources;
 }
 

@@ -28,6 +28,8 @@ pub(crate) fn assumed(assumption: Assumption) -> &'static str {
         Assumption::NoDuplicates => "no message is repeated",
         Assumption::Fifo => "links keep the order",
         Assumption::NoRestarts => "no process restarts",
+        Assumption::NoPauses => "no process pauses",
+        Assumption::NoRepeatedRequests => "an unfinished request is not made again",
     }
 }
 

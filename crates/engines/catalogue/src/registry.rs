@@ -67,6 +67,9 @@ pub struct CatalogueEntry {
     pub properties: Vec<StateProperty>,
     /// The points of the protocol's code whose coverage an interpreter reports, by their numbers.
     pub code_points: Arc<[CodePoint]>,
+    /// What the protocol declares about the services that it calls, beyond what real ones promise.
+    /// Each is a clause, which a clean verdict lists among its assumptions.
+    pub guarantees: Arc<[String]>,
     /// What the protocol's code can do, and how far it is trusted.
     pub capabilities: Capabilities,
 }
@@ -92,6 +95,13 @@ pub enum CodePoint {
     /// The predicate with this name was true, and one change at one process would have made it
     /// false. That is so for an invariant which says that a flag for errors is never set.
     Sensitive(String),
+    /// The premise of an implication in a predicate was true, so its conclusion was checked.
+    Premise {
+        /// The name of the predicate.
+        property: String,
+        /// What to say if no run covers this point, as in `self.acked is never true`.
+        text: String,
+    },
 }
 
 impl CatalogueEntry {
@@ -144,6 +154,7 @@ impl CatalogueEntry {
             invariants: Vec::new(),
             properties: Vec::new(),
             code_points: Arc::default(),
+            guarantees: Arc::default(),
             capabilities: Capabilities::USER,
         }
     }

@@ -2,36 +2,32 @@
 
     quorate check {{FILE}}    tries every order of the calls, and every crash between them
 
-Let compare_and_set always write and return True, and the check shows a lost update.
+Replace `self.me in counted` by False, and the check shows a request that is counted twice, because
+a real client may report a refusal for a write that has taken effect.
 """
 
 import quorate as q
 
 
-class Store(q.Service):
-    # Each method of a service is atomic.
-    count = 0
-
-    def read(self):
-        return self.count
-
-    def compare_and_set(self, old, new):
-        is_unchanged = self.count == old
-        if is_unchanged:
-            self.count = new
-        return is_unchanged
-
-
 class Worker(q.Protocol, n=2):
-    store = q.role(Store)
+    # Each method of a service is atomic.
+    store = q.role(q.services.KeyValueStore)
     is_done = False
 
     async def on_input(self):
+        # The counter is the list of the requests that it has counted, so a worker can find its own.
         while not self.is_done:
             # At each await, others may run and this process may crash.
-            count = await self.store.read()
-            self.is_done = await self.store.compare_and_set(count, count + 1)
+            old = await self.store.get("counted")
+            counted = old or []
+            if self.me in counted:
+                self.is_done = True
+            else:
+                self.is_done = await self.store.compare_and_set("counted", old, [*counted, self.me])
 
     @staticmethod
     def invariant_counted(processes, store):
-        assert sum(worker.is_done for worker in processes) <= store.count
+        assert sum(worker.is_done for worker in processes) <= len(store.data.get("counted", []))
+
+    def invariant_at_most_once(self, store):
+        assert store.data.get("counted", []).count(self.me) <= 1

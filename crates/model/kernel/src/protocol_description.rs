@@ -152,17 +152,24 @@ pub enum Assumption {
     Fifo,
     /// A process that has crashed stays down.
     NoRestarts,
+    /// In a synchronous network, no process stands still while time passes for the others.
+    NoPauses,
+    /// If a crash interrupts a handler that waits on behalf of a request, nobody makes that request
+    /// again after the restart.
+    NoRepeatedRequests,
 }
 
 impl Assumption {
     /// All assumptions. Those that surprise a designer most come first.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 8] = [
         Self::ImmediateSelfMessages,
         Self::AllRequests,
         Self::RandomChoices,
         Self::NoDuplicates,
         Self::Fifo,
         Self::NoRestarts,
+        Self::NoPauses,
+        Self::NoRepeatedRequests,
     ];
 }
 

@@ -29,6 +29,8 @@ pub struct Setup {
     pub restarts: bool,
     /// Whether a timeout may come at any time in every run, as under asynchrony.
     pub asynchronous: bool,
+    /// Whether every run keeps to the bound on delays and to the durations of timers from its start.
+    pub synchronous: bool,
 }
 
 impl Setup {
@@ -51,6 +53,7 @@ impl Setup {
             duplicates: false,
             restarts: false,
             asynchronous: false,
+            synchronous: false,
         }
     }
 

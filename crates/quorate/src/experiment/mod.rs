@@ -40,6 +40,12 @@ use crate::question::{Adversary, Bounds, Max, Method, Model, Question};
 use crate::resources::Resources;
 use crate::script::{Event, Moment, Script, Strategy};
 
+/// The key of the parameter that drops the rule [`NoRepeatedRequests`] if it is 1. Only a protocol
+/// whose handlers wait can tell that a request is unfinished, so only such a protocol has it.
+///
+/// [`NoRepeatedRequests`]: quorate_kernel::Assumption::NoRepeatedRequests
+pub const REPEAT_REQUESTS: &str = "repeat_requests";
+
 /// A valid [`Question`], with what it leaves open taken from its protocol. Every engine gets one.
 /// It dereferences to the protocol.
 #[derive(Clone, Debug)]
@@ -172,6 +178,10 @@ impl Experiment {
         new.inputs = new.given_inputs()?;
         new.faults = new.fault_kind()?;
         new.network = new.needs_network().then(|| Network::new(&new)).transpose()?;
+        if new.repeats_requests() == Some(true) && new.has_requests() {
+            refuse!("request" => "only the usual requests can be made again after a restart: \
+                leave out `request`, or take `set = {REPEAT_REQUESTS}=0`");
+        }
         new.unclaimed = new.default_unclaimed();
         new.add_named_properties()?;
         new.check_properties().map(|()| new)
@@ -218,6 +228,15 @@ impl Experiment {
         (self.question.model.optional_requests || self.descriptor.optional_requests)
             && self.inputs.is_none()
             && !self.has_requests()
+    }
+
+    /// Returns whether a request that a crash leaves unfinished is made again after the restart, or
+    /// `None` if the protocol has no requests that wait.
+    pub(crate) fn repeats_requests(&self) -> Option<bool> {
+        let mut parameters = self.descriptor.parameters.iter();
+        let default = parameters.find(|parameter| parameter.key == REPEAT_REQUESTS)?.values[0];
+        let given = self.question.subject.set.get(REPEAT_REQUESTS);
+        Some(given.map_or(default, String::as_str).parse() == Ok(1))
     }
 
     /// Returns true if each run on better links is also one on links that lose, repeat and reorder,
@@ -431,6 +450,7 @@ impl Experiment {
             rounds: self.question.subject.last_round(),
             duplicates: self.has_duplicates(),
             asynchronous: self.timing().min(self.descriptor.timing) == Timing::Asynchronous,
+            synchronous: self.timing() == Timing::Synchronous,
             restarts: self.model().is_some_and(|model| model.restarts),
             ..Setup::of(self.group, self.domain)
         }

@@ -2,7 +2,7 @@
 
 use quorate_kernel::{Inputs, Links, Process};
 
-use crate::experiment::Experiment;
+use crate::experiment::{Experiment, REPEAT_REQUESTS};
 use crate::phrase::count;
 use crate::question::{Fairness, Max, Question};
 
@@ -48,6 +48,7 @@ impl Experiment {
                 "queued messages to oneself",
             ),
             has(self.has_optional_requests(), "optional requests"),
+            has(self.repeats_requests() == Some(true), "unfinished requests made again"),
         ];
         let mut parameters = subject.set.clone();
         if !is_of_one_run {
@@ -56,6 +57,8 @@ impl Experiment {
                 parameters.entry(parameter.key.into()).or_insert(parameter.values[0].into());
             }
         }
+        // This parameter is a rule of the model, which is said in words above.
+        parameters.remove(REPEAT_REQUESTS);
         all.into_iter()
             .flatten()
             .chain(parameters.iter().map(|(key, value)| format!("{key}={value}")))

@@ -1,7 +1,7 @@
 //! The strategy that doubts the model. After a proof it repeats the same search briefly without
 //! each rule that the proof may depend on, and that nobody has asked for (decision 0063).
 
-use quorate_kernel::{Assumption, Links};
+use quorate_kernel::{Assumption, Links, Timing};
 use quorate_trace::{EventKind, Outcome};
 
 use super::follow_up::{first_violation, valid};
@@ -10,10 +10,12 @@ use super::scheduler::Scheduler;
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::{Error, Result};
 use crate::evidence::{Condition, Doubt, Evidence, Scope, Stop};
-use crate::experiment::{Experiment, Required};
+use crate::experiment::{Experiment, REPEAT_REQUESTS, Required};
 use crate::judge::{judge, proofs};
 use crate::progress::{Progress, report};
 use crate::question::{Max, Model, Question};
+use crate::run::Run;
+use crate::script::Event;
 use crate::work::Work;
 
 /// The least work of one doubt.
@@ -51,7 +53,7 @@ pub(super) fn doubt(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
 
 /// Returns true if the question itself chooses a rule, or the protocol does by what it declares.
 fn is_given(asked: &Experiment, rule: Assumption) -> bool {
-    let (Question { model, bounds, .. }, own) = (&asked.question, &asked.descriptor);
+    let (Question { subject, model, bounds, .. }, own) = (&asked.question, &asked.descriptor);
     match rule {
         Assumption::ImmediateSelfMessages | Assumption::RandomChoices => false,
         // The problems of the catalogue say that every process proposes.
@@ -66,6 +68,11 @@ fn is_given(asked: &Experiment, rule: Assumption) -> bool {
                 || bounds.max_restarts.is_some()
                 || bounds.max_crashes == Some(Max::Count(0))
         }
+        // Who asks for synchrony thinks of the network, and seldom of a garbage collector.
+        Assumption::NoPauses => asked.timing() != Timing::Synchronous,
+        Assumption::NoRepeatedRequests => {
+            subject.set.contains_key(REPEAT_REQUESTS) || bounds.max_restarts == Some(Max::Count(0))
+        }
     }
 }
 
@@ -78,6 +85,13 @@ fn relaxed(mut question: Question, rule: Assumption) -> Question {
         Assumption::NoDuplicates => question.model.links = Some(Links::Lossy),
         Assumption::Fifo => question.model.reorder = true,
         Assumption::NoRestarts => question = question.max_restarts(1),
+        // A pause makes the messages and the timers of its process late by any time. If every
+        // process may pause, no bound on time is left.
+        Assumption::NoPauses => {
+            question.model.timing = Some(Timing::Asynchronous);
+            question.script.events.retain(|event| !matches!(event, Event::Delay { .. }));
+        }
+        Assumption::NoRepeatedRequests => question = question.set(REPEAT_REQUESTS, "1"),
     }
     question
 }
@@ -87,9 +101,13 @@ fn is_affected(rule: Assumption, required: &Required) -> bool {
     match rule {
         Assumption::AllRequests => required.class.is_progress(),
         Assumption::RandomChoices => required.class.is_liveness(),
-        // Links that repeat also lose, which nearly no liveness survives.
-        Assumption::NoDuplicates => !required.class.is_progress(),
-        Assumption::ImmediateSelfMessages | Assumption::Fifo | Assumption::NoRestarts => true,
+        // Links that repeat also lose, and pauses can make every attempt time out. Nearly no
+        // liveness survives either.
+        Assumption::NoDuplicates | Assumption::NoPauses => !required.class.is_progress(),
+        Assumption::ImmediateSelfMessages
+        | Assumption::Fifo
+        | Assumption::NoRestarts
+        | Assumption::NoRepeatedRequests => true,
     }
 }
 
@@ -103,7 +121,7 @@ fn without(
     let mut affected =
         Vec::from_iter(proofs.iter().filter(|(required, _)| is_affected(rule, required)));
     let mut is_needless = match rule {
-        Assumption::NoDuplicates => affected.len() == proofs.len(),
+        Assumption::NoDuplicates | Assumption::NoPauses => affected.len() == proofs.len(),
         // One restart is tried, which says nothing of more.
         Assumption::NoRestarts => false,
         _ => true,
@@ -118,7 +136,7 @@ fn without(
             // repeats.
             let is_cause = rule != Assumption::NoDuplicates
                 || events.any(|event| matches!(event.kind, EventKind::Duplicate { .. }));
-            let question = showing(&ledger.asked, &required, &found.run.experiment);
+            let question = showing(&ledger.asked, &required, &found.run);
             let condition = Condition { assumption: rule, requirement: required.name, question };
             return Ok(is_cause.then_some(Doubt::Needed(Box::new(condition))));
         }
@@ -155,8 +173,9 @@ fn search(
     if NetworkRunner::new(&narrow).and_then(|runner| runner.check_searchable()).is_err() {
         return Ok(None);
     }
-    let any_timeouts =
-        matches!(&proof.scope, Scope::Network(scope, _) if scope.timeouts_max.is_none());
+    // A synchronous search does not count timeouts, so its bound on them says nothing.
+    let any_timeouts = rule == Assumption::NoPauses
+        || matches!(&proof.scope, Scope::Network(scope, _) if scope.timeouts_max.is_none());
     let engine = Engine::Search(Search { liveness: Some(work), any_timeouts, ..Search::OPTIONAL });
     match scheduler.ask("doubt", &whole, |own, _| own.run("search", &narrow, engine, Some(work))) {
         Err(Error::Question { .. }) => Ok(None),
@@ -164,14 +183,20 @@ fn search(
     }
 }
 
-/// Returns the question whose verdict shows the run that a doubt has found in `searched`.
-fn showing(doubted: &Experiment, required: &Required, searched: &Experiment) -> Question {
-    let mut question = doubted.explicit();
+/// Returns the question whose verdict shows the run that a doubt has found.
+fn showing(doubted: &Experiment, required: &Required, run: &Run) -> Question {
+    let (mut question, searched) = (doubted.explicit(), &run.experiment);
     question.subject.set.clone_from(&searched.question.subject.set);
     question.subject.require = vec![required.name.into()];
     // A question with bounds gets few timeouts, unless it names them.
-    let timeouts = searched.question.bounds.max_timeouts.filter(|_| doubted.is_bounded());
+    let events = run.trace.iter().flat_map(|trace| &trace.events);
+    let fired =
+        events.filter(|event| matches!(event.kind, EventKind::Timer { spontaneous: false, .. }));
+    let fired = u8::try_from(fired.count()).ok().filter(|_| !required.class.is_progress());
+    let bound = searched.question.bounds.max_timeouts;
+    let timeouts = bound.max(fired.map(Max::Count)).filter(|_| doubted.is_bounded());
+    let usual = question.bounds.max_timeouts.unwrap_or(Max::Count(2));
     question.bounds.max_timeouts =
-        timeouts.filter(|most| *most > Max::Count(2)).or(question.bounds.max_timeouts);
+        timeouts.filter(|most| *most > usual).or(question.bounds.max_timeouts);
     question
 }

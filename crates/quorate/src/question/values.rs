@@ -276,7 +276,7 @@ pub enum Method {
 /// The verdict that is expected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Expect {
-    /// No requirement is violated.
+    /// No requirement is violated, and no proof needs a rule of the model that is not declared.
     Holds,
     /// A requirement is violated.
     Violated,

@@ -1,7 +1,7 @@
 //! What a verdict covers: its model, its bounds, its assumptions, and what never ran.
 
 use quorate_kernel::any::{Modality, is_no_panic};
-use quorate_kernel::{Assumption, Faults, Inputs, Links, Process};
+use quorate_kernel::{Assumption, Faults, Inputs, Links, Process, Timing};
 use quorate_simulator::semantics::RoleFaults;
 use quorate_trace::Outcome;
 
@@ -145,6 +145,9 @@ impl Extent {
             let lemmas = searches.iter().find_map(|one| one.ballots()).into_iter();
             let lemmas = lemmas.flat_map(|found| &found.lemmas);
             new.lemmas = lemmas.filter(|(_, holds)| *holds).map(|(text, _)| *text).collect();
+        }
+        if report.is_clean() {
+            new.assumes.extend(asked.guarantees.iter().cloned());
         }
         new
     }
@@ -301,5 +304,14 @@ fn relies_on(
         }
         Assumption::Fifo => model.fifo && covered.has_message() && !proof.is_saturated(),
         Assumption::NoRestarts => has_crashes && !model.restarts,
+        // With any other timing, a process may be arbitrarily slow already.
+        Assumption::NoPauses => model.timing == Timing::Synchronous,
+        Assumption::NoRepeatedRequests => {
+            let mut requesters = (0..).map(Process).zip(asked.input_kinds());
+            asked.repeats_requests() == Some(false)
+                && model.restarts
+                && requesters
+                    .any(|(who, kind)| kind != Inputs::None && model.roles.may_restart(who))
+        }
     }
 }

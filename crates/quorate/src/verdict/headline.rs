@@ -75,31 +75,40 @@ impl Report {
         let (extent, is_proved) = (&self.extent, self.leading_outcome() == Outcome::Proved);
         let ballots = self.asked.descriptor.ballots;
         let for_all = format!(" for all {ballots}");
+        let rules =
+            Vec::from_iter(extent.only_if.iter().map(|condition| assumed(condition.assumption)));
+
+        // A known counterexample matters more than a bound, so the bound then follows the rule.
+        let is_bounded = extent.is_within_bounds && is_proved;
+        let end = if is_bounded { ", within bounds" } else { "" };
         let limits = [
             (extent.unbounded.contains(&ballots), for_all.as_str()),
-            (extent.is_within_bounds, " within bounds"),
+            (is_bounded && rules.is_empty(), " within bounds"),
             (extent.is_probabilistic, " with probability 1"),
         ];
         let start =
             each(limits.iter().filter(|(is_so, _)| *is_so && is_proved), ",", |(_, text)| {
                 (*text).to_owned()
             });
+
+        let (named, abridged, counted) = match rules[..] {
+            [] => return vec![start],
+            [rule] => (rule.to_owned(), rule.to_owned(), "a rule holds".to_owned()),
+            [first, ..] => (
+                rules.join(" and "),
+                format!("{first}, and more"),
+                format!("{} rules hold", rules.len()),
+            ),
+        };
+        // The line `only up to` has the bounds too, so they give way to the name of the rule.
         let only_if = format!("{start}{} only if", if start.is_empty() { "" } else { "," });
-        let all =
-            Vec::from_iter(extent.only_if.iter().map(|condition| assumed(condition.assumption)));
-        match all[..] {
-            [] => vec![start],
-            [one] => vec![
-                format!("{only_if} {one}"),
-                format!("{only_if} {one}"),
-                format!("{only_if} a rule holds"),
-            ],
-            [first, ..] => vec![
-                format!("{only_if} {}", all.join(" and ")),
-                format!("{only_if} {first}, and more"),
-                format!("{only_if} {} rules hold", all.len()),
-            ],
-        }
+        vec![
+            format!("{only_if} {named}{end}"),
+            format!("{only_if} {abridged}{end}"),
+            format!("{only_if} {named}"),
+            format!("{only_if} {abridged}"),
+            format!("{only_if} {counted}{end}"),
+        ]
     }
 
     /// Returns the protocol and the group in parentheses, in a long and a short form.
