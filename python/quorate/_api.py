@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import dis
 import sys
 import types
+import weakref
 from collections.abc import Callable, Iterable, Mapping, Sequence, ValuesView
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, TypeVar
@@ -59,6 +61,10 @@ class Group:
     has_restarts: bool = False
     #: Whether a retry may keep the number of its call: on links that repeat, under asynchrony.
     merges_retries: bool = False
+    #: Whether every run keeps to the bound on delays and to the durations of timers.
+    is_synchronous: bool = False
+    #: The number of requests of each process, if unfinished ones are made again after a restart.
+    repeatable_requests: int = 0
 
     def __post_init__(self) -> None:
         self.processes = [Process(number) for number in range(len(self.classes))]
@@ -283,24 +289,34 @@ def _mutable_part(thing: Any) -> Any:
     return thing if isinstance(thing, mutable) or is_mutable_record else None
 
 
-def _line_of_attribute(name: str) -> Place | None:
-    """Returns the line that assigns an attribute, in the class statement that is being executed."""
-    import dis
+#: The frame that has executed each class statement, as its code and its line.
+_statements: weakref.WeakKeyDictionary[type, tuple[types.CodeType, int]]
+_statements = weakref.WeakKeyDictionary()
 
+
+def _note_statement(cls: type) -> None:
     frame: Any = sys._getframe(2)
     while frame.f_code.co_name == "__init_subclass__":
         frame = frame.f_back
-    place = caller()
-    bodies = [code for code in frame.f_code.co_consts if hasattr(code, "co_names")]
-    bodies = [
-        code for code in bodies if name in code.co_names and code.co_firstlineno <= frame.f_lineno
-    ]
-    for code in bodies[-1:]:
-        starts, line = dict(dis.findlinestarts(code)), code.co_firstlineno
-        for instruction in dis.get_instructions(code):
+    _statements[cls] = frame.f_code, frame.f_lineno or 0
+
+
+def line_of_attribute(cls: type, name: str) -> Place | None:
+    """Returns the line that assigns a class attribute, or else that of its class, if known."""
+    owner = next((base for base in cls.__mro__ if name in vars(base)), cls)
+    if owner not in _statements:
+        return None
+    outer, head = _statements[owner]
+
+    codes = (it for it in outer.co_consts if isinstance(it, types.CodeType))
+    bodies = [it for it in codes if it.co_name == owner.__name__ and it.co_firstlineno <= head]
+    place = (outer.co_filename, head)
+    for body in bodies[-1:]:
+        starts, line = dict(dis.findlinestarts(body)), body.co_firstlineno
+        for instruction in dis.get_instructions(body):
             line = starts.get(instruction.offset) or line
             if (instruction.opname, instruction.argval) == ("STORE_NAME", name):
-                place = (code.co_filename, line)
+                place = (body.co_filename, line)
     return place
 
 
@@ -323,6 +339,7 @@ class Base:
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
+        _note_statement(cls)
         for name, thing in vars(cls).items():
             part = None if name in DECLARATIONS or name.startswith("__") else _mutable_part(thing)
             if part is not None:
@@ -330,7 +347,7 @@ class Base:
                 raise ProtocolError(
                     f"{cls.__name__}.{name} is one {type(part).__name__} for all processes. Write "
                     f"self.{name} = {written} in start(), or make it a tuple if it never changes.",
-                    _line_of_attribute(name),
+                    line_of_attribute(cls, name),
                 )
 
     @given
@@ -441,9 +458,12 @@ class Protocol(Base):
     queue_self_messages: ClassVar[bool] = False
     #: Whether any processes but one may get no `on_input`. Otherwise all get theirs in the end.
     optional_requests: ClassVar[bool] = False
+    #: Whether an `async def on_input` that a crash leaves unfinished runs again after the restart.
+    repeat_requests: ClassVar[bool] = False
     #: The rules of the model that the protocol is meant to rely on, and that a check does not
-    #: doubt: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo"
-    #: and "no-restarts".
+    #: doubt: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo",
+    #: "no-restarts", "no-pauses" and "no-repeated-requests". It may also name the guarantees of
+    #: `quorate.services`: "definite-refusals" and "ordered-delivery".
     assumes: ClassVar[Sequence[str]] = ()
     #: The time after the last fault within which a random run must meet its liveness requirements.
     recovery_ms: ClassVar[int] = 1000
@@ -591,6 +611,15 @@ class Service(Protocol):
     """
 
     __slots__ = ()
+
+    #: The guarantees that a design can ask of this class with `assumes`. Each has its clause for
+    #: the verdict, in which {} stands for the name of the role.
+    _quorate_guarantees: ClassVar[Mapping[str, str]] = types.MappingProxyType({})
+
+    def _guarantees(self, name: str) -> bool:
+        """Returns true if the design, or this class, assumes one of `_quorate_guarantees`."""
+        step = self._quorate
+        return name in step.group.roles[step.me].guarantees  # type: ignore[attr-defined]
 
     @given
     def caller(self) -> Process:

@@ -70,7 +70,11 @@ def remote_method(process: Any, name: str) -> Callable[..., Awaitable]:
     method = tasks.method_of(process, name)
 
     def call(*arguments: Any, **keywords: Any) -> Awaitable:
-        bound = inspect.signature(method).bind(None, *arguments, **keywords)
+        try:
+            bound = inspect.signature(method).bind(None, *arguments, **keywords)
+        except TypeError as error:
+            # An `except Exception` that is meant for the service's errors would hide a `TypeError`.
+            _refuse(f"This call does not fit the parameters of {name}: {error}.")
         if keywords:
             bound.apply_defaults()
         if bound.kwargs:
@@ -123,7 +127,8 @@ def until(condition: Callable[[], Any]) -> Awaitable:
     """Waits until `condition()` is true, as in `await q.until(lambda: self.queue)`.
 
     If it is true at once, the handler does not wait. Otherwise it goes on in a later step in which
-    the condition holds. That step is weakly fair: it is taken if the condition stays true.
+    the condition holds. That step is weakly fair: it is taken if the condition stays true. Under
+    synchrony, no time passes before it.
     """
     if not callable(condition):
         _refuse("q.until takes a function, as in q.until(lambda: self.is_ready).")
@@ -153,7 +158,7 @@ def spawn(started: Any) -> None:
     """Starts something, and does not wait for it.
 
     A call of a service is sent, and gets no reply. A call of one's own `async def` begins in a
-    later step, and runs beside the other handlers.
+    later step, and runs beside the other handlers. Under synchrony, no time passes before it.
     """
     if inspect.iscoroutine(started):
         _tasks("q.spawn").spawn(started)

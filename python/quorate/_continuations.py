@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from ._control_flow import PREFIX, RESULT, Graph, Node, assigned, live_after, parse
-from ._errors import ProtocolError, caller
+from ._errors import Cancelled, ProtocolError, caller
 
 
 def _sequence(items: Any, is_new: bool) -> Any:
@@ -46,7 +46,8 @@ _HELPERS: dict[str, Any] = {
     "iterate": iter,
     "matches": isinstance,
     "locals": locals,
-    "Exception": Exception,
+    "BaseException": BaseException,
+    "Cancelled": Cancelled,
 }
 
 
@@ -159,7 +160,8 @@ class Program:
         head = ast.Pass(lineno=original.co_firstlineno, col_offset=0)
         head.end_lineno, head.end_col_offset = head.lineno, 0
         loop = parse(
-            "while True:\n try: pass\n except _Exception as _caught:\n  if _handler < 0: raise\n"
+            "while True:\n try: pass\n except _BaseException as _caught:\n"
+            "  if _handler < 0 or _matches(_caught, _Cancelled): raise\n"
             "  _error, _at = _caught, _handler",
             head,
         )
@@ -290,13 +292,13 @@ class Continuation:
             program, place, variables = self.frames.pop()
             try:
                 place, value, variables = program.run(place, variables, resume)
-            except ProtocolError:
+            except (ProtocolError, Cancelled):
                 raise
             except StopIteration as error:
                 changed = RuntimeError("coroutine raised StopIteration")
                 resume = _raising(changed.with_traceback(error.__traceback__))
                 continue
-            except Exception as error:
+            except BaseException as error:
                 resume = _raising(error)
                 continue
             if place is None:

@@ -17,9 +17,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ._continuations import Programs
-from ._errors import ProtocolError
+from ._errors import Place, ProtocolError
 from ._inspection import Inspection, closure, instructions
+from ._premises import Delegation, Reader
 from ._roles import RoleClass, takes
+from ._values import Process
 
 _HANDLERS = ("__init__", "start", "on_input", "on_message", "on_timer", "send", "receive")
 
@@ -45,18 +47,24 @@ _OF_ACTIVE_EXCEPTION = ("__cause__", "__context__", "__traceback__", "exc_info",
 
 _Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
+#: The errors of a step that come from a wrong name, each with its line, or with `None` if the code
+#: expects it.
+Mistakes = dict[BaseException, Place | None]
+
 
 class Point(NamedTuple):
     """A point of the code. `declaration.rs` makes a `CodePoint` of it."""
 
-    #: One of "function", "statement", "change", "mention" and "sensitive".
+    #: One of "function", "statement", "change", "mention", "sensitive" and "premise".
     kind: str
-    #: The phrase for a function, the file of a statement, or the name of an attribute or of
-    #: a predicate.
+    #: The phrase for a function or a premise, the file of a statement, or the name of an attribute
+    #: or of a predicate.
     text: str
     line: int = 0
     #: The point of the function that has this statement.
     function: int | None = None
+    #: The name of the predicate that has this premise.
+    predicate: str = ""
 
 
 class _Code(NamedTuple):
@@ -120,10 +128,39 @@ def _offsets(code: types.CodeType, statement: Any) -> list[int]:
     return [offset for start, stop, _ in spans for offset in range(start, stop, 2)]
 
 
+def _loads(code: types.CodeType, conclusion: ast.AST) -> list[int]:
+    """Returns the offsets at which a conclusion reads something.
+
+    Other instructions do not show that it has run: Python gives its position to some jumps too.
+    """
+    parts = conclusion.body if isinstance(conclusion, ast.Module) else [conclusion]
+    offsets = {offset for part in parts for offset in _offsets(code, part)}
+    loads = (it.offset for it in dis.get_instructions(code) if "LOAD" in it.opname)
+    return [offset for offset in loads if offset in offsets]
+
+
+def _note_mistake(mistakes: Mistakes, frame: types.FrameType, error: BaseException) -> None:
+    """Notes an exception that passes through a frame, if it comes from a name that is missing."""
+    if type(error) not in (AttributeError, NameError):
+        return
+    mistakes.setdefault(error, (frame.f_code.co_filename, frame.f_lineno))
+
+    # Code that names the exception probes for something, but the methods of a service are fixed.
+    is_remote = isinstance(getattr(error, "obj", None), Process)
+    if type(error).__name__ in frame.f_code.co_names and not is_remote:
+        mistakes[error] = None
+
+
 def _begins_line(code: types.CodeType, offset: int) -> bool:
     """Returns true if Python reports a new line when it comes to an instruction."""
     follows_entry = dis.opname[code.co_code[max(offset - 2, 0)]] == "RESUME"
     return follows_entry or offset in dict(dis.findlinestarts(code))
+
+
+def _ask_for_opcodes() -> None:
+    """Python 3.12 reports opcodes only if some frame has asked for them before `settrace`."""
+    if sys.version_info[:2] == (3, 12):
+        sys._getframe().f_trace_opcodes = True
 
 
 class Coverage:
@@ -335,9 +372,8 @@ class Coverage:
             is_within_line = is_program or not _begins_line(code, offsets[0])
             needs_opcodes |= hasattr(code, "co_positions") and is_within_line
         self._codes[id(code)] = _Code(code, entry, by_offset, needs_opcodes)
-        # Python 3.12 reports opcodes only if some frame has asked for them before `settrace`.
-        if needs_opcodes and sys.version_info[:2] == (3, 12):
-            sys._getframe().f_trace_opcodes = True
+        if needs_opcodes:
+            _ask_for_opcodes()
 
     def add_predicate(self, predicate: Any) -> bool:
         """Adds the assertions of a predicate that are under a condition. Returns true if any is."""
@@ -348,6 +384,46 @@ class Coverage:
         if nested and id(function.__code__) not in self._codes:
             self._add_code(function.__code__, 0, nested, None)
         return bool(nested)
+
+    def add_premises(self, name: str, predicate: Any) -> int:
+        """Adds a point for each implication of a predicate and of its helpers. Returns those."""
+        points, functions = 0, [(inspect.unwrap(predicate), True)]
+        for function, wanted in functions:
+            is_own = inspect.isfunction(function)
+            is_own = is_own and self._inspection.is_own(function.__code__.co_filename)
+            definition = self._definition(function.__code__) if is_own else None
+            for found in Reader(definition, wanted).read() if definition else ():
+                if not isinstance(found, Delegation):
+                    point = Point("premise", found.text, predicate=name)
+                    points |= self._add_conclusion(function.__code__, found.conclusion, point)
+                    continue
+
+                # If several functions have the name, nothing says which of them is called.
+                owners = (getattr(cls, found.name, None) for cls in self._classes)
+                named = (function.__globals__.get(found.name), *owners)
+                helpers = {it for it in named if inspect.isfunction(it)}
+                if len(helpers) == 1 and (helper := (*helpers, found.wanted)) not in functions:
+                    functions.append(helper)
+        return points
+
+    def _add_conclusion(self, outer: types.CodeType, conclusion: ast.AST, point: Point) -> int:
+        """Adds a point that is covered if a part of a function runs. Returns its bit, or 0."""
+        codes = [outer]
+        for code in codes:
+            codes += [it for it in code.co_consts if isinstance(it, types.CodeType)]
+        loads = [(code, offsets) for code in codes if (offsets := _loads(code, conclusion))]
+        if not loads:
+            return 0
+
+        bit = self._add(point)
+        for code, offsets in loads:
+            if id(code) not in self._codes:
+                self._add_code(code, 0, (), None)
+            known = self._codes[id(code)]
+            known.by_offset.update({it: known.by_offset.get(it, 0) | bit for it in offsets})
+            self._codes[id(code)] = known._replace(needs_opcodes=hasattr(code, "co_positions"))
+        _ask_for_opcodes()
+        return bit
 
     def add_sensitivity(self, name: str) -> int:
         """Returns the point which says that a single change would violate a predicate."""
@@ -377,8 +453,10 @@ class Coverage:
                 text = f"{self._phrase(method)[:-1]}, which nothing calls{hint})"
                 self._codes[id(code)] = _Code(code, self._add(Point("function", text)), {}, False)
 
-    def trace(self, work: Callable[..., Any], *arguments: Any) -> tuple[Any, int]:
-        """Returns the result of a call, and the points that it has run."""
+    def trace(
+        self, work: Callable[..., Any], *arguments: Any, mistakes: Mistakes | None = None
+    ) -> tuple[Any, int]:
+        """Returns the result of a call, and the points that it has run. Fills in `mistakes`."""
         codes, covered = self._codes, 0
 
         def on_call(frame: Any, event: str, argument: Any) -> Any:
@@ -391,6 +469,8 @@ class Coverage:
             def on_instruction(frame: Any, event: str, argument: Any) -> Any:
                 nonlocal covered
                 covered |= points_at(frame.f_lasti, 0)
+                if event == "exception" and mistakes is not None:
+                    _note_mistake(mistakes, frame, argument[1])
                 return frame.f_trace
 
             # Python 3.13 reports opcodes only if the frame has its function already.

@@ -13,13 +13,14 @@ from string import ascii_uppercase
 from typing import Any
 
 from . import _core
-from ._api import Base, Protocol, Rounds, Service
+from ._api import Base, Protocol, Rounds, Service, line_of_attribute
 from ._continuations import Programs
 from ._coverage import Coverage
 from ._errors import Cancelled, Error, Place, ProtocolError, QuestionError
 from ._inspection import Inspection
 from ._objects import Record, Unfreezable, new_codec
 from ._order import Orders
+from ._placement import refuse_ignored_declarations
 from ._problems import ALIASES, PROBLEMS, default_promises
 from ._roles import Parameter, RoleClass, read_roles, takes, written
 from ._threshold import ThresholdRounds, check_class
@@ -38,6 +39,8 @@ ASSUMPTIONS = (
     "no-duplicates",
     "fifo",
     "no-restarts",
+    "no-pauses",
+    "no-repeated-requests",
 )
 
 #: The handlers, each with its parameters after `self`.
@@ -80,6 +83,8 @@ class Declaration:
         self._read_durable()
         self._read_defaults()
         self._read_assumptions()
+        if not self.is_graded:
+            refuse_ignored_declarations(self)
         has_ballots = not self.inspection.attributes.keys().isdisjoint(_NEW_BALLOTS)
         # Whether an action is enabled depends on attributes that no step may have read.
         may_have_parts = has_ballots and not (self.roles or self.members.actions or self.has_tasks)
@@ -99,9 +104,8 @@ class Declaration:
         value = self._overrides.get(name, getattr(self.cls, name, options[0]))
         if value not in options:
             known = ", ".join(map(repr, options))
-            raise ProtocolError(
-                f"{self.cls.__name__}.{name} cannot be {value!r}. It can be {known}."
-            )
+            message = f"{self.cls.__name__}.{name} cannot be {value!r}. It can be {known}."
+            raise ProtocolError(message, line_of_attribute(self.cls, name))
         return value
 
     def _read_roles(self) -> None:
@@ -111,6 +115,7 @@ class Declaration:
         self.parameter_texts = [(key, list(it.values)) for key, it in self.parameters.items()]
         for name in self.constants.keys() & {
             "each",
+            "repeat_requests",
             "processes",
             "messages",
             "outputs",
@@ -132,7 +137,8 @@ class Declaration:
             own = role.cls.faults if "faults" in written(role.cls) else None
             if own not in (None, "none", "crash"):
                 message = f"{role.cls.__name__} is a role, which can only crash."
-                raise ProtocolError(f'{message} Write faults = "crash" or "none".')
+                place = line_of_attribute(role.cls, "faults")
+                raise ProtocolError(f'{message} Write faults = "crash" or "none".', place)
             role.read_faults(own or "crash", int(own == "crash"), role.count)
             if (role.f or role.restarts) and self.faults not in ("none", "crash"):
                 message = f"Beside {self.faults} faults, the role {role.name} cannot crash."
@@ -193,23 +199,39 @@ class Declaration:
     def _read_assumptions(self) -> None:
         """Reads the rules of the model that a class chooses. In grading, the assignment does."""
         author = self._overrides.get("properties", Protocol) if self.is_graded else self.cls
-        for name in ("queue_self_messages", "optional_requests"):
+        for name in ("queue_self_messages", "optional_requests", "repeat_requests"):
             if not isinstance(value := getattr(author, name, False), bool):
-                raise ProtocolError(
-                    f"{author.__name__}.{name} can be True or False, not {value!r}."
-                )
+                message = f"{author.__name__}.{name} can be True or False, not {value!r}."
+                raise ProtocolError(message, line_of_attribute(author, name))
             setattr(self, name, value)
-        given = getattr(author, "assumes", ())
-        names = listed_names(given if isinstance(given, str | list | tuple) else [given])
-        for name in {*names} - {*ASSUMPTIONS}:
-            known = ", ".join(map(repr, ASSUMPTIONS))
-            raise ProtocolError(
-                f"{author.__name__}.assumes cannot have {name!r}. It can have {known}."
-            )
+
+        roles = (self.members, *self.roles)
+        self.has_waiting_requests = any(role.has_waiting_requests for role in roles)
+        if getattr(author, "repeat_requests", False) and not self.has_waiting_requests:
+            message = "repeat_requests has no effect, because no on_input is an async def."
+            place = line_of_attribute(author, "repeat_requests")
+            raise ProtocolError(f"{message} Remove it.", place)
+
+        offered = [name for role in roles for name in _guarantees_of(role)]
+        names = _assumed_by(author, [*ASSUMPTIONS, *offered])
+        self._read_guarantees(names)
+
         names += ["no-duplicates"] if "links" in written(author) else []
         names += ["fifo"] if "fifo" in written(author) else []
+        names += ["no-repeated-requests"] if "repeat_requests" in written(author) else []
         #: The indices of the rules that a check does not doubt.
         self.assumes = [at for at, it in enumerate(ASSUMPTIONS) if it in names or self.is_graded]
+
+    def _read_guarantees(self, assumed: list[str]) -> None:
+        """Gives each service the guarantees that the design has `assumed`, or its own class."""
+        #: The clauses for the verdict.
+        self.guarantees: list[str] = []
+        for role in (self.members, *self.roles):
+            offered = _guarantees_of(role)
+            # A rule of the model holds for all processes, so a role can only repeat the design's.
+            own = [] if role.is_group else _assumed_by(role.cls, [*offered, *assumed])
+            role.guarantees = {*assumed, *own} & offered.keys()
+            self.guarantees += [offered[it].format(role.name) for it in sorted(role.guarantees)]
 
     def _check_handlers(self, role: RoleClass) -> None:
         cls = role.cls
@@ -304,6 +326,25 @@ def head(function: Any, file: str = "") -> Place:
     """Returns the first line of a function, or else line 0 of `file`."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return (code.co_filename, code.co_firstlineno) if code else (file, 0)
+
+
+def _guarantees_of(role: RoleClass) -> dict[str, str]:
+    return dict(getattr(role.cls, "_quorate_guarantees", {}))
+
+
+def _assumed_by(cls: type, known: list[str]) -> list[str]:
+    """Returns the names in the `assumes` of a class, or raises `ProtocolError` for another."""
+    given = getattr(cls, "assumes", ())
+    names = listed_names(given if isinstance(given, str | list | tuple) else [given])
+    for name in names:
+        if name not in known:
+            message = f"{cls.__name__}.assumes cannot have {name!r}."
+            if name in ASSUMPTIONS:
+                advice = "That rule holds for the whole design, so write it in the checked class."
+            else:
+                advice = f"It can have {', '.join(map(repr, dict.fromkeys(known))) or 'nothing'}."
+            raise ProtocolError(f"{message} {advice}", line_of_attribute(cls, "assumes"))
+    return names
 
 
 def listed_names(names: Any) -> list[str]:

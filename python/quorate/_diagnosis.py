@@ -14,7 +14,7 @@ from typing import Any
 
 from . import _core
 from ._api import Step
-from ._errors import Place, ProtocolError
+from ._errors import Cancelled, Place, ProtocolError
 from ._handlers import Call, Handlers
 from ._objects import Record, Unfreezable
 
@@ -44,8 +44,12 @@ def _executed_lines(
     before = sys.gettrace()
     sys.settrace(trace)
     try:
-        with contextlib.suppress(Exception, SystemExit):
-            handlers.invoke(call, process, arguments)
+        handlers.invoke(call, process, arguments)
+    except Cancelled:
+        raise
+    except BaseException:
+        # The step is known to fail. Only its lines are wanted here.
+        pass
     finally:
         sys.settrace(before)
     return lines or [handlers.subject.head(call.handler)]
@@ -89,7 +93,9 @@ def effective_lines(handlers: Handlers, call: Call) -> str:
     sys.settrace(trace)
     try:
         handlers.invoke(call, process, handlers.codec.thaw(call.arguments))
-    except (Exception, SystemExit) as error:
+    except Cancelled:
+        raise
+    except BaseException as error:
         frames = traceback.extract_tb(error.__traceback__)
         own = [it for it in frames if handlers.subject.inspection.is_own(it.filename)]
         effective.update({(it.filename, it.lineno or 0): None for it in own[-1:]})
@@ -180,6 +186,12 @@ def changed_others(handlers: Handlers, call: Call) -> ProtocolError:
     place = _last_mention(handlers, _executed_lines(handlers, call), ["others"])
     message = "self.others cannot be changed. Change a copy: self.peers = list(self.others)."
     return ProtocolError(message, place)
+
+
+def hidden_mistake(error: BaseException, place: Place) -> ProtocolError:
+    text = str(error) if str(error).endswith("?") else f"{error}."
+    why = f"An except clause hides this {type(error).__name__}, so the design would do less"
+    return ProtocolError(f"{text[0].upper()}{text[1:]} {why} than it says.", place)
 
 
 def nondeterministic(handlers: Handlers, call: Call) -> ProtocolError:

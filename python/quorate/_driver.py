@@ -14,7 +14,7 @@ from . import _core, _diagnosis
 from ._api import READS_ME, Step
 from ._ballots import hiding_numbers
 from ._counts import Oracle
-from ._coverage import as_bytes
+from ._coverage import Mistakes, as_bytes
 from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError
 from ._handlers import Call, Handlers, Result
@@ -42,7 +42,7 @@ class Driver(Handlers):
         last: int | None,
         oracle: Oracle | None = None,
         settings: dict[str, Any] | None = None,
-        model: Sequence[bool] = (False, False, False),
+        model: Sequence[Any] = (),
     ) -> None:
         super().__init__(subject, n, f, values, last, oracle, settings or {}, model)
         self.rounds = self._count_rounds() if subject.in_rounds and not oracle else 0
@@ -167,9 +167,12 @@ class Driver(Handlers):
     def run(self, call: Call, process: Any, arguments: Any, is_plain: bool = False) -> Result:
         """Calls a handler once. A process that `is_plain` is never copied, and may have aliases."""
         step, freeze = process._quorate, self.codec.freeze
+        mistakes: Mistakes | None = {} if self.subject.has_tasks else None
         try:
             with hiding_numbers():
-                _, step.points = self.subject.coverage.trace(self.invoke, call, process, arguments)
+                _, step.points = self.subject.coverage.trace(
+                    self.invoke, call, process, arguments, mistakes=mistakes
+                )
         except (ProtocolError, Cancelled):
             raise
         except BaseException as error:
@@ -178,6 +181,9 @@ class Driver(Handlers):
             return call.state, freeze(()), step.draws, self._describe(error)
         if step.refusal:
             raise step.refusal
+        for mistake, place in (mistakes or {}).items():
+            if place:
+                raise _diagnosis.hidden_mistake(mistake, place)
         attributes = object.__getattribute__(process, "__dict__")
         try:
             state = freeze(Record(attributes), not is_plain)

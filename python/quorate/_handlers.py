@@ -31,6 +31,16 @@ class Call(NamedTuple):
     is_retry: bool = False
 
 
+class Model(NamedTuple):
+    """What handlers that wait must know of the fault model. `Group` explains the fields."""
+
+    has_duplicates: bool = False
+    has_restarts: bool = False
+    merges_retries: bool = False
+    is_synchronous: bool = False
+    repeatable_requests: int = 0
+
+
 #: The state afterwards, the effects, the random choices, and the text of an exception.
 Result = tuple[_core.Frozen, _core.Frozen, list[Any], str | None]
 
@@ -47,7 +57,7 @@ class Handlers(Group):
         last: int | None,
         oracle: Oracle | None,
         settings: dict[str, Any],
-        model: Sequence[bool],
+        model: Sequence[Any],
     ) -> None:
         #: The role of each process, and the value of each parameter.
         self.roles, self.settings = [subject.members] * n, settings
@@ -68,9 +78,7 @@ class Handlers(Group):
             values=values,
             oracle=oracle,
             _last=last,
-            has_duplicates=model[0],
-            has_restarts=model[1],
-            merges_retries=model[2],
+            **Model(*model)._asdict(),
         )
         self.subject = subject
         #: The class whose instances run the handlers, if it is not the declared one.
@@ -129,22 +137,35 @@ class Handlers(Group):
         if not self.subject.has_tasks:
             self._call_handler(call, process, arguments)
             return
+        role = self.roles[call.me]
+        repeats = bool(self.repeatable_requests) and role.has_waiting_requests
+        repeats = repeats and self._may_restart(call.me)
         tasks = process._quorate.tasks = Tasks(process, self.subject.programs, call.is_retry)
         with tasks.running():
             if call.handler == "start" and self._counts_boots(call.me):
                 vars(process)[INCARNATION] = vars(process).get(INCARNATION, 0) + 1
-            if not tasks.take(call.handler, arguments):
+
+            if call.handler == "on_input" and repeats:
+                tasks.accept(arguments, lambda: self._call_handler(call, process, arguments))
+            elif not tasks.take(call.handler, arguments):
                 result = self._call_handler(call, process, arguments)
                 if inspect.iscoroutine(result):
                     tasks.begin(arguments[0] if call.handler == "action" else call.handler, result)
 
-    def _counts_boots(self, me: int) -> bool:
-        """Returns true if a process may wait for replies, and may restart meanwhile."""
-        role, subject = self.roles[me], self.subject
+            if call.handler == "start" and repeats:
+                again = call._replace(handler="on_input")
+                tasks.repeat_requests(lambda given: self._call_handler(again, process, given))
+
+    def _may_restart(self, me: int) -> bool:
+        role = self.roles[me]
         may_restart = (
             role.restarts or not any(it.restarts for it in self.roles) and (role.f or me < self.n)
         )
-        return self.has_restarts and bool(may_restart) and subject.coverage.makes_calls(role)
+        return self.has_restarts and bool(may_restart)
+
+    def _counts_boots(self, me: int) -> bool:
+        """Returns true if a process may wait for replies, and may restart meanwhile."""
+        return self._may_restart(me) and self.subject.coverage.makes_calls(self.roles[me])
 
     def _call_handler(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> Any:
         step = process._quorate

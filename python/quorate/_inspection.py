@@ -99,6 +99,8 @@ class Inspection:
         self.attributes: dict[str, list[Place]] = collections.defaultdict(list)
         #: The attributes that some line assigns.
         self.assigned: set[str] = set()
+        #: The attributes that some line reads.
+        self.loaded: set[str] = set()
         #: The user's classes that handlers can reach.
         self.classes: list[type] = []
         #: The user's functions that are an `async def`.
@@ -123,6 +125,10 @@ class Inspection:
         if name.partition(".")[0] in sys.stdlib_module_names:
             return False
         return self.is_own(getattr(sys.modules.get(name), "__file__", None) or "")
+
+    def is_own_class(self, cls: type) -> bool:
+        """Returns true for a class of the user, and false for one of Python or of a library."""
+        return self._is_own_module(cls.__module__)
 
     def check_shared(self, handler: str) -> None:
         """Raises `ProtocolError` if an object outside the state has changed."""
@@ -203,7 +209,11 @@ class Inspection:
                 )
             for name, member in list(vars(base).items()):
                 is_data = not (is_enum or name.startswith("__") or name in DECLARATIONS)
-                if is_data and name != "_quorate_size" or isinstance(member, types.FunctionType):
+                if (
+                    is_data
+                    and not name.startswith("_quorate_")
+                    or isinstance(member, types.FunctionType)
+                ):
                     place = self.attributes.get(name, [use.place])[0]
                     self._visit(member, Use(use.function, f"{base.__name__}.{name}", place))
 
@@ -258,6 +268,7 @@ class Inspection:
             elif operation.endswith(("_ATTR", "_METHOD")):
                 self.attributes[target].append(place)
                 self.assigned |= {target} if operation == "STORE_ATTR" else set()
+                self.loaded |= {target} if operation.startswith("LOAD") else set()
                 is_unbound = loaded is dict and target != "fromkeys"
                 self.needs_exact_types |= is_unbound or target == "__class__"
                 thing = getattr(module, target, None) if module else None

@@ -122,7 +122,7 @@ class _Registry:
             return lambda watched: (None, _entries(watched), True)
         if cls is collections.defaultdict:
             return self.reduce_defaultdict
-        if isinstance(example, Exception):
+        if isinstance(example, BaseException):
             name = self.name(cls, cls.__name__, functools.partial(_exception, cls))
             return lambda error: (name, _content_of_exception(error), False)
         is_record = isinstance(example, tuple) and hasattr(cls, "_fields")
@@ -156,10 +156,10 @@ def _entries(table: dict[Any, Any]) -> dict[Any, Any]:
     return dict(dict.items(table))
 
 
-def _exception(cls: Any, content: tuple[Any, ...]) -> Exception:
+def _exception(cls: Any, content: tuple[Any, ...]) -> BaseException:
     """Rebuilds an exception of its arguments and its attributes, without calling `__init__`."""
     has_attributes = bool(content) and type(content[-1]) is _Attributes
-    error: Exception = cls.__new__(cls, *content[: len(content) - has_attributes])
+    error: BaseException = cls.__new__(cls, *content[: len(content) - has_attributes])
     error.args = content[: len(content) - has_attributes]
     for name, value in content[-1].items if has_attributes else ():
         BaseException.__setattr__(error, name, value)
@@ -172,7 +172,7 @@ class _Attributes(NamedTuple):
     items: tuple[tuple[str, Any], ...]
 
 
-def _content_of_exception(error: Exception) -> tuple[Any, ...]:
+def _content_of_exception(error: BaseException) -> tuple[Any, ...]:
     # Slots, and fields such as `errno`, are not among its `vars`.
     members = (it for base in type(error).__mro__ for it in vars(base).values())
     names = (it.__name__ for it in members if isinstance(it, types.MemberDescriptorType))

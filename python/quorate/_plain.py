@@ -18,7 +18,7 @@ from ._errors import Place, ProtocolError
 from ._handlers import Call, Result
 from ._objects import Record, attributes_of
 from ._order import Different
-from ._tasks import FRAMES, INCARNATION, close
+from ._tasks import DURABLE, FRAMES, close
 
 
 def _copy(thing: Any) -> Any:
@@ -123,7 +123,7 @@ class PlainRun:
         state, effects, *_ = result
         self.processes[step.me, state].append(process)
         for name, value in attributes_of(driver.codec, state).items():
-            if name in driver.roles[step.me].first_values or name == INCARNATION:
+            if name in driver.roles[step.me].first_values or name in DURABLE:
                 self.stored[step.me, name, value] = _copy(vars(process)[name])
         for kind, *operands in map(Frozen.parts, effects.parts()):
             if (name := driver.codec.thaw(kind)) in ("send", "broadcast"):

@@ -21,7 +21,7 @@ from ._api import Step
 from ._coverage import as_bytes
 from ._declaration import Declaration, head, listed_names, refuse_coroutine
 from ._driver import Driver
-from ._errors import ProtocolError
+from ._errors import ProtocolError, caller
 from ._inspection import returns_value
 from ._roles import PREDICATE, RoleClass
 from ._values import Process
@@ -37,6 +37,9 @@ _NEAR = {
 
 #: The most messages in flight that a predicate gets, for each process.
 MESSAGES_MAX = 500
+
+#: The attribute that marks the disk of a process that is down, as in `properties.rs`.
+DOWN = "(down)"
 
 #: Whether a predicate was put to the test, whether it holds, and why not. For a leads-to, the
 #: first two are its trigger and its response.
@@ -158,6 +161,13 @@ def _others(value: Any, words: list[str]) -> list[Any]:
     return [object()]
 
 
+class _Lost(BaseException):
+    """A predicate reads an attribute that a crash has lost. No `except Exception` hides this."""
+
+    def __init__(self, me: int, name: str) -> None:
+        self.me, self.name, self.place = me, name, caller()
+
+
 class Property:
     """The methods with one name, such as `invariant_mutex`. `properties.rs` reads it."""
 
@@ -177,8 +187,11 @@ class Property:
         self._parameters = {it: self._read_parameters(it) for it in functions.values()}
         self._refuse_service_that_stays_down()
         self._returning = {it for it in functions.values() if returns_value(it)}
-        #: Whether it has assertions that may never be reached, so that it is traced.
+        #: Whether it has assertions that may never be reached, or premises, so that it is traced.
         self._is_traced = any([subject.coverage.add_predicate(it) for it in functions.values()])
+        if self.kind in ("invariant", "eventually_always") and not subject.is_graded:
+            for function in self._parameters:
+                self._is_traced |= bool(subject.coverage.add_premises(self.name, function))
         #: The point that says that it is sensitive, and whether it is, once that is known.
         self._sensitivity = subject.coverage.add_sensitivity(self.name)
         self._is_sensitive = None if self.kind in ("invariant", "eventually_always") else False
@@ -186,6 +199,10 @@ class Property:
         self.is_of_each = all("self" in names for names in self._parameters.values())
         self.sees_messages, self.sees_outputs = "messages" in seen, "outputs" in seen
         self.sees_others = any(it.name in seen for it in (subject.members, *subject.roles))
+        #: Whether it is evaluated on the disk of a single service while that is down.
+        self.names_service = self.kind in ("invariant", "reachable") and any(
+            role.is_single and role.name in seen for role in subject.roles
+        )
         self._watch = listed_names(not subject.is_graded and subject.cls.watch or ())
         is_on_disk = bool(self._watch) and {*self._watch} <= {*subject.durable_names}
         self.sees_disks = is_on_disk and not self.is_of_each
@@ -199,13 +216,21 @@ class Property:
         self._check()
 
     def _refuse_service_that_stays_down(self) -> None:
-        """Refuses liveness that would be proved by the very crash that blocks a caller."""
+        """Refuses a predicate that would be switched off by the very crash that it is about."""
         names = {name for parameters in self._parameters.values() for name in parameters}
         is_live = self.kind in ("leads_to", "eventually_always", "is_final")
         for role in self._subject.roles:
             if is_live and role.is_single and role.f and role.name in names:
                 message = f"{self._method} would say nothing once {role.name} has crashed for good."
                 advice = "Leave that parameter out, or give the role the count 1 to get a list."
+                raise ProtocolError(f"{message} {advice}", self.place)
+
+            # What a service says only of itself cannot become false while it is down.
+            own = self._parameters.get(self._functions.get(role), [])
+            others = {*own} - {"self", role.name, *self._subject.parameters}
+            if self.kind == "invariant" and role.is_single and role.f and "self" in own and others:
+                message = f"{self._method} would say nothing once {role.name} has crashed for good."
+                advice = f"Make it a staticmethod that takes {role.name} in place of self."
                 raise ProtocolError(f"{message} {advice}", self.place)
 
     def _read_parameters(self, function: Any) -> list[str]:
@@ -249,9 +274,16 @@ class Property:
         methods = {it for it in dir(cls) if hasattr(inspect.getattr_static(cls, it), "__get__")}
         methods -= {"__dict__", "__reduce_ex__", "__getstate__"}
 
+        def is_volatile(name: str) -> bool:
+            is_constant = hasattr(cls, name) and name not in self._subject.inspection.assigned
+            return name == "__dict__" or not (is_constant or name in methods or name[0] == "(")
+
         def get(process: Any, name: str) -> Any:
             if self.reads is not None and name not in self.reads and name not in methods:
                 self._missed.add(name)
+            attributes = object.__getattribute__(process, "__dict__")
+            if DOWN in attributes and name not in attributes and is_volatile(name):
+                raise _Lost(process._quorate.me, name)
             return object.__getattribute__(process, name)
 
         return type(cls.__name__, (cls,), {"__getattribute__": get})
@@ -302,6 +334,7 @@ class Property:
             ([*states[:me], {**state, name: other}, *states[me + 1 :]], messages, outputs)
             for me, state in enumerate(states)
             for name, value in (state or {}).items()
+            if name != DOWN
             for other in _others(value, words)
         ]
         changed += [(states, messages, [(Process(0), ""), *outputs])] if self.sees_outputs else []
@@ -321,6 +354,11 @@ class Property:
         given |= {role.name: [] for role in driver.roles}
         steps = []
         for me, (role, attributes) in enumerate(zip(driver.roles, states, strict=True)):
+            if role.is_single and self.names_service:
+                # An invariant is never skipped because a service that it names is down.
+                attributes = {DOWN: None} if attributes is None else attributes
+            elif attributes is not None and DOWN in attributes:
+                continue
             if attributes is not None:
                 steps.append(Step(driver, self._method, me, ()))
                 process = driver.process(attributes, steps[-1], self._views[role.cls])
@@ -333,18 +371,36 @@ class Property:
         ]
         single = {it.name for it in driver.roles if it.is_single} & {*self._parameters[function]}
         if not all(given[name] for name in single):
-            # Like one of `self`, a predicate of a single process says nothing while that is down.
+            # Liveness waits for the restart, which is sure to come: it was refused otherwise.
+            assert not self.names_service
             return (False, True, ""), 0
         given |= {name: given[name][0] for name in single}
         arguments = [given[name] for name in self._parameters[function]]
         with self._subject.refusing_exceptions(self._method):
-            if self._is_traced:
-                truth, points = self._subject.coverage.trace(self._call, function, arguments)
-            else:
-                truth, points = self._call(function, arguments), 0
+            try:
+                if self._is_traced:
+                    truth, points = self._subject.coverage.trace(self._call, function, arguments)
+                else:
+                    truth, points = self._call(function, arguments), 0
+            except _Lost as lost:
+                self._refuse_if_lost_for_good(driver.roles[lost.me], lost)
+                # The service can restart in this very state, while no other process takes a step.
+                # The predicate is evaluated then, so no counterexample is lost.
+                return (False, True, ""), 0
         if any(step.effects or step.draws for step in steps):
             raise ProtocolError(f"{self._method} may only read, not send or choose.", self.place)
         return truth, points & ~self._subject.coverage.of_handlers
+
+    def _refuse_if_lost_for_good(self, role: RoleClass, lost: _Lost) -> None:
+        """Refuses to guess an attribute of a service that may never come back."""
+        if role.restarts and not role.f:
+            return
+        raise ProtocolError(
+            f"{self._method} reads {role.name}.{lost.name}, which is lost once {role.name} has "
+            "crashed. Make it q.durable, leave it out, or give the role the count 1 to get a list "
+            "of those that are up.",
+            lost.place or self.place,
+        )
 
     def _call(self, function: Any, arguments: list[Any]) -> Truth:
         may_assert = self.kind not in ("leads_to", "reachable")

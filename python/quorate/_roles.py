@@ -165,10 +165,13 @@ class RoleClass:
         #: Those values as a frozen record, once there is a codec.
         self.durable: Any = None
         self.f, self.restarts = 0, False
+        #: The names of the guarantees that are assumed of it, if it is a shipped service.
+        self.guarantees: set[str] = set()
         #: The class attributes that handlers assign. Each process begins with them as its own.
         self.defaults: dict[str, Any] = {}
         on_input = getattr(cls, "on_input", None)
         self.has_inputs, self.takes_value = on_input is not None, takes(on_input, 2)
+        self.has_waiting_requests = inspect.iscoroutinefunction(on_input)
         self.reads_inputs = self.takes_value and _may_read_value(on_input)
         # A method that overrides an action is one too.
         marks = {

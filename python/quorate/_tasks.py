@@ -15,14 +15,14 @@ import contextlib
 import difflib
 import inspect
 import itertools
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from . import _core, _references
 from ._api import WAITING, Protocol, Step
 from ._awaitables import Awaitable, running
 from ._continuations import Continuation, Frame, Programs
-from ._errors import ProtocolError
+from ._errors import Cancelled, Error, ProtocolError
 from ._objects import Record, Unfreezable
 
 #: The places and the variables of the tasks.
@@ -37,6 +37,17 @@ COUNTER = "(counter)"
 REPEATED = "(repeated)"
 #: The number of boots. It is durable, since a reply may outlive the process that has called.
 INCARNATION = "(incarnation)"
+#: If unfinished requests are made again: the number of those that have ever waited, and the
+#: arguments of those that still do.
+REQUESTS = "(requests)"
+#: The attributes that survive a crash, as in `declaration.rs`.
+DURABLE = (INCARNATION, REQUESTS)
+#: Under synchrony, the number of times in a row that a task has gone on at once.
+STREAK = "(streak)"
+
+#: After so many steps in no time, further ones may take any time. Otherwise tasks that wake each
+#: other for ever would stop the clock, and no timer would fire.
+STREAK_MAX = 32
 
 
 class Request(NamedTuple):
@@ -53,7 +64,7 @@ class Reply(NamedTuple):
     number: Any
     method: str
     result: Any
-    error: Exception | None
+    error: BaseException | None
 
 
 # `tree.rs` writes the labels of the messages with these names.
@@ -71,7 +82,7 @@ class Origin(NamedTuple):
 class Wait(NamedTuple):
     """What a task waits for."""
 
-    #: The kind of its `Awaitable`.
+    #: The kind of its `Awaitable`, or "spawn" for a task that has not begun.
     kind: str
     origin: Origin | None
     #: The receiver and the number of each call.
@@ -84,6 +95,10 @@ class Wait(NamedTuple):
     has_timer: bool = False
     #: The calls themselves, if they may be sent again under the same numbers.
     repeatable: Any = None
+    #: The arguments of the `on_input` that it runs, if that is to be repeated after a crash.
+    request: tuple[Any, ...] | None = None
+    #: Whether a timer of no duration runs, by which it goes on under synchrony.
+    is_due: bool = False
 
     def open_calls(self) -> dict[tuple[Any, Any], int]:
         """Returns the calls that have no reply yet, each with its index."""
@@ -119,6 +134,10 @@ def _timer(name: str, kind: str) -> str:
     return f"{name} wakes" if kind == "sleep" else f"{name} times out"
 
 
+def _due_timer(name: str) -> str:
+    return f"{name} goes on"
+
+
 class Tasks:
     """The tasks of one process during one step."""
 
@@ -130,7 +149,11 @@ class Tasks:
         self._abandoned = set(self._attributes.pop(ABANDONED, ()))
         self._repeated = set(self._attributes.pop(REPEATED, ()))
         self._counter: int = self._attributes.pop(COUNTER, 0)
+        self._streak: int = self._attributes.pop(STREAK, 0)
         self._attributes.pop(RESUMABLE, None)
+        self._accepted, self._unfinished = self._attributes.get(REQUESTS, (0, ()))
+        #: The `request` of the task that is running.
+        self._request: tuple[Any, ...] | None = None
         #: The call that is being served.
         self.origin: Origin | None = None
         #: What the step has made to be awaited, and has not awaited yet.
@@ -154,17 +177,21 @@ class Tasks:
         token = running.set(self)
         try:
             yield
+            for forgotten in self.unawaited:
+                advice = "Write await before it, or q.spawn(...) around a call that needs no reply."
+                self.step.refuse(
+                    f"This is never awaited, so it does nothing. {advice}", forgotten.place
+                )
+            resumable = self._schedule()
         except ProtocolError as error:
             self.step.refusal = self.step.refusal or error
             raise
         finally:
             running.reset(token)
-        for forgotten in self.unawaited:
-            advice = "Write await before it, or q.spawn(...) around a call that needs no reply."
-            self.step.refuse(
-                f"This is never awaited, so it does nothing. {advice}", forgotten.place
-            )
-        resumable = [name for name, it in self.waits.items() if it.kind in ("until", "pause")]
+
+        if self._accepted:
+            requests = (it.request for it in self.waits.values() if it.request is not None)
+            self._attributes[REQUESTS] = self._accepted, tuple(sorted(requests))
         open_calls = {call for wait in self.waits.values() for call in wait.open_calls()}
         own = {
             WAITING: Record(self.waits),
@@ -172,12 +199,44 @@ class Tasks:
             ABANDONED: tuple(sorted(self._abandoned)),
             REPEATED: tuple(sorted(self._repeated & open_calls)),
             COUNTER: self._counter,
+            STREAK: self._streak,
         }
         if self.step.coroutines is None:
             stacks = ((name, it.frames) for name, it in self._stacks.items())
             frames = {name: [(a.name, b, c) for a, b, c in all] for name, all in stacks}
             own[FRAMES] = _references.encoded(self.process, frames)
         self._attributes.update((name, it) for name, it in own.items() if it)
+
+    def _schedule(self) -> list[str]:
+        """Lets the tasks go on that wait for no message and no time.
+
+        Returns those that do so by a fair action, which may come at any time. Under synchrony a
+        task that is ready gets a timer of no duration instead. It still takes a step of its own, so
+        predicates see the state between, and other events of the same instant may come first.
+        """
+        prompt = [name for name, it in self.waits.items() if it.kind in ("until", "spawn")]
+        pausing = [name for name, it in self.waits.items() if it.kind == "pause"]
+        if not self.step.group.is_synchronous:
+            return prompt + pausing
+
+        ready = [name for name in sorted(prompt) if self._is_ready(name)]
+        if not ready:
+            self._streak = 0
+        if self._streak >= STREAK_MAX:
+            return ready + pausing
+
+        for name in ready:
+            if not self.waits[name].is_due:
+                self.waits[name] = self.waits[name]._replace(is_due=True)
+                Protocol.set_timer(self.process, _due_timer(name), 0)
+        return pausing
+
+    def _is_ready(self, name: str) -> bool:
+        """Returns true if a task that waits for no message and no time can go on."""
+        wait = self.waits[name]
+        # A condition may read `self.caller`.
+        self.origin = wait.origin
+        return wait.kind != "until" or self._holds(self._awaited(name))
 
     def method_of(self, process: int, name: str) -> Any:
         """Returns the method that a call names, or raises `AttributeError`."""
@@ -198,11 +257,17 @@ class Tasks:
         elif handler == "on_message" and type(event) is Reply:
             self._receive(arguments[0], event)
         elif handler == "action" and (name := str(event).removeprefix("resume ")) != event:
-            if self.waits[name].kind == "pause" or self._holds(self._awaited(name)):
+            if self._is_ready(name):
                 self._resume(name, None, None)
         elif handler == "action":
             # An action does not begin again while it waits.
             return event in self.waits
+        elif handler == "on_timer" and (due := self._due_task(event)):
+            self.waits[due] = self.waits[due]._replace(is_due=False)
+            # Another step of the same instant may have made the condition false again.
+            if self._is_ready(due):
+                self._streak = min(self._streak + 1, STREAK_MAX)
+                self._resume(due, None, None)
         else:
             timers = {
                 _timer(name, it.kind): name for name, it in self.waits.items() if it.has_timer
@@ -212,12 +277,34 @@ class Tasks:
             self._expire(timers[event])
         return True
 
+    def _due_task(self, timer: Any) -> str | None:
+        due = {_due_timer(name): name for name, wait in self.waits.items() if wait.is_due}
+        return due.get(timer) if type(timer) is str else None
+
+    def accept(self, arguments: tuple[Any, ...], call: Callable[[], Any]) -> None:
+        """Begins a request that is to be made again if a crash leaves it unfinished."""
+        # The engines make a request again if a crash has cut its first step short. If that step has
+        # stored the request, `repeat_requests` has taken care of it already.
+        if self._accepted >= self.step.group.repeatable_requests:
+            return
+
+        self._request = arguments
+        name = self._add("on_input", call())
+        self._run(name, None, None)
+        self._accepted += name in self.waits and self.waits[name].request is not None
+
+    def repeat_requests(self, call: Callable[[tuple[Any, ...]], Any]) -> None:
+        """Lets each request that the last crash has left unfinished begin again, at any time."""
+        for arguments in self._unfinished:
+            name = self._add("on_input", call(arguments))
+            self.waits[name] = Wait("pause", None, request=arguments)
+
     def begin(self, name: str, coroutine: Any) -> None:
         """Runs a handler up to its first wait."""
         self._run(self._add(name, coroutine), None, None)
 
     def spawn(self, coroutine: Any) -> None:
-        self.waits[self._add(coroutine.__name__, coroutine)] = Wait("pause", None)
+        self.waits[self._add(coroutine.__name__, coroutine)] = Wait("spawn", None)
 
     def _add(self, handler: str, coroutine: Any) -> str:
         names = itertools.chain([handler], (f"{handler} {at}" for at in itertools.count(2)))
@@ -237,20 +324,24 @@ class Tasks:
         self.origin = Origin(caller, request.number, request.method)
         try:
             result = getattr(type(self.process), request.method)(self.process, *request.arguments)
-        except Exception as error:
+        except BaseException as error:
             return self._finish(None, error)
         if inspect.iscoroutine(result):
             return self.begin(request.method, result)
         self._finish(result, None)
 
-    def _finish(self, result: Any, error: Exception | None) -> None:
+    def _finish(self, result: Any, error: BaseException | None) -> None:
         """Ends a task or an atomic method. Only an exception of the user's own class is a reply."""
-        origin, module = self.origin, type(error).__module__
+        origin = self.origin
         wants_reply = origin is not None and origin.number is not None
-        if error is not None and (
-            not wants_reply or module in ("builtins", ProtocolError.__module__)
-        ):
-            raise error
+        if error is not None:
+            # An exception of Python or of a library is a bug of the service. As a reply it could
+            # go unnoticed, because a quorum does not need every call.
+            inspection = self.step.group.subject.inspection  # type: ignore[attr-defined]
+            is_own = inspection.is_own_class(type(error))
+            if not (wants_reply and is_own) or isinstance(error, Error | Cancelled):
+                raise error
+
         if origin and wants_reply:
             reply = Reply(origin.number, origin.method, result, error)
             Protocol.send(self.process, origin.caller, reply)
@@ -279,16 +370,18 @@ class Tasks:
         self._timed_out = wait if self._is_retry else None
         self._resume(name, None, None if wait.kind == "sleep" else TimeoutError())
 
-    def _resume(self, name: str, value: Any, error: Exception | None) -> None:
+    def _resume(self, name: str, value: Any, error: BaseException | None) -> None:
         wait = self.waits.pop(name)
         if wait.has_timer:
             Protocol.cancel_timer(self.process, _timer(name, wait.kind))
+        if wait.is_due:
+            Protocol.cancel_timer(self.process, _due_timer(name))
         if not self.step.group.has_duplicates:
             self._abandoned.update(wait.open_calls())
-        self.origin = wait.origin
+        self.origin, self._request = wait.origin, wait.request
         self._run(name, value, error)
 
-    def _run(self, name: str, value: Any, error: Exception | None) -> None:
+    def _run(self, name: str, value: Any, error: BaseException | None) -> None:
         stack = self._stacks[name]
         while True:
             try:
@@ -296,7 +389,7 @@ class Tasks:
             except StopIteration as end:
                 del self._stacks[name]
                 return self._finish(end.value, None)
-            except Exception as raised:
+            except BaseException as raised:
                 del self._stacks[name]
                 return self._finish(None, raised)
             if type(awaited) is not Awaitable:
@@ -355,7 +448,7 @@ class Tasks:
             self.step.effects.append(("send", to, request))
         self._repeated.update(calls if is_repeat else ())
         wait = Wait(awaited.kind, self.origin, tuple(calls), awaited.needed)
-        return wait._replace(has_timer=has_timer, repeatable=repeatable)
+        return wait._replace(has_timer=has_timer, repeatable=repeatable, request=self._request)
 
     def _new_number(self, to: Any, taken: list[tuple[Any, Any]]) -> Any:
         life = self._attributes.get(INCARNATION, 0)
@@ -379,7 +472,7 @@ def close(stacks: dict[str, _Native]) -> None:
     """Ends the coroutines of a run on plain objects. What their `finally` blocks do is ignored."""
     for stack in stacks.values():
         for _ in range(100):
-            with contextlib.suppress(Exception):
+            with contextlib.suppress(BaseException):
                 stack.coroutine.close()
 
 

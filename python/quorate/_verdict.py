@@ -66,8 +66,11 @@ class Verdict:
 
     @property
     def proved(self) -> bool:
-        """Whether every run within the bounds was searched, and none violates a requirement."""
-        return self.outcome == "proved"
+        """Whether every run within the bounds was searched, and none violates a requirement.
+
+        It is false for "proved only if", because a counterexample is then known. See `only_if`.
+        """
+        return self.outcome == "proved" and not self.only_if
 
     @property
     def within_bounds(self) -> bool:
@@ -150,7 +153,7 @@ class Verdict:
         parts = [f'{pre}<b style="color: {colour}">{word}</b>{html.escape(details)}</pre>']
         if self.traceback:
             parts.append(f"{pre}{html.escape(self.traceback)}</pre>")
-        if self.svg and not self.proved:
+        if self.svg and self.outcome != "proved":
             # As an image, its styles cannot leak into the notebook.
             source = f"data:image/svg+xml;base64,{base64.b64encode(self.svg.encode()).decode()}"
             parts.append(f'<img alt="The run" style="max-width: 100%" src="{source}">')

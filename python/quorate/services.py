@@ -1,5 +1,13 @@
 """Services that many designs need. Each is a few lines: copy one, or extend it, to change it.
 
+They promise no more than real services do through their usual clients. A design that may rely on
+more names it in `assumes`, and the verdict then lists it:
+
+- "definite-refusals": a `compare_and_set` or an `acquire` that is refused has had no effect.
+- "ordered-delivery": a `Queue` delivers its items for the first time in the order of the puts.
+
+In the checked class, that holds for all services. In a subclass of a service, it holds for that.
+
 >>> import quorate as q
 >>> from quorate.services import KeyValueStore
 >>> class Counter(q.Protocol, n=2):
@@ -15,14 +23,31 @@
 
 from __future__ import annotations
 
+from types import MappingProxyType
 from typing import Any
 
 from ._api import Service
 from ._roles import action
 
 
-class KeyValueStore(Service):
-    """A linearizable map with compare-and-set, as etcd, DynamoDB or S3 give one."""
+class _Conditional(Service):
+    """A service with writes that it may refuse."""
+
+    _quorate_guarantees = MappingProxyType(
+        {"definite-refusals": "a refusal by {} has had no effect"}
+    )
+
+    def _report_success(self) -> bool:
+        """Returns what the caller learns of a write that has taken effect.
+
+        If the reply is lost, the client's library sends the write again, and reports that the
+        second copy was refused. boto3, obstore and redis-py do so, and TCP does not prevent it.
+        """
+        return self._guarantees("definite-refusals") or self.any_of([True, False])
+
+
+class KeyValueStore(_Conditional):
+    """A linearizable map with compare-and-set."""
 
     def start(self) -> None:
         self.data: dict[Any, Any] = {}
@@ -38,14 +63,18 @@ class KeyValueStore(Service):
         self.data.pop(key, None)
 
     def compare_and_set(self, key: Any, expected: Any, value: Any) -> bool:
-        """Sets a key if it has the expected value, where `None` means none. Returns if it did."""
-        is_expected = self.data.get(key) == expected
-        if is_expected:
-            self.data[key] = value
-        return bool(is_expected)
+        """Sets a key if it has the expected value, where `None` means none.
+
+        After `True` the key was set. After `False` it may have been set too, unless the design
+        assumes "definite-refusals".
+        """
+        if self.data.get(key) != expected:
+            return False
+        self.data[key] = value
+        return self._report_success()
 
 
-class Lease(Service):
+class Lease(_Conditional):
     """A lock that expires after `duration_ms`, whether or not its holder knows.
 
     Under asynchrony that can be at any time. With `timing = "synchronous"` it is exact.
@@ -57,11 +86,16 @@ class Lease(Service):
         self.holder: Any = None
 
     def acquire(self) -> bool:
-        """Takes the lease if it is free, or renews it for its holder. Returns if it did."""
-        if self.holder in (None, self.caller):
-            self.holder = self.caller
-            self.set_timer("expiry", ms=self.duration_ms)
-        return bool(self.holder == self.caller)
+        """Takes the lease if it is free, or renews it for its holder.
+
+        After `True` it was taken. After `False` it may have been taken too, unless the design
+        assumes "definite-refusals".
+        """
+        if self.holder not in (None, self.caller):
+            return False
+        self.holder = self.caller
+        self.set_timer("expiry", ms=self.duration_ms)
+        return self._report_success()
 
     def release(self) -> None:
         if self.holder == self.caller:
@@ -88,7 +122,11 @@ class FencedLease(Lease):
 
 
 class Queue(Service):
-    """A queue that delivers each item at least once, as SQS does. Equal items count as one."""
+    """A queue that delivers each item at least once, in any order. Equal items count as one."""
+
+    _quorate_guarantees = MappingProxyType(
+        {"ordered-delivery": "{} delivers in the order of the puts"}
+    )
 
     def start(self) -> None:
         self.ready: list[Any] = []
@@ -99,10 +137,15 @@ class Queue(Service):
             self.ready.append(item)
 
     def take(self) -> Any:
-        """Returns the oldest item that is ready, or `None`. It comes back unless acknowledged."""
+        """Returns an item that is ready, or `None` if none is. It comes back unless acknowledged.
+
+        It is any such item, or the oldest if the design assumes "ordered-delivery".
+        """
         if not self.ready:
             return None
-        item = self.ready.pop(0)
+
+        has_choice = len(self.ready) > 1 and not self._guarantees("ordered-delivery")
+        item = self.ready.pop(self.any_of(range(len(self.ready))) if has_choice else 0)
         if item not in self.taken:
             self.taken.append(item)
         return item

@@ -136,6 +136,8 @@ NEEDED = {
     "no-duplicates": (lambda: Sender, {"n": 1}),
     "fifo": (lambda: InOrder, {"n": 1}),
     "no-restarts": (lambda: Voter, {"n": 2, "f": 1}),
+    "no-pauses": (lambda: case("../binding/hidden_rules.py:UnfencedLease"), {"n": 2}),
+    "no-repeated-requests": (lambda: case("../binding/hidden_rules.py:CheckThenPay"), {"n": 1}),
 }
 
 
@@ -144,7 +146,8 @@ def test_a_rule_that_a_proof_needs_is_named_unless_it_is_declared(rule):
     make, group = NEEDED[rule]
     verdict = q.check(cls := make(), **group)
     (condition,) = verdict.only_if
-    assert verdict.proved and "only if" in repr(verdict).splitlines()[0]
+    assert verdict.outcome == "proved" and "only if" in repr(verdict).splitlines()[0]
+    assert not verdict.proved
     assert condition["assumes"] in verdict.assumes
     call = next(line for line in repr(verdict).splitlines() if "q.check(" in line)
     assert condition["violated"] in eval(call, {"q": q, cls.__name__: cls}).violated
@@ -154,7 +157,11 @@ def test_a_rule_that_a_proof_needs_is_named_unless_it_is_declared(rule):
 
 @pytest.mark.parametrize(
     ("rule", "attribute"),
-    [("immediate-self-messages", "queue_self_messages"), ("all-requests", "optional_requests")],
+    [
+        ("immediate-self-messages", "queue_self_messages"),
+        ("all-requests", "optional_requests"),
+        ("no-repeated-requests", "repeat_requests"),
+    ],
 )
 def test_a_class_can_drop_a_rule(rule, attribute):
     make, group = NEEDED[rule]

@@ -38,6 +38,7 @@ def possible_orders(events):
 def check(events, allowed):
     class Generated(q.Protocol):
         problem, faults, timing = None, "none", "synchronous"
+        assumes = ["no-pauses"]
 
         def start(self):
             self.cause(self.me)

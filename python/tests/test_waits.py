@@ -59,6 +59,9 @@ class Counter(q.Protocol, n=2, f=0):
 
 
 class Retrying(Counter):
+    # Otherwise every attempt may be counted and yet refused, and the count has no bound.
+    assumes = ["definite-refusals"]
+
     async def on_input(self):
         while True:
             old = await self.store.get("count")
