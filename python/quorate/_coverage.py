@@ -402,8 +402,8 @@ class Coverage:
                 owners = (getattr(cls, found.name, None) for cls in self._classes)
                 named = (function.__globals__.get(found.name), *owners)
                 helpers = {it for it in named if inspect.isfunction(it)}
-                if len(helpers) == 1 and (helper := (*helpers, found.wanted)) not in functions:
-                    functions.append(helper)
+                if len(helpers) == 1 and (call := (helpers.pop(), found.wanted)) not in functions:
+                    functions.append(call)
         return points
 
     def _add_conclusion(self, outer: types.CodeType, conclusion: ast.AST, point: Point) -> int:

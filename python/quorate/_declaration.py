@@ -229,7 +229,8 @@ class Declaration:
         for role in (self.members, *self.roles):
             offered = _guarantees_of(role)
             # A rule of the model holds for all processes, so a role can only repeat the design's.
-            own = [] if role.is_group else _assumed_by(role.cls, [*offered, *assumed])
+            has_own = not role.is_group and "assumes" in written(role.cls)
+            own = _assumed_by(role.cls, [*offered, *assumed]) if has_own else []
             role.guarantees = {*assumed, *own} & offered.keys()
             self.guarantees += [offered[it].format(role.name) for it in sorted(role.guarantees)]
 

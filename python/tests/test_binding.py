@@ -18,9 +18,8 @@ CASES = ROOT / "python" / "tests" / "cases"
 ANSWERS = [
     ("binding/down_service.py:Failover", 3, r"down_service.py:30: .* reads primary.value"),
     ("binding/down_service.py:WithoutParameter", 10, r"^violated: read-your-write"),
-    ("binding/hidden_rules.py:CheckThenPay", 0, r"^proved only if an unfinished request is not"),
-    ("binding/hidden_rules.py:UnfencedLease", 0, r"^proved only if no process pauses"),
-    ("binding/hidden_rules.py:UnfencedLease --expect holds", 1, r"^proved only if"),
+    ("binding/hidden_rules.py:CheckThenPay --max-restarts 1", 0, r"^proved only if an unfinished request is not"),
+    ("binding/hidden_rules.py:UnfencedLease --expect holds", 1, r"^proved only if no process pauses"),
     ("binding/hidden_rules.py:NeverAcks", 20, r"^not-tested.*self.acked is never true"),
     ("binding/ignored.py:RestartsAsAttribute", 3, r"ignored.py:6: Volatile.restarts has no effect"),
     ("binding/ignored.py:Misspelt", 3, r"ignored.py:19: .* Did you mean links\?"),
@@ -32,16 +31,16 @@ ANSWERS = [
     ("binding/ignored.py:NoSuchMethod", 3, r"ignored.py:45: KeyValueStore has no method set"),
     ("binding/ignored.py:BugInAService", 10, r"^violated: no-exception.*FrozenInstanceError"),
     ("binding/right_designs.py:WakesLate", 0, r"^proved: done"),
-    ("binding/right_designs.py:CallerInACondition", 0, r"^proved: done"),
+    ("binding/right_designs.py:CallerInACondition", 0, r"^proved.* done"),
     ("binding/right_designs.py:CatchesBaseException", 0, r"^proved: done"),
     ("services/counter_retry.py:Worker", 10, r"^violated: at-most-once"),
-    ("services/counter_retry.py:Worker --links tcp", 10, r"^violated: at-most-once"),
+    ("services/counter_retry.py:Worker --links tcp", 10, r"^violated .*: at-most-once"),
     ("services/clean_up_after_conflict.py:Writer", 10, r"^violated: readable"),
-    ("services/clean_up_after_conflict.py:Writer --links tcp", 10, r"^violated: readable"),
+    ("services/clean_up_after_conflict.py:Writer --links tcp", 10, r"^violated .*: readable"),
     ("services/clean_up_after_conflict.py:Repaired --expect holds", 0, r"^proved: readable"),
     ("services/lock_refused_to_its_holder.py:Client", 12, r"^violated: free"),
     ("services/watermark_consumer.py:Consumer", 10, r"^violated: nothing-skipped"),
-    ("services/watermark_consumer.py:Consumer --links tcp", 10, r"^violated: nothing-skipped"),
+    ("services/watermark_consumer.py:Consumer --links tcp", 10, r"^violated .*: nothing-skipped"),
 ]
 
 

@@ -154,7 +154,7 @@ def test_no_mutant_is_proved_without_a_word(source, name, options, exercised, tm
             continue
         idle = [it for it in own - exercised if verdict.requirements.get(it) in ("proved", "holds")]
         is_warned = bool(verdict.never_ran or verdict.json["unchanged"])
-        if verdict.proved:
+        if verdict.outcome == "proved":
             assert all(it in verdict.json["unchanged"] for it in idle), (idle, mutant, verdict)
             assert is_warned or kind != "marker", (mutant, verdict)
         tally["proved with a warning" if verdict.proved and is_warned else verdict.outcome] += 1

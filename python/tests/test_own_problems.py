@@ -182,6 +182,7 @@ class Client(q.Protocol):
 
 class Server(q.Protocol):
     sequential, clients, count = Tickets, q.role(Client, 2), q.durable(0)
+    links = "reliable"
 
     def on_message(self, sender, message):
         self.count += 1

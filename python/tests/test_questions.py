@@ -24,6 +24,7 @@ def test_links_repeat_a_message_only_if_they_may(file, n):
 def test_tcp_keeps_the_order_may_lose_and_never_repeats():
     class Rising(q.Protocol):
         problem, links, largest_step = None, "tcp", 2
+        assumes = ["fifo"]
 
         def start(self):
             self.latest = 0

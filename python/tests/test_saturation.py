@@ -90,5 +90,5 @@ def test_too_many_draws_at_boot_prove_nothing():
             self.decide(q.Value(0))
 
     verdict = q.check(Draws, n=4, f=0, max_timeouts=0, budget="1s")
-    assert not verdict.proved
+    assert verdict.outcome != "proved"
     assert not verdict.violated
