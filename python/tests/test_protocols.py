@@ -244,7 +244,7 @@ def test_the_verdict_does_not_depend_on_the_number_of_threads():
 
 
 class Claim(q.Protocol):
-    problem, leads = None, False
+    problem, leads, assumes = None, False, ["immediate-self-messages"]
 
     def on_input(self, value):
         self.leads = not hasattr(self, "follows")
@@ -318,6 +318,7 @@ def test_lattice_agreement():
 
 class Sequencer(q.Protocol):
     problem, faults, fifo = "replicated-log", "none", True
+    links = "reliable"
     written = slots = 0
 
     def on_input(self, value):
