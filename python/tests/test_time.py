@@ -38,7 +38,7 @@ def possible_orders(events):
 def check(events, allowed):
     class Generated(q.Protocol):
         problem, faults, timing = None, "none", "synchronous"
-        assumes = ["no-pauses"]
+        assumes = ["no-pauses", "no-duplicates"]
 
         def start(self):
             self.cause(self.me)
