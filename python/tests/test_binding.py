@@ -18,8 +18,16 @@ CASES = ROOT / "python" / "tests" / "cases"
 ANSWERS = [
     ("binding/down_service.py:Failover", 3, r"down_service.py:30: .* reads primary.value"),
     ("binding/down_service.py:WithoutParameter", 10, r"^violated: read-your-write"),
-    ("binding/hidden_rules.py:CheckThenPay --max-restarts 1", 0, r"^proved only if an unfinished request is not"),
-    ("binding/hidden_rules.py:UnfencedLease --expect holds", 1, r"^proved only if no process pauses"),
+    (
+        "binding/hidden_rules.py:CheckThenPay --max-restarts 1",
+        0,
+        r"^proved only if an unfinished request is not",
+    ),
+    (
+        "binding/hidden_rules.py:UnfencedLease --expect holds",
+        1,
+        r"^proved only if no process pauses",
+    ),
     ("binding/hidden_rules.py:NeverAcks", 20, r"^not-tested.*self.acked is never true"),
     ("binding/ignored.py:RestartsAsAttribute", 3, r"ignored.py:6: Volatile.restarts has no effect"),
     ("binding/ignored.py:Misspelt", 3, r"ignored.py:19: .* Did you mean links\?"),

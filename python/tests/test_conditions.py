@@ -24,7 +24,7 @@ CASES = [
     (f"{UPGRADE} 'never reply != None'", 10, "violated"),
     ("check idle_is_minus_one.py:IdleIsNone -n 2", 12, "violated: no-deadlock"),
     ("check idle_is_minus_one.py:IdleIsMinusOne -n 2", 12, "violated: no-deadlock"),
-    ("check timed_ping.py -n 2 --max-crashes 0", 0, "proved: accuracy"),
+    ("check timed_ping.py -n 2 --max-crashes 0", 0, "proved only if no process pauses: accuracy"),
 ]
 
 

@@ -137,7 +137,10 @@ NEEDED = {
     "fifo": (lambda: InOrder, {"n": 1}),
     "no-restarts": (lambda: Voter, {"n": 2, "f": 1}),
     "no-pauses": (lambda: case("../binding/hidden_rules.py:UnfencedLease"), {"n": 2}),
-    "no-repeated-requests": (lambda: case("../binding/hidden_rules.py:CheckThenPay"), {"n": 1, "max_restarts": 1}),
+    "no-repeated-requests": (
+        lambda: case("../binding/hidden_rules.py:CheckThenPay"),
+        {"n": 1, "max_restarts": 1},
+    ),
 }
 
 
