@@ -211,8 +211,9 @@ class Tasks:
         """Lets the tasks go on that wait for no message and no time.
 
         Returns those that do so by a fair action, which may come at any time. Under synchrony a
-        task that is ready gets a timer of no duration instead. It still takes a step of its own, so
-        predicates see the state between, and other events of the same instant may come first.
+        task that is ready also gets a timer of no duration, so no time passes before it goes on.
+        It keeps its action, because a bound on timeouts may keep that timer from firing. Either
+        way it takes a step of its own, so predicates see the state between.
         """
         prompt = [name for name, it in self.waits.items() if it.kind in ("until", "spawn")]
         pausing = [name for name, it in self.waits.items() if it.kind == "pause"]
@@ -222,14 +223,12 @@ class Tasks:
         ready = [name for name in sorted(prompt) if self._is_ready(name)]
         if not ready:
             self._streak = 0
-        if self._streak >= STREAK_MAX:
-            return ready + pausing
 
         for name in ready:
-            if not self.waits[name].is_due:
+            if self._streak < STREAK_MAX and not self.waits[name].is_due:
                 self.waits[name] = self.waits[name]._replace(is_due=True)
                 Protocol.set_timer(self.process, _due_timer(name), 0)
-        return pausing
+        return ready + pausing
 
     def _is_ready(self, name: str) -> bool:
         """Returns true if a task that waits for no message and no time can go on."""
@@ -258,7 +257,7 @@ class Tasks:
             self._receive(arguments[0], event)
         elif handler == "action" and (name := str(event).removeprefix("resume ")) != event:
             if self._is_ready(name):
-                self._resume(name, None, None)
+                self._go_on(name)
         elif handler == "action":
             # An action does not begin again while it waits.
             return event in self.waits
@@ -266,8 +265,7 @@ class Tasks:
             self.waits[due] = self.waits[due]._replace(is_due=False)
             # Another step of the same instant may have made the condition false again.
             if self._is_ready(due):
-                self._streak = min(self._streak + 1, STREAK_MAX)
-                self._resume(due, None, None)
+                self._go_on(due)
         else:
             timers = {
                 _timer(name, it.kind): name for name, it in self.waits.items() if it.has_timer
@@ -276,6 +274,11 @@ class Tasks:
                 return False
             self._expire(timers[event])
         return True
+
+    def _go_on(self, name: str) -> None:
+        if self.step.group.is_synchronous:
+            self._streak = min(self._streak + 1, STREAK_MAX)
+        self._resume(name, None, None)
 
     def _due_task(self, timer: Any) -> str | None:
         due = {_due_timer(name): name for name, wait in self.waits.items() if wait.is_due}

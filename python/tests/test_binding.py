@@ -226,6 +226,14 @@ def test_under_synchrony_a_task_begins_at_once_and_in_a_step_of_its_own():
     assert q.check(Watched).violated == ["unseen"]
 
 
+def test_a_bound_on_timeouts_does_not_hold_back_a_task_that_is_ready():
+    class Unfinished(Prompt):
+        def invariant_unfinished(self):
+            return self.phase != "done"
+
+    assert q.check(Unfinished, max_timeouts=0).violated == ["unfinished"]
+
+
 def test_tasks_that_spawn_each_other_for_ever_do_not_stop_the_clock():
     class Spinning(Prompt):
         async def finish(self):
