@@ -8,6 +8,9 @@ use quorate_kernel::{DataType, Epoch, Form, Process, Reflect, Renamed, Renaming,
 
 /// A term that a protocol reports to the monitors. It is made of a number or of an opaque
 /// [`Epoch`].
+///
+/// The outputs that are made of it have the term as a number, for the monitors. A handler must not
+/// compute with that number, because the proof for all ballots cannot notice such a use.
 #[derive(Clone, Copy, Debug)]
 pub struct ReportedTerm(pub(super) u32);
 
