@@ -46,6 +46,12 @@ enum Alarm {
 }
 
 impl Trickster {
+    /// Changes the state on a condition. Returns false, so that no search finds a violation.
+    fn mark_if(&mut self, condition: bool) -> bool {
+        self.is_marked |= condition;
+        false
+    }
+
     fn succeeds(&mut self, cx: &mut Context<'_, Self>) -> bool {
         let hash = |ballot| BuildHasherDefault::<DefaultHasher>::default().hash_one(ballot);
         let (trick, constant) = *cx.config;
@@ -53,13 +59,10 @@ impl Trickster {
         let is_fourth_ballot = ballot_key(self.latest) == 2 << 16 | 2;
         match trick {
             DECIDES_BY_KEY => is_fourth_ballot,
-            MARKS_BY_KEY => {
-                self.is_marked |= is_fourth_ballot;
-                false
-            }
+            MARKS_BY_KEY => self.mark_if(is_fourth_ballot),
             HASH => hash(self.latest) != hash(self.first),
-            TEXT => self.latest.to_string().starts_with("40."),
-            IDLE_DRAW => cx.ballot_above(self.first) < self.latest,
+            TEXT => self.mark_if(self.latest.to_string().starts_with("40.")),
+            IDLE_DRAW => self.mark_if(cx.ballot_above(self.first) < self.latest),
             HIDDEN => {
                 self.hidden.ballot = self.latest;
                 false
@@ -189,13 +192,15 @@ fn the_search_with_real_ballots_refuses_what_the_layers_accept() -> Result<()> {
     let mut question = question(HASH, 4);
     question.files.certificate = Some(path.clone());
     protocol::<Trickster>().check(&question)?.assert_proved();
-    let certificate = std::fs::read_to_string(&path).expect("it is written");
+    let bytes = std::fs::read(&path).expect("it is written");
+    let certificate: serde_json::Value = serde_json::from_slice(&bytes).expect("it is JSON");
 
     let mut catalogue = Catalogue::known().clone();
     catalogue.add(protocol::<Trickster>().into());
     let verify = |trick: u64| {
-        let edited = certificate.replace("trick=0", &format!("trick={trick}"));
-        std::fs::write(&path, edited).expect("the folder is writable");
+        let mut edited = certificate.clone();
+        edited["question"]["set"] = serde_json::json!([format!("trick={trick}")]);
+        std::fs::write(&path, edited.to_string()).expect("the folder is writable");
         CertificateFile::read(&path).expect("it has the schema")?.verify(&catalogue)
     };
 
