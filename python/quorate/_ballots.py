@@ -96,19 +96,21 @@ def with_footprints(cls: type, variables: Sequence[str]) -> type:
     """Returns a subclass whose instances note in their step which variables they read and set."""
     bits = {name: 1 << min(at, VARIABLES - 1) for at, name in enumerate(variables)}
     other, every = 1 << VARIABLES - 1, (1 << VARIABLES) - 1
-    constants = {name: 0 for name in dir(cls) if name not in bits}
-    whole = dict.fromkeys(["__dict__", "__getstate__", "__reduce__", "__reduce_ex__"], every)
-    read, step = {**constants, **bits, **whole}, cls._quorate.__get__  # type: ignore[attr-defined]
+    whole = ("__dict__", "__getstate__", "__reduce__", "__reduce_ex__")
+    step = cls._quorate.__get__  # type: ignore[attr-defined]
     base: Any = cls
 
     def get(process: Any, name: str) -> Any:
-        is_hidden = name in constants and name in base.__getattribute__(process, "__dict__")
-        step(process).variables_read |= other if is_hidden else read.get(name, other)
+        # A constant or a method of the class counts as `other`, because `setattr` could hide it.
+        # As long as no step sets that variable, reading it ties no parts together.
+        step(process).variables_read |= every if name in whole else bits.get(name, other)
+        if name == "__dict__":
+            # Whoever has the dictionary, as from `vars`, can add and remove any attribute.
+            step(process).variables_set |= every
         return base.__getattribute__(process, name)
 
     def put(process: Any, name: str, *value: Any) -> None:
-        # An attribute that no line assigns by its name may hide a constant of the class.
-        step(process).variables_set |= bits.get(name, every if name in read else other)
+        step(process).variables_set |= every if name in whole else bits.get(name, other)
         (base.__setattr__ if value else base.__delattr__)(process, name, *value)
 
     members = {"__getattribute__": get, "__setattr__": put, "__delattr__": put}

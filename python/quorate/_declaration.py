@@ -28,8 +28,6 @@ from ._threshold import ThresholdRounds, check_class
 _FAULTS = ("none", "crash", "omission", "general-omission", "byzantine")
 
 _NEW_BALLOTS = ("ballot_above", "epoch_above")
-#: With these a handler can reach an attribute past `with_footprints`.
-_UNTRACED = ("__getattribute__", "__setattr__", "__delattr__", "__getstate__", "__dict__")
 
 #: The rules of the model, in the order of `Assumption::ALL` in the kernel.
 ASSUMPTIONS = (
@@ -88,7 +86,7 @@ class Declaration:
         has_ballots = not self.inspection.attributes.keys().isdisjoint(_NEW_BALLOTS)
         # Whether an action is enabled depends on attributes that no step may have read.
         may_have_parts = has_ballots and not (self.roles or self.members.actions or self.has_tasks)
-        may_have_parts &= self.inspection.attributes.keys().isdisjoint(_UNTRACED)
+        may_have_parts &= not self.inspection.may_bypass_tracing
         #: The attributes by which a proof for all ballots may divide a process into parts.
         self.variables = sorted({*self.inspection.assigned, *self.durable_names}) * may_have_parts
         self.coverage = Coverage(

@@ -47,6 +47,8 @@ _CONTAINERS = (list, dict, set, collections.deque, bytearray)
 _DESCRIPTORS = (property, classmethod, functools.cached_property, functools.partialmethod)
 #: The types whose objects keep their identity when a state is copied.
 _UNIQUE_TYPES = (type(None), bool, type, enum.Enum)
+#: With these a handler can reach an attribute past `with_footprints`.
+_UNTRACED = ("__getattribute__", "__setattr__", "__delattr__", "__getstate__", "__dict__")
 _UNKNOWN = object()
 _KEEP = "Keep it in an attribute of self."
 
@@ -109,6 +111,8 @@ class Inspection:
         self.shared: dict[int, tuple[Any, Use]] = {}
         #: Whether the code may tell a subclass of `dict` or `set` from its base, or bypass it.
         self.needs_exact_types = False
+        #: Whether the code may reach an attribute without its class noticing, as `inspect` can.
+        self.may_bypass_tracing = False
         self._copies: list[tuple[Any, Any, Use]] = []
         self._slots: list[tuple[Any, str, Any, Use]] = []
         self._visited: dict[int, Any] = {}
@@ -227,6 +231,7 @@ class Inspection:
             for name, advice in _BUILTINS.items():
                 if thing is getattr(builtins, name) and use.function != "__hash__":
                     raise ProtocolError(f"{use.function} uses {name}. {advice}", use.place)
+        self.may_bypass_tracing |= "inspect" in modules
         for module in filter(None, map(_forbidden_module, modules)):
             user = use.function or use.name
             raise ProtocolError(f"{user} uses {module.lstrip('_')}. {_MODULES[module]}", use.place)
@@ -249,6 +254,7 @@ class Inspection:
         for instruction, place in instructions(code):
             operation, target = instruction.opname, instruction.argval
             self.can_raise |= operation == "RAISE_VARARGS"
+            self.may_bypass_tracing |= isinstance(target, str) and target in _UNTRACED
             is_outer = "DEREF" in operation and target in code.co_freevars
             if operation.startswith(("STORE", "DELETE")) and (is_outer or "GLOBAL" in operation):
                 kind = "outer variable" if is_outer else "global"

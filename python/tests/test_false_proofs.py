@@ -102,3 +102,51 @@ def test_the_line_that_ignores_an_old_message_counts_as_covered():
     verdict = check("last_voting", rounds="any", max_timeouts=0, **GROUP)
     assert verdict.proved
     assert not any("27" in place for place in verdict.never_ran), verdict
+
+
+TIRED = """
+import inspect
+
+class Announce(q.Protocol):
+    promises = ["agreement", "irrevocability"]
+    tired = False
+
+    def start(self):
+        self.ballot, self.waited, self.fresh = q.Ballot(), 0, True
+        self.set_timer("tick", ms=100)
+
+    def on_input(self, value):
+        pass
+
+    def on_timer(self, name):
+        self.set_timer("tick", ms=100)
+        self.ballot = self.ballot_above(self.ballot)
+        if self.me == 0:
+            self.broadcast(("learn", self.ballot))
+        else:
+            self.waited = self.choose([0, min(self.waited + 1, 20)])
+            if self.waited == 20:
+                {write}
+
+    def on_message(self, sender, message):
+        self.decide(1 if {read} else 0)
+"""
+
+
+@pytest.mark.parametrize(
+    "tiring, is_tired",
+    [
+        ('setattr(self, "tired", True)', "self.tired"),
+        ("vars(self).update(tired=True)", "self.tired"),
+        ('vars(self).pop("fresh", None)', 'not hasattr(self, "fresh")'),
+        ("self.tired = True", 'inspect.getattr_static(self, "tired")'),
+        ("self.tired = True", 'getattr(object, "__getattribute__")(self, "tired")'),
+    ],
+)
+def test_an_indirect_access_ties_the_parts_of_a_process_together(write, tiring, is_tired):
+    """After 20 timeouts p1 is tired, and decides wrongly. The proof took the timer and the handler
+    of messages for independent parts, so the copy that handled messages was never tired."""
+    file = write(TIRED.format(write=tiring, read=is_tired))
+    verdict = q.check(load(str(file), None), rounds="any", n=2, f=1, inputs="0,0", **BRIEF)
+    assert "There is no proof for all ballots" in str(verdict)
+    assert "ballots" not in verdict.unbounded

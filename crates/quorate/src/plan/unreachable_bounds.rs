@@ -17,8 +17,9 @@ pub(super) fn check(asked: &Experiment) -> Result<()> {
     let (bounds, search) = (&asked.question.bounds, &asked.question.search);
     check_crashes(asked)?;
 
+    // The word `any` only lifts the search's own bound, and names no number of lies.
     let has_traitors = asked.faults == Faults::Byzantine;
-    if !has_traitors && bounds.max_lies > Some(Max::Count(0)) {
+    if !has_traitors && matches!(bounds.max_lies, Some(Max::Count(1..))) {
         refuse!("max-lies" => "no process lies in this model: leave out `max-lies`, or add \
             `faults = byzantine`");
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use quorate::kernel::engine::{self, HandlerEvent};
 use quorate::kernel::{Annotations, Effects, InputOf, OutputOf, TimerCommand};
@@ -62,12 +62,15 @@ impl Spoken for LeaderElection {
 }
 
 /// Data whose text is its fingerprint. With a faster hash, two messages have had the same one.
+///
+/// The fingerprint is made of the full text, because ballots have no hash while a node runs.
 #[derive(Clone)]
 struct Hashed<T>(T);
 
-impl<T: Hash> Debug for Hashed<T> {
+impl<T: Debug> Debug for Hashed<T> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "Data {:x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(&self.0))
+        let text = format!("{:?}", self.0);
+        write!(out, "Data {:x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(text))
     }
 }
 
