@@ -361,3 +361,26 @@ def test_a_lease_that_is_refused_may_be_held_unless_its_own_class_promises_more(
     assert q.check(Client, require="usual").violated
     verdict = q.check(Client, require="definite")
     assert verdict.proved and "a refusal by definite has had no effect" in verdict.assumes
+
+
+def test_another_setting_is_not_called_proved_if_it_needs_a_further_rule(write):
+    """Only the default setting was tried with duplicates, and the other was "also proved"."""
+    file = write(
+        """
+        class Store(q.Service):
+            total = 0
+            def add(self): self.total += 1
+            def set(self): self.total = 1
+
+        class Writer(q.Protocol, n=1, f=0):
+            store = q.role(Store)
+            mode = q.parameter("set", "add")
+            async def on_input(self):
+                if self.mode == "set": await self.store.set()
+                else: await self.store.add()
+            def invariant_once(self, store): return store.total <= 1
+        """
+    )
+    answer = quorate("check", file, "-v")
+    assert "Another setting is proved only if no message is repeated" in answer.stdout
+    assert "--set mode=add" in answer.stdout

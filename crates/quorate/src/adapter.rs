@@ -127,10 +127,18 @@ impl Adapter {
             let open = || this.open(name, n, naming, deadline);
             let session = open()?;
             check_keys(&question)?;
-            let asked = experiment(&session, question.clone())?;
+            let mut asked = experiment(&session, question.clone())?;
 
             let mut ledger = search(&asked);
             session.check().map_err(Error::Adapter)?;
+            let is_clean = ledger
+                .as_ref()
+                .is_ok_and(|one| violated(one).next().is_none() && !one.is_interrupted());
+            if is_clean && let Some(judged) = late_liveness(&session, &asked)? {
+                asked = asked.with_code(entry(&session, judged, question.model.faults))?;
+                ledger = search(&asked);
+                session.check().map_err(Error::Adapter)?;
+            }
             if let Some(ledger) = ledger.as_mut().ok().filter(|ledger| may_hide_worse(ledger))
                 && !session.is_overdue()
             {
@@ -256,8 +264,9 @@ impl Adapter {
         let judges_views = asked.descriptor.promises.contains(&Facts::CONVERGES);
         if let Some(view) = coverage.unreadable_view.as_ref().filter(|_| is_clean && judges_views) {
             return Err(Error::Adapter(format!(
-                "writes `now alive {view}`, which cannot be compared with the nodes that are up: \
-                list only those, as in `now alive p0 p2`, and give other data another key"
+                "writes `now {view}`, which cannot be compared with the nodes that are up: list \
+                only those, as in `now alive p0 p2` or `now leader p1`, and give other data \
+                another key"
             )));
         }
         let is_whole =
@@ -372,9 +381,7 @@ fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experime
     };
     let named = Judged { panics: true, ..Judged::among(&question.subject.require) };
     let asked = new(&question, named)?;
-    let is_guided = question.method == Method::Check
-        && !asked.is_bounded()
-        && asked.timing() == Timing::Asynchronous;
+    let is_guided = is_guided(&asked);
     check_model(&asked, session, is_guided)?;
     if is_guided && question.subject.require.is_empty() {
         return new(&question, usual_liveness(session, &asked));
@@ -384,6 +391,24 @@ fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experime
         question.subject.set.entry("each".into()).or_insert_with(|| FEW_CALLS.into());
     }
     new(&question, named)
+}
+
+fn is_guided(asked: &Experiment) -> bool {
+    asked.question.method == Method::Check
+        && !asked.is_bounded()
+        && asked.timing() == Timing::Asynchronous
+}
+
+/// Returns what a check must judge, if its search has shown that this is more than the first boot
+/// suggested. For example, a failure detector may state its view only from its first timeout on.
+fn late_liveness(session: &Session, asked: &Experiment) -> Result<Option<Judged>> {
+    if !is_guided(asked) || !asked.question.subject.require.is_empty() {
+        return Ok(None);
+    }
+    let judged = Judged::among(asked.requirements()?.required.iter().map(|one| one.name));
+    let wanted = usual_liveness(session, asked);
+    let is_more = wanted.progress && !judged.progress || wanted.converges && !judged.converges;
+    Ok(is_more.then_some(wanted))
 }
 
 fn joiners(question: &Question) -> u16 {
@@ -591,6 +616,12 @@ fn limit_to(coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidenc
             Finding::Violated(_) | Finding::Open(_) => {}
             _ if is_open && required.class.is_liveness() => {
                 *finding = Finding::Open(Gap::Unrecovered);
+            }
+            // The nodes have stated facts, and no run has shown whether those converge.
+            _ if required.name == Facts::CONVERGES && !is_one_run && recoveries == 0 => {
+                let has_facts = coverage.changing_facts > 1;
+                *finding =
+                    if has_facts { Finding::Open(Gap::NothingCompared) } else { Finding::Vacuous };
             }
             _ if !is_tested => *finding = Finding::Vacuous,
             _ if lacks_crashes && required.name == Facts::CONVERGES => {

@@ -183,6 +183,8 @@ pub(crate) enum Gap {
             endless messages, or shorten its longest timer"
     )]
     Unrecovered,
+    #[display("no run has come to a state in which the facts of the nodes could be compared")]
+    NothingCompared,
     #[display("no run in which a node stays down was judged: raise --guided, or give a --budget")]
     NoLastingCrash,
     #[display("beyond this method")]

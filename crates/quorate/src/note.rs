@@ -9,12 +9,12 @@ use derive_more::Display;
 use quorate_adapter::Coverage;
 use quorate_all_sizes::Sizes;
 use quorate_fuzzer::{PREFIX_EVENTS, RECOVERY_DURATIONS, RECOVERY_TIMEOUTS};
-use quorate_kernel::{Faults, Group, Timing};
+use quorate_kernel::{Assumption, Faults, Group, Timing};
 use quorate_trace::Trace;
 use quorate_trace::text::{grouped, ms_text, plural};
 
 use crate::experiment::{Experiment, NEVER};
-use crate::phrase::{count, each};
+use crate::phrase::{assumed, count, each};
 use crate::question::{Keyword, Question, SEARCHED_MAX};
 use crate::script::{Message, Strategy};
 
@@ -312,6 +312,8 @@ pub enum Note {
     IdleCode(Box<Question>),
     #[display("Also proved: {_0}")]
     VariationProved(Box<Question>),
+    #[display("Another setting is proved only if {}: {}", assumed(*_0), _1.command())]
+    VariationProvedOnlyIf(Assumption, Box<Question>),
 
     // These notes are about random runs.
     #[display("The failing run of seed {seed} was minimised: from {} faults and {} requests to {} \

@@ -6,7 +6,7 @@ use crate::facts::Fact;
 use crate::lines::{Effects, Event, excerpt};
 use crate::table::{DOWN, Id, Step, Table};
 use crate::text::Text;
-use crate::view::{ALIVE, View};
+use crate::view::{ALIVE, LEADER, View, names_nobody};
 
 /// What the steps of a session have shown.
 #[derive(Clone, Debug, Default)]
@@ -39,7 +39,7 @@ pub struct Coverage {
     pub changing_facts: usize,
     /// Whether one of those has said which nodes are up, or which of them leads.
     pub has_views: bool,
-    /// A value of `now alive` that is no list of nodes, if there was one.
+    /// The key and the value of a line `now alive` or `now leader` that names no nodes as it should.
     pub unreadable_view: Option<String>,
     /// Whether some node had data that was not synced.
     pub has_unsynced: bool,
@@ -73,13 +73,23 @@ impl Coverage {
             panics: first_panic.map(|text| (panics, text.to_string())),
             ..Self::default()
         };
+        let (mut has_leader, mut unreadable_leader) = (false, None);
         for (key, value) in statuses().flat_map(|status| &status.now) {
-            if View::read(&key.text, &value.text, table.n).is_some() {
+            let line = || format!("{} {}", key.text, excerpt(&value.text));
+            if let Some(view) = View::read(&key.text, &value.text, table.n) {
                 new.has_views = true;
-            } else if *key.text == ALIVE && new.unreadable_view.is_none() {
-                new.unreadable_view = Some(excerpt(&value.text));
+                has_leader |= matches!(view, View::Leader(_));
+            } else if *key.text == ALIVE {
+                new.unreadable_view.get_or_insert_with(line);
+            } else if *key.text == LEADER && !names_nobody(&value.text) {
+                unreadable_leader.get_or_insert_with(line);
             }
         }
+        // An adapter may describe an unsettled election in words, if it names a settled leader.
+        if !has_leader {
+            new.unreadable_view = new.unreadable_view.or(unreadable_leader);
+        }
+
         for (&(from, event), step) in taken() {
             match &table.events[event as usize] {
                 Event::Timer(name) => insert_kind(&mut new.timers, name),

@@ -157,6 +157,8 @@ pub struct Facts {
     /// The sets of members that each node has stated last, and all that any has stated.
     members: BTreeMap<Process, Vec<Members>>,
     all_members: BTreeSet<Members>,
+    /// The nodes that a call has named, or that have got a call which is no command and names none.
+    may_have_left: Members,
     /// The present values of the facts that may change.
     now: BTreeMap<Text, BTreeMap<Process, Text>>,
     /// The commands from before the end of the faults, by id.
@@ -378,11 +380,16 @@ impl Facts {
             return Ok(());
         }
 
-        // A node that has not joined, or that another takes for removed, need not agree.
+        // A node that has not joined need not agree, nor one that another takes for removed. But if
+        // nobody has asked for its removal, and it takes itself for a member, the group has split.
         let views =
             self.members.iter().filter(|(who, sets)| end.correct(**who) && !sets.is_empty());
-        let is_member =
-            |who: Process| views.clone().all(|(_, sets)| sets.iter().any(|set| set.contains(who)));
+        let lists = |sets: &Vec<Members>, who: Process| sets.iter().any(|set| set.contains(who));
+        let is_member = |who: Process| {
+            let stays = self.members.get(&who).is_some_and(|sets| lists(sets, who))
+                && !self.may_have_left.contains(who);
+            stays || views.clone().all(|(_, sets)| lists(sets, who))
+        };
         let up = end.group.processes().filter(|who| end.correct(*who) && is_member(*who));
         let up = Vec::from_iter(up);
         let Some(&first) = up.first() else { return Ok(()) };
@@ -523,6 +530,14 @@ impl Observations<Self> for Facts {
 
     fn observe(&mut self, who: Process, _: u64, observation: Observation<'_, Self>) {
         let Observation::Output(fact) = observation else { return };
+        match fact {
+            Fact::Command(_, Some(member), _) | Fact::Call(_, Some(member), _) => {
+                self.may_have_left = self.may_have_left.with(*member);
+            }
+            Fact::Call(_, None, _) => self.may_have_left = self.may_have_left.with(who),
+            _ => {}
+        }
+
         match fact {
             Fact::Agree(key, value) => {
                 self.has_grown |= self.is_probed

@@ -158,13 +158,15 @@ impl Session {
         boot.map(|boot| boot.status).unwrap_or_default()
     }
 
-    /// Returns the liveness that the first boot of p0 among `n` members asks for: progress if it
-    /// names the members, and convergence if it states a fact that may change. Panics count too.
+    /// Returns the liveness that the adapter asks for, by the first boot of p0 among `n` members or
+    /// by any answer so far: progress if it names the members, and convergence if it states a fact
+    /// that may change. Panics count too.
     pub fn usual_liveness(&self, n: u16) -> Judged {
         let status = self.first_status(Process(0), n);
+        let coverage = self.coverage(u32::MAX);
         Judged {
-            progress: !status.members.is_empty() && self.has_calls(),
-            converges: !status.now.is_empty(),
+            progress: (!status.members.is_empty() || coverage.member_sets > 0) && self.has_calls(),
+            converges: !status.now.is_empty() || coverage.changing_facts > 0,
             panics: true,
         }
     }

@@ -12,7 +12,13 @@ pub(crate) const ALIVE: &str = "alive";
 const LIKE_ALIVE: [&str; 5] = ["live", "up", "online", "available", "reachable"];
 
 /// The key whose value is one node that is up.
-const LEADER: &str = "leader";
+pub(crate) const LEADER: &str = "leader";
+
+/// Returns true for a value of [`LEADER`] that says that there is none.
+pub(crate) fn names_nobody(value: &str) -> bool {
+    let first = value.split_whitespace().next().unwrap_or("-").to_lowercase();
+    ["-", "none", "null", "nil", "nobody", "unknown", "undefined", "-1"].contains(&first.as_str())
+}
 
 /// What a node believes about who is up.
 #[derive(Clone, Copy)]

@@ -2,7 +2,7 @@
 //! protocol, and keeps what the answer means for the first question.
 
 use quorate_kernel::any::NO_DEADLOCK;
-use quorate_kernel::{Faults, Group, Links};
+use quorate_kernel::{Assumption, Faults, Group, Links};
 use quorate_simulator::semantics::SystemModel;
 
 use super::bounds::with_one_parameter_changed;
@@ -11,7 +11,7 @@ use super::ledger::Ledger;
 use super::scheduler::Scheduler;
 use crate::engine::NetworkRunner;
 use crate::error::Result;
-use crate::evidence::{Counterexample, Evidence, Finding};
+use crate::evidence::{Counterexample, Doubt, Evidence, Finding};
 use crate::experiment::{ALL_SERVED, Experiment, Required};
 use crate::judge::violations;
 use crate::note::Note;
@@ -45,6 +45,14 @@ fn benign_model<'e>(ledger: &Ledger, asked: &'e Experiment) -> Option<&'e System
 /// Returns the experiment of another question, unless the protocol refuses it.
 pub(super) fn valid(asked: &Experiment, question: Question) -> Option<Experiment> {
     asked.with(question).ok().filter(|experiment| experiment.requirements().is_ok())
+}
+
+/// Returns a rule of the model without which a proof of the ledger has a counterexample.
+fn needed_rule(ledger: &Ledger) -> Option<Assumption> {
+    ledger.evidence.iter().find_map(|evidence| match &evidence.doubt {
+        Some(Doubt::Needed(condition)) => Some(condition.assumption),
+        _ => None,
+    })
 }
 
 pub(super) fn first_violation(ledger: &Ledger) -> Option<(Required, Counterexample)> {
@@ -109,14 +117,23 @@ pub(super) fn variations(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
             continue;
         }
         let work = if other.group == asked.group { VARIATION_WORK } else { BRIEF };
-        let ledger =
-            scheduler.ask("variation", &other, |own, other| with_work(own, other, work))?;
+        let ledger = scheduler.ask("variation", &other, |own, other| {
+            with_work(own, other, work)?;
+            // Another setting runs other code, which may rely on other rules of the model.
+            if is_setting && other.network.is_some() {
+                super::doubts::doubt(own, other)?;
+            }
+            Ok(())
+        })?;
         let (question, mut evidence) = (Box::new(other.question.bare()), Evidence::new(&other));
         if let Some((required, found)) = first_violation(&ledger) {
             evidence.findings.push((required, Finding::Violated(found)));
             evidence.notes.push(Note::Variation(question));
         } else if ledger.is_proved() {
-            evidence.notes.push(Note::VariationProved(question));
+            evidence.notes.push(match needed_rule(&ledger) {
+                Some(rule) => Note::VariationProvedOnlyIf(rule, question),
+                None => Note::VariationProved(question),
+            });
         }
         scheduler.accept(evidence);
         is_too_large |= is_setting && ledger.last_search().is_none() && asked.network.is_some();

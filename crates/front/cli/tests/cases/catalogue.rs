@@ -232,7 +232,7 @@ const BROADCASTS: [(&str, &str); 8] = [
 fn each_sender_alone_has_the_same_violations(protocol: &str, options: &str) {
     let mutants = mutants(protocol).map(|it| format!("--mutant {}", text(&it["mutant"])));
     let mut violations = 0;
-    for mutant in mutants.step_by(size(5, 1)).chain([String::new()]) {
+    for mutant in mutants.take(size(2, usize::MAX)).chain([String::new()]) {
         let question = format!("check {protocol} {options} --max-timeouts 0 {mutant}");
         let (parts, whole) = (answer(&question), answer(&format!("{question} --no-reduction")));
         assert!(judged(&parts, "inconclusive").is_empty(), "{question}: {parts}");

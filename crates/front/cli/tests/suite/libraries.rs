@@ -95,9 +95,26 @@ fn a_leader_must_be_up() {
 #[test]
 #[ignore = "needs python3"]
 fn a_view_that_cannot_be_compared_gets_no_verdict() {
-    let output = ask("check --guided 1", "detector numbered");
-    assert_rejected(&output, 3, "a number of nodes");
-    assert!(output.err.contains("as in `now alive p0 p2`"), "{output:#?}");
+    for adapter in ["detector numbered", "detector wrapped"] {
+        let output = ask("check --guided 1", adapter);
+        assert_rejected(&output, 3, adapter);
+        assert!(output.err.contains("as in `now alive p0 p2`"), "{output:#?}");
+    }
+}
+
+/// Each node was excused as removed, because the others had evicted it, so nothing was compared.
+#[test]
+#[ignore = "needs python3"]
+fn a_group_that_splits_for_good_does_not_converge() {
+    assert_answer(&ask("check --guided 5", "detector evicts"), 12, "violated: converges", "");
+}
+
+/// Only the first boot decided whether `converges` was judged, and the answer did not say so.
+#[test]
+#[ignore = "needs python3"]
+fn a_view_that_is_first_stated_after_the_boot_is_judged() {
+    let found = ask("check --guided 5", "detector late");
+    assert_answer(&found, 12, "violated: converges", "is down for good");
 }
 
 fn assert_no_alarm(adapters: [&str; 2], short_share: u64) {

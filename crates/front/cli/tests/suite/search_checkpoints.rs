@@ -2,7 +2,7 @@
 
 use crate::program::{ProgramOutput, quorate, run_printed, temp_folder};
 
-/// The command line of a Paxos search of 117,079 states, of which a few thousand fit in 1 MB.
+/// The command line of a Paxos search of 133,291 states, of which a few thousand fit in 1 MB.
 const PAXOS_CHECK: &str = "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
                         --max-timeouts 0 --max-crashes 1 --requests-first --threads 1";
 
@@ -43,7 +43,7 @@ fn resumed_search_matches_an_uninterrupted_one() {
     // Only a breadth-first search can be saved, so the option selects that engine.
     let unused = temp_folder("kept-never").join("paxos.kept").display().to_string();
     let uninterrupted = quorate(&format!("{PAXOS_CHECK} --checkpoint {unused} --format json"));
-    assert_eq!(uninterrupted.json()["work"]["states"], 117_079);
+    assert_eq!(uninterrupted.json()["work"]["states"], 133_291);
     let (_, result) = checkpointed_search("kept");
     let first = result.json()["work"]["states"].as_u64().unwrap_or(0);
     assert!(first > 0 && first < 100_000, "it stops halfway: {result:#?}");

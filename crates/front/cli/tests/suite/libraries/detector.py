@@ -6,6 +6,9 @@ blind     it never gives a node up
 leader    the same, and it names only the lowest node that it takes for alive
 shuns     it takes p2 for dead, and so does p2 itself
 numbered  it is right, but says how many are alive
+late      it never gives a node up, and states its view only from its first period on
+wrapped   it names its leader as `Some(0)`
+evicts    it never hears a node again that it has given up, and lists the others as its members
 """
 
 import sys
@@ -21,25 +24,32 @@ class Member(quorate_node.Node):
 
     def __init__(self, me, n, disk):
         self.me, self.n, self.silence = me, n, dict.fromkeys(range(n), 0)
+        self.has_view = FLAW != "late"
 
     def timer(self, name):
+        self.has_view = True
         for other in set(range(self.n)) - {self.me}:
             self.send(other, "beat")
-            if FLAW not in ("blind", "leader"):
+            if FLAW not in ("blind", "leader", "late"):
                 self.silence[other] = min(self.silence[other] + 1, PERIODS)
 
     def receive(self, sender, message):
-        self.silence[sender] = 0
+        if FLAW != "evicts" or self.silence[sender] < PERIODS:
+            self.silence[sender] = 0
 
     def describe(self):
         alive = sorted(node for node, periods in self.silence.items() if periods < PERIODS)
         names = [f"p{node}" for node in alive if (FLAW, node) != ("shuns", 2)]
         self.say("timer beat 100")
-        if FLAW == "leader":
+        if FLAW == "evicts":
+            self.say(f"members {' '.join(map(str, alive))}")
+        if FLAW == "wrapped":
+            self.say(f"now leader Some({alive[0]})")
+        elif FLAW == "leader":
             self.say(f"now leader {names[0]}")
         elif FLAW == "numbered":
             self.say(f"now alive {len(names)} nodes")
-        else:
+        elif self.has_view:
             self.say(f"now alive {' '.join(names) or '-'}")
 
 
