@@ -16,10 +16,11 @@ import types
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
+from ._always_true import Conditions
 from ._continuations import Programs
 from ._errors import Place, ProtocolError
 from ._inspection import Inspection, closure, instructions
-from ._premises import Delegation, Reader
+from ._premises import Delegation, Reader, is_connective
 from ._roles import RoleClass, takes
 from ._values import Process
 
@@ -47,8 +48,13 @@ _OF_ACTIVE_EXCEPTION = ("__cause__", "__context__", "__traceback__", "exc_info",
 
 _Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
-#: The errors of a step that come from a wrong name, each with its line, or with `None` if the code
-#: expects it.
+#: A call, with the function that it is in.
+_Site = tuple[types.CodeType, ast.expr]
+
+#: The errors that come from a bug in the code, and not from a fault that it should tolerate.
+_BUGS = (AttributeError, NameError, TypeError, AssertionError)
+
+#: Such errors of a step or a predicate, each with its line, or with `None` if the code expects it.
 Mistakes = dict[BaseException, Place | None]
 
 
@@ -139,16 +145,11 @@ def _loads(code: types.CodeType, conclusion: ast.AST) -> list[int]:
     return [offset for offset in loads if offset in offsets]
 
 
-def _note_mistake(mistakes: Mistakes, frame: types.FrameType, error: BaseException) -> None:
-    """Notes an exception that passes through a frame, if it comes from a name that is missing."""
-    if type(error) not in (AttributeError, NameError):
-        return
-    mistakes.setdefault(error, (frame.f_code.co_filename, frame.f_lineno))
-
-    # Code that names the exception probes for something, but the methods of a service are fixed.
-    is_remote = isinstance(getattr(error, "obj", None), Process)
-    if type(error).__name__ in frame.f_code.co_names and not is_remote:
-        mistakes[error] = None
+def _with_nested(code: types.CodeType) -> list[types.CodeType]:
+    codes = [code]
+    for outer in codes:
+        codes += [it for it in outer.co_consts if isinstance(it, types.CodeType)]
+    return codes
 
 
 def _begins_line(code: types.CodeType, offset: int) -> bool:
@@ -189,10 +190,16 @@ class Coverage:
         self.actions = 0
         marked = [getattr(role.cls, name) for role in roles for name, _ in role.actions]
         handlers = [getattr(cls, name, None) for cls in self._classes for name in _HANDLERS]
-        for function in self._reachable([*handlers, *marked]):
+        self._handlers = self._reachable([*handlers, *marked])
+        for function in self._handlers:
             self._add_function(function, function in marked)
         #: The points of all that handlers may run. They do not count if a predicate runs them.
         self.of_handlers = (1 << len(self.points)) - 1
+        #: The points of the premises of all predicates.
+        self.premises = 0
+        #: The premises that count for one call only: all, and those of each code object and offset.
+        self._of_calls = 0
+        self._by_call: dict[tuple[int, int], int] = {}
 
     def _add(self, point: Point) -> int:
         self.points.append(point)
@@ -216,6 +223,24 @@ class Coverage:
         operations = (one.opname for code in codes for one, _ in instructions(code))
         names = (name for code in codes for name in _names(code))
         return not codes or "RAISE_VARARGS" in operations or any("assert" in it for it in names)
+
+    def may_catch(self, function: Any) -> bool:
+        """Returns true if a function, or one that it calls, may catch an exception."""
+        for definition in (self._definition(it.__code__) for it in self._reachable([function])):
+            if not definition or any(
+                isinstance(it, ast.ExceptHandler | ast.With | ast.Try)
+                for it in ast.walk(definition)
+            ):
+                return True
+        return False
+
+    def refuse_always_true(self, predicates: list[Any], in_handlers: bool) -> None:
+        """Refuses a condition of a predicate, or an assertion of a handler, that cannot fail."""
+        known = (self._definition, self._classes, self._inspection)
+        for function in self._reachable([*predicates]):
+            Conditions(function, *known).refuse_anywhere()
+        for function in self._handlers if in_handlers else ():
+            Conditions(function, *known).refuse_in_assertions()
 
     def _reachable(self, roots: list[Any]) -> list[types.FunctionType]:
         """Returns the user's functions that `roots` seem to call, in the order of the source."""
@@ -387,35 +412,52 @@ class Coverage:
 
     def add_premises(self, name: str, predicate: Any) -> int:
         """Adds a point for each implication of a predicate and of its helpers. Returns those."""
-        points, functions = 0, [(inspect.unwrap(predicate), True)]
-        for function, wanted in functions:
+        points = 0
+        functions: list[tuple[Any, bool, _Site | None]] = [(inspect.unwrap(predicate), True, None)]
+        for function, wanted, site in functions:
             is_own = inspect.isfunction(function)
             is_own = is_own and self._inspection.is_own(function.__code__.co_filename)
             definition = self._definition(function.__code__) if is_own else None
             for found in Reader(definition, wanted).read() if definition else ():
                 if not isinstance(found, Delegation):
                     point = Point("premise", found.text, predicate=name)
-                    points |= self._add_conclusion(function.__code__, found.conclusion, point)
+                    bit = self._add_conclusion(function.__code__, found.conclusion, point)
+                    points |= bit
+                    if site:
+                        self._tie_to_call(bit, *site)
                     continue
 
                 # If several functions have the name, nothing says which of them is called.
                 owners = (getattr(cls, found.name, None) for cls in self._classes)
                 named = (function.__globals__.get(found.name), *owners)
                 helpers = {it for it in named if inspect.isfunction(it)}
-                if len(helpers) == 1 and (call := (helpers.pop(), found.wanted)) not in functions:
-                    functions.append(call)
+                if len(helpers) != 1:
+                    continue
+
+                # Each call of `implies` is an implication of its own.
+                helper = helpers.pop()
+                source = self._definition(helper.__code__)
+                own = (function.__code__, found.call) if source and is_connective(source) else None
+                if (helper, found.wanted, own) not in functions:
+                    functions.append((helper, found.wanted, own))
         return points
+
+    def _tie_to_call(self, bit: int, caller: types.CodeType, call: ast.expr) -> None:
+        """Lets a point of a helper count only if this call has run it."""
+        self._of_calls |= bit
+        for code in _with_nested(caller):
+            for key in ((id(code), offset) for offset in _offsets(code, call)):
+                self._by_call[key] = self._by_call.get(key, 0) | bit
 
     def _add_conclusion(self, outer: types.CodeType, conclusion: ast.AST, point: Point) -> int:
         """Adds a point that is covered if a part of a function runs. Returns its bit, or 0."""
-        codes = [outer]
-        for code in codes:
-            codes += [it for it in code.co_consts if isinstance(it, types.CodeType)]
+        codes = _with_nested(outer)
         loads = [(code, offsets) for code in codes if (offsets := _loads(code, conclusion))]
         if not loads:
             return 0
 
         bit = self._add(point)
+        self.premises |= bit
         for code, offsets in loads:
             if id(code) not in self._codes:
                 self._add_code(code, 0, (), None)
@@ -453,6 +495,40 @@ class Coverage:
                 text = f"{self._phrase(method)[:-1]}, which nothing calls{hint})"
                 self._codes[id(code)] = _Code(code, self._add(Point("function", text)), {}, False)
 
+    def watch_exceptions(self, predicates: list[Any]) -> None:
+        """Lets `trace` see the exceptions of those parts of predicates that have no points."""
+        for function in self._reachable([*predicates]):
+            for code in _with_nested(function.__code__):
+                self._codes.setdefault(id(code), _Code(code, 0, {}, False))
+
+    def _note_mistake(
+        self, mistakes: Mistakes, frame: types.FrameType, error: BaseException
+    ) -> None:
+        """Notes an exception that passes through a frame, if it comes from a bug."""
+        # An exception of the user's own class is part of the design, whatever its base is.
+        if not isinstance(error, _BUGS) or self._inspection.is_own_class(type(error)):
+            return
+        mistakes.setdefault(error, (frame.f_code.co_filename, frame.f_lineno))
+
+        # Code that names the exception probes for something, but a service's methods are fixed.
+        is_remote = isinstance(getattr(error, "obj", None), Process)
+        if not is_remote and self._expects(frame, error):
+            mistakes[error] = None
+
+    def _expects(self, frame: types.FrameType, error: BaseException) -> bool:
+        """Returns true if a function names the class of an error, alone or in a global tuple."""
+        names = {*frame.f_code.co_names}
+        if isinstance(error, AssertionError) and (definition := self._definition(frame.f_code)):
+            # `raise AssertionError` is an assertion like any other.
+            nodes = list(ast.walk(definition))
+            raised = {it for one in nodes if isinstance(one, ast.Raise) for it in ast.walk(one)}
+            names = {it.id for it in nodes if isinstance(it, ast.Name) and it not in raised}
+
+        kinds = [it for it in type(error).__mro__ if issubclass(it, _BUGS)]
+        tuples = (it for it in map(frame.f_globals.get, names) if type(it) is tuple)
+        listed = [part for it in tuples for part in it if isinstance(part, type)]
+        return any(kind.__name__ in names or kind in listed for kind in kinds)
+
     def trace(
         self, work: Callable[..., Any], *arguments: Any, mistakes: Mistakes | None = None
     ) -> tuple[Any, int]:
@@ -464,13 +540,16 @@ class Coverage:
             if (code := codes.get(id(frame.f_code))) is None:
                 return None
             covered |= code.on_entry
-            points_at = code.by_offset.get
+            points_at, counted = code.by_offset.get, -1
+            if self._of_calls:
+                site = id(frame.f_back.f_code), frame.f_back.f_lasti
+                counted = ~self._of_calls | self._by_call.get(site, 0)
 
             def on_instruction(frame: Any, event: str, argument: Any) -> Any:
                 nonlocal covered
-                covered |= points_at(frame.f_lasti, 0)
+                covered |= points_at(frame.f_lasti, 0) & counted
                 if event == "exception" and mistakes is not None:
-                    _note_mistake(mistakes, frame, argument[1])
+                    self._note_mistake(mistakes, frame, argument[1])
                 return frame.f_trace
 
             # Python 3.13 reports opcodes only if the frame has its function already.

@@ -189,9 +189,11 @@ def changed_others(handlers: Handlers, call: Call) -> ProtocolError:
 
 
 def hidden_mistake(error: BaseException, place: Place) -> ProtocolError:
-    text = str(error) if str(error).endswith("?") else f"{error}."
-    why = f"An except clause hides this {type(error).__name__}, so the design would do less"
-    return ProtocolError(f"{text[0].upper()}{text[1:]} {why} than it says.", place)
+    kind, text = type(error).__name__, str(error).partition("\n")[0] or "this line fails"
+    text = text if text.endswith(("?", ".")) else f"{text}."
+    why = f"An except clause hides this {kind}, so the design would do less than it says."
+    advice = f"Catch only what you expect, and write except {kind} if this is expected."
+    return ProtocolError(f"{text[0].upper()}{text[1:]} {why} {advice}", place)
 
 
 def nondeterministic(handlers: Handlers, call: Call) -> ProtocolError:

@@ -21,7 +21,7 @@ from ._handlers import Call, Handlers, Result
 from ._lies import MessageType
 from ._objects import Record, Unfreezable, attributes_of
 from ._order import Different, Trials
-from ._tasks import COUNTER, INCARNATION, REPEATED, Request, unfreezable_variable
+from ._tasks import COUNTER, INCARNATION, REPEATED, Request, is_pending, unfreezable_variable
 
 #: The number of steps that are kept, to be run once more after the question.
 AUDITED_MAX = 200
@@ -167,7 +167,10 @@ class Driver(Handlers):
     def run(self, call: Call, process: Any, arguments: Any, is_plain: bool = False) -> Result:
         """Calls a handler once. A process that `is_plain` is never copied, and may have aliases."""
         step, freeze = process._quorate, self.codec.freeze
-        mistakes: Mistakes | None = {} if self.subject.has_tasks else None
+        # A broad `except` is a fair way to drop the malformed messages of a traitor.
+        is_design = self.subject.has_own_problem and self.subject.faults != "byzantine"
+        is_strict = self.subject.has_tasks or is_design and not self.subject.is_graded
+        mistakes: Mistakes | None = {} if is_strict and not is_plain else None
         try:
             with hiding_numbers():
                 _, step.points = self.subject.coverage.trace(
@@ -181,10 +184,10 @@ class Driver(Handlers):
             return call.state, freeze(()), step.draws, self._describe(error)
         if step.refusal:
             raise step.refusal
-        for mistake, place in (mistakes or {}).items():
-            if place:
-                raise _diagnosis.hidden_mistake(mistake, place)
         attributes = object.__getattribute__(process, "__dict__")
+        for mistake, place in (mistakes or {}).items():
+            if place and not is_pending(mistake, attributes):
+                raise _diagnosis.hidden_mistake(mistake, place)
         try:
             state = freeze(Record(attributes), not is_plain)
         except (Unfreezable, _core.Aliased, _core.TooDeep) as error:

@@ -20,6 +20,10 @@ from ._control_flow import own_nodes
 _DENIED: dict[type, type] = {ast.NotEq: ast.Eq, ast.NotIn: ast.In, ast.IsNot: ast.Is}
 
 
+#: What a collection, or its length, is compared with to say that it is empty.
+_EMPTY = ("0", "[]", "{}", "set()")
+
+
 class Implication(NamedTuple):
     """A part of a predicate that is checked only under a condition."""
 
@@ -35,9 +39,20 @@ class Delegation(NamedTuple):
     name: str
     #: The result that is required.
     wanted: bool
+    call: ast.expr
 
 
 Found = Iterator[Implication | Delegation]
+
+
+def is_connective(definition: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
+    """Returns true for a function such as `implies`, which only joins its arguments."""
+    match definition.body[bool(ast.get_docstring(definition)) :]:
+        case [ast.Return(ast.expr() as result)]:
+            logic = ast.BoolOp | ast.UnaryOp | ast.IfExp | ast.Name | ast.Constant | ast.Call
+            parts = [it for it in ast.walk(result) if isinstance(it, ast.expr)]
+            return all(isinstance(it, logic) for it in parts)
+    return False
 
 
 def _never(test: ast.expr, value: bool) -> str:
@@ -120,6 +135,14 @@ class Reader:
                     yield from self._branches(statement, statements[at + 1 :])
                 case ast.For(iter=items, body=body):
                     yield from self._guarded(body, f"{ast.unparse(items)} is always empty")
+                case ast.While(test, body):
+                    yield from self._guarded(body, _never(test, True))
+                case ast.With(body=body):
+                    yield from self._block(body)
+                case ast.Try(body, _, orelse, finalbody):
+                    # An `except` clause is right never to run.
+                    yield from self._block([*body, *orelse])
+                    yield from self._block(finalbody)
                 case ast.Match(subject, cases):
                     for case in cases:
                         text = f"{ast.unparse(subject)} never matches {ast.unparse(case.pattern)}"
@@ -160,15 +183,25 @@ class Reader:
             case ast.Call(ast.Name("all" | "any" as name), [ast.GeneratorExp() | ast.ListComp()]):
                 if (name == "all") == wanted:
                     yield from self._each(test.args[0], wanted)  # type: ignore[arg-type]
+            case ast.Call(ast.Name("bool" | "len" | "list" | "set" | "sorted"), [operand]):
+                yield from self._test(operand, wanted)
+            case ast.Compare(left, [ast.Eq() | ast.NotEq() | ast.Gt() as operator], [right]):
+                if ast.unparse(right) in _EMPTY and isinstance(operator, ast.Eq) == wanted:
+                    if self._is_collection(left):
+                        yield from self._test(left, False)
+            case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp() if not wanted:
+                yield from self._offenders(test.generators)
             case ast.Call(ast.Name(name) | ast.Attribute(attr=name)):
-                yield Delegation(name, wanted)
+                yield Delegation(name, wanted, test)
 
     def _alternatives(self, operands: list[ast.expr], wanted: bool) -> Found:
         """Reads `a or b` that must be true, or `a and b` that must be false."""
         # In `not a or not b or c` the premise is `a and b`. If all operands are denials, they
-        # exclude each other, and only the first is sure to be meant to happen.
-        positive = (at for at, it in enumerate(operands) if not _is_denial(it))
-        count = max(1, next(positive, 1)) if wanted else 1
+        # exclude each other, and only the first is sure to be meant to happen. In `a or not b or c`
+        # the conclusion is c too.
+        denials = [_is_denial(it) for it in operands]
+        conclusions = (at for at in range(1, len(operands)) if denials[at - 1] and not denials[at])
+        count = next(conclusions, 1) if wanted else 1
         operator = ast.Or() if wanted else ast.And()
         premise = operands[0] if count == 1 else ast.BoolOp(operator, operands[:count])
 
@@ -177,10 +210,38 @@ class Reader:
         if count == len(operands) - 1:
             yield from self._test(operands[count], wanted)
 
+    def _is_collection(self, node: ast.expr) -> bool:
+        """Returns true for a comprehension or a length, also if a variable holds it."""
+        match self._values.get(node.id) if isinstance(node, ast.Name) else node:
+            case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.Call(ast.Name("len")):
+                return True
+        return False
+
+    def _offenders(self, generators: list[ast.comprehension]) -> Found:
+        """Reads a comprehension that must be empty.
+
+        `if a and b` says "if a, then not b". A single condition is what must never happen.
+        """
+        conditions: list[ast.expr] = []
+        in_order: list[ast.expr] = []
+        for generator in generators:
+            in_order.append(generator.iter)
+            for test in generator.ifs:
+                is_and = isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And)
+                parts = test.values if is_and else [test]  # type: ignore[attr-defined]
+                conditions += parts
+                in_order += parts
+
+        if len(conditions) > 1:
+            conclusion = in_order[in_order.index(conditions[0]) + 1]
+            yield Implication(conclusion, _never(conditions[0], True))
+
     def _each(self, loop: ast.GeneratorExp | ast.ListComp, wanted: bool) -> Found:
         """Reads the argument of `all` that must be true, or of `any` that must be false."""
         # `not any(error for error in self.errors)` only says that there is none.
         if isinstance(loop.elt, ast.Constant | ast.Name):
+            if not wanted:
+                yield from self._offenders(loop.generators)
             return
 
         filters = [test for generator in loop.generators for test in generator.ifs]

@@ -18,8 +18,9 @@ from typing import Any
 
 from . import _core
 from ._api import Step
-from ._coverage import as_bytes
+from ._coverage import Mistakes, as_bytes
 from ._declaration import Declaration, head, listed_names, refuse_coroutine
+from ._diagnosis import hidden_mistake
 from ._driver import Driver
 from ._errors import ProtocolError, caller
 from ._inspection import returns_value
@@ -68,6 +69,8 @@ def read_properties(subject: Declaration, drivers: Drivers, given: type | None) 
                 methods.setdefault(name, {})[role] = function
             elif not is_used and name not in dict(role.actions) and not subject.is_graded:
                 _refuse_near_miss(name, function, role)
+    predicates = [it for functions in methods.values() for it in functions.values()]
+    subject.coverage.refuse_always_true(predicates, in_handlers=not subject.is_graded)
     properties = [Property(subject, drivers, *it) for it in methods.items()]
     for one in properties:
         if [it.name for it in properties].count(one.name) > 1:
@@ -80,6 +83,7 @@ def read_properties(subject: Declaration, drivers: Drivers, given: type | None) 
             if PREDICATE.fullmatch(name)
         ]
     )
+    subject.coverage.watch_exceptions(predicates)
     return properties
 
 
@@ -187,11 +191,15 @@ class Property:
         self._parameters = {it: self._read_parameters(it) for it in functions.values()}
         self._refuse_service_that_stays_down()
         self._returning = {it for it in functions.values() if returns_value(it)}
-        #: Whether it has assertions that may never be reached, or premises, so that it is traced.
+        #: Whether it has assertions that may never be reached, premises, or an `except`.
         self._is_traced = any([subject.coverage.add_predicate(it) for it in functions.values()])
+        #: The points of its premises. A helper that predicates share has some for each of them.
+        self._premises = 0
         if self.kind in ("invariant", "eventually_always") and not subject.is_graded:
             for function in self._parameters:
-                self._is_traced |= bool(subject.coverage.add_premises(self.name, function))
+                self._premises |= subject.coverage.add_premises(self.name, function)
+        self._is_traced |= bool(self._premises)
+        self._is_traced |= any(map(subject.coverage.may_catch, self._parameters))
         #: The point that says that it is sensitive, and whether it is, once that is known.
         self._sensitivity = subject.coverage.add_sensitivity(self.name)
         self._is_sensitive = None if self.kind in ("invariant", "eventually_always") else False
@@ -376,10 +384,14 @@ class Property:
             return (False, True, ""), 0
         given |= {name: given[name][0] for name in single}
         arguments = [given[name] for name in self._parameters[function]]
+        coverage = self._subject.coverage
+        mistakes: Mistakes = {}
         with self._subject.refusing_exceptions(self._method):
             try:
                 if self._is_traced:
-                    truth, points = self._subject.coverage.trace(self._call, function, arguments)
+                    truth, points = coverage.trace(
+                        self._call, function, arguments, mistakes=mistakes
+                    )
                 else:
                     truth, points = self._call(function, arguments), 0
             except _Lost as lost:
@@ -389,7 +401,12 @@ class Property:
                 return (False, True, ""), 0
         if any(step.effects or step.draws for step in steps):
             raise ProtocolError(f"{self._method} may only read, not send or choose.", self.place)
-        return truth, points & ~self._subject.coverage.of_handlers
+        for mistake, place in mistakes.items():
+            is_violation = not truth[1] and self.kind not in ("leads_to", "reachable")
+            if place and not (is_violation and isinstance(mistake, AssertionError)):
+                raise hidden_mistake(mistake, place)
+        of_others = coverage.premises & ~self._premises
+        return truth, points & ~coverage.of_handlers & ~of_others
 
     def _refuse_if_lost_for_good(self, role: RoleClass, lost: _Lost) -> None:
         """Refuses to guess an attribute of a service that may never come back."""

@@ -479,6 +479,12 @@ def close(stacks: dict[str, _Native]) -> None:
                 stack.coroutine.close()
 
 
+def is_pending(error: BaseException, attributes: dict[str, Any]) -> bool:
+    """Returns true if a task keeps an exception while it waits, as in a `finally` block."""
+    frames = (frame for stack in attributes.get(FRAMES, {}).values() for frame in stack)
+    return any(value is error for frame in frames for value in frame[2].values())
+
+
 def unfreezable_variable(
     codec: _core.Codec, programs: Programs, attributes: dict[str, Any]
 ) -> ProtocolError | None:
