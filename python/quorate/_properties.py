@@ -17,7 +17,7 @@ from collections.abc import Callable
 from typing import Any
 
 from . import _core
-from ._api import Step
+from ._api import Service, Step
 from ._coverage import as_bytes
 from ._declaration import Declaration, head, listed_names, refuse_coroutine
 from ._driver import Driver
@@ -199,9 +199,12 @@ class Property:
         self.is_of_each = all("self" in names for names in self._parameters.values())
         self.sees_messages, self.sees_outputs = "messages" in seen, "outputs" in seen
         self.sees_others = any(it.name in seen for it in (subject.members, *subject.roles))
-        #: Whether it is evaluated on the disk of a single service while that is down.
-        self.names_service = self.kind in ("invariant", "reachable") and any(
-            role.is_single and role.name in seen for role in subject.roles
+        #: The classes whose processes are its `self` even while they are down.
+        self._outlived = {role for role in functions if self._outlives_self(role)}
+        #: Whether it is evaluated on the disk of a single service or of `self` that is down.
+        self.names_service = bool(self._outlived) or (
+            self.kind in ("invariant", "reachable")
+            and any(role.is_single and role.name in seen for role in subject.roles)
         )
         self._watch = listed_names(not subject.is_graded and subject.cls.watch or ())
         is_on_disk = bool(self._watch) and {*self._watch} <= {*subject.durable_names}
@@ -214,6 +217,20 @@ class Property:
         self._missed: set[str] = set()
         self._views = {cls: self._view_class(cls) for cls in subject.classes}
         self._check()
+
+    def _outlives_self(self, role: RoleClass) -> bool:
+        """Returns true if it ties a service, or the only process of a class, to other processes.
+
+        Those can make it false after the crash of `self`, and perhaps only then.
+        """
+        subject, names = self._subject, {*self._parameters[self._functions[role]]}
+        if self.kind not in ("invariant", "reachable") or "self" not in names or not subject.roles:
+            return False
+
+        # A comparison with its peers is about those that are up, since their list has no others.
+        is_service = issubclass(role.cls, Service) and role.name not in names
+        others = names - {"self", role.name, *subject.parameters}
+        return bool(others) and (role.count == 1 or is_service)
 
     def _refuse_service_that_stays_down(self) -> None:
         """Refuses a predicate that would be switched off by the very crash that it is about."""
@@ -354,8 +371,8 @@ class Property:
         given |= {role.name: [] for role in driver.roles}
         steps = []
         for me, (role, attributes) in enumerate(zip(driver.roles, states, strict=True)):
-            if role.is_single and self.names_service:
-                # An invariant is never skipped because a service that it names is down.
+            if role.is_single and self.names_service or me == who and role in self._outlived:
+                # An invariant is never skipped because a service that it is about is down.
                 attributes = {DOWN: None} if attributes is None else attributes
             elif attributes is not None and DOWN in attributes:
                 continue
@@ -383,7 +400,7 @@ class Property:
                 else:
                     truth, points = self._call(function, arguments), 0
             except _Lost as lost:
-                self._refuse_if_lost_for_good(driver.roles[lost.me], lost)
+                self._refuse_if_lost_for_good(driver, lost)
                 # The service can restart in this very state, while no other process takes a step.
                 # The predicate is evaluated then, so no counterexample is lost.
                 return (False, True, ""), 0
@@ -391,8 +408,21 @@ class Property:
             raise ProtocolError(f"{self._method} may only read, not send or choose.", self.place)
         return truth, points & ~self._subject.coverage.of_handlers
 
-    def _refuse_if_lost_for_good(self, role: RoleClass, lost: _Lost) -> None:
+    def _refuse_if_lost_for_good(self, driver: Driver, lost: _Lost) -> None:
         """Refuses to guess an attribute of a service that may never come back."""
+        role = driver.roles[lost.me]
+        if not role.is_single:
+            # This is `self`. What a client, or one of several, has only in memory ends with it.
+            is_only_service = issubclass(role.cls, Service) and driver.roles.count(role) == 1
+            if not (is_only_service and (driver.f if role.is_group else role.f)):
+                return
+            raise ProtocolError(
+                f"{self._method} reads self.{lost.name}, which is lost once {role.cls.__name__} "
+                "has crashed. Make it q.durable, leave it out, or write a staticmethod that takes "
+                f"{role.name}, the list of those that are up.",
+                lost.place or self.place,
+            )
+
         if role.restarts and not role.f:
             return
         raise ProtocolError(
