@@ -204,9 +204,12 @@ class Declaration:
             setattr(self, name, value)
 
         roles = (self.members, *self.roles)
+        for role in roles:
+            if role.has_inputs and not role.has_waiting_requests:
+                role.has_waiting_requests = self.inspection.may_start_task(role.cls.on_input)
         self.has_waiting_requests = any(role.has_waiting_requests for role in roles)
         if getattr(author, "repeat_requests", False) and not self.has_waiting_requests:
-            message = "repeat_requests has no effect, because no on_input is an async def."
+            message = "repeat_requests has no effect, because no on_input waits or spawns a task."
             place = line_of_attribute(author, "repeat_requests")
             raise ProtocolError(f"{message} Remove it.", place)
 

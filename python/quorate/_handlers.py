@@ -141,20 +141,22 @@ class Handlers(Group):
         repeats = bool(self.repeatable_requests) and role.has_waiting_requests
         repeats = repeats and self._may_restart(call.me)
         tasks = process._quorate.tasks = Tasks(process, self.subject.programs, call.is_retry)
+        if repeats:
+            request = call._replace(handler="on_input")
+            tasks.on_input = lambda given: self._call_handler(request, process, given)
         with tasks.running():
             if call.handler == "start" and self._counts_boots(call.me):
                 vars(process)[INCARNATION] = vars(process).get(INCARNATION, 0) + 1
 
             if call.handler == "on_input" and repeats:
-                tasks.accept(arguments, lambda: self._call_handler(call, process, arguments))
+                tasks.accept(arguments)
             elif not tasks.take(call.handler, arguments):
                 result = self._call_handler(call, process, arguments)
                 if inspect.iscoroutine(result):
                     tasks.begin(arguments[0] if call.handler == "action" else call.handler, result)
 
             if call.handler == "start" and repeats:
-                again = call._replace(handler="on_input")
-                tasks.repeat_requests(lambda given: self._call_handler(again, process, given))
+                tasks.repeat_requests(inspect.iscoroutinefunction(role.cls.on_input))
 
     def _may_restart(self, me: int) -> bool:
         role = self.roles[me]

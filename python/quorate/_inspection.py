@@ -105,6 +105,8 @@ class Inspection:
         self.loaded: set[str] = set()
         #: The user's classes that handlers can reach.
         self.classes: list[type] = []
+        #: The user's functions that handlers can reach.
+        self.functions: list[types.FunctionType] = []
         #: The user's functions that are an `async def`.
         self.coroutines: list[Any] = []
         #: The mutable objects that all processes share, by address.
@@ -133,6 +135,21 @@ class Inspection:
     def is_own_class(self, cls: type) -> bool:
         """Returns true for a class of the user, and false for one of Python or of a library."""
         return self._is_own_module(cls.__module__)
+
+    def may_start_task(self, handler: Any) -> bool:
+        """Returns true if a function seems to call an `async def`, perhaps through others."""
+        reached = [it for it in self.functions if it in (handler, inspect.unwrap(handler))]
+        names: set[str] = set()
+        for function in reached:
+            operands = (it.argval for it, _ in instructions(function.__code__))
+            names.update(it for it in operands if isinstance(it, str))
+            outer = {id(it) for it in closure(function).values()}
+            called = (it for it in self.functions if it.__name__ in names or id(it) in outer)
+            reached += [it for it in called if it not in reached]
+
+        # Any `async def` may be the one that is found under another name, or a computed one.
+        candidates = self.functions if "spawn" in names else reached
+        return any(it in self.coroutines for it in candidates)
 
     def check_shared(self, handler: str) -> None:
         """Raises `ProtocolError` if an object outside the state has changed."""
@@ -241,6 +258,7 @@ class Inspection:
         self._visit(getattr(function, "__wrapped__", None), use)
         if not self.is_own(code.co_filename):
             return
+        self.functions.append(function)
         self.coroutines += [function] if code.co_flags & inspect.CO_COROUTINE else []
         if use.function:
             self._visit(vars(function), use._replace(name=f"an attribute of {name}"))

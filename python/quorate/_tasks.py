@@ -38,7 +38,7 @@ REPEATED = "(repeated)"
 #: The number of boots. It is durable, since a reply may outlive the process that has called.
 INCARNATION = "(incarnation)"
 #: If unfinished requests are made again: the number of those that have ever waited, and the
-#: arguments of those that still do.
+#: `Wait.request` of those that still do.
 REQUESTS = "(requests)"
 #: The attributes that survive a crash, as in `declaration.rs`.
 DURABLE = (INCARNATION, REQUESTS)
@@ -95,7 +95,8 @@ class Wait(NamedTuple):
     has_timer: bool = False
     #: The calls themselves, if they may be sent again under the same numbers.
     repeatable: Any = None
-    #: The arguments of the `on_input` that it runs, if that is to be repeated after a crash.
+    #: The `on_input` that it runs or that has spawned it, if that is to be repeated after a crash:
+    #: the arguments, and a number that tells equal requests apart.
     request: tuple[Any, ...] | None = None
     #: Whether a timer of no duration runs, by which it goes on under synchrony.
     is_due: bool = False
@@ -154,6 +155,8 @@ class Tasks:
         self._accepted, self._unfinished = self._attributes.get(REQUESTS, (0, ()))
         #: The `request` of the task that is running.
         self._request: tuple[Any, ...] | None = None
+        #: Calls `on_input` with some arguments. It is set if unfinished requests are made again.
+        self.on_input: Callable[[tuple[Any, ...]], Any] = lambda _: None
         #: The call that is being served.
         self.origin: Origin | None = None
         #: What the step has made to be awaited, and has not awaited yet.
@@ -190,8 +193,7 @@ class Tasks:
             running.reset(token)
 
         if self._accepted:
-            requests = (it.request for it in self.waits.values() if it.request is not None)
-            self._attributes[REQUESTS] = self._accepted, tuple(sorted(requests))
+            self._attributes[REQUESTS] = self._accepted, tuple(sorted(self._open_requests()))
         open_calls = {call for wait in self.waits.values() for call in wait.open_calls()}
         own = {
             WAITING: Record(self.waits),
@@ -284,34 +286,53 @@ class Tasks:
         due = {_due_timer(name): name for name, wait in self.waits.items() if wait.is_due}
         return due.get(timer) if type(timer) is str else None
 
-    def accept(self, arguments: tuple[Any, ...], call: Callable[[], Any]) -> None:
+    def accept(self, arguments: tuple[Any, ...]) -> None:
         """Begins a request that is to be made again if a crash leaves it unfinished."""
         # The engines make a request again if a crash has cut its first step short. If that step has
         # stored the request, `repeat_requests` has taken care of it already.
         if self._accepted >= self.step.group.repeatable_requests:
             return
 
-        self._request = arguments
-        name = self._add("on_input", call())
-        self._run(name, None, None)
-        self._accepted += name in self.waits and self.waits[name].request is not None
+        taken = self._open_requests()
+        request = next((arguments, it) for it in itertools.count() if (arguments, it) not in taken)
+        self._begin_request(request)
+        self._accepted += request in self._open_requests()
 
-    def repeat_requests(self, call: Callable[[tuple[Any, ...]], Any]) -> None:
+    def _begin_request(self, request: tuple[Any, ...]) -> None:
+        self._request = request
+        result = self.on_input(request[0])
+        if inspect.iscoroutine(result):
+            self.begin("on_input", result)
+
+    def _open_requests(self) -> list[tuple[Any, ...]]:
+        """Returns the unfinished requests, each once, however many tasks work on it."""
+        requests = [it.request for it in self.waits.values() if it.request is not None]
+        return [it for at, it in enumerate(requests) if it not in requests[:at]]
+
+    def repeat_requests(self, is_async: bool) -> None:
         """Lets each request that the last crash has left unfinished begin again, at any time."""
-        for arguments in self._unfinished:
-            name = self._add("on_input", call(arguments))
-            self.waits[name] = Wait("pause", None, request=arguments)
+        for request in self._unfinished:
+            # A plain function would run at once, so it waits without a stack, and is called later.
+            if is_async:
+                name = self._add("on_input", self.on_input(request[0]))
+            else:
+                name = self._free_name("on_input")
+            self.waits[name] = Wait("pause", None, request=request)
 
     def begin(self, name: str, coroutine: Any) -> None:
         """Runs a handler up to its first wait."""
         self._run(self._add(name, coroutine), None, None)
 
     def spawn(self, coroutine: Any) -> None:
-        self.waits[self._add(coroutine.__name__, coroutine)] = Wait("spawn", None)
+        name = self._add(coroutine.__name__, coroutine)
+        self.waits[name] = Wait("spawn", None, request=self._request)
+
+    def _free_name(self, handler: str) -> str:
+        names = itertools.chain([handler], (f"{handler} {at}" for at in itertools.count(2)))
+        return next(it for it in names if it not in self._stacks and it not in self.waits)
 
     def _add(self, handler: str, coroutine: Any) -> str:
-        names = itertools.chain([handler], (f"{handler} {at}" for at in itertools.count(2)))
-        name = next(it for it in names if it not in self._stacks)
+        name = self._free_name(handler)
         if self.step.coroutines is None:
             self._stacks[name] = Continuation(
                 self._programs, [self._programs.first_frame(coroutine)]
@@ -382,7 +403,11 @@ class Tasks:
         if not self.step.group.has_duplicates:
             self._abandoned.update(wait.open_calls())
         self.origin, self._request = wait.origin, wait.request
-        self._run(name, value, error)
+        if name in self._stacks:
+            self._run(name, value, error)
+        else:
+            assert wait.request is not None
+            self._begin_request(wait.request)
 
     def _run(self, name: str, value: Any, error: BaseException | None) -> None:
         stack = self._stacks[name]
