@@ -301,6 +301,14 @@ def _note_statement(cls: type) -> None:
     _statements[cls] = frame.f_code, frame.f_lineno or 0
 
 
+def line_of_class(cls: type) -> Place | None:
+    """Returns a line of the statement that defines a protocol, if known."""
+    if cls not in _statements:
+        return None
+    outer, head = _statements[cls]
+    return outer.co_filename, head
+
+
 def line_of_attribute(cls: type, name: str) -> Place | None:
     """Returns the line that assigns a class attribute, or else that of its class, if known."""
     owner = next((base for base in cls.__mro__ if name in vars(base)), cls)
@@ -458,7 +466,7 @@ class Protocol(Base):
     queue_self_messages: ClassVar[bool] = False
     #: Whether any processes but one may get no `on_input`. Otherwise all get theirs in the end.
     optional_requests: ClassVar[bool] = False
-    #: Whether an `async def on_input` that a crash leaves unfinished runs again after the restart.
+    #: Whether `on_input` runs again after a restart if it, or a task that it spawned, was waiting.
     repeat_requests: ClassVar[bool] = False
     #: The rules of the model that the protocol is meant to rely on, and that a check does not
     #: doubt: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo",

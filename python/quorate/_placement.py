@@ -6,14 +6,17 @@ reliable, and the verdict would answer another question than the one that was as
 
 from __future__ import annotations
 
+import ast
+import builtins
 import difflib
 import inspect
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
-from ._api import Protocol, Service, line_of_attribute
+from ._api import Durable, Protocol, Service, line_of_attribute
 from ._errors import ProtocolError
-from ._roles import RoleClass
+from ._roles import HANDLERS, PREDICATE, Constant, Parameter, RoleClass, declared, written
+from ._syntax import Definition, Syntax, is_plain_function, last_name
 
 #: A `Declaration` of `_declaration.py`, which imports this module.
 Declaration = Any
@@ -34,6 +37,9 @@ _OF_DESIGN = (*_OF_NETWORK, "problem", "bound", "promises", "watch", "sequential
 
 #: What is a keyword of the class statement, or of `q.role`.
 _KEYWORDS = ("n", "f", "restarts")
+
+#: All that a class declares by a name.
+_DECLARED = (*_OF_DESIGN, *_KEYWORDS, "faults", "assumes")
 
 #: The values that betray a declaration under any name, as in `network = "lossy"`.
 _VALUES = {
@@ -69,6 +75,19 @@ def refuse_ignored_declarations(subject: Declaration) -> None:
         message = f"{name} is a declaration, so to assign it in a handler has no effect."
         advice = _advice_for(name, subject.cls)
         raise ProtocolError(f"{message} {advice}", inspection.attributes[name][0])
+
+    bases = (base for cls in subject.classes for base in cls.__mro__)
+    syntax = Syntax([it for it in bases if inspection.is_own_class(it)], inspection.functions)
+    for role in subject.roles:
+        _check_hidden_constants(subject, role)
+        _check_hidden_attributes(subject, role, syntax)
+    for role in (subject.members, *subject.roles):
+        for base in role.cls.__mro__:
+            if base in syntax.classes:
+                _check_repetitions(role, *syntax.classes[base])
+                _check_annotations(role, *syntax.classes[base])
+        _check_unknown_handlers(subject, role, syntax)
+    _check_stray_functions(subject, syntax)
 
 
 def _is_shipped(cls: type) -> bool:
@@ -145,3 +164,144 @@ def _check_spelling(
     if meant and not (meant in vars(owner) and vars(owner)[meant] == value):
         advice = f" {_advice_for(meant, role.cls)}" if meant in _KEYWORDS else ""
         _refuse(owner, name, "is never read, so it has no effect", f"Did you mean {meant}?{advice}")
+
+
+def _owner(cls: type, name: str) -> type:
+    return next(base for base in cls.__mro__ if name in vars(base))
+
+
+def _advice_for_role(role: RoleClass, name: str) -> str:
+    owner = _owner(role.cls, name)
+    where = f"a subclass of {owner.__name__}" if _is_shipped(owner) else owner.__name__
+    return f"Set {name} only in {where}, or take another name."
+
+
+def _check_hidden_constants(subject: Declaration, role: RoleClass) -> None:
+    """Refuses a parameter or a role in whose place a role would read an attribute of its own."""
+    for name, constant in declared(subject.cls, Constant).items():
+        # A class that inherits the constant and replaces it does so on purpose.
+        is_inherited = any(vars(base).get(name) is constant for base in role.cls.__mro__)
+        if is_inherited or name not in written(role.cls):
+            continue
+        own = inspect.getattr_static(role.cls, name)
+        if inspect.isroutine(own):
+            continue
+
+        # `log = q.role(Log)` is natural for a class with the state `log`, and nobody confuses them.
+        is_state = isinstance(own, Durable | property) or name in subject.inspection.assigned
+        why = f"is hidden from {role.name} by {_owner(role.cls, name).__name__}.{name}"
+        if isinstance(constant, Parameter):
+            _refuse(_owner(subject.cls, name), name, why, _advice_for_role(role, name))
+        if not is_state:
+            _refuse(_owner(subject.cls, name), name, why, "Remove that attribute, or rename it.")
+
+
+def _check_hidden_attributes(subject: Declaration, role: RoleClass, syntax: Syntax) -> None:
+    """Refuses an attribute of the checked class that seems meant to replace one of a role."""
+    for owner, name, value in _plain_attributes(subject.cls):
+        is_shared = name in written(role.cls) and owner not in role.cls.__mro__
+        if not is_shared or name in _DECLARED or isinstance(value, Constant | Durable):
+            continue
+        own = inspect.getattr_static(role.cls, name)
+        if name not in subject.inspection.loaded or type(own) is type(value) and own == value:
+            continue
+
+        of_roles = {it for cls in subject.classes for it in cls.__mro__} - {*subject.cls.__mro__}
+        names = {it.name for it in subject.roles}
+        if owner in syntax.classes and syntax.is_only_attribute_of(name, of_roles, names):
+            why = f"has no effect, because {role.name} reads its own {name}"
+            _refuse(owner, name, why, _advice_for_role(role, name))
+
+
+def _check_repetitions(role: RoleClass, file: str, statement: ast.ClassDef) -> None:
+    """Refuses a predicate, a handler or a declaration that a later one of its class replaces."""
+    called = {*HANDLERS, *role.methods, *dict(role.actions), "rounds", "send", "receive"}
+    lines: dict[str, int] = {}
+    for node in statement.body:
+        # What is read, as by `@name.setter` or `old = name`, is not lost.
+        for it in ast.walk(node):
+            if isinstance(it, ast.Name) and isinstance(it.ctx, ast.Load):
+                lines.pop(it.id, None)
+
+        names = []
+        if isinstance(node, Definition) and is_plain_function(node):
+            names = [node.name] if node.name in called or PREDICATE.fullmatch(node.name) else []
+        elif isinstance(node, ast.Assign | ast.AnnAssign) and node.value:
+            stored = (it for it in ast.walk(node) if isinstance(it, ast.Name))
+            names = [it.id for it in stored if type(it.ctx) is ast.Store and it.id in _DECLARED]
+
+        for name in names:
+            if name in lines:
+                message = f"{statement.name} has {name} twice, so line {lines[name]} has no effect."
+                advice = "Rename one." if PREDICATE.fullmatch(name) else "Join them, or remove one."
+                raise ProtocolError(f"{message} {advice}", (file, node.lineno))
+            lines[name] = node.lineno
+
+
+def _is_value(annotation: ast.expr) -> bool:
+    """Returns true for an annotation that is no type, not even one in quotes."""
+    match annotation:
+        case ast.Constant(str(text)):
+            is_name = hasattr(builtins, text) or text[:1].isupper()
+            return not (is_name or any(it in text for it in "[|."))
+    return isinstance(annotation, ast.Constant | ast.List | ast.Tuple | ast.Set)
+
+
+def _check_annotations(role: RoleClass, file: str, statement: ast.ClassDef) -> None:
+    """Refuses a declaration with a colon in the place of its equals sign."""
+    for node in statement.body:
+        if not isinstance(node, ast.AnnAssign) or node.value:
+            continue
+        name, value = ast.unparse(node.target), node.annotation
+        is_meant = name in _DECLARED and _is_value(value)
+        is_meant |= isinstance(value, ast.Constant) and value.value in _VALUES
+        if isinstance(value, ast.Call):
+            is_meant = last_name(value) in ("durable", "parameter", "role")
+        elif name == "sequential" and name not in written(role.cls):
+            is_meant |= isinstance(value, ast.Name) and value.id not in ("type", "Any")
+
+        if is_meant:
+            message = f"{statement.name}.{name} is only an annotation, so it has no effect."
+            advice = f"Write {name} = {ast.unparse(value)}."
+            advice = _advice_for(name, role.cls) if name in _KEYWORDS else advice
+            raise ProtocolError(f"{message} {advice}", (file, node.lineno))
+
+
+def _check_unknown_handlers(subject: Declaration, role: RoleClass, syntax: Syntax) -> None:
+    """Refuses a method such as `on_restart`, which neither Quorate nor the user's code calls."""
+    if syntax.computes_names:
+        return
+
+    known = {*HANDLERS, *dict(role.actions), *syntax.mentioned, *subject.inspection.attributes}
+    for name in sorted(written(role.cls) - known):
+        owner = _owner(role.cls, name)
+        if not name.startswith("on_") or owner not in syntax.classes:
+            continue
+        file, statement = syntax.classes[owner]
+        for node in statement.body:
+            if isinstance(node, Definition) and node.name == name and is_plain_function(node):
+                handlers = "start, which runs at every boot, on_input, on_message and on_timer"
+                handlers = "start, send and receive" if subject.in_rounds else handlers
+                near = difflib.get_close_matches(name, HANDLERS, 1, 0.8)
+                advice = f"The handlers are {handlers}. Call it from one of them, or remove it."
+                advice = f"Did you mean {near[0]}?" if near else advice
+                raise ProtocolError(f"{name} is never called. {advice}", (file, node.lineno))
+
+
+def _check_stray_functions(subject: Declaration, syntax: Syntax) -> None:
+    """Refuses a predicate or a handler that its indentation has put outside of its class."""
+    known = {"self", "processes", "messages", "outputs", *subject.constants}
+    used = {(it.__code__.co_filename, it.__name__) for it in subject.inspection.functions}
+    for file, node in syntax.free_functions:
+        parameters = [it.arg for it in node.args.args]
+        is_predicate = PREDICATE.fullmatch(node.name) and parameters and {*parameters} <= known
+        is_handler = node.name in HANDLERS and parameters[:1] == ["self"]
+        if not (is_predicate or is_handler) or not is_plain_function(node):
+            continue
+
+        # A class may have been given the function without its name, as by `locals()`.
+        is_method = (file, node.name) in used and (file, node.name) not in syntax.methods
+        if node.name not in syntax.variables and not is_method:
+            message = f"{node.name} is no method, and nothing uses it."
+            advice = "Indent it like the other methods of its class."
+            raise ProtocolError(f"{message} {advice}", (file, node.lineno))

@@ -22,7 +22,7 @@ PREDICATE = re.compile(
     r"(invariant|leads_to|eventually_always|reachable|lemma)s?(?:_(\w+))?|is_final"
 )
 
-_HANDLERS = ("start", "on_input", "on_message", "on_timer", "lies")
+HANDLERS = ("start", "on_input", "on_message", "on_timer", "lies")
 
 
 def action(method: Callable[..., Any] | None = None, *, fair: bool | str = False) -> Any:
@@ -181,7 +181,7 @@ class RoleClass:
             if inspect.isfunction(it) and "_quorate_fairness" in vars(it)
         }
         self.actions = [it for it in marks.items() if getattr(cls, it[0]) is not None]
-        own = written(cls) - {*_HANDLERS, *marks} if issubclass(cls, Service) else ()
+        own = written(cls) - {*HANDLERS, *marks} if issubclass(cls, Service) else ()
         #: The methods that other processes can call.
         self.methods = sorted(
             name
