@@ -47,7 +47,8 @@ fn configure<C: Send + Sync + 'static>(
         let mut own = setup.settings.clone();
         own.retain(|(key, _)| key != EACH.key && key != REPEAT_REQUESTS);
 
-        // Only handlers that wait depend on the model. Other classes share their steps among models.
+        // Only handlers that wait depend on the model. Other classes share their steps among
+        // models.
         let model = if declaration.has_tasks {
             let merges_retries = setup.duplicates && setup.asynchronous;
             let repeatable = if repeats && setup.restarts { requests } else { 0 };

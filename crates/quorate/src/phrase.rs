@@ -99,7 +99,8 @@ fn fault_and_repair(reason: Reason) -> (&'static str, &'static str) {
         Reason::UsesNumber => (
             "uses the number of a ballot",
             "The proof covers handlers that only copy and compare ballots. Let this one neither \
-             print nor encode a ballot, and get every new one from `ballot_above` or `epoch_above`.",
+             print nor encode a ballot, and get every new one from `ballot_above` or \
+             `epoch_above`.",
         ),
         Reason::HidesBallot => (
             "keeps or sends a ballot that the proof cannot renumber",

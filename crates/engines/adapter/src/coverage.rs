@@ -39,7 +39,8 @@ pub struct Coverage {
     pub changing_facts: usize,
     /// Whether one of those has said which nodes are up, or which of them leads.
     pub has_views: bool,
-    /// The key and the value of a line `now alive` or `now leader` that names no nodes as it should.
+    /// The key and the value of a line `now alive` or `now leader` that names no nodes as it
+    /// should.
     pub unreadable_view: Option<String>,
     /// Whether some node had data that was not synced.
     pub has_unsynced: bool,

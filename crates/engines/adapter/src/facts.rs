@@ -3,7 +3,6 @@
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{
@@ -11,6 +10,7 @@ use quorate_kernel::{
     RunEnd, Value, Violation,
 };
 
+use crate::members::Members;
 use crate::text::Text;
 use crate::view::View;
 
@@ -53,34 +53,6 @@ impl Judged {
     /// Returns true if some liveness is judged.
     pub fn has_liveness(self) -> bool {
         self.progress || self.converges
-    }
-}
-
-/// A set of members: bit k stands for process k.
-#[derive(Clone, Copy, Default, Data)]
-pub struct Members(u16);
-
-impl Members {
-    pub(crate) fn contains(self, who: Process) -> bool {
-        self.0 >> who.0 & 1 == 1
-    }
-
-    pub(crate) fn with(self, who: Process) -> Self {
-        Self(self.0 | 1 << who.0)
-    }
-
-    fn without(self, who: Process) -> Self {
-        Self(self.0 & !(1 << who.0))
-    }
-
-    fn iter(self) -> impl Iterator<Item = Process> {
-        (0..u16::BITS as u16).map(Process).filter(move |who| self.contains(*who))
-    }
-}
-
-impl fmt::Display for Members {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&Vec::from_iter(self.iter().map(|who| who.to_string())).join(" "))
     }
 }
 

@@ -10,6 +10,7 @@ mod connection;
 mod coverage;
 mod facts;
 mod lines;
+mod members;
 mod protocol;
 mod session;
 mod table;

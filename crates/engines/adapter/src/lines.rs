@@ -6,7 +6,8 @@ use std::str::FromStr;
 use quorate_kernel::{Links, Process};
 use twox_hash::XxHash3_128;
 
-use crate::facts::{Fact, Members};
+use crate::facts::Fact;
+use crate::members::Members;
 use crate::text::{Text, Texts};
 
 /// The first line that an adapter gets. Version 2 only adds lines, and sends no new event unless

@@ -12,8 +12,9 @@ use quorate_kernel::{
     Term, Value,
 };
 
-use crate::facts::{Call, FIRST_PROBE, Fact, Facts, Judged, Members, Occasion};
+use crate::facts::{Call, FIRST_PROBE, Fact, Facts, Judged, Occasion};
 use crate::lines::{CallKind, Event, Status};
+use crate::members::Members;
 use crate::session::{Session, Transition};
 use crate::table::{DOWN, Id};
 use crate::text::Text;

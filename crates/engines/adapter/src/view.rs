@@ -2,7 +2,7 @@
 
 use quorate_kernel::Process;
 
-use crate::facts::Members;
+use crate::members::Members;
 
 /// The key whose value lists the nodes that are up.
 pub(crate) const ALIVE: &str = "alive";

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use crate::coded::zero;
+use crate::opaque::{Opaque, note_use_of_number};
 use crate::{Coded, Domain, Field, Process, ProcessSet, Renamed, Value};
 
 /// A bit-level view of data in memory or in transit, for injecting single event upsets (bit flips).
@@ -265,5 +266,17 @@ impl<K: Ord + Renamed, T: Bits> Bits for BTreeMap<K, T> {
 
     fn flip(&mut self, bit: u32, domain: Domain) {
         flip_within(self.values_mut(), bit, domain);
+    }
+}
+
+impl<T: Bits> Bits for Opaque<T> {
+    fn bits(&self, domain: Domain) -> u32 {
+        note_use_of_number();
+        self.0.bits(domain)
+    }
+
+    fn flip(&mut self, bit: u32, domain: Domain) {
+        note_use_of_number();
+        self.0.flip(bit, domain);
     }
 }

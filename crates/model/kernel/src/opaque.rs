@@ -9,9 +9,7 @@ use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
 use core::hash::{Hash, Hasher};
 
-use crate::{
-    Bits, Coded, DataType, DecodeError, Domain, Form, Reader, Reflect, Renamed, Term, Writer,
-};
+use crate::{Coded, DataType, DecodeError, Form, Reader, Reflect, Term, Writer};
 
 /// What the current thread is running.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -127,20 +125,6 @@ pub(crate) fn hashed_ballots(datum: &impl Hash) -> Vec<u64> {
 /// The number of a ballot or an epoch. Each trait that reveals the number notes its use.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Opaque<T>(pub(crate) T);
-
-impl<T> Renamed for Opaque<T> {}
-
-impl<T: Bits> Bits for Opaque<T> {
-    fn bits(&self, domain: Domain) -> u32 {
-        note_use_of_number();
-        self.0.bits(domain)
-    }
-
-    fn flip(&mut self, bit: u32, domain: Domain) {
-        note_use_of_number();
-        self.0.flip(bit, domain);
-    }
-}
 
 impl<T: Coded> Coded for Opaque<T> {
     fn encode(&self, to: &mut Writer<'_>) {

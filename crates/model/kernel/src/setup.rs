@@ -32,7 +32,8 @@ pub struct Setup {
     /// Whether a requirement is judged that reads [auxiliary](crate::Problem::is_auxiliary)
     /// outputs. If not, a protocol leaves them out, because they multiply the states of a search.
     pub auxiliary_outputs: bool,
-    /// Whether every run keeps to the bound on delays and to the durations of timers from its start.
+    /// Whether every run keeps to the bound on delays and to the durations of timers from its
+    /// start.
     pub synchronous: bool,
 }
 

@@ -9,6 +9,7 @@ use core::cell::{Cell, RefCell};
 use core::convert::Infallible;
 use core::marker::PhantomData;
 
+use crate::opaque::Opaque;
 use crate::{Ballot, Epoch, Process, ProcessSet, Round, Value};
 
 /// A permutation of process ids and of values, a shift of round numbers, or a renumbering of
@@ -177,6 +178,9 @@ macro_rules! nameless {
 nameless!(() bool char u8 u16 u32 u64 usize i8 i16 i32 i64 isize String Infallible);
 
 impl<T> Renamed for PhantomData<T> {}
+
+/// A ballot renames its own number.
+impl<T> Renamed for Opaque<T> {}
 
 impl Renamed for Ballot {
     fn rename(&mut self, by: &Renaming) {

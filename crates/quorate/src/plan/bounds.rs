@@ -12,6 +12,11 @@ use crate::script::{Event, Strategy};
 /// The highest bound on rounds beside any restarts or timeouts, unless one is given.
 const USUAL_ROUNDS: u16 = 2;
 
+/// Returns the experiment of another question, unless the protocol refuses it.
+pub(super) fn valid(asked: &Experiment, question: Question) -> Option<Experiment> {
+    asked.with(question).ok().filter(|experiment| experiment.requirements().is_ok())
+}
+
 /// Returns a question that gives some bounds, with the defaults of the others.
 pub(super) fn completed(asked: &Experiment) -> Result<Experiment> {
     let Question { bounds, search, files, .. } = &asked.question;

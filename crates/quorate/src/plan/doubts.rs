@@ -4,8 +4,8 @@
 use quorate_kernel::{Assumption, Links, Timing};
 use quorate_trace::{EventKind, Outcome};
 
-use super::follow_up::{first_violation, valid};
-use super::ledger::Ledger;
+use super::bounds::valid;
+use super::ledger::{Ledger, first_violation};
 use super::scheduler::Scheduler;
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::{Error, Result};

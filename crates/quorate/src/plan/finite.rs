@@ -3,9 +3,9 @@
 
 use quorate_kernel::{Faults, Links};
 
+use super::bounds::valid;
 use super::bounds::{completed, first_timing, narrowed};
 use super::breadth_first::{BRIEF, SHORT_LIVENESS, scaled};
-use super::follow_up::valid;
 use super::scheduler::Scheduler;
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::Result;

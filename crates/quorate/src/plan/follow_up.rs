@@ -5,14 +5,14 @@ use quorate_kernel::any::NO_DEADLOCK;
 use quorate_kernel::{Assumption, Faults, Group, Links};
 use quorate_simulator::semantics::SystemModel;
 
-use super::bounds::with_one_parameter_changed;
+use super::bounds::{valid, with_one_parameter_changed};
 use super::breadth_first::{BRIEF, briefly, scaled, with_work};
-use super::ledger::Ledger;
+use super::ledger::{Ledger, first_violation};
 use super::scheduler::Scheduler;
 use crate::engine::NetworkRunner;
 use crate::error::Result;
-use crate::evidence::{Counterexample, Doubt, Evidence, Finding};
-use crate::experiment::{ALL_SERVED, Experiment, Required};
+use crate::evidence::{Doubt, Evidence, Finding};
+use crate::experiment::{ALL_SERVED, Experiment};
 use crate::judge::violations;
 use crate::note::Note;
 use crate::question::Question;
@@ -42,22 +42,12 @@ fn benign_model<'e>(ledger: &Ledger, asked: &'e Experiment) -> Option<&'e System
         .filter(|model| model.faults <= Faults::Crash && is_plain(asked) && ledger.is_clean())
 }
 
-/// Returns the experiment of another question, unless the protocol refuses it.
-pub(super) fn valid(asked: &Experiment, question: Question) -> Option<Experiment> {
-    asked.with(question).ok().filter(|experiment| experiment.requirements().is_ok())
-}
-
 /// Returns a rule of the model without which a proof of the ledger has a counterexample.
 fn needed_rule(ledger: &Ledger) -> Option<Assumption> {
     ledger.evidence.iter().find_map(|evidence| match &evidence.doubt {
         Some(Doubt::Needed(condition)) => Some(condition.assumption),
         _ => None,
     })
-}
-
-pub(super) fn first_violation(ledger: &Ledger) -> Option<(Required, Counterexample)> {
-    let found = violations(&ledger.asked, &ledger.evidence);
-    found.first().map(|&(_, required, counterexample)| (*required, counterexample.clone()))
 }
 
 fn add_note(scheduler: &mut Scheduler, experiment: &Experiment, note: Note) {

@@ -1,8 +1,8 @@
 //! The ledger: what the jobs of one question have found so far, and what each has cost.
 
 use crate::engine::{Engine, Job};
-use crate::evidence::{Evidence, Finding, Scope, Source, Stop};
-use crate::experiment::Experiment;
+use crate::evidence::{Counterexample, Evidence, Finding, Scope, Source, Stop};
+use crate::experiment::{Experiment, Required};
 use crate::judge::{is_proved, violations};
 use crate::statistics::{JobOutcome, JobRecord};
 use crate::work::Work;
@@ -13,6 +13,12 @@ pub(crate) struct Ledger {
     pub(crate) evidence: Vec<Evidence>,
     /// A job may have a record and no evidence, as has a search that a wider one has replaced.
     pub(crate) records: Vec<JobRecord>,
+}
+
+/// Returns the first requirement that the ledger shows to be violated, with its counterexample.
+pub(super) fn first_violation(ledger: &Ledger) -> Option<(Required, Counterexample)> {
+    let found = violations(&ledger.asked, &ledger.evidence);
+    found.first().map(|&(_, required, counterexample)| (*required, counterexample.clone()))
 }
 
 impl Ledger {

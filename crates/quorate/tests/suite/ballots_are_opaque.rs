@@ -1,5 +1,5 @@
-//! Ways in which a Rust handler could learn more of a ballot than its order. The proof for all ballots
-//! once noticed them only if one of its random runs happened to.
+//! Ways in which a Rust handler could learn more of a ballot than its order. The proof for all
+//! ballots once noticed them only if one of its random runs happened to.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
@@ -184,8 +184,8 @@ fn an_assertion_that_prints_ballots_gets_its_counterexample() -> Result<()> {
     Ok(())
 }
 
-/// The module `engine` tells a handler the number of a ballot, and no layer can notice that. Here it
-/// stands in for any mistake that the search and the verifier's own layers share.
+/// The module `engine` tells a handler the number of a ballot, and no layer can notice that. Here
+/// it stands in for any mistake that the search and the verifier's own layers share.
 #[test]
 fn the_search_with_real_ballots_refuses_what_the_layers_accept() -> Result<()> {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join("trickster.json");

@@ -1,8 +1,8 @@
 //! A grammar of tiny handlers, and the generator of its programs.
 //!
 //! The grammar has whatever the public interface allows with a ballot, whether or not it makes
-//! sense. Most programs begin with a skeleton that is communication-closed, because otherwise nearly
-//! all would be refused, and a refusal tests nothing.
+//! sense. Most programs begin with a skeleton that is communication-closed, because otherwise
+//! nearly all would be refused, and a refusal tests nothing.
 
 use rand_core::{Rng, SeedableRng};
 use rand_pcg::Pcg64Mcg;

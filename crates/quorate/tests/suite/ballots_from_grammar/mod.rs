@@ -1,8 +1,9 @@
-//! Tests the proof for all ballots by brute force, on programs that know nothing of what it expects.
+//! Tests the proof for all ballots by brute force, on programs that know nothing of what it
+//! expects.
 //!
 //! The proof may refuse a program. But if it proves one, the verifier must accept the certificate,
-//! and every state of its exhaustive search with four real ballots must lie in a cut. The engines are
-//! called directly, because the bounded searches after each refusal would take all the time.
+//! and every state of its exhaustive search with four real ballots must lie in a cut. The engines
+//! are called directly, because the bounded searches after each refusal would take all the time.
 //! `python/tests/test_ballots_from_grammar.py` does the same through a file and a command.
 
 mod grammar;

@@ -179,9 +179,9 @@ impl<'q> LocalGraph<'q> {
         for (step, transition) in self.transitions(node, step)? {
             let effects = self.interner.table.effects_of(&transition);
             may_differ |= effects.details.has_records || effects.entry != 0;
-            // A step that changes nothing can be removed from every run. In a proof for all ballots,
-            // it may change nothing only because of the ballot that it was given, so that proof
-            // judges the draws of an event apart from its edges (`layers::draws`).
+            // A step that changes nothing can be removed from every run. In a proof for all
+            // ballots, it may change nothing only because of the ballot that it was given, so that
+            // proof judges the draws of an event apart from its edges (`layers::draws`).
             if transition.is_no_op && effects.tosses.is_empty() {
                 self.idle_rules |= effects.fired_rules;
                 self.idle_steps.extend(

@@ -288,7 +288,8 @@ impl<'k, 'q> CutSearch<'k, 'q> {
             (&mut self.search.closures.graph.known.system, ItemSet::default());
         for item in self.search.states[state as usize].items.iter() {
             // Owners and `SentNow` speak of this ballot alone. A message of the ballot is late from
-            // now on, and the audit delivers its pattern. A fact of the ballot has been audited too.
+            // now on, and the audit delivers its pattern. A fact of the ballot has been audited
+            // too.
             let is_lasting = matches!(system.item(item), Item::Message { .. } | Item::Fact { .. });
             if is_lasting && system.highest(Datum::Item(item)) == 0 {
                 items.insert(item);

@@ -179,7 +179,8 @@ impl<'q> Knowledge<'q> {
     /// Checks that every state which has entered a ballot ignores the messages of earlier ones, and
     /// that the facts of a ballot can be forgotten at its end.
     pub(super) fn audit(&mut self) -> Result<()> {
-        // An answer to a late message may have a new pattern, which the states before it have missed.
+        // An answer to a late message may have a new pattern, which the states before it have
+        // missed.
         loop {
             let patterns = self.pattern_count();
             for at in 0..self.entered.len() {
@@ -318,8 +319,8 @@ impl<'q> Knowledge<'q> {
         Obstacle { entered_by, ..system.obstacle(reason, (local, trigger.message()), step) }.into()
     }
 
-    /// Returns the transitions on a trigger. Fails if one of its events draws a ballot in a way that
-    /// the proof cannot follow, even if that event has no transition.
+    /// Returns the transitions on a trigger. Fails if one of its events draws a ballot in a way
+    /// that the proof cannot follow, even if that event has no transition.
     fn checked_transitions(
         &mut self,
         (local, stage): (u32, Stage),

@@ -26,6 +26,7 @@ mod patterns;
 mod random_runs;
 mod report;
 mod representatives;
+mod responses;
 mod shortcuts;
 mod system;
 pub(crate) mod verify;

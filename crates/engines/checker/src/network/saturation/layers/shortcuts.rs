@@ -4,22 +4,17 @@
 //! has not, the caller looks at the full transitions. So a shortcut may always say that it does not
 //! know, and it does so for every handler that makes a choice or draws a ballot.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::engine::{self, HandlerEvent};
-use quorate_kernel::{
-    Effects, Footprint, OutputOf, Process, Protocol, Randomness, RecordOf, Stable, TimerCommand,
-};
-use rustc_hash::FxHashMap;
+use quorate_kernel::{Effects, Footprint, Randomness, Stable, TimerCommand};
 
 use super::report::Result;
+use super::responses::{Effect, Response};
 use super::system::System;
-use crate::network::protocol::{InternTable, ProcessEvent, ProcessState, RunningProcessState};
+use crate::network::protocol::{ProcessEvent, ProcessState, RunningProcessState};
 use crate::network::saturation::limits::Work;
-
-type Storage = <AnyProtocol as Protocol>::Stable;
 
 /// Gives the first result of every choice, and notes whether there was another.
 #[derive(Default)]
@@ -41,43 +36,6 @@ impl Randomness for Choices {
         self.has_several = true;
         false
     }
-}
-
-/// All that a handler has done, and the process after it. If two processes have equal effects on a
-/// message, they have the same transitions on it.
-///
-/// Effects are compared as values, because the hash of a user's type may leave out fields.
-#[derive(Clone, PartialEq, Eq, Hash)]
-struct Effect {
-    state: Option<AnyProtocol>,
-    stable: Storage,
-    timers: Arc<BTreeSet<<AnyProtocol as Protocol>::Timer>>,
-    /// The queue of requests, and how many of them have been made.
-    requests: (u16, u16),
-    records: Vec<RecordOf<AnyProtocol>>,
-    /// The storage after the first of several records, since a crash may come there.
-    early_stable: Option<Storage>,
-    sends: Vec<(Process, <AnyProtocol as Protocol>::Message)>,
-    outputs: Vec<OutputOf<AnyProtocol>>,
-    outputs_before_sends: Vec<(Process, usize)>,
-    footprint: Footprint,
-}
-
-/// What the handler of a message does with a process, in brief.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Response<E> {
-    Ignored,
-    Effect(E),
-    /// Only the full transitions can tell.
-    Unknown,
-}
-
-/// The responses of the states that many others are compared with.
-#[derive(Default)]
-pub(super) struct Responses {
-    /// For a state of the interner and a message, the response with the id of its effect.
-    known: FxHashMap<(u32, u32), Response<u32>>,
-    effects: InternTable<Effect>,
 }
 
 /// How the responses of two processes to a message compare.

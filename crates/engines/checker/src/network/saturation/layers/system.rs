@@ -16,7 +16,7 @@ use super::draws::Draw;
 use super::numbering::{NOW, union};
 use super::parts::Parts;
 use super::report::{Interruption, Result};
-use super::shortcuts::Responses;
+use super::responses::Responses;
 use crate::network::model::step::{Step, StepKind};
 use crate::network::model::transition::{InternedKind, ProcessFault};
 use crate::network::protocol::{DurableState, InternTable, LocalState, ProcessEvent, ProcessState};
@@ -596,7 +596,8 @@ impl<'q> System<'q> {
             let footprint = self.graph.interner.table.effects_of(&taken).details.footprint;
             self.learn(footprint, kind == StepKind::Restart)?;
 
-            // If the two name different owners, no run takes both, so keeping either only adds runs.
+            // If the two name different owners, no run takes both, so keeping either only adds
+            // runs.
             let new_ballots = both.new_ballots.saturating_add(footprint.new_ballots);
             both = Footprint { new_ballots, ..both.union(footprint) };
             reached = taken.next;

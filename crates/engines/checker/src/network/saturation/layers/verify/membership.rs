@@ -1,8 +1,9 @@
 //! Looks up the states of a search with real ballots in the cuts of a certificate.
 //!
 //! A cut numbers its ballots by rank, so it stands for one set of states for each choice of as many
-//! real ballots. Such a choice is an *instance* of the cut. A real state lies in an instance if that
-//! has its items without a ballot, and for each part of each process a state that simulates it.
+//! real ballots. Such a choice is an *instance* of the cut. A real state lies in an instance if
+//! that has its items without a ballot, and for each part of each process a state that simulates
+//! it.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -14,7 +15,7 @@ use quorate_kernel::{Footprint, Protocol, Renamed, Snapshot};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::reader::Claims;
-use super::real_ballots::RealSteps;
+use super::real_steps::RealSteps;
 use super::{Rejection, Result};
 use crate::network::model::transition::InternedKind;
 use crate::network::protocol::{InternTable, LocalState, ProcessState};
@@ -281,7 +282,10 @@ impl<'m, 'q> Membership<'m, 'q> {
         let mut prefixes = FxHashMap::from_iter([(self.instances_with(lasting), Vec::new())]);
         for (process, set) in (0..).zip(sets) {
             let items = &self.search.closures.graph.graph.items;
-            let is_own = |item: &u32| matches!(items.all[*item as usize], Item::Input { who, .. } if who == process);
+            let is_own = |item: &u32| match items.all[*item as usize] {
+                Item::Input { who, .. } => who == process,
+                _ => false,
+            };
             let own_inputs = Vec::from_iter(inputs.iter().filter(is_own));
 
             let mut different = FxHashMap::default();

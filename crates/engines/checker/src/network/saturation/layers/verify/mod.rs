@@ -19,6 +19,7 @@ mod layers;
 mod membership;
 mod reader;
 mod real_ballots;
+mod real_steps;
 mod replacements;
 mod steps;
 
