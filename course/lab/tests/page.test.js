@@ -202,7 +202,8 @@ test("a run that chooses two values is red", async () => {
   await open("#chapter=paxos&scene=4");
   await click(/^2a/);
   await choose("Instead: asks all to accept its own value, whatever was reported");
-  await until(".violation", "one-value-chosen is violated");
+  await until(".view", "✗ one-value-chosen is violated");
+  assert.equal(await page.locator(".view .bad.violation").count(), 1);
 });
 
 test("a scene shows the rules that it needs, and the others on request", async () => {
