@@ -431,7 +431,7 @@ impl<'q> System<'q> {
                 return true;
             }
         }
-        for (id, ballots) in (0..).zip(&self.item_ballots).skip(first_item) {
+        for (id, ballots) in (first_item as u32..).zip(&self.item_ballots[first_item..]) {
             if has_other_ballots(&(self.item(id), self.message(id)), ballots) {
                 return true;
             }
