@@ -137,7 +137,7 @@ class Conditions:
             case ast.ListComp(item) | ast.SetComp(item) if _is_comparison(item):
                 if wanted is not False:
                     return f"is true unless it is empty, even if all in it is false. {_QUANTIFY}"
-            case ast.Tuple(items) if not all(isinstance(it, ast.Starred) for it in items):
+            case ast.Tuple(items) if not all(isinstance(item, ast.Starred) for item in items):
                 advice = 'Write assert condition, "message" without parentheses, or join with and.'
                 return f"is a tuple, which is always true. {advice}"
             case ast.Lambda():
@@ -164,7 +164,7 @@ class Conditions:
             return f"is a generator, which is always true. {_QUANTIFY}"
 
         body = self._definition.body if self._definition else []
-        returns = [it for one in body for it in own_nodes(one) if isinstance(it, ast.Return)]
+        returns = [part for one in body for part in own_nodes(one) if isinstance(part, ast.Return)]
         if len(returns) == 1 and returns[0] is body[-1] and returns[0].value:
             if reason := self._reason(returns[0].value, wanted, seen):
                 return f"returns {ast.unparse(returns[0].value)}. That {reason}"
@@ -184,15 +184,17 @@ class Conditions:
                 return set()
 
         # A function under another name, as in `on_error = print`, is a setting that may be `None`.
-        functions = [getattr(it, "__func__", it) for it in things]
-        if all(inspect.isfunction(it) and it.__name__ == name for it in functions):
+        functions = [getattr(thing, "__func__", thing) for thing in things]
+        if all(
+            inspect.isfunction(function) and function.__name__ == name for function in functions
+        ):
             return {*functions}
         return set()
 
     def _members(self, receiver: ast.expr, name: str) -> list[Any]:
         """Returns all that an attribute may be, with `None` for a field."""
         classes = [*self._classes, *self._inspection.classes]
-        owners = [it for it in classes if self._is_method_of(it)]
+        owners = [cls for cls in classes if self._is_method_of(cls)]
         if owners and ast.unparse(receiver) == "self":
             classes = owners
         elif name in _FOREIGN_FIELDS:
@@ -202,8 +204,10 @@ class Conditions:
             return []
 
         bases = [base for cls in classes for base in cls.__mro__]
-        fields = [None for it in bases if name in getattr(it, "__annotations__", ())]
-        return [*fields, *(vars(it)[name] for it in bases if name in vars(it))]
+        fields = [None for base in bases if name in getattr(base, "__annotations__", ())]
+        return [*fields, *(vars(base)[name] for base in bases if name in vars(base))]
 
     def _is_method_of(self, cls: type) -> bool:
-        return any(it is self._function for base in cls.__mro__ for it in vars(base).values())
+        return any(
+            member is self._function for base in cls.__mro__ for member in vars(base).values()
+        )

@@ -316,8 +316,10 @@ def line_of_attribute(cls: type, name: str) -> Place | None:
         return None
     outer, head = _statements[owner]
 
-    codes = (it for it in outer.co_consts if isinstance(it, types.CodeType))
-    bodies = [it for it in codes if it.co_name == owner.__name__ and it.co_firstlineno <= head]
+    codes = (constant for constant in outer.co_consts if isinstance(constant, types.CodeType))
+    bodies = [
+        inner for inner in codes if inner.co_name == owner.__name__ and inner.co_firstlineno <= head
+    ]
     place = (outer.co_filename, head)
     for body in bodies[-1:]:
         starts, line = dict(dis.findlinestarts(body)), body.co_firstlineno

@@ -141,14 +141,16 @@ def _loads(code: types.CodeType, conclusion: ast.AST) -> list[int]:
     """
     parts = conclusion.body if isinstance(conclusion, ast.Module) else [conclusion]
     offsets = {offset for part in parts for offset in _offsets(code, part)}
-    loads = (it.offset for it in dis.get_instructions(code) if "LOAD" in it.opname)
+    loads = (
+        operation.offset for operation in dis.get_instructions(code) if "LOAD" in operation.opname
+    )
     return [offset for offset in loads if offset in offsets]
 
 
 def _with_nested(code: types.CodeType) -> list[types.CodeType]:
     codes = [code]
     for outer in codes:
-        codes += [it for it in outer.co_consts if isinstance(it, types.CodeType)]
+        codes += [constant for constant in outer.co_consts if isinstance(constant, types.CodeType)]
     return codes
 
 
@@ -226,10 +228,12 @@ class Coverage:
 
     def may_catch(self, function: Any) -> bool:
         """Returns true if a function, or one that it calls, may catch an exception."""
-        for definition in (self._definition(it.__code__) for it in self._reachable([function])):
+        for definition in (
+            self._definition(helper.__code__) for helper in self._reachable([function])
+        ):
             if not definition or any(
-                isinstance(it, ast.ExceptHandler | ast.With | ast.Try)
-                for it in ast.walk(definition)
+                isinstance(part, ast.ExceptHandler | ast.With | ast.Try)
+                for part in ast.walk(definition)
             ):
                 return True
         return False
@@ -430,7 +434,7 @@ class Coverage:
                 # If several functions have the name, nothing says which of them is called.
                 owners = (getattr(cls, found.name, None) for cls in self._classes)
                 named = (function.__globals__.get(found.name), *owners)
-                helpers = {it for it in named if inspect.isfunction(it)}
+                helpers = {thing for thing in named if inspect.isfunction(thing)}
                 if len(helpers) != 1:
                     continue
 
@@ -462,7 +466,9 @@ class Coverage:
             if id(code) not in self._codes:
                 self._add_code(code, 0, (), None)
             known = self._codes[id(code)]
-            known.by_offset.update({it: known.by_offset.get(it, 0) | bit for it in offsets})
+            known.by_offset.update(
+                {offset: known.by_offset.get(offset, 0) | bit for offset in offsets}
+            )
             self._codes[id(code)] = known._replace(needs_opcodes=hasattr(code, "co_positions"))
         _ask_for_opcodes()
         return bit
@@ -521,12 +527,12 @@ class Coverage:
         if isinstance(error, AssertionError) and (definition := self._definition(frame.f_code)):
             # `raise AssertionError` is an assertion like any other.
             nodes = list(ast.walk(definition))
-            raised = {it for one in nodes if isinstance(one, ast.Raise) for it in ast.walk(one)}
-            names = {it.id for it in nodes if isinstance(it, ast.Name) and it not in raised}
+            raised = {part for one in nodes if isinstance(one, ast.Raise) for part in ast.walk(one)}
+            names = {node.id for node in nodes if isinstance(node, ast.Name) and node not in raised}
 
-        kinds = [it for it in type(error).__mro__ if issubclass(it, _BUGS)]
-        tuples = (it for it in map(frame.f_globals.get, names) if type(it) is tuple)
-        listed = [part for it in tuples for part in it if isinstance(part, type)]
+        kinds = [kind for kind in type(error).__mro__ if issubclass(kind, _BUGS)]
+        tuples = (thing for thing in map(frame.f_globals.get, names) if type(thing) is tuple)
+        listed = [part for group in tuples for part in group if isinstance(part, type)]
         return any(kind.__name__ in names or kind in listed for kind in kinds)
 
     def trace(

@@ -233,7 +233,7 @@ class Declaration:
             has_own = not role.is_group and "assumes" in written(role.cls)
             own = _assumed_by(role.cls, [*offered, *assumed]) if has_own else []
             role.guarantees = {*assumed, *own} & offered.keys()
-            self.guarantees += [offered[it].format(role.name) for it in sorted(role.guarantees)]
+            self.guarantees += [offered[rule].format(role.name) for rule in sorted(role.guarantees)]
 
     def _check_handlers(self, role: RoleClass) -> None:
         cls = role.cls

@@ -138,18 +138,26 @@ class Inspection:
 
     def may_start_task(self, handler: Any) -> bool:
         """Returns true if a function seems to call an `async def`, perhaps through others."""
-        reached = [it for it in self.functions if it in (handler, inspect.unwrap(handler))]
+        reached = [
+            function
+            for function in self.functions
+            if function in (handler, inspect.unwrap(handler))
+        ]
         names: set[str] = set()
         for function in reached:
-            operands = (it.argval for it, _ in instructions(function.__code__))
-            names.update(it for it in operands if isinstance(it, str))
-            outer = {id(it) for it in closure(function).values()}
-            called = (it for it in self.functions if it.__name__ in names or id(it) in outer)
-            reached += [it for it in called if it not in reached]
+            operands = (instruction.argval for instruction, _ in instructions(function.__code__))
+            names.update(operand for operand in operands if isinstance(operand, str))
+            outer = {id(thing) for thing in closure(function).values()}
+            called = (
+                callee
+                for callee in self.functions
+                if callee.__name__ in names or id(callee) in outer
+            )
+            reached += [callee for callee in called if callee not in reached]
 
         # Any `async def` may be the one that is found under another name, or a computed one.
         candidates = self.functions if "spawn" in names else reached
-        return any(it in self.coroutines for it in candidates)
+        return any(candidate in self.coroutines for candidate in candidates)
 
     def check_shared(self, handler: str) -> None:
         """Raises `ProtocolError` if an object outside the state has changed."""

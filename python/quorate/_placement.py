@@ -77,7 +77,7 @@ def refuse_ignored_declarations(subject: Declaration) -> None:
         raise ProtocolError(f"{message} {advice}", inspection.attributes[name][0])
 
     bases = (base for cls in subject.classes for base in cls.__mro__)
-    syntax = Syntax([it for it in bases if inspection.is_own_class(it)], inspection.functions)
+    syntax = Syntax([base for base in bases if inspection.is_own_class(base)], inspection.functions)
     for role in subject.roles:
         _check_hidden_constants(subject, role)
         _check_hidden_attributes(subject, role, syntax)
@@ -206,8 +206,10 @@ def _check_hidden_attributes(subject: Declaration, role: RoleClass, syntax: Synt
         if name not in subject.inspection.loaded or type(own) is type(value) and own == value:
             continue
 
-        of_roles = {it for cls in subject.classes for it in cls.__mro__} - {*subject.cls.__mro__}
-        names = {it.name for it in subject.roles}
+        of_roles = {base for cls in subject.classes for base in cls.__mro__} - {
+            *subject.cls.__mro__
+        }
+        names = {role.name for role in subject.roles}
         if owner in syntax.classes and syntax.is_only_attribute_of(name, of_roles, names):
             why = f"has no effect, because {role.name} reads its own {name}"
             _refuse(owner, name, why, _advice_for_role(role, name))
@@ -227,8 +229,12 @@ def _check_repetitions(role: RoleClass, file: str, statement: ast.ClassDef) -> N
         if isinstance(node, Definition) and is_plain_function(node):
             names = [node.name] if node.name in called or PREDICATE.fullmatch(node.name) else []
         elif isinstance(node, ast.Assign | ast.AnnAssign) and node.value:
-            stored = (it for it in ast.walk(node) if isinstance(it, ast.Name))
-            names = [it.id for it in stored if type(it.ctx) is ast.Store and it.id in _DECLARED]
+            stored = (part for part in ast.walk(node) if isinstance(part, ast.Name))
+            names = [
+                target.id
+                for target in stored
+                if type(target.ctx) is ast.Store and target.id in _DECLARED
+            ]
 
         for name in names:
             if name in lines:
@@ -243,7 +249,7 @@ def _is_value(annotation: ast.expr) -> bool:
     match annotation:
         case ast.Constant(str(text)):
             is_name = hasattr(builtins, text) or text[:1].isupper()
-            return not (is_name or any(it in text for it in "[|."))
+            return not (is_name or any(sign in text for sign in "[|."))
     return isinstance(annotation, ast.Constant | ast.List | ast.Tuple | ast.Set)
 
 
@@ -291,9 +297,12 @@ def _check_unknown_handlers(subject: Declaration, role: RoleClass, syntax: Synta
 def _check_stray_functions(subject: Declaration, syntax: Syntax) -> None:
     """Refuses a predicate or a handler that its indentation has put outside of its class."""
     known = {"self", "processes", "messages", "outputs", *subject.constants}
-    used = {(it.__code__.co_filename, it.__name__) for it in subject.inspection.functions}
+    used = {
+        (function.__code__.co_filename, function.__name__)
+        for function in subject.inspection.functions
+    }
     for file, node in syntax.free_functions:
-        parameters = [it.arg for it in node.args.args]
+        parameters = [parameter.arg for parameter in node.args.args]
         is_predicate = PREDICATE.fullmatch(node.name) and parameters and {*parameters} <= known
         is_handler = node.name in HANDLERS and parameters[:1] == ["self"]
         if not (is_predicate or is_handler) or not is_plain_function(node):

@@ -50,8 +50,8 @@ def is_connective(definition: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
     match definition.body[bool(ast.get_docstring(definition)) :]:
         case [ast.Return(ast.expr() as result)]:
             logic = ast.BoolOp | ast.UnaryOp | ast.IfExp | ast.Name | ast.Constant | ast.Call
-            parts = [it for it in ast.walk(result) if isinstance(it, ast.expr)]
-            return all(isinstance(it, logic) for it in parts)
+            parts = [part for part in ast.walk(result) if isinstance(part, ast.expr)]
+            return all(isinstance(part, logic) for part in parts)
     return False
 
 
@@ -86,7 +86,9 @@ class Reader:
     def __init__(self, definition: ast.FunctionDef | ast.AsyncFunctionDef, wanted: bool) -> None:
         self._body, self._wanted = definition.body, wanted
         nodes = [node for statement in self._body for node in own_nodes(statement)]
-        targets = [it.id for it in nodes if isinstance(it, ast.Name) and type(it.ctx) is ast.Store]
+        targets = [
+            node.id for node in nodes if isinstance(node, ast.Name) and type(node.ctx) is ast.Store
+        ]
 
         #: The value of each variable that is assigned only once, as in `is_safe = not a or b`.
         self._values: dict[str, ast.expr] = {}
@@ -199,7 +201,7 @@ class Reader:
         # In `not a or not b or c` the premise is `a and b`. If all operands are denials, they
         # exclude each other, and only the first is sure to be meant to happen. In `a or not b or c`
         # the conclusion is c too.
-        denials = [_is_denial(it) for it in operands]
+        denials = [_is_denial(operand) for operand in operands]
         conclusions = (at for at in range(1, len(operands)) if denials[at - 1] and not denials[at])
         count = next(conclusions, 1) if wanted else 1
         operator = ast.Or() if wanted else ast.And()

@@ -69,7 +69,7 @@ def read_properties(subject: Declaration, drivers: Drivers, given: type | None) 
                 methods.setdefault(name, {})[role] = function
             elif not is_used and name not in dict(role.actions) and not subject.is_graded:
                 _refuse_near_miss(name, function, role)
-    predicates = [it for functions in methods.values() for it in functions.values()]
+    predicates = [function for functions in methods.values() for function in functions.values()]
     subject.coverage.refuse_always_true(predicates, in_handlers=not subject.is_graded)
     properties = [Property(subject, drivers, *it) for it in methods.items()]
     for one in properties:

@@ -29,7 +29,7 @@ def last_name(node: ast.AST) -> str | None:
 def is_plain_function(node: Definition) -> bool:
     """Returns true unless a decorator may keep the function, as `overload` and `register` do."""
     plain = ("staticmethod", "classmethod", "action")
-    return all(last_name(it) in plain for it in node.decorator_list)
+    return all(last_name(decorator) in plain for decorator in node.decorator_list)
 
 
 @functools.lru_cache(maxsize=32)
@@ -45,9 +45,11 @@ def _parse(source: str) -> ast.Module:
 
 def _line_of_method(cls: type) -> tuple[str, int] | None:
     """Returns a line within a mixin, whose statement has not been noted."""
-    functions = (getattr(it, "__func__", it) for it in vars(cls).values())
-    codes = (it.__code__ for it in functions if isinstance(it, types.FunctionType))
-    return next(((it.co_filename, it.co_firstlineno) for it in codes), None)
+    functions = (getattr(member, "__func__", member) for member in vars(cls).values())
+    codes = (
+        function.__code__ for function in functions if isinstance(function, types.FunctionType)
+    )
+    return next(((code.co_filename, code.co_firstlineno) for code in codes), None)
 
 
 class Syntax:
@@ -69,7 +71,7 @@ class Syntax:
 
         places = ((cls, line_of_class(cls) or _line_of_method(cls)) for cls in classes)
         self._places = {cls: place for cls, place in places if place}
-        files = {it.__code__.co_filename for it in functions}
+        files = {function.__code__.co_filename for function in functions}
         for file in sorted(files | {file for file, _ in self._places.values()}):
             linecache.checkcache(file)
             self._read(file, _parse("".join(linecache.getlines(file))))

@@ -294,7 +294,9 @@ class Tasks:
             return
 
         taken = self._open_requests()
-        request = next((arguments, it) for it in itertools.count() if (arguments, it) not in taken)
+        request = next(
+            (arguments, number) for number in itertools.count() if (arguments, number) not in taken
+        )
         self._begin_request(request)
         self._accepted += request in self._open_requests()
 
@@ -306,7 +308,7 @@ class Tasks:
 
     def _open_requests(self) -> list[tuple[Any, ...]]:
         """Returns the unfinished requests, each once, however many tasks work on it."""
-        requests = [it.request for it in self.waits.values() if it.request is not None]
+        requests = [wait.request for wait in self.waits.values() if wait.request is not None]
         return [it for at, it in enumerate(requests) if it not in requests[:at]]
 
     def repeat_requests(self, is_async: bool) -> None:
@@ -329,7 +331,7 @@ class Tasks:
 
     def _free_name(self, handler: str) -> str:
         names = itertools.chain([handler], (f"{handler} {at}" for at in itertools.count(2)))
-        return next(it for it in names if it not in self._stacks and it not in self.waits)
+        return next(name for name in names if name not in self._stacks and name not in self.waits)
 
     def _add(self, handler: str, coroutine: Any) -> str:
         name = self._free_name(handler)

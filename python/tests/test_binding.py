@@ -52,7 +52,9 @@ ANSWERS = [
 ]
 
 
-@pytest.mark.parametrize(("arguments", "code", "pattern"), ANSWERS, ids=[it[0] for it in ANSWERS])
+@pytest.mark.parametrize(
+    ("arguments", "code", "pattern"), ANSWERS, ids=[answer[0] for answer in ANSWERS]
+)
 def test_a_case_gets_its_right_answer(arguments, code, pattern):
     done = quorate("check", *shlex.split(arguments), cwd=CASES)
     assert re.search(pattern, " ".join((done.stdout + done.stderr).split())), done

@@ -133,7 +133,7 @@ impl Adapter {
             session.check().map_err(Error::Adapter)?;
             let is_clean = ledger
                 .as_ref()
-                .is_ok_and(|one| violated(one).next().is_none() && !one.is_interrupted());
+                .is_ok_and(|ledger| violated(ledger).next().is_none() && !ledger.is_interrupted());
             if is_clean && let Some(judged) = late_liveness(&session, &asked)? {
                 asked = asked.with_code(entry(&session, judged, question.model.faults))?;
                 ledger = search(&asked);
@@ -146,7 +146,8 @@ impl Adapter {
                 match this.search_beyond_panics(&open()?, &asked) {
                     Ok(Some(worse)) => return Ok(worse),
                     Ok(None) => {
-                        let panic = ledger.evidence.iter_mut().find(|one| one.is_violated());
+                        let panic =
+                            ledger.evidence.iter_mut().find(|evidence| evidence.is_violated());
                         panic.expect("it has a panic").notes.push(Note::NothingBeyondPanic);
                     }
                     // The panic stands, even if the time has run out since.
@@ -405,7 +406,7 @@ fn late_liveness(session: &Session, asked: &Experiment) -> Result<Option<Judged>
     if !is_guided(asked) || !asked.question.subject.require.is_empty() {
         return Ok(None);
     }
-    let judged = Judged::among(asked.requirements()?.required.iter().map(|one| one.name));
+    let judged = Judged::among(asked.requirements()?.required.iter().map(|required| required.name));
     let wanted = usual_liveness(session, asked);
     let is_more = wanted.progress && !judged.progress || wanted.converges && !judged.converges;
     Ok(is_more.then_some(wanted))

@@ -335,7 +335,7 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
         }
 
         let trace = self.scene.trace;
-        for result in trace.footer.requirements.iter().filter(|one| is_violated(one)) {
+        for result in trace.footer.requirements.iter().filter(|result| is_violated(result)) {
             let is_witness = |event: &&Event| {
                 matches!(event.kind, EventKind::Decide { .. } | EventKind::Output { .. })
                     && result.events.contains(&event.i)

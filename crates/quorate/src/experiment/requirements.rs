@@ -170,7 +170,9 @@ impl Experiment {
         if named.is_empty() {
             let here = promised(claims, terms, &settings);
             known.retain(|one| has_deadline || one.name != "deadline");
-            known.retain(|one| self.judges_auxiliary_outputs() || !self.is_auxiliary(one.name));
+            known.retain(|required| {
+                self.judges_auxiliary_outputs() || !self.is_auxiliary(required.name)
+            });
             known.retain(|one| self.reachability().all(|name| name != one.name));
             let (claimed, others): (Vec<_>, Vec<_>) =
                 known.into_iter().partition(|one| here.contains(&one.name) || is_claimed(one.name));

@@ -105,7 +105,8 @@ pub(super) fn prove<'d>(
     let mut wanted = runner.monotone();
     // The proof for all ballots leaves out the requirements on votes. Unless they are named, they
     // are not worth a second, bounded proof: the verdict says that they were only tested.
-    let has_ballot_proof = scheduler.ledger.evidence.iter().any(|one| one.ballots().is_some());
+    let has_ballot_proof =
+        scheduler.ledger.evidence.iter().any(|evidence| evidence.ballots().is_some());
     if has_ballot_proof && asked.question.subject.require.is_empty() {
         wanted.retain(|name| !asked.is_auxiliary(name));
     }

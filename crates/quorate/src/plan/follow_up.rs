@@ -107,11 +107,11 @@ pub(super) fn variations(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
             continue;
         }
         let work = if other.group == asked.group { VARIATION_WORK } else { BRIEF };
-        let ledger = scheduler.ask("variation", &other, |own, other| {
-            with_work(own, other, work)?;
+        let ledger = scheduler.ask("variation", &other, |scheduler, other| {
+            with_work(scheduler, other, work)?;
             // Another setting runs other code, which may rely on other rules of the model.
             if is_setting && other.network.is_some() {
-                super::doubts::doubt(own, other)?;
+                super::doubts::doubt(scheduler, other)?;
             }
             Ok(())
         })?;

@@ -141,7 +141,8 @@ impl Machine {
             }
             Statement::Forget => (self.set, self.map) = Default::default(),
             Statement::SendReply(first, second) => {
-                let [first, second] = [first, second].map(|one| self.value(one, arguments, cx));
+                let [first, second] =
+                    [first, second].map(|operand| self.value(operand, arguments, cx));
                 cx.send(other_process(cx), Letter::Reply(first, second));
             }
             Statement::SendNote => cx.send(other_process(cx), Letter::Note),

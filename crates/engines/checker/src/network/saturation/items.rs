@@ -80,8 +80,8 @@ impl ItemSet {
     /// Adds the members of another set.
     pub(super) fn extend(&mut self, other: &Self) {
         self.0.resize(self.0.len().max(other.0.len()), 0);
-        for (own, its) in self.0.iter_mut().zip(&other.0) {
-            *own |= its;
+        for (word, added) in self.0.iter_mut().zip(&other.0) {
+            *word |= added;
         }
     }
 

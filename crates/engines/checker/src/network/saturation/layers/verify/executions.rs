@@ -73,7 +73,10 @@ pub(super) fn on_own_events(system: &System<'_>, local: u32) -> Vec<Execution> {
 }
 
 fn joint_footprint(executions: &[Execution]) -> Footprint {
-    executions.iter().map(|one| one.footprint).fold(Footprint::default(), Footprint::union)
+    executions
+        .iter()
+        .map(|execution| execution.footprint)
+        .fold(Footprint::default(), Footprint::union)
 }
 
 /// Returns a clause if one of these executions may have another result in a run than in a proof.
@@ -113,11 +116,11 @@ pub(super) fn have_same_result(
     locals: [u32; 2],
     executions: [&[Execution]; 2],
 ) -> bool {
-    let [[one], [other]] = executions else { return false };
-    let ([first], [second]) = (&one.handlers[..], &other.handlers[..]) else { return false };
-    let is_same_step = one.after == other.after
-        && one.footprint.owner == other.footprint.owner
-        && one.draws == other.draws
+    let [[execution], [other]] = executions else { return false };
+    let ([first], [second]) = (&execution.handlers[..], &other.handlers[..]) else { return false };
+    let is_same_step = execution.after == other.after
+        && execution.footprint.owner == other.footprint.owner
+        && execution.draws == other.draws
         && first.records == second.records
         && first.sends == second.sends
         && first.outputs == second.outputs

@@ -103,8 +103,8 @@ impl<'m, 'q> Membership<'m, 'q> {
             options: FxHashMap::default(),
         };
         membership.add_cuts(claims)?;
-        for &(own, other) in replacements {
-            for views in membership.instantiate(&[own, other])? {
+        for &(state, simulator) in replacements {
+            for views in membership.instantiate(&[state, simulator])? {
                 membership.simulated_by.entry(views[0]).or_default().push(views[1]);
             }
         }

@@ -30,21 +30,21 @@ type Event = (Option<u32>, bool);
 /// ballots of such a pair are numbered together by their rank.
 pub(super) fn check(rules: &mut Rules<'_, '_>, claims: &Claims) -> Result<Vec<(u32, u32)>> {
     let mut claimed =
-        Vec::from_iter(claims.representatives.iter().map(|(own, other)| (*own, *other)));
-    claimed.sort_unstable_by_key(|(own, other)| (*other, *own));
+        Vec::from_iter(claims.representatives.iter().map(|(state, other)| (*state, *other)));
+    claimed.sort_unstable_by_key(|(state, other)| (*other, *state));
 
     let mut seen = IndexSet::<Pair, FxBuildHasher>::default();
     for group in claimed.chunk_by(|a, b| a.1 == b.1) {
         let mut simulation =
             Simulation { rules, claims, open: Vec::new(), known: FxHashMap::default() };
-        for &(own, other) in group {
+        for &(state, other) in group {
             let most = seen.len() + PAIRS_MAX;
-            simulation.open.push((own, other, Time::Earlier));
+            simulation.open.push((state, other, Time::Earlier));
             while let Some(pair) = simulation.open.pop() {
                 let is_simulated =
                     !seen.insert(pair) || seen.len() <= most && simulation.holds(pair)?;
                 ensure(is_simulated, || {
-                    let texts = simulation.rules.system.texts_of(&[own, other]);
+                    let texts = simulation.rules.system.texts_of(&[state, other]);
                     format!("\"{}\" does not do all that \"{}\" does", texts[1], texts[0])
                 })?;
             }
@@ -52,7 +52,7 @@ pub(super) fn check(rules: &mut Rules<'_, '_>, claims: &Claims) -> Result<Vec<(u
     }
 
     let between_ballots = seen.into_iter().filter(|(.., time)| *time == Time::Earlier);
-    Ok(between_ballots.map(|(own, other, _)| (own, other)).collect())
+    Ok(between_ballots.map(|(state, other, _)| (state, other)).collect())
 }
 
 /// The check of the states that have one representative.
@@ -76,11 +76,11 @@ impl Simulation<'_, '_, '_> {
     }
 
     /// Returns all that can happen to a pair in the current ballot.
-    fn events(&mut self, (own, other, time): Pair) -> Vec<Event> {
+    fn events(&mut self, (state, other, time): Pair) -> Vec<Event> {
         let (rules, claims) = (&mut *self.rules, self.claims);
-        let held = union([own, other].map(|local| rules.system.local_ballots(local)));
+        let held = union([state, other].map(|local| rules.system.local_ballots(local)));
         let mut events = vec![(None, false)];
-        for pattern in rules.patterns_for(own) {
+        for pattern in rules.patterns_for(state) {
             let has_ballot = rules.system.highest(Datum::Item(pattern)) > 0;
             let enters = has_ballot || claims.entering.contains(&pattern);
             for message in rules.instances(pattern, false, &held) {
@@ -103,8 +103,8 @@ impl Simulation<'_, '_, '_> {
     }
 
     fn holds_on(&mut self, pair: Pair, (message, enters): Event) -> Result<bool> {
-        let (own, other, time) = pair;
-        let ours = self.executions(own, message)?;
+        let (state, other, time) = pair;
+        let ours = self.executions(state, message)?;
         if !self.known.contains_key(&(other, message)) {
             let theirs = self.executions(other, message)?;
             self.known.insert((other, message), theirs.into());
@@ -121,8 +121,9 @@ impl Simulation<'_, '_, '_> {
 
         let system = &self.rules.system;
         let is_settled = message.is_some()
-            && (executions::are_idle(system, own, &ours)
-                || enters && executions::have_same_result(system, [own, other], [&ours, &theirs]));
+            && (executions::are_idle(system, state, &ours)
+                || enters
+                    && executions::have_same_result(system, [state, other], [&ours, &theirs]));
         if is_settled {
             return Ok(true);
         }
@@ -130,9 +131,9 @@ impl Simulation<'_, '_, '_> {
     }
 
     fn has_all_transitions(&mut self, pair: Pair, (message, enters): Event) -> Result<bool> {
-        let ((own, other, time), system) = (pair, &mut self.rules.system);
+        let ((state, other, time), system) = (pair, &mut self.rules.system);
         let (ours, theirs) =
-            (system.transitions(own, message)?, system.transitions(other, message)?);
+            (system.transitions(state, message)?, system.transitions(other, message)?);
         let is_now = time == Time::Now || enters;
         let counts = |step: &&Transition| is_now || step.highest >= NOW;
         let ours = Vec::from_iter(ours.iter().filter(counts));
@@ -142,7 +143,7 @@ impl Simulation<'_, '_, '_> {
         let is_late = time == Time::Now
             && !enters
             && message.is_some_and(|item| system.highest(Datum::Item(item)) > 0);
-        if is_late && ours.iter().any(|step| step.next != own && step.highest <= NOW) {
+        if is_late && ours.iter().any(|step| step.next != state && step.highest <= NOW) {
             return Ok(false);
         }
 
@@ -154,18 +155,22 @@ impl Simulation<'_, '_, '_> {
             (*label, footprint.owner, is_misuse)
         };
         for (at, step) in ours.iter().enumerate() {
-            if theirs.iter().any(|its| (effect(its), its.next) == (effect(step), step.next)) {
+            if theirs.iter().any(|counterpart| {
+                (effect(counterpart), counterpart.next) == (effect(step), step.next)
+            }) {
                 continue;
             }
-            let Some(its) = theirs.get(at).filter(|its| effect(its) == effect(step)) else {
+            let Some(counterpart) =
+                theirs.get(at).filter(|counterpart| effect(counterpart) == effect(step))
+            else {
                 return Ok(false);
             };
-            let after = union([step, its].map(|one| system.local_ballots(one.next)));
+            let after = union([step, counterpart].map(|taken| system.local_ballots(taken.next)));
             if after.last() > Some(&NOW) || after.len() > BALLOTS_MAX {
                 return Ok(false);
             }
 
-            let next = [step.next, its.next].map(Datum::Local);
+            let next = [step.next, counterpart.next].map(Datum::Local);
             let now = next.map(|local| system.renumber(local, old_by_rank(&after)));
             let later = next.map(|local| system.renumber(local, by_rank(&after)));
             self.open.extend([(now[0], now[1], Time::Now), (later[0], later[1], Time::Earlier)]);
