@@ -23,7 +23,7 @@ impl From<PyErr> for Failure {
 }
 
 /// Returns the exception of `_errors.py` that has the error's exit code.
-pub(crate) fn exception(error: impl Into<quorate_cli::Failure>) -> PyErr {
+pub(crate) fn exception(error: impl Into<quorate_commands::Failure>) -> PyErr {
     let CommandError { code, text } = error.into().0;
     Python::attach(|py| {
         let made =
@@ -41,7 +41,7 @@ impl From<Failure> for PyErr {
     }
 }
 
-impl From<Failure> for quorate_cli::Failure {
+impl From<Failure> for quorate_commands::Failure {
     fn from(failure: Failure) -> Self {
         match failure {
             Failure::Library(error) => error.into(),

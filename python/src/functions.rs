@@ -7,8 +7,8 @@ use pyo3::prelude::*;
 use quorate::question::{KEYS, Key, Keyword};
 use quorate::trace::text::hint;
 use quorate::{Catalogue, Error, Method, Question, Verdict};
-use quorate_cli::report::Answer;
-use quorate_cli::trace_files::{check_files, read_trace, unfit, write_outputs};
+use quorate_commands::report::Answer;
+use quorate_commands::trace_files::{check_files, read_trace, unfit, write_outputs};
 use quorate_diagram::TextOptions;
 use quorate_terminal::file_io::check_outputs;
 use quorate_terminal::output::OutputArgs;
@@ -68,7 +68,7 @@ pub(crate) struct Engine {
 impl Engine {
     #[new]
     fn new(subject: Option<Py<PyAny>>) -> PyResult<Self> {
-        let (session, mut catalogue) = (Arc::default(), Catalogue::known().clone());
+        let (session, mut catalogue) = (Arc::default(), quorate_built_in::catalogue().clone());
         let class = subject.map(|subject| Class { session: Arc::clone(&session), subject });
         if let Some(class) = &class {
             catalogue.add(class.entry()?);
@@ -134,7 +134,7 @@ impl Engine {
         verdict: &Verdict,
         notes: Vec<String>,
         output: &Output,
-    ) -> Result<Forms, quorate_cli::Failure> {
+    ) -> Result<Forms, quorate_commands::Failure> {
         let (mut answer, trace) = (Answer::new(verdict), verdict.trace());
         answer.notes = notes;
         write_outputs(verdict, &output.args())?;
@@ -150,7 +150,7 @@ impl Engine {
             svg: trace.map(quorate_diagram::svg),
             page: trace.map(quorate_diagram::html),
             trace: trace.map(quorate_diagram::json_lines),
-            listing: quorate_cli::report::steps(verdict, TextOptions::default().width),
+            listing: quorate_commands::report::steps(verdict, TextOptions::default().width),
         })
     }
 }

@@ -33,7 +33,7 @@ use pyo3::prelude::*;
 use quorate::ballot_certificate::{CertificateFile, Verified};
 use quorate::trace::Trace;
 use quorate::{Catalogue, CatalogueEntry, Question};
-use quorate_cli::{Interpreter, Noted, Program};
+use quorate_commands::{Interpreter, Noted};
 use quorate_terminal::command_error::CommandError;
 use quorate_terminal::command_error::exit;
 use quorate_terminal::executables::set_arguments;
@@ -55,7 +55,7 @@ impl Loader {
 }
 
 impl Interpreter for Loader {
-    fn load(&self, file: &str, name: &str) -> Result<CatalogueEntry, quorate_cli::Failure> {
+    fn load(&self, file: &str, name: &str) -> Result<CatalogueEntry, quorate_commands::Failure> {
         let subject = Python::attach(|py| self.load.call1(py, (file, name)));
         let class = |subject| self.class.get_or_init(|| Class { session: Arc::default(), subject });
         Ok(subject.map(class).and_then(Class::entry).map_err(Failure::Python)?)
@@ -73,7 +73,7 @@ impl Interpreter for Loader {
         &self,
         catalogue: &Catalogue,
         file: &CertificateFile,
-    ) -> Result<Verified, quorate_cli::Failure> {
+    ) -> Result<Verified, quorate_commands::Failure> {
         Ok(self.class().verify(catalogue, file)?)
     }
 }
@@ -88,7 +88,7 @@ fn run_quorate(py: Python<'_>, load: Py<PyAny>, arguments: Vec<OsString>) -> u8 
     set_arguments(arguments);
     py.detach(|| {
         let loader = Loader { load, class: OnceCell::new() };
-        let code = number(Program::new().run_with(Some(&loader)));
+        let code = number(quorate_cli::program().run_with(Some(&loader)));
         // A handler that does not return may keep Python's lock for ever.
         if loader.class.get().is_some_and(|class| class.session.is_stopped()) {
             std::process::exit(code.into());

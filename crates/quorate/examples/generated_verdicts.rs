@@ -73,7 +73,7 @@ fn main() {
         let values = if table.contains("values: 3") { 3 } else { 2 };
         question.subject.values = Some(Values::Count(values));
         question.budget.budget = Some(std::time::Duration::from_secs(2));
-        let (keys, mut catalogue) = (json!(question), Catalogue::known().clone());
+        let (keys, mut catalogue) = (json!(question), quorate_built_in::catalogue().clone());
         catalogue.add(entry);
         // Without symmetry the verdict does not rest on what the table declares.
         (question.search.no_symmetry, question.budget.threads) = (true, Some(1));

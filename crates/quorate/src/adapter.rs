@@ -367,10 +367,9 @@ fn catalogue(
     judged: Judged,
     faults: Option<Faults>,
 ) -> (Catalogue, &'static str) {
-    let (mut catalogue, entry) = (Catalogue::known().clone(), entry(session, judged, faults));
+    let entry = entry(session, judged, faults);
     let name = entry.descriptor.name;
-    catalogue.add(entry);
-    (catalogue, name)
+    (Catalogue::from_iter([entry]), name)
 }
 
 /// Checks a question about a library. Only a guided search of an asynchronous network has calls

@@ -100,26 +100,26 @@ pub fn judge_observed(
     judge(runner.experiment, &[runner.observed(ran)?])
 }
 
-/// Searches the runs of a built-in protocol, as `quorate check` does.
+/// Searches the runs of a protocol of the catalogue, as `quorate check` does.
 ///
 /// # Errors
 /// See [`ask`].
-pub fn check(question: &Question) -> Result<Verdict> {
-    ask(Catalogue::known(), &Question { method: Method::Check, ..question.clone() })
+pub fn check(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
+    ask(catalogue, &Question { method: Method::Check, ..question.clone() })
 }
 
-/// Makes one run of a built-in protocol, as `quorate run` does.
+/// Makes one run of a protocol of the catalogue, as `quorate run` does.
 ///
 /// # Errors
 /// See [`ask`].
-pub fn run(question: &Question) -> Result<Verdict> {
-    ask(Catalogue::known(), &Question { method: Method::Run, ..question.clone() })
+pub fn run(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
+    ask(catalogue, &Question { method: Method::Run, ..question.clone() })
 }
 
-/// Makes `runs` random runs of a built-in protocol, as `quorate sweep` does.
+/// Makes `runs` random runs of a protocol of the catalogue, as `quorate sweep` does.
 ///
 /// # Errors
 /// See [`ask`].
-pub fn sweep(question: &Question, runs: u64) -> Result<Verdict> {
-    ask(Catalogue::known(), &Question { method: Method::Sweep, ..question.clone().runs(runs) })
+pub fn sweep(catalogue: &Catalogue, question: &Question, runs: u64) -> Result<Verdict> {
+    ask(catalogue, &Question { method: Method::Sweep, ..question.clone().runs(runs) })
 }

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use quorate_all_sizes::Sizes;
 use quorate_checker::StopReason;
 use quorate_checker::network::{BallotFindings, BoundsHit, Durations, SearchFindings, SearchScope};
 use quorate_kernel::Assumption;
 use quorate_simulator::RunBounds;
 use quorate_simulator::semantics::FaultModel;
+use quorate_threshold::theorem::Sizes;
 use quorate_trace::text::{grouped, plural};
 use quorate_trace::validator::CounterexampleKind;
 

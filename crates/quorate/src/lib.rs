@@ -37,8 +37,9 @@
 //! # Ok::<(), quorate::Error>(())
 //! ```
 //!
-//! [`check`], [`run()`] and [`sweep`] ask about the protocols of the catalogue. The crate
-//! `quorate-cli` has the program `quorate`, to which you can add protocols of your own.
+//! This crate knows no protocol. [`check`], [`run()`] and [`sweep`] ask about one of a [`Catalogue`]
+//! by its name, and the crate `quorate-built-in` has the catalogue with Paxos, Raft and the others.
+//! The crate `quorate-commands` gives your protocols the commands of the program `quorate`.
 //!
 //! [`ask()`] runs the jobs that a question needs, and compares what they find with what was asked.
 //! The verdict lists them in [`jobs`](verdict::Report::jobs), and [`set_progress_handler`] gives
@@ -46,7 +47,11 @@
 //!
 //! An [`Adapter`] asks the same questions about somebody's library, as it is published.
 //!
-//! With the feature `hosts`, a search can be shared among machines.
+//! # Features
+//!
+//! - `all-sizes`: proofs for every n and f, of a protocol [with an
+//!   automaton](Subject::with_automaton).
+//! - `hosts`: a search can be shared among machines.
 
 mod adapter;
 pub mod all_sizes;
@@ -125,7 +130,6 @@ pub use quorate_catalogue::{Catalogue, CatalogueEntry, CodePoint, capabilities};
 pub use quorate_kernel as kernel;
 pub use quorate_node as node;
 pub use quorate_problems as problems;
-pub use quorate_protocols as protocols;
 pub use quorate_threshold as threshold;
 pub use quorate_trace as trace;
 pub use quorate_trace::Outcome;

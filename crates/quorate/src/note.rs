@@ -7,9 +7,9 @@ use std::path::PathBuf;
 
 use derive_more::Display;
 use quorate_adapter::Coverage;
-use quorate_all_sizes::Sizes;
 use quorate_fuzzer::{PREFIX_EVENTS, RECOVERY_DURATIONS, RECOVERY_TIMEOUTS};
 use quorate_kernel::{Assumption, Faults, Group, Timing};
+use quorate_threshold::theorem::Sizes;
 use quorate_trace::Trace;
 use quorate_trace::text::{grouped, ms_text, plural};
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use quorate_all_sizes::{Lemma, Sizes};
 use quorate_checker::network::{DecisionProbabilities, SearchFindings};
 use quorate_simulator::SweepStats;
 use quorate_simulator::semantics::SynchronousRunCost;
+use quorate_threshold::theorem::{Lemma, Sizes};
 
 use crate::question::Question;
 use crate::work::Work;

@@ -4,8 +4,9 @@ use std::marker::PhantomData;
 
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::any::{Modality, NO_DEADLOCK, Reads, State, StateProperty, Truth};
-use quorate_kernel::{Description, Monitor, Problem, Process, Protocol, Requirement};
-use quorate_protocols::CataloguedRoundProtocol;
+use quorate_kernel::{
+    CataloguedRoundProtocol, Description, Monitor, Problem, Process, Protocol, Requirement,
+};
 use quorate_threshold::{Extract, SymbolicCode};
 
 use crate::ask::ask;
@@ -16,7 +17,7 @@ use crate::question::{Method, Question};
 
 /// A protocol under test: protocol `P` for problem `Q`, with any additional invariants and
 /// properties. Check it against a [`Question`], or add it to a `Program` of the crate
-/// `quorate-cli`.
+/// `quorate-commands`.
 #[derive(Clone, Debug)]
 pub struct Subject<P, Q> {
     pub(crate) entry: CatalogueEntry,
@@ -53,7 +54,8 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     }
 
     /// Lets `all-sizes` prove the protocol for every n and f. Its handlers must only count
-    /// messages: see [`threshold`](crate::threshold).
+    /// messages: see [`threshold`](crate::threshold). The proof needs this crate's feature
+    /// `all-sizes`.
     #[must_use]
     pub fn with_automaton(mut self) -> Self
     where
@@ -212,8 +214,7 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
                  `protocol` empty"
             )));
         }
-        let mut catalogue = Catalogue::known().clone();
-        catalogue.add(self.entry.clone());
+        let catalogue = Catalogue::from_iter([self.entry.clone()]);
         ask(&catalogue, &Question { method, ..question.clone().protocol(self.name()) })
     }
 }

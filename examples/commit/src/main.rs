@@ -6,6 +6,7 @@
 use quorate::Result;
 use quorate::prelude::*;
 use quorate::script::Event;
+use quorate_built_in::catalogue;
 
 /// Three processes vote yes, and each message takes 10 ms.
 fn voting(protocol: &str, fault: Script) -> Question {
@@ -16,13 +17,13 @@ fn voting(protocol: &str, fault: Script) -> Question {
 
 /// The coordinator crashes before it has announced its decision.
 fn blocked() -> Result<Verdict> {
-    quorate::run(&voting("two-phase-commit", "crash p0@15ms".parse()?))
+    quorate::run(catalogue(), &voting("two-phase-commit", "crash p0@15ms".parse()?))
 }
 
 /// The coordinator is partitioned away before the others learn that all voted yes.
 fn partitioned() -> Result<Verdict> {
     let partition = "partition p0|p1,p2@25ms..500ms".parse()?;
-    quorate::run(&voting("three-phase-commit", partition).timing(Timing::Partial))
+    quorate::run(catalogue(), &voting("three-phase-commit", partition).timing(Timing::Partial))
 }
 
 fn main() -> Result<()> {
@@ -45,14 +46,14 @@ mod tests {
     fn two_phase_commit_never_disagrees() -> Result<()> {
         let question = Question::new(3, 1).protocol("two-phase-commit");
         let question = question.inputs(["commit", "commit", "abort"]).require("uniform-agreement");
-        quorate::check(&question)?.assert_no_violation();
+        quorate::check(catalogue(), &question)?.assert_no_violation();
         Ok(())
     }
 
     #[test]
     fn three_phase_commit_goes_on_without_its_coordinator() -> Result<()> {
         let question = Question::new(3, 2).protocol("three-phase-commit");
-        quorate::sweep(&question, 1000)?.assert_no_violation();
+        quorate::sweep(catalogue(), &question, 1000)?.assert_no_violation();
         Ok(())
     }
 

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use quorate::prelude::*;
 use quorate::problems::LogObservations;
-use quorate::protocols::log::raft::Raft;
+use quorate_protocols::log::raft::Raft;
 
 /// Returns the stock after each command. If `checked`, removing from an empty stock has no effect.
 fn stocks(commands: impl Iterator<Item = Value>, checked: bool) -> impl Iterator<Item = i32> {
@@ -37,7 +37,7 @@ fn shop<const CHECKED: bool>() -> quorate::Subject<Raft, ReplicatedLog> {
 }
 
 fn main() -> ExitCode {
-    quorate_cli::Program::new().with(shop::<true>()).run()
+    quorate_commands::Program::new().with(shop::<true>()).run()
 }
 
 #[cfg(test)]

@@ -102,7 +102,7 @@ fn election() -> quorate::Subject<Election, Unspecified> {
 }
 
 fn main() -> std::process::ExitCode {
-    quorate_cli::Program::new().with(election()).with_store(quorate_store::run).run()
+    quorate_commands::Program::new().with(election()).with_cluster(quorate_cluster::run).run()
 }
 
 #[cfg(test)]

@@ -135,7 +135,10 @@ fn served(
 }
 
 fn main() -> std::process::ExitCode {
-    quorate_cli::Program::new().with(served(protocol())).with_store(quorate_store::run).run()
+    quorate_commands::Program::new()
+        .with(served(protocol()))
+        .with_cluster(quorate_cluster::run)
+        .run()
 }
 
 #[cfg(test)]

@@ -60,7 +60,7 @@ impl ThresholdRounds for MyKing {
 }
 
 fn main() -> ExitCode {
-    quorate_cli::Program::new().with(rounds::<Synchronous<MyKing>>().with_automaton()).run()
+    quorate_commands::Program::new().with(rounds::<Synchronous<MyKing>>().with_automaton()).run()
 }
 
 #[cfg(test)]

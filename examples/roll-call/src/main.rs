@@ -30,5 +30,5 @@ impl Protocol for RollCall {
 }
 
 fn main() -> std::process::ExitCode {
-    quorate_cli::Program::new().protocol::<RollCall>().with_store(quorate_store::run).run()
+    quorate_commands::Program::new().protocol::<RollCall>().with_cluster(quorate_cluster::run).run()
 }

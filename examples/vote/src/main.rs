@@ -120,7 +120,7 @@ impl Protocol for Votes {
 }
 
 fn main() -> ExitCode {
-    quorate_cli::Program::new().protocol::<Votes>().with_store(quorate_store::run).run()
+    quorate_commands::Program::new().protocol::<Votes>().with_cluster(quorate_cluster::run).run()
 }
 
 #[cfg(test)]

@@ -3,8 +3,9 @@
 
 use std::ops::ControlFlow;
 
+use quorate_threshold::theorem::{Resilience, Sizes};
+
 use crate::search::{Prover, Stopped};
-use crate::theorem::{Resilience, Sizes};
 
 /// The largest factor of f that a weakest bound can have.
 const PER_F_MAX: u16 = 10;

@@ -12,12 +12,10 @@ mod analysis;
 pub mod certificate;
 mod explain;
 mod search;
-mod theorem;
 mod verify;
 mod witness;
 
-pub use explain::Lemma;
 pub use search::{Proof, Prover, Stopped, is_covered};
-pub use theorem::{FaultKind, Resilience, Sizes, Theorem};
+pub use quorate_threshold::theorem::{FaultKind, Lemma, Resilience, Sizes, Theorem};
 pub use verify::verify;
 pub use witness::{Witness, WitnessRound, WitnessSearch, find_run};

@@ -6,9 +6,10 @@
 //! simulator is also compiled for the concrete types of some protocols, since storing their
 //! messages inline is cheaper than boxing them.
 //!
+//! This crate knows no protocol. Quorate's own are in the crate `quorate-built-in`.
+//!
 //! ```
-//! let paxos = quorate_catalogue::Catalogue::known().find("paxos").expect("it is built in");
-//! assert!(paxos.invariants.is_empty());
+//! assert!(quorate_catalogue::Catalogue::default().find("paxos").is_none());
 //! ```
 
 pub mod capabilities;
@@ -22,5 +23,7 @@ mod validation;
 pub use capabilities::Capabilities;
 pub use configured_protocol::ConfiguredProtocol;
 pub use proposal_workload::{ProposalSource, ProposalWorkload, requests};
-pub use registry::{Catalogue, CatalogueEntry, CodePoint, ConfigureFn, ProtocolFactories, entry};
-pub use rounds::{ConfiguredRounds, run, search};
+pub use registry::{
+    Catalogue, CatalogueEntry, CodePoint, ConfigureFn, ProtocolFactories, RunnerFactory,
+};
+pub use rounds::{ConfiguredRounds, run};

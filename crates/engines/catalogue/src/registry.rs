@@ -1,21 +1,16 @@
 //! The catalogue: the protocols that a program knows, by name.
 
 use std::fmt::{self, Debug};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use quorate_kernel::any::{AnyProblem, Modality, StateProperty};
-use quorate_kernel::{Assumption, Description, Protocol, Requirement, Setup};
-use quorate_protocols::consensus::mmr::MmrConsensus;
-use quorate_protocols::consensus::paxos::Paxos;
-use quorate_protocols::log::raft::Raft;
-use quorate_protocols::{
-    CataloguedRoundProtocol, ProtocolDescriptor, ProtocolMapper, map_protocols, symbolic_code,
+use quorate_kernel::{
+    CataloguedRoundProtocol, Description, Protocol, ProtocolDescriptor, Requirement, Setup,
 };
 use quorate_simulator::{SimulationRunner, TypeErasedInstance};
-
 use quorate_threshold::SymbolicCode;
 
-use crate::capabilities::Capabilities;
+use crate::capabilities::{Capabilities, Origin};
 use crate::configured_protocol::{self, ConfiguredProtocol};
 use crate::rounds::{self, ConfiguredRounds};
 use crate::timed_rounds;
@@ -25,7 +20,7 @@ use crate::timed_rounds;
 pub type ConfigureFn<C> = Arc<dyn Fn(&Setup) -> Result<Box<C>, String> + Send + Sync>;
 
 /// A function that builds the runner that simulates a protocol instance for many seeds.
-type RunnerFactory = for<'t> fn(TypeErasedInstance<'t>) -> Box<dyn SimulationRunner + 't>;
+pub type RunnerFactory = for<'t> fn(TypeErasedInstance<'t>) -> Box<dyn SimulationRunner + 't>;
 
 /// The functions that configure a protocol and build its simulation runner, compiled for its
 /// concrete types.
@@ -184,71 +179,14 @@ fn timer_driven(
     Arc::new(move |setup| Ok(timed_rounds::with_timers(setup, in_rounds(setup)?)))
 }
 
-impl ProtocolMapper for CatalogueEntry {
-    type Out = Self;
-
-    fn in_rounds<R: CataloguedRoundProtocol>() -> Self {
-        Self::of_rounds::<R>(R::describe(), R::configure)
-    }
-
-    fn hosted<P: Protocol>(
-        description: Description,
-        configure: quorate_protocols::ConfigureFn<P>,
-    ) -> Self {
-        Self::of::<P>(description, configure)
-    }
-}
-
-/// A registry of protocols, looked up by name or alias.
-#[derive(Clone, Debug)]
+/// A registry of protocols, looked up by name or alias. The default one is empty, and the crate
+/// `quorate-built-in` has one with Quorate's own protocols.
+#[derive(Clone, Debug, Default)]
 pub struct Catalogue {
     entries: Vec<CatalogueEntry>,
 }
 
-/// The protocols that are simulated for millions of seeds, each with a runner compiled for its
-/// concrete types. Such a runner takes two thirds of the time of the type-erased one.
-const MONOMORPHISED: [(&[&str], RunnerFactory); 3] = [
-    (&["paxos"], |instance| Box::new(instance.typed::<Paxos>())),
-    (&["raft", "raft-plain", "raft-no-prevote", "raft-single-server"], |instance| {
-        Box::new(instance.typed::<Raft>())
-    }),
-    (&["mmr"], |instance| Box::new(instance.typed::<MmrConsensus>())),
-];
-
-/// The catalogue of built-in protocols.
-static BUILT_IN: LazyLock<Catalogue> = LazyLock::new(|| {
-    let mut entries = map_protocols::<CatalogueEntry>();
-    for CatalogueEntry { descriptor, code, capabilities, .. } in &mut entries {
-        let specialised = MONOMORPHISED.iter().find(|(names, _)| names.contains(&descriptor.name));
-        code.runner = specialised.map_or(code.runner, |(_, runner)| *runner);
-        *capabilities = Capabilities::CATALOGUE;
-        // The claims of these protocols say in which models they hold, and tests check them.
-        descriptor.assumes = &Assumption::ALL;
-        code.symbolic = symbolic_code(descriptor.name);
-    }
-    Catalogue { entries }
-});
-
 impl Catalogue {
-    /// Returns the catalogue of built-in protocols.
-    pub fn known() -> &'static Self {
-        &BUILT_IN
-    }
-
-    /// Returns the built-in protocols with the generated mutants too, which only tests may use: see
-    /// [`ProtocolDescriptor::add_omissions`].
-    #[doc(hidden)]
-    pub fn with_omissions() -> &'static Self {
-        static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| {
-            let mut catalogue = BUILT_IN.clone();
-            for entry in &mut catalogue.entries {
-                entry.descriptor.add_omissions();
-            }
-            catalogue
-        });
-        &CATALOGUE
-    }
-
     /// Adds a protocol to the catalogue, replacing any with the same name.
     pub fn add(&mut self, entry: CatalogueEntry) {
         self.entries.retain(|known| known.descriptor.name != entry.descriptor.name);
@@ -262,6 +200,12 @@ impl Catalogue {
             .or_else(|| self.entries.iter().rfind(|entry| entry.descriptor.aliases.contains(&name)))
     }
 
+    /// Returns true if Quorate's own protocols are among the entries. The course, the errata and
+    /// the built-in scenarios refer to them by name.
+    pub fn has_built_in(&self) -> bool {
+        self.entries.iter().any(|entry| entry.capabilities.origin == Origin::Catalogue)
+    }
+
     /// Returns all protocols, in listing order.
     pub fn entries(&self) -> &[CatalogueEntry] {
         &self.entries
@@ -273,7 +217,13 @@ impl Catalogue {
     }
 }
 
-/// Returns the built-in protocol with this name or alias.
-pub fn entry(name: &str) -> Option<&'static CatalogueEntry> {
-    Catalogue::known().find(name)
+/// Collects protocols as [`Catalogue::add`] does, so the last one of each name counts.
+impl FromIterator<CatalogueEntry> for Catalogue {
+    fn from_iter<I: IntoIterator<Item = CatalogueEntry>>(entries: I) -> Self {
+        let mut catalogue = Self::default();
+        for entry in entries {
+            catalogue.add(entry);
+        }
+        catalogue
+    }
 }

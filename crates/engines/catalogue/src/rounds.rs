@@ -1,9 +1,7 @@
-//! Type-erased round-based protocols, and the checker and executor compiled for them.
+//! Type-erased round-based protocols, and the executor compiled for them.
 
-use quorate_checker::{RoundsQuestion, RoundsSearchResult, SearchProgress};
 use quorate_kernel::any::{AnyData, AnyRounds, AnyRoundsConfig};
-use quorate_kernel::{Cost, Group, ProcessSet, Value};
-use quorate_protocols::CataloguedRoundProtocol;
+use quorate_kernel::{CataloguedRoundProtocol, Cost, Group, ProcessSet, Value};
 use quorate_simulator::semantics::{
     FaultModel, FinishedSynchronousRun, RoundAdversary, RoundSetup, RoundTraceRecorder,
 };
@@ -40,15 +38,6 @@ impl<R: CataloguedRoundProtocol> ConfiguredRounds for TypedConfiguredRounds<R> {
     fn cost(&self, group: Group, inputs: &[Option<Value>]) -> Option<Cost> {
         R::cost(group, &self.config, inputs)
     }
-}
-
-/// Model-checks a type-erased round-based protocol. See [`quorate_checker::search`].
-pub fn search(
-    question: &RoundsQuestion<'_, AnyRounds>,
-    threads: usize,
-    progress: &SearchProgress,
-) -> RoundsSearchResult<AnyRounds> {
-    quorate_checker::search(question, threads, progress)
 }
 
 /// Executes one run of a type-erased round-based protocol. See

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use quorate_kernel::{Bound, Description, Domain, Group, Mutation, Parameter, Setup};
-use quorate_protocols::ProtocolDescriptor;
+use quorate_kernel::{
+    Bound, Description, Domain, Group, Mutation, Parameter, ProtocolDescriptor, Setup,
+};
 
 use crate::CatalogueEntry;
 

@@ -21,7 +21,7 @@
 //! ```
 //! use quorate_checker::{RoundsQuestion, SearchBudget, SearchProgress, search};
 //! use quorate_kernel::{Domain, Faults, Group, Problem, Rounds, Setup, Value};
-//! use quorate_protocols::CataloguedRoundProtocol;
+//! use quorate_kernel::CataloguedRoundProtocol;
 //! use quorate_protocols::consensus::flood_set::FloodSet;
 //! use quorate_simulator::semantics::{FaultModel, RoundSetup};
 //!
@@ -56,4 +56,4 @@ pub use inputs_and_results::{
     LatestDecidingRun, RoundsCounterexample, RoundsQuestion, RoundsSearchResult, RoundsSearchStats,
     ScriptedRun, SearchBudget, SearchProgress, StopReason,
 };
-pub use search::search;
+pub use search::{search, search_erased};

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use quorate_kernel::any::AnyRounds;
 use quorate_kernel::{Faults, Rounds};
 use quorate_simulator::run_in_parallel;
 
@@ -20,6 +21,18 @@ use crate::inputs_and_results::{
 /// The maximum numbers of faults per run in the early search passes, which find small
 /// counterexamples quickly.
 const INITIAL_FAULT_LIMITS: [u32; 2] = [1, 2];
+
+/// Does what [`search`] does, for a protocol whose types are erased.
+///
+/// Call this function and not the generic one, because the search is then compiled only here, and
+/// with optimisation.
+pub fn search_erased(
+    question: &RoundsQuestion<'_, AnyRounds>,
+    threads: usize,
+    progress: &SearchProgress,
+) -> RoundsSearchResult<AnyRounds> {
+    search(question, threads, progress)
+}
 
 /// Model checks a synchronous protocol on `threads` threads. The result does not depend on the
 /// thread count.

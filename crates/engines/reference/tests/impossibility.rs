@@ -1,13 +1,14 @@
 //! Checks that no protocol claims what an impossibility theorem forbids, and that the prover
 //! confirms each theorem.
 
-use quorate_catalogue::entry;
 use quorate_kernel::any::AnyRounds;
-use quorate_kernel::{Domain, Faults, Group, Links, Rounds, Setup, Timing};
-use quorate_protocols::theorems::{
+use quorate_kernel::{
+    Domain, Faults, Group, Links, ProtocolDescriptor, Rounds, Setup, SystemAssumptions, Timing,
+};
+use quorate_problems::theorems::{
     ImpossibilityTheorem, PROBLEM_SPECS, ProofCommand, impossible, rounds_needed,
 };
-use quorate_protocols::{ProtocolDescriptor, SystemAssumptions, descriptors};
+use quorate_protocols::descriptors;
 use quorate_prover::{Answer, Certificate, ProofSearchLimits, Question, RoundModel, prove, verify};
 
 /// Iterates over all groups with at most `largest` processes and any f < n.
@@ -100,7 +101,7 @@ fn every_solvable_byzantine_model_has_a_protocol() {
 
 /// Returns the number of rounds that a round-based protocol takes, if it accepts the group.
 fn rounds_of(descriptor: &ProtocolDescriptor, group: Group) -> Option<u16> {
-    let configure = entry(descriptor.name)?.code.in_rounds.clone()?;
+    let configure = quorate_built_in::catalogue().find(descriptor.name)?.code.in_rounds.clone()?;
     let protocol = configure(&Setup::of(group, Domain::BINARY)).ok()?;
     Some(AnyRounds::rounds(group, protocol.config()))
 }

@@ -1,7 +1,9 @@
 //! Tests of which faults the round engine allows and which it rejects.
 
-use quorate_kernel::{Domain, Faults, Group, Message, Process, ProcessSet, Rounds, Setup, Value};
-use quorate_protocols::CataloguedRoundProtocol;
+use quorate_kernel::{
+    CataloguedRoundProtocol, Domain, Faults, Group, Message, Process, ProcessSet, Rounds, Setup,
+    Value,
+};
 use quorate_protocols::consensus::flood_set::{self, FloodSet};
 use quorate_protocols::generals::dolev_strong::DolevStrong;
 use quorate_protocols::generals::sm::SignedMessages;

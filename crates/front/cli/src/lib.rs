@@ -1,35 +1,17 @@
-//! The program `quorate`, to which you can add protocols of your own.
+//! The program `quorate`: the commands of `quorate-commands`, with the built-in protocols.
+//!
+//! Add protocols of your own to it if you also want the course, or the lab. Otherwise depend on
+//! `quorate-commands`, which takes half as long to build.
 //!
 //! ```no_run
-//! use quorate::protocols::consensus::paxos::Paxos;
-//!
 //! fn main() -> std::process::ExitCode {
-//!     quorate_cli::Program::new().protocol::<Paxos>().run()
+//!     quorate_cli::program().run()
 //! }
 //! ```
-//!
-//! # Features
-//!
-//! - `lab` (default): the command `lab`, with its page.
-//! - `hosts`: `check --hosts` shares a search among machines.
 
-mod command_line;
-mod commands;
-mod completion;
-mod course;
-mod harden;
-mod help;
-mod interpreter;
-mod new;
-mod program;
-mod progress;
-mod prove;
-mod question_args;
-mod siblings;
-mod synonyms;
-mod tour;
+pub use quorate_commands::Program;
 
-pub use failure::Failure;
-pub use interpreter::{Interpreter, Noted};
-pub use program::{Program, StoreCommands};
-pub use quorate_report::{self as report, failure, trace_files};
+/// Returns the program `quorate`, with all built-in protocols.
+pub fn program() -> Program {
+    Program::new().with_catalogue(quorate_built_in::catalogue())
+}

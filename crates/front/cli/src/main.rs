@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    quorate_cli::Program::new().run()
+    quorate_cli::program().run()
 }

@@ -160,7 +160,12 @@ mod tests {
                 let needs_facts = scene.run.is_some() && scene.challenge.is_none();
                 assert!(!needs_facts || !scene.facts.is_empty(), "{}", scene.text);
                 assert_eq!(scene.captions.len(), 2 * usize::from(scene.beside.is_some()));
-                wrong.extend(scene.traces(Catalogue::known()).err().map(|error| error.to_string()));
+                wrong.extend(
+                    scene
+                        .traces(quorate_built_in::catalogue())
+                        .err()
+                        .map(|error| error.to_string()),
+                );
             }
         }
         assert!(wrong.is_empty(), "{wrong:#?}");

@@ -269,7 +269,7 @@ mod tests {
         let run = "om -n 3 -f 1 --inputs attack --lie p2@2:p1=retreat";
         let scene: Scene =
             toml::from_str(&format!("text = ''\nrun = '{run}'\n{more}")).expect(more);
-        scene.traces(Catalogue::known()).err().map(|error| error.to_string())
+        scene.traces(quorate_built_in::catalogue()).err().map(|error| error.to_string())
     }
 
     #[test]

@@ -6,7 +6,7 @@ use quorate::capabilities::Origin;
 use quorate::question::{Keyword, Values};
 use quorate::script::{Event, Lie};
 use quorate::{Catalogue, Error, Method, Question, Result};
-use quorate_protocols::ProtocolDescriptor;
+use quorate_kernel::ProtocolDescriptor;
 use quorate_trace::text::{closest_match, hint};
 use serde_json::Value as Json;
 
@@ -78,6 +78,21 @@ impl<'c> Name<'c> {
         let term = glossary::find(given)
             .or_else(|| glossary::terms().find(|term| term.names().any(is_it)));
         let term = term.map(|term| &*term.word).or_else(|| clauses.find(|clause| is_it(clause)));
+
+        // Scenarios, exercises and chapters are all about the built-in protocols.
+        if !catalogue.has_built_in() {
+            let (scenario, exercise, chapter) = (None, None, None);
+            return Self {
+                catalogue,
+                given: given.into(),
+                protocol,
+                scenario,
+                term,
+                exercise,
+                chapter,
+            };
+        }
+
         let chapters = || Chapter::all().iter();
         let with = |word: &str| {
             let wanted = key(word);
@@ -361,7 +376,7 @@ mod tests {
     }
 
     fn assert_no_word_changes_its_subject(method: Method) {
-        let known = Catalogue::known();
+        let known = quorate_built_in::catalogue();
         for word in words() {
             match question(known, method, &[word.into()], Vec::new()) {
                 Ok((asked, _)) => {
@@ -407,7 +422,7 @@ mod tests {
 
     #[test]
     fn every_word_but_a_protocol_is_explained_on_one_screen() {
-        let known = Catalogue::known();
+        let known = quorate_built_in::catalogue();
         for word in words() {
             let lines = explain(known, word).expect(word).lines().count();
             assert!(lines <= 40 || Name::new(known, word).protocol.is_some(), "{word}: {lines}");

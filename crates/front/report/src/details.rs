@@ -4,12 +4,12 @@ use std::fmt::Write as _;
 
 use quorate::verdict::{JobOutcome, JobRecord, Judgment, SearchStatistics, Statistics};
 use quorate::{Method, Verdict};
-use quorate_all_sizes::Lemma;
 use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability, SearchFindings};
 use quorate_kernel::Cost;
 use quorate_simulator::semantics::SynchronousRunCost;
 use quorate_terminal::output::coloured;
 use quorate_terminal::text::{grouped, hanging, plural, wrapped};
+use quorate_threshold::theorem::Lemma;
 
 /// The maximum length, in characters, of a probability printed as an exact fraction. Longer ones
 /// are shown as decimal approximations.

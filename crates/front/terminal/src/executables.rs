@@ -148,7 +148,8 @@ impl Executable {
         let file = format!("{}{EXE_SUFFIX}", self.name);
         let mut files = folders.filter(|at| at.is_absolute()).map(|folder| folder.join(&file));
         let found = files.find(|file| file.is_file()).ok_or_else(|| {
-            let install = if *self == PYTHON { "pip install ./" } else { "cargo install --path " };
+            let install =
+                if *self == PYTHON { "pip install ./" } else { "cargo install --locked --path " };
             CommandError::usage(format!(
                 "this needs the program {}, which is not installed. In Quorate's repository, \
                  run: {install}{}",

@@ -10,8 +10,6 @@ pub mod command_error;
 pub mod executables;
 pub mod file_io;
 pub mod help;
-#[cfg(feature = "processes")]
-pub mod local_cluster_processes;
 pub mod output;
 pub mod output_queue;
 

@@ -31,16 +31,19 @@ extern crate self as quorate_kernel;
 pub mod any;
 mod ballot;
 mod bits;
+mod claim_lookup;
 mod coded;
 mod composition;
 mod coverage;
 mod data;
+mod descriptor;
 pub mod ecc;
 pub mod engine;
 mod figure;
 pub mod idle;
 mod lie_space;
 mod lockstep;
+mod mutant_info;
 mod mutation;
 mod new_ballots;
 mod opaque;
@@ -62,6 +65,7 @@ mod tuple_impls;
 
 pub use ballot::{Ballot, Epoch, FirstBallot, Footprint};
 pub use bits::{Bits, Fields};
+pub use claim_lookup::{SystemAssumptions, claim_applies, is_promised, promised};
 pub use coded::{Coded, DecodeError, ErasedDataDecoder, Reader, Writer, encoded};
 pub use composition::{Composition, Part, PartRecord};
 pub use coverage::{Coverage, CoveragePoint};
@@ -69,9 +73,11 @@ pub use data::{
     Data, Domain, Group, Process, ProcessSet, Round, Value, split_values, substitute_names,
     substitute_times, time_marker,
 };
+pub use descriptor::{CataloguedRoundProtocol, ProtocolDescriptor, RequirementInfo};
 pub use figure::Figure;
 pub use lie_space::LieSpace;
 pub use lockstep::{InRound, Lockstep, LockstepConfig};
+pub use mutant_info::MutantInfo;
 pub use mutation::{Mutant, MutantState, Mutation};
 pub use problem::{
     Monitor, Observation, Observations, Problem, Requirement, RequirementClass, RunEnd, Violation,

@@ -28,6 +28,7 @@ mod linearizability;
 mod multicast;
 mod one_shot_problems;
 mod replicated_log;
+pub mod theorems;
 mod unspecified;
 
 pub use atomic_commitment::{AtomicCommitment, CommitmentObservations};

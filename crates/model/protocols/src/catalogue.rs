@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Description, Problem, Protocol, Rounds, Setup, Value};
+use quorate_kernel::{CataloguedRoundProtocol, Description, Protocol, ProtocolDescriptor, Setup};
 
 use crate::commitment::three_phase::ThreePhaseCommit;
 use crate::commitment::two_phase::TwoPhaseCommit;
@@ -25,7 +25,6 @@ use crate::consensus::ripple::Ripple;
 use crate::consensus::turpin_coan::TurpinCoan;
 use crate::consensus::wait_for_all::WaitForAll;
 use crate::consensus::wait_for_all_asynchronous::AsynchronousWaitForAll;
-use crate::descriptor::ProtocolDescriptor;
 use crate::detector::bully::Bully;
 use crate::detector::heartbeat::HeartbeatDetector;
 use crate::generals::dolev_strong::DolevStrong;
@@ -54,6 +53,7 @@ use crate::reductions::generals_from_consensus::GeneralsFromConsensus;
 use crate::reductions::generals_from_vector::GeneralsFromVector;
 use crate::reductions::order_from_consensus::TotalOrderFromConsensus;
 use crate::reductions::vector_from_consensus::VectorFromConsensus;
+use crate::sketches::correctness_sketch;
 use crate::two_armies::two_generals::TwoGenerals;
 use crate::two_armies::two_generals_random::RandomCoordinatedAttack;
 use crate::vector::interactive_consistency::InteractiveConsistency;
@@ -62,12 +62,6 @@ use crate::views::fab::FastByzantinePaxos;
 use crate::views::hotstuff::HotStuff;
 use crate::views::pbft::{ClassicPbftVariant, Pbft};
 use crate::views::tendermint::Tendermint;
-
-/// A round-based protocol whose inputs are values. Every such protocol can be listed in a
-/// catalogue.
-pub trait CataloguedRoundProtocol: Rounds<Problem: Problem<Input = Value>> {}
-
-impl<R: Rounds<Problem: Problem<Input = Value>>> CataloguedRoundProtocol for R {}
 
 /// A function that builds the configuration of a message-passing protocol: see
 /// [`Protocol::configure`].
@@ -88,11 +82,15 @@ impl ProtocolMapper for ProtocolDescriptor {
     type Out = Self;
 
     fn in_rounds<R: CataloguedRoundProtocol>() -> Self {
-        Self::in_rounds::<R>(R::describe())
+        let mut descriptor = Self::in_rounds::<R>(R::describe());
+        descriptor.idea = correctness_sketch::<R>();
+        descriptor
     }
 
     fn hosted<P: Protocol>(description: Description, _: ConfigureFn<P>) -> Self {
-        Self::hosted::<P>(description)
+        let mut descriptor = Self::hosted::<P>(description);
+        descriptor.idea = correctness_sketch::<P>();
+        descriptor
     }
 }
 

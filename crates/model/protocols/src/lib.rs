@@ -16,11 +16,9 @@
 extern crate alloc;
 
 mod catalogue;
-mod claim_lookup;
 pub mod commitment;
 mod composition;
 pub mod consensus;
-mod descriptor;
 pub mod detector;
 mod eig_tree;
 pub mod generals;
@@ -29,19 +27,15 @@ pub mod multicast;
 mod mutants;
 mod quorum;
 pub mod reductions;
+mod sketches;
 mod symbolic;
 mod tail_probability;
 mod tally;
-pub mod theorems;
 pub mod two_armies;
 pub mod vector;
 pub mod views;
 
-pub use catalogue::{
-    CataloguedRoundProtocol, ConfigureFn, ProtocolMapper, descriptors, map_protocols,
-};
-pub use claim_lookup::{SystemAssumptions, claim_applies, is_promised, promised};
+pub use catalogue::{ConfigureFn, ProtocolMapper, descriptors, map_protocols};
 pub use composition::TwoStageMessage;
-pub use descriptor::{ProtocolDescriptor, RequirementInfo};
-pub use mutants::MutantInfo;
+pub use sketches::correctness_sketch;
 pub use symbolic::symbolic_code;

@@ -28,6 +28,7 @@ mod rounds;
 mod scope;
 mod synchronous;
 mod tally;
+pub mod theorem;
 
 pub use asynchronous::{Asynchronous, NextRound, RoundMessage, label_in_round};
 pub use config::Config;

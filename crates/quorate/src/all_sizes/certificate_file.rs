@@ -1,22 +1,15 @@
 //! The file with the certificate of a proof for all sizes, and its verification.
 
-use std::path::Path;
-
-use quorate_all_sizes::Theorem;
 use quorate_all_sizes::certificate::Certificate;
 use quorate_catalogue::Catalogue;
 use serde::{Deserialize, Serialize};
 
 use crate::all_sizes::question::extract;
-use crate::error::{Error, Result};
+use crate::all_sizes::{SCHEMA, Verified};
 use crate::experiment::Experiment;
 use crate::question::Question;
 
-const SCHEMA: &str = "quorate/all-sizes-certificate";
 const VERSION: u32 = 1;
-
-/// The largest size of a file that is read, in bytes.
-const BYTES_MAX: u64 = 256 << 20;
 
 /// The deepest nesting of a file that is read. Reading and checking it take that much stack.
 const DEPTH_MAX: i32 = 600;
@@ -57,30 +50,7 @@ fn depth(text: &str) -> i32 {
     deepest
 }
 
-/// A certificate that the verifier has accepted.
-#[derive(Clone, Debug)]
-pub struct Verified {
-    /// The theorem that the certificate proves.
-    pub theorem: Theorem,
-    /// The protocol whose code has the certificate's automaton, or `None` if the catalogue has no
-    /// protocol of that name.
-    pub code: Option<Question>,
-    /// The number of refutations that were checked.
-    pub refutations: usize,
-}
-
-/// Checks a file, or returns `None` if it is no certificate for all sizes.
-pub fn verify(catalogue: &Catalogue, path: &Path) -> Option<Result<Verified>> {
-    let is_small =
-        std::fs::metadata(path).is_ok_and(|data| data.len() <= BYTES_MAX && data.is_file());
-    let text = is_small
-        .then(|| std::fs::read_to_string(path).ok())?
-        .filter(|text| text.contains(SCHEMA))?;
-    let refused = |why| Error::File(format!("{}: refused: {why}", path.display()));
-    Some(verify_text(catalogue, &text).map_err(refused))
-}
-
-fn verify_text(catalogue: &Catalogue, text: &str) -> Result<Verified, String> {
+pub(super) fn verify_text(catalogue: &Catalogue, text: &str) -> Result<Verified, String> {
     if depth(text) > DEPTH_MAX {
         return Err(format!("it is nested more than {DEPTH_MAX} deep"));
     }

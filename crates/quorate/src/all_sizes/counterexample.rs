@@ -9,6 +9,7 @@ use quorate_kernel::{Group, Value};
 use quorate_trace::text::TICKS_PER_MS;
 
 use crate::all_sizes::question::AllSizesQuestion;
+use crate::all_sizes::{CheckOneSize, Violations};
 use crate::error::{Error, Result};
 use crate::evidence::{Counterexample, Source};
 use crate::experiment::{Experiment, Required};
@@ -27,12 +28,6 @@ const LARGE_RUNS: u64 = 500;
 const LARGE_TIME: Duration = Duration::from_secs(10);
 /// The delay of every message in a scripted run of asynchronous rounds, in ticks.
 const DELAY: u64 = 5_000;
-
-/// The violations at one size. The one that is to be shown comes first.
-pub(crate) type Violations = Vec<(Required, Counterexample)>;
-
-/// A function that returns the violations which the judge accepts for a question about one size.
-pub(crate) type CheckOneSize = fn(&Experiment) -> Result<Violations>;
 
 /// The search for runs of one protocol.
 pub(super) struct RunFinder<'a> {

@@ -7,8 +7,7 @@ use quorate_adapter::{Config, Facts};
 use quorate_checker::StopReason;
 use quorate_fuzzer::{Clients, FoundBy, Job, MINIMISE_WORK, Method, Random};
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{Claim, Requirement};
-use quorate_protocols::claim_applies;
+use quorate_kernel::{Claim, Requirement, claim_applies};
 use quorate_simulator::EVENTS_MAX;
 
 use crate::engine::NetworkRunner;

@@ -331,8 +331,8 @@ impl NetworkRunner<'_> {
         #[cfg(feature = "hosts")]
         let _connection = super::hosts::connect(self.experiment, options)?;
         if files.hosts.is_some() && options.hosts.is_none() {
-            refuse!("hosts" => "`hosts` needs Quorate to be built with the Cargo feature \
-                \"hosts\"");
+            refuse!("hosts" => "this program was built without `hosts`. In Quorate's repository, \
+                run: cargo install --locked --path crates/front/cli --features hosts");
         }
         let saved = checkpoint::prepare(self.experiment, options)?;
         let result = search(options, saved);

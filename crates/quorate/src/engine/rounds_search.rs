@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
-use quorate_catalogue::search;
+use quorate_checker::search_erased;
 use quorate_checker::{
     RoundsSearchResult, RoundsSearchStats, SearchBudget, SearchProgress, StopReason,
 };
@@ -181,7 +181,7 @@ impl RoundsRunner<'_> {
         let check_symmetry = || AnyRounds::check_symmetry(config, &must_stop);
         if symmetry && check_symmetry().is_some() {
             loop {
-                let answer = search(&question, threads, progress);
+                let answer = search_erased(&question, threads, progress);
                 if answer.stopped.is_some() || check_symmetry() == Some(true) {
                     return (answer, false);
                 }
@@ -193,12 +193,12 @@ impl RoundsRunner<'_> {
             && pairs.any(|(p, q)| AnyRounds::are_symmetric(p, q, group, config));
         if is_assumed {
             let budget = SearchBudget { steps_max: Some(UNREDUCED_STEPS_MAX), ..budget };
-            let whole = search(&self.question(budget, false), threads, progress);
+            let whole = search_erased(&self.question(budget, false), threads, progress);
             if whole.stopped.is_none() || !whole.findings.is_empty() {
                 return (whole, false);
             }
         }
-        (search(&question, threads, progress), is_assumed)
+        (search_erased(&question, threads, progress), is_assumed)
     }
 
     /// Follows a search without a violation by random runs. If one has a violation, that is a

@@ -234,7 +234,7 @@ impl RoundsRunner<'_> {
         // time.
         let threads = if deadline.is_some() { resources.threads() } else { 1 };
         searching(self.experiment, |progress| {
-            quorate_catalogue::search(&question, threads, progress)
+            quorate_checker::search_erased(&question, threads, progress)
         })
     }
 }

@@ -19,9 +19,8 @@ use quorate_catalogue::capabilities::Durations;
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::any::{Instrumentation, Modality, StateProperty};
 use quorate_kernel::{
-    Domain, Faults, Group, Links, Mutation, Process, ProcessSet, Setup, Timing, Value,
+    Domain, Faults, Group, Links, MutantInfo, Mutation, Process, ProcessSet, Setup, Timing, Value,
 };
-use quorate_protocols::MutantInfo;
 use quorate_simulator::semantics::{FaultModel, Names, SystemModel, UNBOUNDED};
 
 pub(crate) use self::condition::Ambiguity;

@@ -2,8 +2,9 @@
 
 use quorate_catalogue::capabilities::OnPanic;
 use quorate_kernel::any::{AnyProblem, Modality, is_no_panic};
-use quorate_kernel::{Claim, Links, Requirement, RequirementClass, Timing};
-use quorate_protocols::{SystemAssumptions, is_promised, promised};
+use quorate_kernel::{
+    Claim, Links, Requirement, RequirementClass, SystemAssumptions, Timing, is_promised, promised,
+};
 use quorate_simulator::semantics::SystemModel;
 use quorate_trace::text::hint;
 

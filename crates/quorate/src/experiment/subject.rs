@@ -1,9 +1,10 @@
 //! Finds the protocol, the group, the values and the inputs of a question.
 
 use quorate_catalogue::{Catalogue, CatalogueEntry};
-use quorate_kernel::{Group, Inputs, Problem as _, Process, Timing, Value};
+use quorate_kernel::{
+    Group, Inputs, MutantInfo, Problem as _, Process, ProtocolDescriptor, Timing, Value,
+};
 use quorate_problems::{AtomicCommitment, CoordinatedAttack};
-use quorate_protocols::{MutantInfo, ProtocolDescriptor};
 use quorate_simulator::semantics::Names;
 use quorate_trace::text::hint;
 
@@ -30,7 +31,11 @@ pub fn find_protocol<'c>(
             refuse!("protocol" => "this is about the {name}: name its adapter with `node = \
                 COMMAND`");
         }
-        let names = catalogue.descriptors().flat_map(|own| own.aliases.iter().chain([&own.name]));
+        if !catalogue.has_built_in() {
+            refuse!("protocol" => "{}", not_in_this_program(catalogue, name));
+        }
+        let names =
+            catalogue.descriptors().flat_map(|known| known.aliases.iter().chain([&known.name]));
         let near = hint(name, names.chain(SCENARIOS.iter().map(|(name, _)| name)).copied());
         refuse!("protocol" => "unknown protocol or scenario {name:?}{near} (`quorate list` shows \
             the protocols, `quorate list --scenarios` the scenarios)");
@@ -56,6 +61,19 @@ pub fn find_protocol<'c>(
         entry = variant("asynchronous").unwrap_or(entry);
     }
     Ok(entry)
+}
+
+/// Says that a catalogue without the built-in protocols has none of this name, and where they are.
+fn not_in_this_program(catalogue: &Catalogue, name: &str) -> String {
+    let names = Vec::from_iter(catalogue.descriptors().map(|known| known.name));
+    let present = match names.is_empty() {
+        true => "no protocol".into(),
+        false => format!("only {}", names.join(", ")),
+    };
+    format!(
+        "unknown protocol {name:?}: this program has {present}. Quorate's own protocols are in the \
+         program `quorate`, and in the crate quorate-built-in"
+    )
 }
 
 pub(super) fn mutant(

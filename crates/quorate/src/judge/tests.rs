@@ -7,7 +7,7 @@ use crate::{Catalogue, Experiment, Outcome};
 
 fn experiment(keys: &str) -> Experiment {
     let question = keys.replace("; ", "\n").parse().expect(keys);
-    Experiment::new(Catalogue::known(), &question).expect(keys)
+    Experiment::new(quorate_built_in::catalogue(), &question).expect(keys)
 }
 
 fn outcome(asked: &str, evidence: &[Evidence]) -> Option<Outcome> {

@@ -39,10 +39,10 @@ pub(crate) const SWEEP_RUNS: u64 = 10_000;
 ///
 /// let question = Question::new(3, 1).protocol("om").faults(Faults::Byzantine);
 /// assert_eq!(question.to_string(), "om -n 3 -f 1 --faults byzantine");
-/// quorate::check(&question)?.assert_violated("ic2");
+/// quorate::check(quorate_built_in::catalogue(), &question)?.assert_violated("ic2");
 ///
 /// let crash = Question::default().protocol("paxos").script("crash p0@3ms".parse()?);
-/// quorate::run(&crash)?.assert_no_violation();
+/// quorate::run(quorate_built_in::catalogue(), &crash)?.assert_no_violation();
 /// # Ok::<(), quorate::Error>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -311,6 +311,9 @@ sections! {
         /// Start the same command once for each line. A process takes the first address on which it
         /// can listen. Each has its own checkpoint, FILE.1, FILE.2 and so on, and `memory` is for
         /// one process. Hosts trust each other: use a private network.
+        ///
+        /// The usual installation lacks this option. To get it, run in Quorate's repository: cargo
+        /// install --locked --path crates/front/cli --features hosts
         hosts: Option<PathBuf> = "FILE",
         /// With `all-sizes` or `rounds = any`: write a certificate for `quorate prove verify`
         certificate: Option<PathBuf> = "FILE",

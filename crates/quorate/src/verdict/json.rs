@@ -1,9 +1,9 @@
 //! A verdict as JSON.
 
-use quorate_all_sizes::Lemma;
 use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability};
 use quorate_simulator::Histogram;
 use quorate_simulator::semantics::SynchronousRunCost;
+use quorate_threshold::theorem::Lemma;
 use quorate_trace::Outcome;
 use quorate_trace::text::TICKS_PER_MS;
 use serde_json::{Value as Json, json};

@@ -12,8 +12,9 @@ use crate::round_trip::assert_repeatable;
 fn repeat(method: Method, protocol: &str, keys: &str, mark: &str) {
     let question: Question = keys.replace("; ", "\n").parse().expect(keys);
     let verdict =
-        quorate::ask(Catalogue::known(), &question.method(method).protocol(protocol)).expect(keys);
-    assert_repeatable(Catalogue::known(), &verdict);
+        quorate::ask(quorate_built_in::catalogue(), &question.method(method).protocol(protocol))
+            .expect(keys);
+    assert_repeatable(quorate_built_in::catalogue(), &verdict);
     let text = format!("{verdict}{:?}", verdict.violation());
     assert!(text.contains(mark), "no {mark:?} in {text}");
 }
@@ -77,7 +78,7 @@ fn every_scenario() {
 #[test]
 #[ignore = "slow: a sweep of each mutant"]
 fn every_mutant() {
-    assert_all_repeatable(Catalogue::with_omissions().descriptors().flat_map(|protocol| {
+    assert_all_repeatable(quorate_built_in::with_omissions().descriptors().flat_map(|protocol| {
         protocol.mutant_variants.iter().map(|mutant| {
             let mut question = Question::default().method(Method::Sweep).runs(20).seed(seed(1));
             question.sweep.no_minimise = true;
@@ -88,7 +89,7 @@ fn every_mutant() {
 }
 
 fn assert_all_repeatable(questions: impl Iterator<Item = Question>) {
-    let catalogue = Catalogue::with_omissions();
+    let catalogue = quorate_built_in::with_omissions();
     let (mut runs, mut failures) = (0, 0);
     for question in questions {
         let repeated = quorate::contain(|| {

@@ -36,7 +36,7 @@ fn compare(catalogue: &Catalogue, case: &Case) -> Verdict {
 }
 
 fn assert_agreement(seeds: impl IntoIterator<Item = u64>) -> Tally {
-    let (mut catalogue, mut tally) = (Catalogue::known().clone(), Tally::new());
+    let (mut catalogue, mut tally) = (quorate_built_in::catalogue().clone(), Tally::new());
     for seed in seeds {
         let case = Case::draw(seed);
         catalogue.add(case.entry.clone());

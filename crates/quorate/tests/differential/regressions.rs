@@ -102,7 +102,7 @@ fn violation(catalogue: &Catalogue, method: Method, keys: &str) -> Verdict {
 }
 
 fn catalogue_with(behaviour: Behaviour) -> Catalogue {
-    let mut catalogue = Catalogue::known().clone();
+    let mut catalogue = quorate_built_in::catalogue().clone();
     catalogue.add(CatalogueEntry::of::<Toy>(Description::new("toy"), move |_| Ok(behaviour)));
     catalogue
 }
@@ -126,7 +126,7 @@ fn receipts(verdict: &Verdict) -> impl Iterator<Item = &Event> {
 fn a_process_that_stops_at_a_flipped_bit_does_not_count_as_omitting() {
     let keys = "protocol = 'min-flood'; n = 3; f = 1; inputs = '0,0,1'; require = 'integrity'; \
         faults = 'omission'; max-flips = 1; protect = 'parity'";
-    let verdict = violation(Catalogue::known(), Method::Check, keys);
+    let verdict = violation(quorate_built_in::catalogue(), Method::Check, keys);
     let mut kinds = Vec::from_iter(trace(&verdict).header.faulty.iter().map(|one| one.kind.name()));
     kinds.sort_unstable();
     assert_eq!(kinds, ["crash", "omission"], "{verdict}");

@@ -9,15 +9,15 @@ use quorate::kernel::{Annotations, Effects, InputOf, OutputOf, TimerCommand};
 use quorate::node::{Node, Out, say};
 use quorate::prelude::*;
 use quorate::problems::{LeaderElection, LogOutput, LogRequest, ReplicatedLog};
-use quorate::protocols::detector::bully::Bully;
-use quorate::protocols::log::multi_paxos::MultiPaxos;
-use quorate::protocols::log::raft::Raft;
-use quorate::protocols::log::simplex::Simplex;
-use quorate::protocols::log::viewstamped::ViewstampedReplica;
-use quorate::protocols::log::zab::Zab;
 use quorate::verdict::Note;
 use quorate::{Adapter, Method};
 use quorate_fuzzer::Random;
+use quorate_protocols::detector::bully::Bully;
+use quorate_protocols::log::multi_paxos::MultiPaxos;
+use quorate_protocols::log::raft::Raft;
+use quorate_protocols::log::simplex::Simplex;
+use quorate_protocols::log::viewstamped::ViewstampedReplica;
+use quorate_protocols::log::zab::Zab;
 
 /// How an adapter speaks of a problem.
 trait Spoken: Problem {

@@ -1,7 +1,7 @@
 //! Tests proofs for all sizes of protocols from outside the catalogue.
 
 use quorate::prelude::*;
-use quorate::protocols::multicast::{MulticastHandlers, PerMulticast};
+use quorate_protocols::multicast::{MulticastHandlers, PerMulticast};
 use quorate_seeds::size;
 
 /// The one-third rule (Charron-Bost, Schiper 2009). It is safe however many crash. Beyond n > 3f

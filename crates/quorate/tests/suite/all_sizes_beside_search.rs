@@ -11,7 +11,7 @@ use quorate_reference::generator::Random;
 use quorate_seeds::{seed, size};
 
 fn entry(name: &str) -> &'static CatalogueEntry {
-    Catalogue::with_omissions().find(name).expect("it is built in")
+    quorate_built_in::with_omissions().find(name).expect("it is built in")
 }
 
 /// Returns the protocol without a mutant, and with each. Where proofs are long, the fast tier takes
@@ -70,7 +70,7 @@ fn compare(question: &Question, n: u16, f: u16) -> bool {
     let sized = question.clone().group(Group { n, f }).faults(model).max_flips(0);
     let sized = names.iter().fold(sized, |question, name| question.require(name));
     let searched =
-        quorate::ask(Catalogue::with_omissions(), &sized).expect("the question is valid");
+        quorate::ask(quorate_built_in::with_omissions(), &sized).expect("the question is valid");
     let (violated, context) =
         (searched.violated(), format!("{question} -n {n} -f {f}: {unproved:?}\n{searched}"));
     assert!(

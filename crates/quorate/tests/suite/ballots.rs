@@ -7,7 +7,7 @@ use quorate::{Catalogue, Result};
 fn check(line: &str) -> Result<Verdict> {
     let words = Vec::from_iter(["protocol"].into_iter().chain(line.split_whitespace()));
     let keys = words.chunks(2).map(|pair| (pair[0].trim_start_matches('-').into(), pair[1].into()));
-    quorate::check(&Question::default().read(keys)?.rounds(Max::Any))
+    quorate::check(quorate_built_in::catalogue(), &Question::default().read(keys)?.rounds(Max::Any))
 }
 
 fn assert_proved_for_all(verdict: &Verdict, ballots: &str) {
@@ -188,15 +188,22 @@ fn questions_that_have_no_such_proof_are_refused() {
         assert!(check(line).is_err_and(|why| why.to_string().contains(advice)), "{line}");
     }
     let paxos = Question::default().protocol("paxos");
-    assert!(quorate::run(&paxos.clone().rounds(Max::Any)).is_err());
-    assert!(quorate::check(&paxos.clone().rounds(Max::Any).all_sizes()).is_err());
-    assert!(quorate::check(&paxos.max_entries(2)).is_err());
+    assert!(quorate::run(quorate_built_in::catalogue(), &paxos.clone().rounds(Max::Any)).is_err());
+    assert!(
+        quorate::check(quorate_built_in::catalogue(), &paxos.clone().rounds(Max::Any).all_sizes())
+            .is_err()
+    );
+    assert!(quorate::check(quorate_built_in::catalogue(), &paxos.max_entries(2)).is_err());
 }
 
 /// Asks about each mutant of a protocol. All get a run, except the `harmless` ones, and those that
 /// are too `deep` for the searches after a refused proof.
 fn check_mutants(name: &str, harmless: &[&str], deep: &[&str]) -> Result<()> {
-    let all = &Catalogue::known().find(name).expect("it is in the catalogue").descriptor.mutants;
+    let all = &quorate_built_in::catalogue()
+        .find(name)
+        .expect("it is in the catalogue")
+        .descriptor
+        .mutants;
     for mutant in all.iter().take(quorate_seeds::size(1, usize::MAX)) {
         let verdict = check(&format!("{name} --mutant {}", mutant.id))?;
         let wanted =

@@ -195,7 +195,7 @@ fn the_search_with_real_ballots_refuses_what_the_layers_accept() -> Result<()> {
     let bytes = std::fs::read(&path).expect("it is written");
     let certificate: serde_json::Value = serde_json::from_slice(&bytes).expect("it is JSON");
 
-    let mut catalogue = Catalogue::known().clone();
+    let mut catalogue = quorate_built_in::catalogue().clone();
     catalogue.add(protocol::<Trickster>().into());
     let verify = |trick: u64| {
         let mut edited = certificate.clone();

@@ -316,7 +316,7 @@ impl Attempt {
     /// Verifies a certificate, and returns why it is refused.
     fn refusal(&self, certificate: &Json) -> Option<String> {
         std::fs::write(&self.path, certificate.to_string()).expect("the folder is writable");
-        let mut catalogue = Catalogue::known().clone();
+        let mut catalogue = quorate_built_in::catalogue().clone();
         catalogue.add(protocol::<Synod>().into());
         let file = CertificateFile::read(&self.path).expect("it has the schema");
         file.and_then(|file| file.verify(&catalogue)).err().map(|why| why.to_string())

@@ -93,8 +93,10 @@ fn scenario(seed: u64, coins: &[u8]) -> String {
 /// Runs the liveness attack built for `coins`. Returns the values of the common coin that p0 sees
 /// and the number of decisions.
 fn observed_coins(seed: u64, coins: &[u8]) -> (Vec<u8>, usize) {
-    let verdict =
-        scenario(seed, coins).parse().and_then(|it| quorate::run(&it)).expect("it is valid");
+    let verdict = scenario(seed, coins)
+        .parse()
+        .and_then(|it| quorate::run(quorate_built_in::catalogue(), &it))
+        .expect("it is valid");
     assert!(verdict.violated().is_empty(), "{verdict}");
     let events = &verdict.trace().expect("the run is recorded").events;
     let tosses = events.iter().filter_map(|event| match event.kind {

@@ -14,13 +14,14 @@ fn a_scenario_is_read_as_a_question() -> quorate::Result<()> {
 
 #[test]
 fn errors_have_kinds() {
-    let unknown = quorate::check(&Question::default().protocol("paxoss"));
+    let unknown =
+        quorate::check(quorate_built_in::catalogue(), &Question::default().protocol("paxoss"));
     assert!(matches!(unknown, Err(Error::Question { text, .. }) if text.contains("paxos")));
     let option = Question::default().read([("valeus".into(), 3.into())]);
     assert!(matches!(option, Err(Error::Question { .. })), "{option:?}");
     let requirement = protocol::<TimeoutCounter>().check(&Question::default().require("agrement"));
     assert!(matches!(requirement, Err(Error::Question { .. })), "{requirement:?}");
-    let missing = Question::open(quorate::Catalogue::known(), "nowhere/run.toml");
+    let missing = Question::open(quorate_built_in::catalogue(), "nowhere/run.toml");
     let missing = missing.expect_err("there is no such file");
     assert!(matches!(missing, Error::Read { .. }), "{missing:?}");
     assert!(std::error::Error::source(&missing).is_some());
@@ -326,7 +327,8 @@ fn errors_and_fields_name_keys_and_no_options() {
     ];
     for keys in refusals {
         let question = keys.replace("; ", "\n").parse().expect(keys);
-        let text = quorate::check(&question).expect_err(keys).to_string();
+        let text =
+            quorate::check(quorate_built_in::catalogue(), &question).expect_err(keys).to_string();
         assert!(!text.contains("--") && Key::as_options(&text).contains(" --"), "{text}");
     }
     for key in KEYS.iter() {

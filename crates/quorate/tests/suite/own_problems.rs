@@ -108,9 +108,12 @@ fn an_acceptor_accepts_two_values_only_if_both_are_proposed() -> quorate::Result
         .max_crashes(0)
         .require("never accepted has 0 then accepted has 1");
     assert_eq!(
-        quorate::check(&question.clone().inputs(["0", "1", "-"]))?.outcome.word(),
+        quorate::check(quorate_built_in::catalogue(), &question.clone().inputs(["0", "1", "-"]))?
+            .outcome
+            .word(),
         "violated"
     );
-    quorate::check(&question.inputs(["0", "0", "-"]))?.assert_proved();
+    quorate::check(quorate_built_in::catalogue(), &question.inputs(["0", "0", "-"]))?
+        .assert_proved();
     Ok(())
 }

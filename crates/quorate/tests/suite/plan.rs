@@ -16,7 +16,7 @@ fn question(keys: &str) -> Question {
 }
 
 fn check(keys: &str) -> Verdict {
-    quorate::check(&question(keys)).expect(keys)
+    quorate::check(quorate_built_in::catalogue(), &question(keys)).expect(keys)
 }
 
 /// Returns a line for each job of a verdict, without its question.
@@ -43,7 +43,7 @@ fn fifty_questions() -> Vec<Question> {
     let of = |name: &str| {
         let plain = Question::default().protocol(name).seed(seed(1));
         let mutants =
-            &Catalogue::with_omissions().find(name).expect(name).descriptor.mutant_variants;
+            &quorate_built_in::with_omissions().find(name).expect(name).descriptor.mutant_variants;
         let mutants = mutants.iter().cycle().take(4).map(|mutant| plain.clone().mutant(&mutant.id));
         Vec::from_iter(mutants.chain([plain.clone()]))
     };
@@ -59,7 +59,7 @@ fn verdicts_are_equal_with_one_thread_and_with_four() {
             let mut question = question.clone();
             question.budget.threads = Some(threads);
             let verdict =
-                quorate::ask(Catalogue::with_omissions(), &question).expect("it is valid");
+                quorate::ask(quorate_built_in::with_omissions(), &question).expect("it is valid");
             (verdict.leading_outcome(), verdict.headline(), verdict.lines(), ledger(&verdict))
         });
         assert_eq!(one, four, "{question}");
@@ -77,7 +77,7 @@ fn the_proof_comes_right_after_the_first_sample() {
 #[test]
 fn a_built_in_protocol_gets_the_jobs_of_a_users_protocol() {
     for keys in ["protocol = 'flood-set'", "protocol = 'reliable'; n = 3; f = 1"] {
-        let (mut catalogue, question) = (Catalogue::known().clone(), question(keys));
+        let (mut catalogue, question) = (quorate_built_in::catalogue().clone(), question(keys));
         let name = question.subject.protocol.as_deref().expect("it is named");
         let mut copy = catalogue.find(name).expect(name).clone();
         copy.capabilities = Capabilities::USER;
@@ -109,7 +109,11 @@ fn the_shards_of_a_guided_search_have_each_job_once() {
 
 #[test]
 fn only_a_guided_check_has_shards() {
-    let refusal = quorate::check(&question("protocol = 'paxos'; shard = '1/2'")).expect_err("no");
+    let refusal = quorate::check(
+        quorate_built_in::catalogue(),
+        &question("protocol = 'paxos'; shard = '1/2'"),
+    )
+    .expect_err("no");
     assert!(refusal.to_string().contains("only a guided search or a sweep has shards"));
 }
 
@@ -137,7 +141,7 @@ fn a_message_in_flight_is_not_lost_in_a_run_with_durations() {
         let keys =
             "protocol = 'three-phase-commit'; n = 2; mutant = 'without-2'; max-timeouts = 'any'";
         let asked = question(&format!("{keys}; require = 'abort-validity'; links = '{links}'"));
-        let verdict = quorate::ask(Catalogue::with_omissions(), &asked).expect(keys);
+        let verdict = quorate::ask(quorate_built_in::with_omissions(), &asked).expect(keys);
         verdict.assert_violated("abort-validity");
     }
 }
@@ -147,7 +151,8 @@ fn memory_from_before_a_question_does_not_count_against_its_limit() {
     let held = std::hint::black_box(vec![1u8; 1 << 30]);
     let mut question = question("protocol = 'reliable'; n = 3; f = 1; max-timeouts = 0");
     question.budget.memory = Some(Bytes(held.len() as u64 - 1));
-    let verdict = quorate::check(&question).expect("the question is valid");
+    let verdict =
+        quorate::check(quorate_built_in::catalogue(), &question).expect("the question is valid");
     assert_eq!(verdict.cut_short, None::<Stop>);
     verdict.assert_proved();
 }
@@ -189,7 +194,7 @@ fn a_proof_that_may_be_empty_is_no_interim_verdict() {
         ControlFlow::Continue(())
     });
     let has_interim_proof = |entry: CatalogueEntry| {
-        let (mut catalogue, name) = (Catalogue::known().clone(), entry.descriptor.name);
+        let (mut catalogue, name) = (quorate_built_in::catalogue().clone(), entry.descriptor.name);
         catalogue.add(entry);
         // This keeps the question on the thread of the test, apart from those of other tests.
         let verdict = ask_unwatched(&catalogue, &Question::new(2, 1).protocol(name));

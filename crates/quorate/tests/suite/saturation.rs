@@ -9,7 +9,7 @@ use quorate::verdict::Note;
 fn check(line: &str) -> Result<Verdict> {
     let words = Vec::from_iter(["protocol"].into_iter().chain(line.split_whitespace()));
     let keys = words.chunks(2).map(|it| (it[0].trim_start_matches('-').into(), it[1].into()));
-    quorate::check(&Question::default().read(keys)?)
+    quorate::check(quorate_built_in::catalogue(), &Question::default().read(keys)?)
 }
 
 fn is_saturated(verdict: &Verdict) -> bool {
@@ -44,7 +44,10 @@ fn any_restarts_are_stated_with_the_bounds_that_they_need() -> Result<()> {
         "{verdict}"
     );
     assert_eq!(verdict.extent.bounds, ["round 2", "1 repeat of a half-stored request"]);
-    assert_eq!(quorate::check(&verdict.again())?.headline(), verdict.headline());
+    assert_eq!(
+        quorate::check(quorate_built_in::catalogue(), &verdict.again())?.headline(),
+        verdict.headline()
+    );
     check(&format!("{line} --mutant forgets-vote"))?.assert_violated("election-safety");
     Ok(())
 }

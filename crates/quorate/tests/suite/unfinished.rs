@@ -9,11 +9,15 @@ use quorate::prelude::*;
 fn a_plan_that_its_budget_cuts_short_says_so() -> quorate::Result<()> {
     for (protocol, millis) in [("phase-king", 0), ("paxos", 0), ("paxos", 100), ("raft", 100)] {
         let question = Question::default().protocol(protocol).budget(Duration::from_millis(millis));
-        let verdict = quorate::check(&question)?;
+        let verdict = quorate::check(quorate_built_in::catalogue(), &question)?;
         assert!(verdict.cut_short.is_some() && verdict.outcome != Outcome::Proved, "{verdict}");
         assert!(verdict.to_string().contains("cut short   the time was up"), "{verdict}");
     }
-    assert_eq!(quorate::check(&Question::new(4, 1).protocol("om"))?.cut_short, None);
+    assert_eq!(
+        quorate::check(quorate_built_in::catalogue(), &Question::new(4, 1).protocol("om"))?
+            .cut_short,
+        None
+    );
     Ok(())
 }
 

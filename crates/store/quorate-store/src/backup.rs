@@ -15,8 +15,8 @@ use tempfile::NamedTempFile;
 use crate::endpoint::{LoginArgs, MemberList, TlsArgs};
 use crate::network_runtime;
 use crate::new_group::parent_dir;
+use quorate_cluster::processes::system_error;
 use quorate_terminal::command_error::{CommandError, exit};
-use quorate_terminal::local_cluster_processes::system_error;
 use quorate_terminal::output::print;
 
 /// The command-line options of `backup`, which saves a running store to a file.

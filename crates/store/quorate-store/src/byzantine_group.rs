@@ -2,12 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use quorate_cluster::processes::addresses;
 use quorate_server::replication::{Evidence, PublicKeys};
 use quorate_server::{
     Config, MemberAddresses, TraitorStrategy, evidence_file, read_public_keys, stored_evidence,
 };
 use quorate_terminal::command_error::CommandError;
-use quorate_terminal::local_cluster_processes::addresses;
 
 /// The protocol that tolerates traitors.
 pub(super) const SIMPLEX: &str = "simplex";

@@ -9,9 +9,9 @@ use quorate_server::{
 };
 
 use crate::to_failure;
+use quorate_cluster::processes::random_id;
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
-use quorate_terminal::local_cluster_processes::random_id;
 
 /// The command-line options of `certs`, which generates TLS certificates for members or clients.
 #[derive(Args, Debug)]

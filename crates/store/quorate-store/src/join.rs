@@ -13,9 +13,9 @@ use quorate_wal::durable_files::create_dir_all;
 use crate::endpoint::{LoginArgs, MemberEndpoint, MemberList};
 use crate::new_group::{config_path, parent_dir};
 use crate::{network_runtime, to_failure};
+use quorate_cluster::processes::addresses;
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
-use quorate_terminal::local_cluster_processes::addresses;
 use quorate_terminal::output::print;
 
 /// The command-line options of `join`, which adds a new member to a running cluster.

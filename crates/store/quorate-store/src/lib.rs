@@ -9,7 +9,6 @@ mod evidence;
 mod join;
 mod new_group;
 mod old_settings;
-mod one_decision;
 mod restore;
 mod serve;
 mod status;
@@ -19,10 +18,9 @@ mod up_args;
 use std::path::PathBuf;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate::Catalogue;
+use quorate_cluster::processes::network_runtime;
 use quorate_server::ServerError;
 use quorate_terminal::help::{CommandExamples, DocsCommand, with_examples};
-use quorate_terminal::local_cluster_processes::network_runtime;
 
 use self::backup::BackupArgs;
 use self::byzantine_group::Role;
@@ -157,14 +155,11 @@ fn program() -> clap::Command {
     })
 }
 
-/// Runs the command line of this process, and returns its exit code. `catalogue` returns the
-/// protocols that `up` can run to one decision; a member of a store never calls it.
-///
-/// Pass this function to `quorate_cli::Program::with_store` to run a protocol of your own.
+/// Runs the command line of this process, and returns its exit code.
 ///
 /// # Errors
 /// If the command fails. The error has the exit code, and says what to do.
-pub fn run(catalogue: &dyn Fn() -> Catalogue) -> Result<u8, CommandError> {
+pub fn run() -> Result<u8, CommandError> {
     let matches = program().get_matches();
     let given = matches.subcommand_matches("up").unwrap_or(&matches);
     match &Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit()).command {
@@ -172,10 +167,16 @@ pub fn run(catalogue: &dyn Fn() -> Catalogue) -> Result<u8, CommandError> {
             args.refuse_other_kind(given).and_then(|()| up::up(args))
         }
         Command::Up(args) => {
-            one_decision::up(&catalogue(), args, given).map_err(|failure| failure.0)
+            let decision = args.for_one_decision();
+            let experiment =
+                decision.experiment(quorate_built_in::catalogue()).map_err(|failure| failure.0)?;
+            // This comes second, so that a misspelt `raft` is not said to decide once.
+            args.refuse_other_kind(given)?;
+            quorate_cluster::launch(&experiment, &decision).map_err(|failure| failure.0)
         }
         Command::Node { config } => {
-            one_decision::node::serve(&catalogue(), config).map_err(|failure| failure.0)
+            quorate_cluster::serve_node(quorate_built_in::catalogue(), config)
+                .map_err(|failure| failure.0)
         }
         Command::Serve(args) => serve::serve(args, Role::Member),
         Command::Gateway(args) => serve::serve(args, Role::Gateway),

@@ -11,8 +11,8 @@ use quorate_server::{
 
 use crate::byzantine_group::{NamedTraitor, SIMPLEX, add_traitors};
 use crate::to_failure;
+use quorate_cluster::processes::{addresses, checked_size, parse_settings, random_id};
 use quorate_terminal::command_error::CommandError;
-use quorate_terminal::local_cluster_processes::{addresses, parse_settings, random_id};
 
 /// The total number of members that a new cluster can ever have, since member numbers are never
 /// reused. A cluster of three can replace 29.
@@ -33,10 +33,7 @@ pub(super) struct NewClusterSettings<'a> {
 
 /// Returns the number of members, from 1 to 64. By default the protocol tolerates one fault.
 pub(super) fn group_size(protocol: &str, nodes: Option<u16>) -> Result<u16, CommandError> {
-    match nodes.unwrap_or(if protocol == SIMPLEX { 4 } else { 3 }) {
-        nodes @ 1..=64 => Ok(nodes),
-        _ => Err(CommandError::usage("a group has between 1 and 64 processes: --nodes 3")),
-    }
+    checked_size(nodes.unwrap_or(if protocol == SIMPLEX { 4 } else { 3 }))
 }
 
 /// Returns the path of the configuration file of process `number`.

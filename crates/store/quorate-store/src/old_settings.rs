@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use quorate_cluster::processes::system_error;
 use quorate_server::replication::PublicKeys;
 use quorate_server::{Config, FolderReport};
 use quorate_terminal::command_error::CommandError;
-use quorate_terminal::local_cluster_processes::system_error;
 
 use crate::byzantine_group::public_keys;
 use crate::new_group::{parent_dir, process_number};

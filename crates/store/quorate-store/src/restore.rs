@@ -23,9 +23,9 @@ use crate::byzantine_group::SIMPLEX;
 use crate::new_group::{NewClusterSettings, group_size, initialise, parent_dir};
 use crate::old_settings::OldSettings;
 use crate::to_failure;
+use quorate_cluster::processes::system_error;
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
-use quorate_terminal::local_cluster_processes::system_error;
 use quorate_terminal::output::print;
 
 /// The revision of a restored group counts the ticks since the start of 2026, 50,000 a second.

@@ -4,8 +4,8 @@ use std::backtrace::Backtrace;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use quorate_cluster::processes::init_logging;
 use quorate_server::{Config, STATE_THREADS, create_log, listen, start_member};
-use quorate_terminal::local_cluster_processes::init_logging;
 use quorate_terminal::output_queue;
 use tokio::signal::unix::{SignalKind, signal};
 

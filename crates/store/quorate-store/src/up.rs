@@ -15,9 +15,9 @@ use crate::new_group::{self, config_path, group_size, own_addresses, process_num
 use crate::status::{EndpointStatus, query_all};
 use crate::up_args::UpArgs;
 use crate::{network_runtime, to_failure};
+use quorate_cluster::processes::{LocalNodeProcess, system_error};
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
-use quorate_terminal::local_cluster_processes::{LocalNodeProcess, system_error};
 use quorate_terminal::output_queue::STDOUT;
 
 /// The time within which a group without data must elect a leader.

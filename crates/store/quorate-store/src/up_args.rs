@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use bytesize::ByteSize;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command};
+use quorate_cluster::DecisionArgs;
 use quorate_server::replication::STORE_PROTOCOLS;
 use quorate_server::{ClientTls, ServiceConfig};
 
 use crate::byzantine_group::{NamedTraitor, parse_traitor};
+use quorate_cluster::processes::system_error;
 use quorate_terminal::command_error::CommandError;
-use quorate_terminal::local_cluster_processes::system_error;
 use quorate_terminal::output::OutputArgs;
 
 /// The help heading of the options that only a store has. Those under any other heading belong to
@@ -124,6 +125,22 @@ impl UpArgs {
              {example}",
             self.protocol
         )))
+    }
+
+    /// Returns the options that a protocol which decides once has.
+    pub(super) fn for_one_decision(&self) -> DecisionArgs {
+        DecisionArgs {
+            protocol: self.protocol.clone(),
+            nodes: self.nodes,
+            f: self.f,
+            traitor: self.traitor.clone(),
+            keep: self.keep.clone(),
+            set: self.set.clone(),
+            inputs: self.inputs.clone(),
+            commander: self.commander.clone(),
+            delay: self.delay.clone(),
+            output: self.output.clone(),
+        }
     }
 
     /// Returns the members of a store that lie.

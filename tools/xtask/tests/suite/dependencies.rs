@@ -1,4 +1,7 @@
-//! Checks the manifests against the layers of ARCHITECTURE.md.
+//! Checks the manifests against the layers of ARCHITECTURE.md, and what each program compiles.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::process::Command;
 
 use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 
@@ -12,6 +15,9 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("trace", &["kernel"]),
     ("simulator", &["kernel", "problems", "trace"]),
     ("checker", &["kernel", "problems", "simulator"]),
+    // The built-in protocols take longest to compile, so a change to the checker must spare them.
+    ("catalogue", &["kernel", "simulator", "threshold"]),
+    ("built-in", &["catalogue", "kernel", "protocols"]),
     ("fuzzer", &["checker", "kernel", "simulator"]),
     ("node", &[]),
     ("adapter", &["fuzzer", "kernel", "node"]),
@@ -57,28 +63,108 @@ fn each_crate_uses_only_the_layers_before_it() {
     assert_eq!(forbidden, []);
 }
 
-/// Returns the names of all crates in the default build of `program`.
-fn built_with(program: &str) -> Vec<String> {
-    let mut tree = std::process::Command::new(env!("CARGO"));
-    tree.args(["tree", "--package", program, "--edges", "no-dev", "--prefix", "none"]);
-    let out = tree.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("there is cargo");
-    assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
-    let lines = String::from_utf8_lossy(&out.stdout).into_owned();
-    lines.lines().filter_map(|line| line.split(' ').next()).map(String::from).collect()
+/// Where a crate runs. Cargo chooses the features for the two places separately.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Place {
+    Program,
+    /// In a macro or a build script.
+    Compiler,
+}
+
+/// The features of each crate in a build, by its name, its version and where it runs.
+type Build = BTreeMap<(String, String, Place), BTreeSet<String>>;
+
+/// Returns the crates that `cargo build` compiles with these arguments.
+fn build_of(arguments: &str) -> Build {
+    let mut tree = Command::new(env!("CARGO"));
+    tree.args(["tree", "--locked", "--edges", "no-dev", "--no-dedupe", "--charset", "ascii"]);
+    tree.args(["--format", "{p};{f}", "--package"]).args(arguments.split(' '));
+    let output = tree.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("there is cargo");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+
+    // Each level of the tree is indented by four columns. For each level above the present line,
+    // `places` says where the dependencies that follow run.
+    let (mut build, mut places) = (Build::new(), Vec::new());
+    for line in String::from_utf8_lossy(&output.stdout).lines() {
+        let text = line.trim_start_matches([' ', '|', '`', '-']);
+        let level = (line.len() - text.len()) / 4;
+        if text == "[build-dependencies]" {
+            places[level] = Place::Compiler;
+            continue;
+        }
+
+        places.truncate(level);
+        let (package, features) = text.split_once(';').expect("the format has two parts");
+        let inherited = places.last().copied().unwrap_or(Place::Program);
+        let place = if package.contains("(proc-macro)") { Place::Compiler } else { inherited };
+        places.push(place);
+
+        let mut words = package.split(' ').map(String::from);
+        let (name, version) = (words.next().expect("a name"), words.next().expect("a version"));
+        let features = features.split_terminator(',').map(String::from);
+        build.insert((name, version, place), features.collect());
+    }
+    build
+}
+
+/// One feature of `syn` once made `pip install` compile all engines again, for 16 CPU minutes.
+#[test]
+fn programs_share_one_compilation() {
+    let programs =
+        ["quorate-cli", "quorate-python --features extension", "quorate-test", "quorate-store"];
+    let builds = programs.map(build_of);
+
+    let mut needed = Build::new();
+    for (package, features) in builds.iter().flatten() {
+        needed.entry(package.clone()).or_default().extend(features.iter().cloned());
+    }
+    let is_macro_library =
+        |(name, _, place): &(String, _, _)| name == "syn" && *place == Place::Compiler;
+    assert!(needed.keys().any(is_macro_library), "the tree is not understood: {needed:?}");
+
+    let mut mistakes = Vec::new();
+    for (program, build) in programs.iter().zip(&builds) {
+        for (package, features) in build {
+            let missing = Vec::from_iter(needed[package].difference(features));
+            if missing.is_empty() {
+                continue;
+            }
+            let (name, version, place) = package;
+            let table = match place {
+                Place::Program => "[dependencies]",
+                Place::Compiler => "[build-dependencies]",
+            };
+            mistakes.push(format!("{table} {name} {version} lacks {missing:?} in {program}"));
+        }
+    }
+    assert!(
+        mistakes.is_empty(),
+        "add these features in crates/front/features/Cargo.toml, or for a crate of ours in the \
+         manifest of the program:\n{}",
+        mistakes.join("\n")
+    );
 }
 
 #[test]
 fn no_program_compiles_what_only_another_needs() {
+    let built_in = ["quorate-built-in", "quorate-protocols", "quorate-all-sizes"];
     for (program, others) in [
         ("quorate", &["clap", "indicatif", "quorate-diagram", "shlex"][..]),
+        // A user's protocol needs none of ours, whether it has tests, commands or real processes.
+        ("quorate", &built_in),
+        ("mutex", &built_in),
+        ("mutex", &["quorate-server", "tonic"]),
         ("quorate-cli", &["cc", "rustls", "tokio", "tonic", "quorate-history", "quorate-mvcc"]),
         ("quorate-test", &["rustls", "tokio", "quorate-catalogue", "quorate-checker"]),
-        ("quorate-store", &["quorate-cli", "quorate-course", "quorate-history", "quorate-prover"]),
+        (
+            "quorate-store",
+            &["quorate-commands", "quorate-course", "quorate-history", "quorate-prover"],
+        ),
     ] {
-        let built = built_with(program);
-        assert!(built.iter().any(|name| name == "quorate-trace"), "{program}: {built:?}");
+        let names = BTreeSet::from_iter(build_of(program).into_keys().map(|(name, ..)| name));
+        assert!(names.contains("quorate-trace"), "{program}: {names:?}");
         for other in others {
-            assert!(built.iter().all(|name| name != other), "{program} needs {other}");
+            assert!(!names.contains(*other), "{program} needs {other}");
         }
     }
 }

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_threshold::theorem::{FaultKind, Lemma};
 use quorate_threshold::automaton::{Event, EventAutomaton};
 
 use super::inequalities::{Leaf, Names, features, leaves, visit};
-use super::lemma::{Lemma, Mirror, exchanged, joined};
+use super::lemma::{Mirror, exchanged, joined};
 use crate::certificate::{Clause, Milestone, Query, Refutation};
 use crate::search::Proof;
 use crate::search::events::{milestones, rules};
@@ -81,7 +82,7 @@ fn first(proof: &Proof, body: &EventAutomaton, milestone: Milestone) -> String {
                     .iter()
                     .any(|it| it.contains(&Milestone::Send(message)) && !it.contains(&milestone));
                 if !is_early
-                    && proof.certificate.theorem.faults != crate::theorem::FaultKind::Byzantine
+                    && proof.certificate.theorem.faults != FaultKind::Byzantine
                 {
                     continue;
                 }

@@ -1,21 +1,4 @@
-//! `Lemma`: one sentence of a proof.
-
-/// One statement of a proof, with the reason for its hardest case.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Lemma {
-    /// What is true, in one or two sentences.
-    pub statement: String,
-    /// The case that `steps` refutes, as a sentence. It is empty if there are none.
-    pub supposition: String,
-    /// Inequalities that add up to a contradiction, each after a few words on where it comes from.
-    pub steps: Vec<(String, String)>,
-}
-
-impl Lemma {
-    pub(super) fn plain(statement: String) -> Self {
-        Self { statement, ..Self::default() }
-    }
-}
+//! Helps to write the lemmas of a proof, and to leave out those that mirror an earlier one.
 
 /// Returns a text with the names of two values exchanged.
 pub(super) fn exchanged(text: &str, [one, other]: [&str; 2]) -> String {

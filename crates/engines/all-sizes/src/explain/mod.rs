@@ -5,13 +5,12 @@ mod inequalities;
 mod lemma;
 mod rounds;
 
+use quorate_threshold::theorem::{FaultKind, Lemma};
 use quorate_threshold::automaton::Body;
 
 use self::inequalities::{Names, leaves};
-pub use self::lemma::Lemma;
 use crate::certificate::Query;
 use crate::search::Proof;
-use crate::theorem::FaultKind;
 
 impl Proof {
     /// Returns the lemmas of the proof, in the order in which they are used. Of those that differ

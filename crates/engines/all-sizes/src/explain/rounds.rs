@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_threshold::theorem::{FaultKind, Lemma};
 use quorate_threshold::automaton::{RoundAutomaton, RoundTiming};
 
 use super::inequalities::{Leaf, Names, features, leaves};
-use super::lemma::{Lemma, Mirror, exchanged, joined};
+use super::lemma::{Mirror, exchanged, joined};
 use crate::certificate::{Local, Query, RoundCase, RoundFaults};
 use crate::search::Proof;
-use crate::theorem::FaultKind;
 
 /// The part of a lemma before "then".
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_threshold::theorem::{FaultKind, Theorem};
 use quorate_threshold::automaton::{
     Action, Automaton, Event, EventAutomaton, Location, Recipients, Unknown,
 };
@@ -16,7 +17,6 @@ use super::formula::{
 use super::queries::{Queries, Stopped};
 use super::solver::Solver;
 use crate::certificate::{Clause, Milestone, Query};
-use crate::theorem::{FaultKind, Theorem};
 
 /// Returns true if only a complete run can violate a requirement of this problem.
 fn is_liveness(problem: &str, requirement: &str) -> bool {

@@ -5,10 +5,10 @@ use std::fmt::Write;
 use std::ops::{Add, Mul, Sub};
 use std::rc::Rc;
 
+use quorate_threshold::theorem::{Resilience, Sizes};
 use quorate_threshold::automaton::{Automaton, Linear, Tree, Unknown};
 
 use crate::certificate::{Clause, Inequality, Variable};
-use crate::theorem::{Resilience, Sizes};
 
 /// A linear expression. Its terms are in no order, and a variable may occur in several.
 #[derive(Clone, Default, Debug)]

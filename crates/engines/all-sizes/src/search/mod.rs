@@ -9,6 +9,7 @@ mod solver;
 use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 
+use quorate_threshold::theorem::{FaultKind, Theorem};
 use quorate_threshold::automaton::{Automaton, Body, Linear, Tree};
 
 use self::events::EventFormulas;
@@ -20,7 +21,6 @@ pub use self::queries::Stopped;
 use self::rounds::RoundResult;
 use self::solver::Solver;
 use crate::certificate::{Certificate, Clause, Inequality, Node, Query, Refutation};
-use crate::theorem::{FaultKind, Theorem};
 
 /// Proves theorems about one automaton under one fault model.
 pub struct Prover<'a> {

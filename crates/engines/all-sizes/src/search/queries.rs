@@ -4,10 +4,11 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use quorate_threshold::theorem::Theorem;
+
 use super::formula::Atom;
 use super::solver::{Answer, Solver};
 use crate::certificate::{Query, Refutation};
-use crate::theorem::Theorem;
 
 /// Why an attempt at a proof has no result.
 #[derive(Clone, PartialEq, Eq, Debug)]

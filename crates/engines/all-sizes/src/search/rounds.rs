@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_threshold::theorem::{FaultKind, Theorem};
 use quorate_threshold::automaton::{Automaton, RoundAutomaton, RoundTiming, Step, Transition};
 
 use super::formula::{
@@ -15,7 +16,6 @@ use super::formula::{
 use super::queries::{Queries, Stopped};
 use super::solver::Solver;
 use crate::certificate::{Clause, Local, Node, Query, RoundCase, RoundFaults};
-use crate::theorem::{FaultKind, Theorem};
 
 /// The requirements that hold if no process decides a value that is not the only input.
 const UNANIMITY: [&str; 2] = ["validity-all", "integrity"];

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::{Add, Mul, Sub};
 use std::rc::Rc;
 
+use quorate_threshold::theorem::Sizes;
 use quorate_threshold::automaton::{Automaton, Linear, Tree, Unknown};
 
 use crate::certificate::{Clause, Inequality, Query, Refutation, Variable};
-use crate::theorem::Sizes;
 
 /// A linear expression. As a statement it says that the expression is at most 0.
 ///

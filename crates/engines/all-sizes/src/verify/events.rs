@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_threshold::theorem::FaultKind;
 use quorate_threshold::automaton::{Action, Event, EventAutomaton, Location, Recipients};
 
 use super::arithmetic::{
@@ -10,7 +11,6 @@ use super::arithmetic::{
     of_process, total, walk,
 };
 use crate::certificate::{Certificate, Clause, Milestone, Query};
-use crate::theorem::FaultKind;
 
 pub(super) fn check(
     certificate: &Certificate,

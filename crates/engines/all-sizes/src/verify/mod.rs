@@ -5,11 +5,11 @@ mod events;
 mod rounds;
 mod well_formed;
 
+use quorate_threshold::theorem::FaultKind;
 use quorate_threshold::automaton::{Body, Linear, Tree};
 
 use self::arithmetic::{Checker, Refutations, facts_of_sizes, le, named, number, value_at, walk};
 use crate::certificate::{Certificate, Clause, Query};
-use crate::theorem::FaultKind;
 
 /// Checks that a certificate proves its theorem about its automaton. Returns the number of
 /// refutations.

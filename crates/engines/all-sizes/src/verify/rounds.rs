@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_threshold::theorem::FaultKind;
 use quorate_threshold::automaton::{RoundAutomaton, RoundTiming, Step};
 
 use super::arithmetic::{
@@ -10,7 +11,6 @@ use super::arithmetic::{
     of_process, total, value_at, walk,
 };
 use crate::certificate::{Certificate, Clause, Local, Node, Query, RoundCase, RoundFaults};
-use crate::theorem::FaultKind;
 
 /// The largest number of steps in listing the sets of local states that follow one round.
 const CLIQUE_STEPS_MAX: u32 = 1_000_000;

@@ -1,11 +1,11 @@
 //! Tests that right descriptions are accepted, and that each kind of mistake is named.
 
-use quorate_catalogue::{Catalogue, CatalogueEntry, entry};
+use quorate_catalogue::CatalogueEntry;
 use quorate_kernel::{Bound, Mutation, Parameter, Requirement, Value};
 
 #[test]
 fn every_built_in_description_is_right() {
-    let all = Catalogue::known().entries().iter();
+    let all = quorate_built_in::catalogue().entries().iter();
     assert_eq!(Vec::from_iter(all.filter_map(|entry| entry.validate().err())), [""; 0]);
 }
 
@@ -13,7 +13,8 @@ fn every_built_in_description_is_right() {
 fn a_wrong_description_is_refused_with_its_mistake() {
     const EMPTY: Parameter = Parameter { key: "k", values: &[], text: "" };
     let refuses = |why: &str, change: fn(&mut CatalogueEntry)| {
-        let mut paxos = entry("paxos").expect("it is built in").clone();
+        let mut paxos =
+            quorate_built_in::catalogue().find("paxos").expect("it is built in").clone();
         change(&mut paxos);
         let refusal = paxos.validate().expect_err(why);
         assert!(refusal.contains(why), "{why}: {refusal}");

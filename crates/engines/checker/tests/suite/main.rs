@@ -19,7 +19,7 @@ mod twins_adversary;
 
 use std::time::{Duration, Instant};
 
-use quorate_catalogue::search;
+use quorate_checker::search_erased;
 use quorate_checker::{
     RoundsQuestion, RoundsSearchResult, SearchBudget, SearchProgress, StopReason,
 };
@@ -48,7 +48,7 @@ fn search_with(
     budget: SearchBudget,
     threads: usize,
 ) -> SearchSummary {
-    let entry = quorate_catalogue::entry(name).expect("it is in the catalogue");
+    let entry = quorate_built_in::catalogue().find(name).expect("it is in the catalogue");
     let configure = entry.code.in_rounds.as_ref().expect("it runs in rounds");
     let protocol = configure(&Setup::of(group, Domain::BINARY)).expect("a plain setup");
     let config = protocol.config();
@@ -67,7 +67,7 @@ fn search_with(
         symmetry: true,
         budget,
     };
-    summarise(&search(&question, threads, &SearchProgress::default()))
+    summarise(&search_erased(&question, threads, &SearchProgress::default()))
 }
 
 fn search_named(name: &str, n: u16, f: u16, budget: SearchBudget) -> SearchSummary {

@@ -7,9 +7,8 @@ use std::ops::Range;
 use quorate_kernel::any::{AnyMessage, AnyOutput, AnyRounds};
 use quorate_kernel::{
     Annotations, Bits, ByzantineView, Domain, Faults, Group, Inbox, Message, Outgoing, Process,
-    Rounds, Value, engine,
+    ProtocolDescriptor, Rounds, Value, engine,
 };
-use quorate_protocols::ProtocolDescriptor;
 use quorate_seeds::seeds;
 use quorate_simulator::semantics::{
     ByzantineStrategy, FaultModel, RoundAdversary, RoundEngine, StrategyAdversary,

@@ -14,9 +14,7 @@ mod run_counts;
 mod simulation;
 
 use libtest_mimic::{Arguments, Trial};
-use quorate_catalogue::Catalogue;
-use quorate_kernel::Parameter;
-use quorate_protocols::ProtocolDescriptor;
+use quorate_kernel::{Parameter, ProtocolDescriptor};
 use quorate_seeds::seed;
 
 /// Pairs each function with its name.
@@ -75,7 +73,7 @@ fn main() {
         trials
             .push(trial(name, move || generated::assert_agreement(seed(first)..seed(first + 50))));
     }
-    for protocol in Catalogue::known().descriptors() {
+    for protocol in quorate_built_in::catalogue().descriptors() {
         for (name, check) in if protocol.in_rounds { IN_ROUNDS } else { ON_A_NETWORK } {
             trials.push(trial(format!("{name}::{}", protocol.name), move || check(protocol)));
         }

@@ -9,8 +9,7 @@ use quorate_checker::network::{
 };
 use quorate_checker::{SearchBudget, SearchProgress};
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Faults, Group, Process, Protocol, Timing, Value};
-use quorate_protocols::ProtocolDescriptor;
+use quorate_kernel::{Faults, Group, Process, Protocol, ProtocolDescriptor, Timing, Value};
 use quorate_seeds::{size, soak_seed};
 use quorate_simulator::EVENTS_MAX;
 use quorate_simulator::semantics::SystemModel;

@@ -6,13 +6,12 @@ use std::ops::Deref;
 
 use std::ops::Range;
 
-use quorate_catalogue::{CatalogueEntry, ProposalSource, ProposalWorkload, entry};
+use quorate_catalogue::{CatalogueEntry, ProposalSource, ProposalWorkload};
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{
-    Claim, Domain, Faults, Group, Links, Mutation, Process, Protocol, Setup, Timing,
-    WeakerAssumption,
+    Claim, Domain, Faults, Group, Links, Mutation, Process, Protocol, ProtocolDescriptor, Setup,
+    Timing, WeakerAssumption,
 };
-use quorate_protocols::ProtocolDescriptor;
 use quorate_seeds::size;
 use quorate_simulator::semantics::SystemModel;
 use quorate_simulator::{
@@ -43,7 +42,8 @@ pub(crate) fn instance(
     settings: &[(String, String)],
     names: &[&str],
 ) -> Result<Fixture, String> {
-    let entry = entry(descriptor.name).expect("it is in the catalogue");
+    let entry =
+        quorate_built_in::catalogue().find(descriptor.name).expect("it is in the catalogue");
     let (settings, delay_ticks) = (settings.to_vec(), model.delay_ticks);
     let setup = Setup { settings, delay_ticks, ..Setup::of(group, Domain::BINARY) };
     let protocol = (entry.code.configure)(&setup)?;

@@ -1,8 +1,7 @@
 //! Checks that the guarantees claimed by round-based protocols hold within their resilience bound,
 //! and that tight bounds are violated just outside it.
 
-use quorate_kernel::{Claim, Domain, Faults, Group};
-use quorate_protocols::ProtocolDescriptor;
+use quorate_kernel::{Claim, Domain, Faults, Group, ProtocolDescriptor};
 use quorate_seeds::size;
 use quorate_simulator::semantics::FaultModel;
 

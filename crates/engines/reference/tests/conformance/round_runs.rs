@@ -2,8 +2,9 @@
 //! messages and bit flips.
 
 use quorate_kernel::any::{AnyMessage, AnyRounds};
-use quorate_kernel::{Bits, Domain, Faults, Group, Observations, Process, ProcessSet, Value};
-use quorate_protocols::ProtocolDescriptor;
+use quorate_kernel::{
+    Bits, Domain, Faults, Group, Observations, Process, ProcessSet, ProtocolDescriptor, Value,
+};
 use quorate_seeds::{seeds, size};
 use quorate_simulator::semantics::{
     ByzantineStrategy, FaultModel, FaultScript, FinishedSynchronousRun, Names, RandomAdversary,

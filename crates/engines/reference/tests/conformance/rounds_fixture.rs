@@ -2,13 +2,15 @@
 
 use std::sync::Arc;
 
-use quorate_catalogue::{ConfiguredRounds, entry, run, search};
+use quorate_catalogue::{ConfiguredRounds, run};
+use quorate_checker::search_erased;
 use quorate_checker::{
     RoundsQuestion, RoundsSearchResult, ScriptedRun, SearchBudget, SearchProgress,
 };
 use quorate_kernel::any::{AnyData, AnyProblem, AnyRounds};
-use quorate_kernel::{Domain, Faults, Group, Mutation, Process, Requirement, Rounds, Setup, Value};
-use quorate_protocols::ProtocolDescriptor;
+use quorate_kernel::{
+    Domain, Faults, Group, Mutation, Process, ProtocolDescriptor, Requirement, Rounds, Setup, Value,
+};
 use quorate_simulator::semantics::{FaultModel, RoundSetup};
 
 /// Returns the groups at which a protocol is tested: all admissible ones with n up to 4, and the
@@ -60,7 +62,9 @@ impl RoundsFixture {
         settings: &[(String, String)],
     ) -> Result<Self, String> {
         let setup = Setup { settings: settings.to_vec(), ..Setup::of(group, domain) };
-        let configure = entry(descriptor.name).and_then(|entry| entry.code.in_rounds.clone());
+        let configure = quorate_built_in::catalogue()
+            .find(descriptor.name)
+            .and_then(|entry| entry.code.in_rounds.clone());
         let missing = || format!("{} is not in the catalogue in rounds", descriptor.name);
         let protocol = configure.ok_or_else(missing)?(&setup)?;
         let last_round = AnyRounds::rounds(group, protocol.config());
@@ -126,7 +130,7 @@ impl RoundsFixture {
     pub(crate) fn search(&self, faults: Faults, names: &[&str]) -> RoundsSearchResult<AnyRounds> {
         let question =
             self.question(FaultModel::of(self.group, faults), self.requirements_named(names), true);
-        search(&question, 2, &SearchProgress::default())
+        search_erased(&question, 2, &SearchProgress::default())
     }
 
     /// Model-checks the named requirements with the given kind of fault, like `search`, but stops
@@ -139,7 +143,7 @@ impl RoundsFixture {
         let model = FaultModel::of(self.group, faults);
         let mut question = self.question(model, self.requirements_named(names), true);
         question.budget.after_violation = Some(0);
-        search(&question, 2, &SearchProgress::default())
+        search_erased(&question, 2, &SearchProgress::default())
     }
 
     /// Replays a counterexample and returns whether it violates the requirement.

@@ -1,11 +1,11 @@
 //! Compares the checker's run counts with known ones, and with those of a search without symmetry
 //! reduction.
 
-use quorate_catalogue::search;
 use quorate_checker::SearchProgress;
+use quorate_checker::search_erased;
 use quorate_kernel::any::AnyRounds;
-use quorate_kernel::{Domain, Faults, Group};
-use quorate_protocols::{ProtocolDescriptor, descriptors};
+use quorate_kernel::{Domain, Faults, Group, ProtocolDescriptor};
+use quorate_protocols::descriptors;
 use quorate_reference::model::{RoundsCheckParameters, round_runs};
 use quorate_seeds::size;
 use quorate_simulator::semantics::FaultModel;
@@ -68,7 +68,7 @@ pub(crate) fn the_search_counts_each_run_once() {
         let model = FaultModel { flips_max, ..FaultModel::of(group, faults) };
         for symmetry in [true, false] {
             let question = fixture.question(model.clone(), fixture.requirements(), symmetry);
-            let answer = search(&question, 2, &SearchProgress::default());
+            let answer = search_erased(&question, 2, &SearchProgress::default());
             let mut found = vec![0; violating.len()];
             answer.findings.iter().for_each(|finding| found[finding.requirement] = finding.runs);
             assert_eq!((answer.work.runs, &found[..]), (runs, violating), "{name} {model:?}");
@@ -85,7 +85,7 @@ pub(crate) fn the_search_agrees_with_the_reference(descriptor: &ProtocolDescript
     for faults in [Faults::Crash, if is_large { Faults::Omission } else { descriptor.faults }] {
         let question =
             fixture.question(FaultModel::of(group, faults), fixture.requirements(), true);
-        let answer = search(&question, 1, &SearchProgress::default());
+        let answer = search_erased(&question, 1, &SearchProgress::default());
         let parameters =
             RoundsCheckParameters { group, inputs: question.inputs, faults, last_round };
         let runs =
@@ -163,7 +163,7 @@ pub(crate) fn symmetry_changes_no_verdict_and_no_number_of_runs(descriptor: &Pro
             let summary = |symmetry| {
                 let all = fixture.requirements().to_vec();
                 let question = fixture.question(FaultModel::of(group, kind), all, symmetry);
-                let answer = search(&question, 2, &SearchProgress::default());
+                let answer = search_erased(&question, 2, &SearchProgress::default());
                 let findings: Vec<(usize, u32, u32, u128)> = answer
                     .findings
                     .iter()

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use quorate_kernel::{Claim, Faults, Group, ProcessSet, Setup, Value};
-use quorate_protocols::{ProtocolDescriptor, descriptors};
+use quorate_kernel::{Claim, Faults, Group, ProcessSet, ProtocolDescriptor, Setup, Value};
+use quorate_protocols::descriptors;
 use quorate_seeds::{seed, size};
 use quorate_simulator::semantics::{FaultEvent, MidStepCrash};
 use quorate_simulator::{CounterexampleMinimiser, EVENTS_MAX};

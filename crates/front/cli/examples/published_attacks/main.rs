@@ -10,7 +10,6 @@ mod hbft;
 use std::process::ExitCode;
 
 use quorate::prelude::*;
-use quorate_cli::Program;
 
 /// Returns the leader of a view. Views are numbered from 1, and leaders rotate.
 fn leader(view: u32, setup: &Setup) -> Process {
@@ -24,7 +23,7 @@ fn quorum(group: Group) -> usize {
 }
 
 fn main() -> ExitCode {
-    Program::new().protocol::<fast_hotstuff::FastHotStuff>().protocol::<hbft::Hbft>().run()
+    quorate_cli::program().protocol::<fast_hotstuff::FastHotStuff>().protocol::<hbft::Hbft>().run()
 }
 
 #[test]

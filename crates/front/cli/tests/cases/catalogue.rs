@@ -19,7 +19,7 @@ static COURSE: LazyLock<Json> = LazyLock::new(|| quorate("course --format json")
 
 pub(crate) fn trials() -> Vec<Trial> {
     let mut all = vec![trial("errata::table".into(), the_table_has_every_erratum)];
-    for descriptor in Catalogue::known().descriptors() {
+    for descriptor in quorate_built_in::catalogue().descriptors() {
         let name = descriptor.name;
         all.push(trial(format!("protocol::{name}"), || is_explained_and_runs(name)));
         all.push(trial(format!("mutants::{name}"), || mutants_are_judged_as_listed(name)));
@@ -70,7 +70,9 @@ fn is_explained_and_runs(name: &str) {
 
 fn a_plain_check_proves_safety(name: &str) {
     let only_sampled = ["heartbeat", "consensus-order-chandra-toueg", "consensus-order-ben-or"];
-    let verdict = quorate::check(&Question::default().protocol(name)).expect("it is valid");
+    let verdict =
+        quorate::check(quorate_built_in::catalogue(), &Question::default().protocol(name))
+            .expect("it is valid");
     verdict.assert_no_violation();
     let is_proved = verdict.leading_outcome() == Outcome::Proved;
     assert_eq!(is_proved, !only_sampled.contains(&name), "{verdict}");
@@ -82,7 +84,8 @@ fn the_default_traitor_lies(name: &str) {
     let last = answer(&format!("run {name}"))["n"].as_u64().expect("it has a size") - 1;
     // Without time to search for the worst lie, a timed run shows an example.
     let brief = size("--budget 0s", "");
-    let in_rounds = Catalogue::known().find(name).is_some_and(|it| it.descriptor.in_rounds);
+    let in_rounds =
+        quorate_built_in::catalogue().find(name).is_some_and(|it| it.descriptor.in_rounds);
     let (usual, timed) =
         (if in_rounds { "--budget 1s" } else { brief }, format!("--links reliable {brief}"));
     // Try only one traitor in a timed run, where finding the worst lie takes many runs.

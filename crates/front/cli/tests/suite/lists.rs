@@ -16,7 +16,7 @@ fn every_scenario_is_listed_and_tried_under_a_name_of_its_own() {
         let name = text(&scenario["name"]);
         assert!(shown.contains(text(&scenario["title"])), "{scenario}");
         assert!(tried.contains(&format!("$ quorate run {name} ")), "no transcript runs {name}");
-        let mut protocols = quorate::Catalogue::known().descriptors();
+        let mut protocols = quorate_built_in::catalogue().descriptors();
         assert!(protocols.all(|it| it.name != name && !it.aliases.contains(&name)), "{name}");
         files.push(format!("{name}.toml"));
     }

@@ -85,7 +85,7 @@ fn a_question_round_trips_through_its_command_line() -> quorate::Result<()> {
         flood_set.require("agreement").require("termination"),
         paxos.timing(Timing::Asynchronous).max_timeouts(0).max_crashes(0).seed(u64::MAX),
     ] {
-        let typed = quorate::check(&question)?;
+        let typed = quorate::check(quorate_built_in::catalogue(), &question)?;
         for line in [question.command(), typed.reproduce()] {
             let again = run_printed(&format!("{line} --format json")).json();
             assert_eq!(again["verdict"], typed.outcome.word(), "{line}");

@@ -7,7 +7,7 @@ use crate::input;
 
 #[test]
 fn every_exercise_has_a_valid_solution() {
-    let catalogue = Catalogue::known();
+    let catalogue = quorate_built_in::catalogue();
     for name in super::names() {
         let task = &Exercise::open(name, None).expect(name).task;
         let goal = task.goal().expect("there is one goal");
@@ -36,7 +36,7 @@ fn a_written_solution_is_accepted_in_every_variant() {
             let task = Exercise::open(name, Some(student)).expect(name).task;
             let Some(solution) = &task.solution else { continue };
             let grade = input::read(solution, &task.run)
-                .and_then(|it| task.check_run(Catalogue::known(), &it))
+                .and_then(|it| task.check_run(quorate_built_in::catalogue(), &it))
                 .expect(name);
             assert!(grade.solved, "{name} for {student}: {}", grade.text);
         }
@@ -49,7 +49,7 @@ fn a_written_solution_is_accepted_in_every_variant() {
 fn impossible_is_judged_by_the_rules_of_the_task() {
     let judge = |run: &str, more: &str| {
         let task: Task = toml::from_str(&format!("text = ''\nrun = '{run}'\n{more}")).expect(more);
-        task.check(Catalogue::known(), "impossible").map(|it| it.solved).ok()
+        task.check(quorate_built_in::catalogue(), "impossible").map(|it| it.solved).ok()
     };
     let (om, flood) = ("om -n 4 -f 1 --inputs attack", "flood-set -n 4 -f 2 --inputs 0,1,1,1");
     assert_eq!(judge(om, "require = 'ic1'\nwith = ['lie']"), Some(true));
@@ -67,7 +67,7 @@ fn impossible_is_judged_by_the_rules_of_the_task() {
 fn answers_may_use_the_names_of_the_generals() {
     let is_solved = |name: &str, answer: &str| {
         let task = Exercise::open(name, None).expect(name).task;
-        task.check(Catalogue::known(), answer).expect(answer).solved
+        task.check(quorate_built_in::catalogue(), answer).expect(answer).solved
     };
     assert!(is_solved("three-generals-who-lies", "L2, C"));
     assert!(!is_solved("three-generals-who-lies", "C,p9"));
@@ -79,12 +79,12 @@ fn answers_may_use_the_names_of_the_generals() {
 fn a_long_delay_does_not_break_liveness() {
     let task = Exercise::open("reliable-multicast", None).expect("it is built in").task;
     let answer = format!("{} --message 'p0>p1#0=60s' --message 'p0>p2#0=60s'", task.run);
-    assert!(!task.check(Catalogue::known(), &answer).expect("it is a run").solved);
+    assert!(!task.check(quorate_built_in::catalogue(), &answer).expect("it is a run").solved);
 }
 
 #[test]
 fn answer_may_add_only_permitted_options() {
-    let catalogue = Catalogue::known();
+    let catalogue = quorate_built_in::catalogue();
     let exercise = Exercise::open("three-generals", None).expect("it is built in");
     let submit = |answer: &str| exercise.task.check(catalogue, answer).expect(answer);
     let given = "quorate run om -n 3 -f 1 --inputs attack";

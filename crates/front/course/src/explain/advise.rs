@@ -4,11 +4,13 @@
 use std::fmt::Write;
 
 use quorate::{Catalogue, CatalogueEntry};
-use quorate_kernel::{Cost, Domain, Faults, Group, Setup, Timing, Value};
-use quorate_protocols::theorems::{
+use quorate_kernel::{
+    Cost, Domain, Faults, Group, ProtocolDescriptor, Setup, SystemAssumptions, Timing, Value,
+    claim_applies,
+};
+use quorate_problems::theorems::{
     ImpossibilityTheorem, PROBLEM_SPECS, ProblemSpec, ProofCommand, impossible, rounds_needed,
 };
-use quorate_protocols::{ProtocolDescriptor, SystemAssumptions, claim_applies};
 use quorate_trace::text::plural;
 use serde_json::{Value as Json, json};
 

@@ -6,8 +6,7 @@ use std::fmt::Write;
 
 use quorate::question::SCENARIOS;
 use quorate::{Catalogue, Error, Result};
-use quorate_kernel::{Claim, Faults, WeakerAssumption};
-use quorate_protocols::{ProtocolDescriptor, RequirementInfo};
+use quorate_kernel::{Claim, Faults, ProtocolDescriptor, RequirementInfo, WeakerAssumption};
 use quorate_trace::text::hint;
 use serde_json::{Value as Json, json};
 

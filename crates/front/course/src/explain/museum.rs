@@ -9,7 +9,7 @@ use std::fmt::Write;
 use std::sync::LazyLock;
 
 use quorate::{Catalogue, Question};
-use quorate_protocols::{MutantInfo, ProtocolDescriptor};
+use quorate_kernel::{MutantInfo, ProtocolDescriptor};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 

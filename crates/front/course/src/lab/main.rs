@@ -8,6 +8,7 @@ fn main() -> std::io::Result<()> {
         let _ = stderr().write_all(format!("{progress}\r").as_bytes());
         ControlFlow::Continue(())
     });
-    let answer = quorate_course::lab::call(quorate::Catalogue::known(), &read_to_string(stdin())?);
+    let answer =
+        quorate_course::lab::call(quorate_built_in::catalogue(), &read_to_string(stdin())?);
     stdout().write_all(format!("{answer}\n").as_bytes())
 }

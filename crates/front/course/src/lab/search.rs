@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use quorate::question::Model;
 use quorate::{Catalogue, Experiment, Method, Question, Result, Verdict};
-use quorate_protocols::MutantInfo;
+use quorate_kernel::MutantInfo;
 
 use crate::explain::museum::{self, Exhibit};
 

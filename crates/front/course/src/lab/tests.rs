@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use crate::exercise;
 
 fn call(request: &Json) -> Json {
-    super::call(Catalogue::known(), &request.to_string())
+    super::call(quorate_built_in::catalogue(), &request.to_string())
 }
 
 /// Returns a call for each place at which a page can give a key of a question.

@@ -85,7 +85,7 @@ fn answer(catalogue: &Catalogue, seed: u64) -> Result<Answer> {
 }
 
 fn catalogue() -> Catalogue {
-    let mut catalogue = Catalogue::known().clone();
+    let mut catalogue = quorate_built_in::catalogue().clone();
     catalogue.add(protocol::<Machine>().into());
     catalogue
 }

@@ -1,8 +1,7 @@
-//! The program `quorate-store`, with the built-in protocols.
+//! The program `quorate-store`.
 
-use quorate::Catalogue;
 use quorate_terminal::executables::STORE;
 
 fn main() -> std::process::ExitCode {
-    STORE.main(|| quorate_store::run(&|| Catalogue::known().clone()))
+    STORE.main(quorate_store::run)
 }

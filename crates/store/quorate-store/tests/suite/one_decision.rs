@@ -13,11 +13,12 @@ use crate::program::run_args;
 #[test]
 fn every_protocol_runs_to_a_verdict() {
     let step = size(20, 1);
-    let protocols = Catalogue::known().descriptors();
+    let protocols = quorate_built_in::catalogue().descriptors();
     let protocols = protocols.filter(|protocol| !STORE_PROTOCOLS.contains(&protocol.name));
     for protocol in protocols.step_by(step) {
         let question = Question::default().method(Method::Run).protocol(protocol.name);
-        let example = Experiment::new(Catalogue::known(), &question).expect(protocol.name);
+        let example =
+            Experiment::new(quorate_built_in::catalogue(), &question).expect(protocol.name);
         let output = run_args(&["up", protocol.name, "--format", "json"]);
         assert_eq!(output.code, 0, "{output:#?}");
         assert_eq!(output.json()["verdict"], "holds", "{output:#?}");

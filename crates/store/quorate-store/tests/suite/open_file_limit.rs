@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_terminal::local_cluster_processes::addresses;
+use quorate_cluster::processes::addresses;
 
 use crate::cluster_end_to_end::{TEST_TIMEOUT, http};
 use crate::program::run_args;

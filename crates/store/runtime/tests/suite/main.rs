@@ -5,13 +5,13 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 
 use libtest_mimic::{Arguments, Trial};
-use quorate_catalogue::{ConfiguredProtocol, entry};
+use quorate_catalogue::ConfiguredProtocol;
 use quorate_kernel::any::{AnyConfig, AnyData, AnyObservations, AnyProtocol};
 use quorate_kernel::{
-    Claim, Domain, Group, Observation, Observations, Process, ProcessSet, Protocol, Randomness,
-    Request, RunEnd, Setup, Value,
+    Claim, Domain, Group, Observation, Observations, Process, ProcessSet, Protocol,
+    ProtocolDescriptor, Randomness, Request, RunEnd, Setup, Value,
 };
-use quorate_protocols::{ProtocolDescriptor, descriptors};
+use quorate_protocols::descriptors;
 use quorate_runtime::{
     LogOwner, Node, PassThroughApplication, ProcessSetup, RuntimeRandomness, Storage,
 };
@@ -174,7 +174,8 @@ type ProtocolWorkload = (Box<dyn ConfiguredProtocol>, Vec<Request<AnyData>>);
 /// Configures a protocol for `group` and builds its requests.
 fn workload(descriptor: &ProtocolDescriptor, group: Group) -> Option<ProtocolWorkload> {
     let setup = Setup::of(group, Domain::BINARY);
-    let protocol = (entry(descriptor.name)?.code.configure)(&setup).ok()?;
+    let protocol =
+        (quorate_built_in::catalogue().find(descriptor.name)?.code.configure)(&setup).ok()?;
     let proposes = |p: Process| !descriptor.one_input || p == Process(0);
     let inputs: Vec<Option<Value>> =
         group.processes().map(|p| proposes(p).then_some(Value(p.0 & 1))).collect();

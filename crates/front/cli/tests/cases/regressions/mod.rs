@@ -56,9 +56,9 @@ pub(crate) fn main() -> ExitCode {
     let minimum = Description { name: "minimum-at-once", ..MinValueConsensus::describe() };
 
     // Some faults of the engines have only been seen with a generated mutant.
-    let mut program = quorate_cli::Program::new();
+    let mut program = quorate_cli::program();
     for name in WITH_OMISSIONS {
-        let entry = quorate::Catalogue::with_omissions().find(name).expect(name);
+        let entry = quorate_built_in::with_omissions().find(name).expect(name);
         program = program.with_entry(entry.clone());
     }
 

@@ -23,7 +23,7 @@ fn answer(question: &Question) -> Verdict {
     let mut question = question.clone().budget(Duration::from_secs(3600));
     question.budget.threads = Some(1);
     question.sweep.no_minimise = question.method == Method::Sweep;
-    quorate::ask(Catalogue::with_omissions(), &question)
+    quorate::ask(quorate_built_in::with_omissions(), &question)
         .unwrap_or_else(|error| panic!("{question}: {error}"))
 }
 
@@ -63,7 +63,8 @@ const SHORT_RUNS: u64 = 3;
 /// Returns the first of the seeds whose run violates the one requirement of a sweep. The run is not
 /// recorded, since that takes minutes for a run that never ends.
 fn first_failure(sweep: &Question, seeds: impl IntoIterator<Item = u64>) -> Option<u64> {
-    let asked = Experiment::new(Catalogue::with_omissions(), sweep).expect("the question is valid");
+    let asked =
+        Experiment::new(quorate_built_in::with_omissions(), sweep).expect("the question is valid");
     let runner = NetworkRunner::new(&asked).expect("a sweep has a network");
     let simulator = runner.simulator();
     seeds.into_iter().find(|seed| simulator.run_to_violation(&simulator.plan(*seed), 0).violates(0))
@@ -217,13 +218,13 @@ the correct protocol satisfies each requirement under the same question.
 /// Returns false for a generated mutant, which users cannot name.
 fn is_written(exhibit: &Exhibit) -> bool {
     let protocol = exhibit.entry.question.subject.protocol.as_deref().expect("it is named");
-    let descriptor = &Catalogue::known().find(protocol).expect(protocol).descriptor;
+    let descriptor = &quorate_built_in::catalogue().find(protocol).expect(protocol).descriptor;
     descriptor.mutant_variants.iter().any(|mutant| mutant.id == exhibit.mutant)
 }
 
 fn document() -> String {
     let mut out = String::from(DOCUMENT_HEADER);
-    for descriptor in Catalogue::known().descriptors() {
+    for descriptor in quorate_built_in::catalogue().descriptors() {
         let name = descriptor.name;
         for MutantInfo { id, breaks, .. } in &descriptor.mutant_variants {
             for exhibit in exhibits(name, id) {
@@ -371,8 +372,11 @@ const CENTRAL_RULES: &[(&str, &[&str])] = &[
 #[test]
 fn every_central_rule_has_a_written_mutant_with_a_counterexample() {
     for (protocol, rules) in CENTRAL_RULES {
-        let mutants =
-            &Catalogue::known().find(protocol).expect(protocol).descriptor.mutant_variants;
+        let mutants = &quorate_built_in::catalogue()
+            .find(protocol)
+            .expect(protocol)
+            .descriptor
+            .mutant_variants;
         let is_exposed = |mutant: &MutantInfo| {
             exhibits(protocol, &mutant.id).iter().any(|exhibit| exhibit.violated().is_some())
         };
@@ -404,7 +408,7 @@ fn the_rules_that_the_proofs_of_the_course_cite_are_central() {
 
 #[test]
 fn users_are_offered_no_generated_mutant() {
-    for descriptor in Catalogue::known().descriptors() {
+    for descriptor in quorate_built_in::catalogue().descriptors() {
         for mutant in &descriptor.mutant_variants {
             assert!(matches!(mutant.mutation, Mutation::Custom(_)), "{}", mutant.id);
         }
@@ -422,7 +426,7 @@ fn seeds_and_slow_mutants_name_mutants_of_their_question() {
 
 #[test]
 fn mutant_names_are_unique_and_shell_safe() {
-    for descriptor in Catalogue::with_omissions().descriptors() {
+    for descriptor in quorate_built_in::with_omissions().descriptors() {
         let names: BTreeSet<&str> =
             descriptor.mutant_variants.iter().map(|mutant| mutant.id.as_str()).collect();
         assert_eq!(names.len(), descriptor.mutant_variants.len(), "{}", descriptor.name);

@@ -1,6 +1,13 @@
-//! What is to be proved: the requirements, the faults and the group sizes.
+//! What is proved of an automaton: the requirements, the faults and the group sizes, and the
+//! sentences of the proof.
+//!
+//! The prover is the crate `quorate-all-sizes`. These types are here because every verdict has
+//! room for them, also in a program without that prover.
 
-use std::fmt::{self, Display};
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
 
@@ -120,5 +127,23 @@ impl Display for Sizes {
                 write!(out, "{parity}{}, {} with {}", range("n", n), range("f", f), self.bound)
             }
         }
+    }
+}
+
+/// One statement of a proof, with the reason for its hardest case.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Lemma {
+    /// What is true, in one or two sentences.
+    pub statement: String,
+    /// The case that `steps` refutes, as a sentence. It is empty if there are none.
+    pub supposition: String,
+    /// Inequalities that add up to a contradiction, each after a few words on where it comes from.
+    pub steps: Vec<(String, String)>,
+}
+
+impl Lemma {
+    /// Returns a lemma that needs no arithmetic.
+    pub fn plain(statement: String) -> Self {
+        Self { statement, ..Self::default() }
     }
 }

@@ -8,12 +8,11 @@ use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+use quorate_terminal::command_error::{CommandError, exit};
+use quorate_terminal::output_queue;
 use rustix::process::{Pid, Signal, kill_process};
-
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
-
-use crate::command_error::{CommandError, exit};
 
 /// A node of a local cluster: a child process that runs this same executable.
 #[derive(Debug)]
@@ -87,6 +86,17 @@ impl LocalNodeProcess {
     /// Returns the operating-system process id of the node, or 0 if it is not running.
     pub fn pid(&self) -> u32 {
         self.child.as_ref().map_or(0, Child::id)
+    }
+}
+
+/// Returns the number of processes of a local cluster, if one machine can run that many.
+///
+/// # Errors
+/// If `nodes` is 0, or more than 64.
+pub fn checked_size(nodes: u16) -> Result<u16, CommandError> {
+    match nodes {
+        1..=64 => Ok(nodes),
+        _ => Err(CommandError::usage("a group has between 1 and 64 processes: --nodes 3")),
     }
 }
 
@@ -194,10 +204,10 @@ pub fn network_runtime() -> Result<tokio::runtime::Runtime, CommandError> {
 /// Sets up logging to standard error, filtered by `QUORATE_LOG` (default `info`). A thread that
 /// logs never waits for the reader.
 pub fn init_logging() {
-    crate::output_queue::STDERR.start();
+    output_queue::STDERR.start();
     let configured = std::env::var("QUORATE_LOG").ok().and_then(|text| text.parse().ok());
     let filter = configured.unwrap_or_else(|| Targets::new().with_default(LevelFilter::INFO));
-    let to = tracing_subscriber::fmt::layer().with_writer(|| &crate::output_queue::STDERR);
+    let to = tracing_subscriber::fmt::layer().with_writer(|| &output_queue::STDERR);
     let _ = tracing_subscriber::registry().with(to.with_filter(filter)).try_init();
 }
 

@@ -2,7 +2,7 @@
 
 use quorate::internal::RoundsRunner;
 use quorate::{Experiment, Method, Question};
-use quorate_catalogue::{Catalogue, search};
+use quorate_checker::search_erased;
 use quorate_checker::{SearchBudget, SearchProgress};
 use quorate_simulator::semantics::{BitFlipProtection, ErrorControlCode};
 
@@ -18,7 +18,7 @@ const RADIATION: Rates = Rates { upsets: 1e-6, burst: 1, latch_ups: 0.0, scrub_s
 
 fn experiment(protocol: &str, n: u16, f: u16) -> Experiment {
     let question = Question::new(n, f).protocol(protocol).method(Method::Run);
-    Experiment::new(Catalogue::known(), &question).expect("a protocol of the catalogue")
+    Experiment::new(quorate_built_in::catalogue(), &question).expect("a protocol of the catalogue")
 }
 
 /// Asserts that the exact failure probabilities for one and two radiation hits lie in the sampled

@@ -3,7 +3,9 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Claim, Faults, Group, Links, Timing};
+use crate::data::Group;
+use crate::protocol_description::Claim;
+use crate::system_model::{Faults, Links, Timing};
 
 /// The system assumptions for which a protocol's claims are looked up.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -17,10 +17,10 @@ const SUGGESTIONS: &str = "Now try
 ";
 
 /// Asks five questions, and shows the first answer with its picture.
-pub(crate) fn tour() -> Result<u8, Failure> {
+pub(crate) fn tour(catalogue: &Catalogue) -> Result<u8, Failure> {
     let (generals, flood) =
         (|n| Question::new(n, 1).protocol("om"), Question::new(4, 2).protocol("flood-set"));
-    let paxos = Question::open(Catalogue::known(), "paxos-crash-and-restart")?.method(Method::Run);
+    let paxos = Question::open(catalogue, "paxos-crash-and-restart")?.method(Method::Run);
     let steps = [
         ("Three generals, one a traitor. Every lie is tried:", generals(3)),
         ("Four generals are enough:", generals(4)),
@@ -30,7 +30,7 @@ pub(crate) fn tour() -> Result<u8, Failure> {
     ];
     let options = TextOptions { colour: colour(), framed: false, ..TextOptions::default() };
     for (index, (sentence, question)) in steps.into_iter().enumerate() {
-        let verdict = quorate::ask(Catalogue::known(), &question)?;
+        let verdict = quorate::ask(catalogue, &question)?;
         let word = coloured(verdict.outcome.word(), verdict.outcome, options.colour);
         let what = match (
             verdict.violation(),

@@ -1,9 +1,6 @@
 //! Impossibility results and lower bounds, which hold for every protocol.
 
-use quorate_kernel::{Faults, Group, Timing};
-
-use crate::claim_lookup::{SystemAssumptions, claim_applies};
-use crate::descriptor::ProtocolDescriptor;
+use quorate_kernel::{Faults, Group, ProtocolDescriptor, SystemAssumptions, Timing, claim_applies};
 
 /// An impossibility theorem: the reason why a problem cannot be solved under some assumptions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

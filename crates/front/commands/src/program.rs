@@ -7,39 +7,44 @@ use std::process::ExitCode;
 
 use clap::FromArgMatches;
 use quorate::{Method, Subject, protocol, rounds};
+use quorate_catalogue::capabilities::Origin;
 use quorate_catalogue::{Catalogue, CatalogueEntry};
-use quorate_terminal::command_error::CommandError;
+use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::{QUORATE, STORE, arguments};
+use quorate_terminal::output::print;
 
 use crate::command_line::{Cli, Command};
 use crate::course;
 use crate::failure::Failure;
 use crate::interpreter::{Interpreter, Protocols};
 use crate::tour::tour;
-use crate::{commands, harden, help, new, prove, siblings, synonyms};
+use crate::{commands, completion, harden, help, new, prove, siblings, synonyms};
 
-/// The type of `quorate_store::run`, which runs a command of `quorate-store` over a catalogue.
-pub type StoreCommands = fn(&dyn Fn() -> Catalogue) -> Result<u8, CommandError>;
+/// The type of `quorate_cluster::run`, which runs the command `up` over a catalogue.
+pub type ClusterCommands = fn(&Catalogue) -> Result<u8, CommandError>;
 
-/// The `quorate` command-line program, extensible with protocols of your own.
-#[derive(Clone, Debug)]
+/// A program with the commands of `quorate`, for the protocols that are added to it.
+#[derive(Clone, Debug, Default)]
 pub struct Program {
-    /// The user's protocols that the program offers in addition to the built-in ones.
-    added: Vec<CatalogueEntry>,
-    /// The commands of `quorate-store`, if they are linked into this program.
-    store: Option<StoreCommands>,
-}
-
-impl Default for Program {
-    fn default() -> Self {
-        Self::new()
-    }
+    catalogue: Catalogue,
+    /// The command `up`, if it is linked into this program.
+    cluster: Option<ClusterCommands>,
 }
 
 impl Program {
-    /// Creates the command-line program with only the built-in protocols.
+    /// Creates a program without any protocol.
     pub fn new() -> Self {
-        Self { added: Vec::new(), store: None }
+        Self::default()
+    }
+
+    /// Adds all protocols of a catalogue, such as `quorate_built_in::catalogue()`, replacing any
+    /// protocols of the same names.
+    #[must_use]
+    pub fn with_catalogue(mut self, catalogue: &Catalogue) -> Self {
+        for entry in catalogue.entries() {
+            self.catalogue.add(entry.clone());
+        }
+        self
     }
 
     /// Adds a protocol with its invariants and properties, replacing any protocol of the same name.
@@ -51,7 +56,7 @@ impl Program {
     /// Adds a protocol whose type is already erased, replacing any protocol of the same name.
     #[must_use]
     pub fn with_entry(mut self, entry: CatalogueEntry) -> Self {
-        self.added.push(entry);
+        self.catalogue.add(entry);
         self
     }
 
@@ -64,15 +69,15 @@ impl Program {
     /// Adds the protocol `R`, which runs in synchronous rounds, to those that the command-line
     /// program offers.
     #[must_use]
-    pub fn rounds<R: quorate_protocols::CataloguedRoundProtocol>(self) -> Self {
+    pub fn rounds<R: quorate_kernel::CataloguedRoundProtocol>(self) -> Self {
         self.with(rounds::<R>())
     }
 
-    /// Links the commands of `quorate-store` into the program, so that `up` can run the added
-    /// protocols as real processes. Pass `quorate_store::run`, which needs Unix and a C compiler.
+    /// Links the command `up` into the program, which runs the added protocols as real processes.
+    /// Pass `quorate_cluster::run`, which needs Unix and a C compiler.
     #[must_use]
-    pub fn with_store(self, store: StoreCommands) -> Self {
-        Self { store: Some(store), ..self }
+    pub fn with_cluster(self, cluster: ClusterCommands) -> Self {
+        Self { cluster: Some(cluster), ..self }
     }
 
     /// Runs the command line of this process, and returns its exit code.
@@ -89,7 +94,8 @@ impl Program {
                 Some(sibling) => return sibling.forward(),
                 None => {}
             }
-            let protocols = Protocols { catalogue: self.catalogue(), python };
+            completion::offer(&self.catalogue);
+            let protocols = Protocols { catalogue: self.catalogue, python };
             let parsed = synonyms::parse(&mut help::command(), &protocols.catalogue, arguments());
             let (matches, replaced) = parsed.map_err(|failure| failure.0)?;
             // The Python package reads a command about a Python file again, and says this itself.
@@ -114,31 +120,65 @@ impl Program {
                  whole store on this machine",
             ));
         }
-        if let Some(store) = self.store {
-            return store(&|| self.catalogue());
+
+        let is_up = args[0] == "up";
+        let named = args[1..].iter().filter_map(|arg| self.catalogue.find(arg.to_str()?));
+        let (built_in, added): (Vec<_>, Vec<_>) =
+            named.partition(|entry| entry.capabilities.origin == Origin::Catalogue);
+
+        if let Some(cluster) = self.cluster {
+            // `up` starts each of its processes with the hidden command `node` of this program. A
+            // built-in protocol may run a store, which only `quorate-store` can do.
+            let is_for_store = added.is_empty() && !built_in.is_empty();
+            if args[0] == "node" || (is_up && !is_for_store) {
+                return cluster(&self.catalogue);
+            }
         }
-        let added = self.added.iter().map(|entry| &entry.descriptor);
-        let mut names = added.flat_map(|protocol| protocol.aliases.iter().chain([&protocol.name]));
-        match names.find(|name| args[0] == "up" && args[1..].iter().any(|arg| arg == **name)) {
-            None => STORE.forward(),
-            Some(name) => Err(CommandError::usage(format!(
-                "`up {name}` needs the crate quorate-store in this program: add it to Cargo.toml, \
-                 and call .with_store(quorate_store::run) before .run()"
+        match added.first() {
+            Some(entry) if is_up => Err(CommandError::usage(format!(
+                "`up {}` needs the crate quorate-cluster in this program: add it to Cargo.toml, \
+                 and call .with_cluster(quorate_cluster::run) before .run()",
+                entry.descriptor.name
             ))),
+            _ => STORE.forward(),
         }
     }
+}
 
-    fn catalogue(&self) -> Catalogue {
-        let mut catalogue = Catalogue::known().clone();
-        self.added.iter().for_each(|entry| catalogue.add(entry.clone()));
-        catalogue
+/// Returns the name of a command if it shows or compares Quorate's own protocols. Without them it
+/// would fail halfway, or say that no protocol solves a problem.
+fn needs_built_in(command: &Command) -> Option<&'static str> {
+    match command {
+        Command::Advise(_) => Some("advise"),
+        Command::Course(_) => Some("course"),
+        Command::Errata(_) => Some("errata"),
+        Command::Exercise(_) => Some("exercise"),
+        Command::Grade(_) => Some("grade"),
+        #[cfg(feature = "lab")]
+        Command::Lab(_) => Some("lab"),
+        Command::List(args) if args.scenarios => Some("list --scenarios"),
+        _ => None,
     }
 }
 
 fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
     let catalogue = &protocols.catalogue;
+    if !catalogue.has_built_in() {
+        let Some(command) = &cli.command else {
+            print(&help::command().render_help().to_string())?;
+            return Ok(exit::AS_EXPECTED);
+        };
+        if let Some(name) = needs_built_in(command) {
+            return Err(Failure::usage(format!(
+                "`{name}` needs Quorate's own protocols, which this program lacks. Run it with the \
+                 program `quorate`, or depend on the crate quorate-cli and begin with \
+                 quorate_cli::program() in place of Program::new()"
+            )));
+        }
+    }
+
     match cli.command {
-        None => tour(),
+        None => tour(catalogue),
         Some(Command::Course(args)) => course::chapters::course(catalogue, &args),
         Some(Command::List(args)) => course::list(catalogue, &args),
         Some(Command::Advise(args)) => course::advise(catalogue, &args),

@@ -18,8 +18,7 @@ use quorate::question::Keyword;
 use quorate_course::explain::hybrid_faults::HybridFaultCounts;
 use quorate_course::explain::{advise, catalogue, glossary, museum, scenarios};
 use quorate_course::vocabulary::Name;
-use quorate_kernel::{Faults, Group, Links, Timing};
-use quorate_protocols::SystemAssumptions;
+use quorate_kernel::{Faults, Group, Links, SystemAssumptions, Timing};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::output::OutputFormat;
 use quorate_terminal::output::print;
@@ -34,7 +33,7 @@ pub(crate) struct ListArgs {
     museum: bool,
     /// List the built-in scenarios: scripted runs that each illustrate one point
     #[arg(long, conflicts_with = "museum")]
-    scenarios: bool,
+    pub(crate) scenarios: bool,
     /// Also print the title, the cost and the source of each protocol
     #[arg(short, long)]
     verbose: bool,

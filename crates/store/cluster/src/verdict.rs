@@ -23,10 +23,10 @@ use quorate_simulator::{RunOutcome, SimulatedRun};
 use quorate_trace::{Event, EventKind, Trace};
 use quorate_wal::memory::MemoryDisk;
 
-use super::node::{AnyNode, new_node};
+use crate::node::{AnyNode, new_node};
 
 /// Returns the verdict on the run whose nodes have written the traces in `files`.
-pub(super) fn judge(
+pub(crate) fn judge(
     runner: &NetworkRunner<'_>,
     cluster: u64,
     files: &[PathBuf],

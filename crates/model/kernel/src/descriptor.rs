@@ -1,19 +1,22 @@
 //! Protocol descriptors: the catalogue metadata of a protocol, which combines its written
 //! description with properties derived from its types.
 
-use alloc::format;
 use alloc::vec::Vec;
 use core::ops::{Deref, DerefMut};
 
-use quorate_kernel::{DefaultSearch, Description, Problem, Protocol, Rounds, Timing};
-
-use crate::mutants::{MutantInfo, omissions, written_mutants};
+use crate::data::Value;
+use crate::mutant_info::{MutantInfo, omissions, written_mutants};
+use crate::problem::Problem;
+use crate::protocol::Protocol;
+use crate::protocol_description::{DefaultSearch, Description};
+use crate::rounds::Rounds;
+use crate::system_model::Timing;
 
 /// The human-readable description of one requirement of a problem.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RequirementInfo {
     /// The requirement's main name, such as `agreement`. See
-    /// [`Requirement::name`](quorate_kernel::Requirement::name).
+    /// [`Requirement::name`](crate::Requirement::name).
     pub name: &'static str,
     /// Alternative names by which the requirement may be referred to.
     pub aliases: &'static [&'static str],
@@ -31,8 +34,8 @@ pub struct RequirementInfo {
 #[derive(Clone, Debug)]
 pub struct ProtocolDescriptor {
     description: Description,
-    /// A sketch of the correctness argument, taken from the protocol's module comment. It is empty
-    /// if the comment has none.
+    /// A sketch of the correctness argument, which may be empty. A built-in protocol takes it from
+    /// the comment of its module.
     pub idea: &'static str,
     /// The name of the problem that the protocol solves, such as consensus.
     pub problem: &'static str,
@@ -91,61 +94,43 @@ impl ProtocolDescriptor {
     /// Creates the descriptor (catalogue metadata) of a protocol that runs in synchronous rounds.
     pub fn in_rounds<R: Rounds>(description: Description) -> Self {
         let description = Description { timing: Timing::Synchronous, ..description };
-        let descriptor = descriptor::<R::Problem>(description, core::any::type_name::<R>());
+        let descriptor = descriptor::<R::Problem>(description);
         Self { in_rounds: true, signed: R::SIGNED, ..descriptor }
     }
 
     /// Creates the descriptor (catalogue metadata) of an event-driven message-passing protocol.
     pub fn hosted<P: Protocol>(description: Description) -> Self {
-        Self {
-            signed: P::SIGNED,
-            ..descriptor::<P::Problem>(description, core::any::type_name::<P>())
+        Self { signed: P::SIGNED, ..descriptor::<P::Problem>(description) }
+    }
+}
+
+fn descriptor<P: Problem>(mut description: Description) -> ProtocolDescriptor {
+    let requirements = P::requirements().iter().map(|requirement| RequirementInfo {
+        name: requirement.name,
+        aliases: requirement.aliases,
+        text: requirement.text,
+        source: requirement.source,
+    });
+    let requirements = Vec::from_iter(requirements);
+
+    let promised = Vec::from_iter(description.promises.iter().map(|name| description.claim(name)));
+    description.claims.splice(..0, promised);
+
+    // A main name wins over an alias, because one requirement's name can be another's alias.
+    for claim in &mut description.claims {
+        let named = requirements.iter().find(|known| known.name == claim.requirement);
+        let aliased = requirements.iter().find(|known| known.aliases.contains(&claim.requirement));
+        if let Some(requirement) = named.or(aliased) {
+            claim.requirement = requirement.name;
         }
     }
-}
 
-/// Pairs of module path and correctness sketch, which `build.rs` extracts from module comments.
-const IDEAS: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/ideas.rs"));
-
-/// Returns the correctness sketch of the innermost module that encloses the type and has one.
-fn idea(type_name: &str) -> &'static str {
-    // An adapter or a composition has no sketch of its own.
-    let is_adapter = |path: &&str| {
-        path.starts_with("quorate_threshold::")
-            || ["::PerMulticast", "::Composition"].iter().any(|name| path.ends_with(name))
-    };
-    let mut paths = type_name.split('<').filter(|path| !is_adapter(path));
-    let own = paths.next().unwrap_or_default();
-    let sketch = |path: &str| {
-        let all = IDEAS.iter().filter(|(module, _)| path.starts_with(&format!("{module}::")));
-        all.max_by_key(|(module, _)| module.len()).copied()
-    };
-    // A variant, which is a type parameter, may have a module that extends the protocol's name.
-    let Some((module, idea)) = sketch(own) else { return "" };
-    paths.filter_map(sketch).find(|(it, _)| it.starts_with(module)).map_or(idea, |(_, it)| it)
-}
-
-fn descriptor<P: Problem>(mut description: Description, type_name: &str) -> ProtocolDescriptor {
-    let requirements = P::requirements().iter().map(|one| RequirementInfo {
-        name: one.name,
-        aliases: one.aliases,
-        text: one.text,
-        source: one.source,
-    });
-    let promised: Vec<_> = description.promises.iter().map(|one| description.claim(one)).collect();
-    description.claims.splice(..0, promised);
-    for claim in &mut description.claims {
-        let all = || P::requirements().iter();
-        let exact = all().find(|one| one.name == claim.requirement);
-        let resolved = exact.or_else(|| all().find(|one| one.aliases.contains(&claim.requirement)));
-        claim.requirement = resolved.map_or(claim.requirement, |one| one.name);
-    }
     let is_timed = description.timing == Timing::Synchronous;
     let search = if is_timed { DefaultSearch::NONE } else { DefaultSearch::WHOLE };
     ProtocolDescriptor {
-        idea: idea(type_name),
+        idea: "",
         problem: P::NAME,
-        requirements: requirements.collect(),
+        requirements,
         auxiliary_requirements: P::AUXILIARY_REQUIREMENTS,
         counts_losses: P::COUNTS_LOSSES,
         watches_crashes: P::WATCHES_CRASHES,
@@ -157,3 +142,9 @@ fn descriptor<P: Problem>(mut description: Description, type_name: &str) -> Prot
         description,
     }
 }
+
+/// A round-based protocol whose inputs are values. Every such protocol can be listed in a
+/// catalogue.
+pub trait CataloguedRoundProtocol: Rounds<Problem: Problem<Input = Value>> {}
+
+impl<R: Rounds<Problem: Problem<Input = Value>>> CataloguedRoundProtocol for R {}

@@ -23,9 +23,6 @@ use quorate_runtime::{
 use quorate_simulator::RunPlan;
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::file_io::read_text;
-use quorate_terminal::local_cluster_processes::{
-    init_logging, network_runtime, random_id, system_error,
-};
 use quorate_terminal::text::TICKS_PER_MS;
 use quorate_trace::{Footer, TimingAssumptions, Trace};
 use quorate_transport::{DeliveryGuarantee, PeerSecurity, ReceivedMessage};
@@ -34,6 +31,8 @@ use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
+
+use crate::processes::{init_logging, network_runtime, random_id, system_error};
 
 /// How long a node waits for all peers to connect.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -50,17 +49,20 @@ const START: &[u8] = b"start";
 /// The configuration file of one node. Its log and its trace are beside it, with the same stem.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Config {
-    pub(super) process: u16,
+pub(crate) struct Config {
+    pub(crate) process: u16,
     /// The random id of the cluster.
-    pub(super) cluster: u64,
+    pub(crate) cluster: u64,
     /// The listening address of each node of the cluster, indexed by process.
-    pub(super) peers: Vec<String>,
-    pub(super) question: Question,
+    pub(crate) peers: Vec<String>,
+    pub(crate) question: Question,
 }
 
 /// Runs the node configured in `path` until its protocol must have finished.
-pub(crate) fn serve(catalogue: &Catalogue, path: &Path) -> Result<u8, Failure> {
+///
+/// # Errors
+/// If the file is no configuration that `up` has written, or a socket or the disk fails.
+pub fn serve(catalogue: &Catalogue, path: &Path) -> Result<u8, Failure> {
     init_logging();
     let bad = |why: String| Failure::file(format!("{}: {why}", path.display()));
     let config: Config =
@@ -85,7 +87,7 @@ pub(crate) fn serve(catalogue: &Catalogue, path: &Path) -> Result<u8, Failure> {
 
 /// Creates process `me`. Its random choices and lies follow from the cluster's random id, so that
 /// the launcher can repeat them.
-pub(super) fn new_node<D: quorate_wal::Disk>(
+pub(crate) fn new_node<D: quorate_wal::Disk>(
     experiment: &Experiment,
     protocol: &dyn ConfiguredProtocol,
     me: Process,
@@ -185,7 +187,7 @@ impl MessageSink for TcpMessageSink {
 }
 
 /// A runtime node for any type-erased protocol.
-pub(super) type AnyNode<D = quorate_wal::LockedDirectory> =
+pub(crate) type AnyNode<D = quorate_wal::LockedDirectory> =
     Node<AnyProtocol, PassThroughApplication<AnyProtocol>, D>;
 
 /// Connects to the peers, starts in step with them, and runs until all liveness obligations are

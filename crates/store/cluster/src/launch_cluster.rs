@@ -10,16 +10,15 @@ use quorate_report::Answer;
 use quorate_report::failure::Failure;
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::{arguments, name};
-use quorate_terminal::local_cluster_processes::{
-    LocalNodeProcess, addresses, random_id, system_error,
-};
+use quorate_terminal::file_io::check_outputs;
 use quorate_terminal::text::{TICKS_PER_MS, quoted};
 use quorate_trace::{Event, EventKind};
 use quorate_wal::durable_files::{create_dir_all, write_file};
 use serde_json::json;
 
-use super::node::Config;
-use crate::up_args::UpArgs;
+use crate::node::Config;
+use crate::options::DecisionArgs;
+use crate::processes::{LocalNodeProcess, addresses, random_id, system_error};
 
 /// The interval at which the launcher polls the exit status and traces of the local cluster's
 /// nodes.
@@ -29,9 +28,21 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const QUIET_MS: u64 = 200;
 
 /// Runs a cluster in the `--keep` folder, or in a temporary folder. That folder is kept if the
-/// verdict is a violation or is inconclusive.
-pub(super) fn run(experiment: &Experiment, args: &UpArgs) -> Result<u8, Failure> {
+/// verdict is a violation or is inconclusive. Returns the exit code of the verdict.
+///
+/// # Errors
+/// If the folder is in use, or a process cannot be started or fails.
+pub fn launch(experiment: &Experiment, args: &DecisionArgs) -> Result<u8, Failure> {
+    check_outputs(&args.output, &[])?;
+
     if let Some(folder) = &args.keep {
+        // The members of a store keep their configuration in p0.toml, p1.toml and so on.
+        if folder.join("p0.toml").exists() {
+            let folder = folder.display();
+            return Err(Failure::usage(format!(
+                "{folder} has a store: take another folder for --keep"
+            )));
+        }
         return run_cluster(experiment, args, folder);
     }
     let temporary = tempfile::Builder::new().prefix("quorate-").tempdir().map_err(system_error)?;
@@ -42,7 +53,7 @@ pub(super) fn run(experiment: &Experiment, args: &UpArgs) -> Result<u8, Failure>
     Ok(code)
 }
 
-fn run_cluster(experiment: &Experiment, args: &UpArgs, folder: &Path) -> Result<u8, Failure> {
+fn run_cluster(experiment: &Experiment, args: &DecisionArgs, folder: &Path) -> Result<u8, Failure> {
     // The question is validated before any process starts.
     if !experiment.descriptor.roles.is_empty() {
         return Err(
@@ -59,7 +70,7 @@ fn run_cluster(experiment: &Experiment, args: &UpArgs, folder: &Path) -> Result<
     }
     ended?;
     let files: Vec<PathBuf> = running.iter().map(|one| trace_of(one, folder)).collect();
-    let verdict = super::verdict::judge(&runner, cluster, &files)?;
+    let verdict = crate::verdict::judge(&runner, cluster, &files)?;
     let words = arguments().iter().skip(1).map(|word| quoted(&word.to_string_lossy()));
     let mut answer = Answer::new(&verdict);
     answer.command = "up";

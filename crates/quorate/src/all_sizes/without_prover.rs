@@ -1,0 +1,25 @@
+//! What a program answers if it was built without the feature `all-sizes`.
+
+use quorate_catalogue::Catalogue;
+
+use crate::all_sizes::{CheckOneSize, Verified};
+use crate::error::{Result, refuse};
+use crate::evidence::Evidence;
+use crate::experiment::Experiment;
+use crate::note::Note;
+
+const ADVICE: &str = "this program was built without the prover for all sizes: add features = \
+    [\"all-sizes\"] to the dependency quorate in its Cargo.toml";
+
+/// A check of one size says nothing about other sizes.
+pub(crate) fn note(_: &Experiment) -> Option<Note> {
+    None
+}
+
+pub(crate) fn prove(_: &Experiment, _: CheckOneSize) -> Result<Evidence> {
+    refuse!("{ADVICE}");
+}
+
+pub(super) fn verify_text(_: &Catalogue, _: &str) -> Result<Verified, String> {
+    Err(ADVICE.into())
+}
