@@ -19,7 +19,7 @@ use clap::Parser;
 enum Task {
     /// Check the project's rules beyond those of rustfmt and Clippy
     Tidy,
-    /// Run the tests at full size, as units with new seeds, and record the results in .ci/soak.tsv
+    /// Run the tests at full size, as units with new seeds, and record the seeds that fail
     Soak(soak::Args),
     /// Build the lab's static page, in target/lab
     Lab,

@@ -17,27 +17,67 @@ use nix::sys::time::TimeValLike;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
-use super::ledger::Outcome;
-
 /// The time that a script gets to remove its network namespaces and mounts before it is killed.
 const GRACE: Duration = Duration::from_secs(10);
 
 static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
+/// The wall-clock times that a script may take.
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    /// After this time, the script is reported as slow, and goes on.
+    pub(super) slow: Duration,
+    /// After this time, the script is killed, and has failed.
+    pub(super) timeout: Duration,
+}
+
+impl Limits {
+    pub(super) const NONE: Self = Self { slow: Duration::MAX, timeout: Duration::MAX };
+}
+
 /// How a script ended.
 pub(super) struct Exit {
-    pub(super) outcome: Outcome,
-    /// The reason for a failure or a skip, in lines.
-    pub(super) reason: String,
+    /// `None` if the script has passed.
+    pub(super) failure: Option<ScriptFailure>,
+    pub(super) elapsed: Duration,
     /// The CPU time of the script and of all processes that it waited for.
     pub(super) cpu: Duration,
+}
+
+#[derive(Clone)]
+pub(super) struct ScriptFailure {
+    /// The last lines of the output, and a line that says how the script ended.
+    pub(super) reason: String,
+    pub(super) log: PathBuf,
+}
+
+/// Returns why this machine cannot run a unit that needs these tools, if so.
+pub(super) fn missing_tools(needs: &[String]) -> Result<Option<String>> {
+    let has = command(".ci/has")?.args(needs).output().context(".ci/has")?;
+    let lacks = String::from_utf8_lossy(&has.stdout).trim().to_owned();
+    match has.status.code() {
+        Some(0) => Ok(None),
+        Some(1) if !lacks.is_empty() => Ok(Some(format!("{lacks}: try .ci/install --soak"))),
+        _ => bail!(".ci/has has failed, or was interrupted: {}", has.status),
+    }
+}
+
+/// Returns a command that finds the tools that `.ci/install` has put into the target folder.
+fn command(program: &str) -> Result<Command> {
+    let target = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
+    let mut folders = vec![std::path::absolute(target)?.join("tools/bin")];
+    folders.extend(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
+
+    let mut command = crate::command(program);
+    command.env("PATH", env::join_paths(folders)?).env_remove("SOAK_SEED").stdin(Stdio::null());
+    // A backtrace would push the message of a failure out of the lines that are printed.
+    command.env("RUST_BACKTRACE", "0");
+    Ok(command)
 }
 
 /// Runs scripts in the project root, with the programs of the build in `$BIN`.
 pub(super) struct Shell {
     bin: PathBuf,
-    /// The folder into which `.ci/install` puts tools.
-    tools: PathBuf,
 }
 
 impl Shell {
@@ -46,31 +86,7 @@ impl Shell {
         // Processes that a script leaves behind then become children of this one.
         #[cfg(target_os = "linux")]
         nix::sys::prctl::set_child_subreaper(true)?;
-        let target = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
-        Ok(Self { bin, tools: std::path::absolute(target)?.join("tools/bin") })
-    }
-
-    /// Returns why this machine cannot run a unit that needs these tools, if so.
-    pub(super) fn missing_tools(&self, needs: &[String]) -> Result<Option<String>> {
-        let has = self.command(".ci/has")?.args(needs).output().context(".ci/has")?;
-        let lacks = String::from_utf8_lossy(&has.stdout).trim().to_owned();
-        match has.status.code() {
-            Some(0) => Ok(None),
-            Some(1) if !lacks.is_empty() => Ok(Some(format!("{lacks}: try .ci/install --soak"))),
-            _ => bail!(".ci/has has failed, or was interrupted: {}", has.status),
-        }
-    }
-
-    /// Returns a command that finds the programs of the build in `$BIN`, and the tools that
-    /// `.ci/install` has put into the target folder.
-    fn command(&self, program: &str) -> Result<Command> {
-        let (tools, path) = (self.tools.clone(), env::var_os("PATH").unwrap_or_default());
-        let mut command = crate::command(program);
-        command.env("PATH", env::join_paths([tools].into_iter().chain(env::split_paths(&path)))?);
-        command.env("BIN", &self.bin).env_remove("SOAK_SEED").stdin(Stdio::null());
-        // A backtrace would push the message of a failure out of the lines that are printed.
-        command.env("RUST_BACKTRACE", "0");
-        Ok(command)
+        Ok(Self { bin })
     }
 
     /// Runs a script with Bash, and writes its output to `logs/NAME.log`.
@@ -82,47 +98,63 @@ impl Shell {
         name: &str,
         script: &str,
         seed: Option<u32>,
-        timeout: Duration,
+        limits: Limits,
     ) -> Result<Exit> {
-        let [file, log] = ["sh", "log"].map(|kind| self.bin.join(format!("logs/{name}.{kind}")));
-        log.parent().into_iter().try_for_each(fs::create_dir_all)?;
+        let file = self.bin.join(format!("logs/{name}.sh"));
+        let log = file.with_extension("log");
+        if let Some(folder) = file.parent() {
+            fs::create_dir_all(folder)?;
+        }
         // With a trap, Bash waits for its command to end, so that its CPU time is counted.
         fs::write(&file, format!("trap 'exit 143' TERM\n{script}"))?;
-        let (output, cpu_before, mut bash) = (File::create(&log)?, cpu()?, self.command("bash")?);
-        bash.args(["-eu", "-o", "pipefail"]).arg(file).process_group(0);
-        bash.envs(seed.map(|seed| ("SOAK_SEED", seed.to_string())));
-        let child = bash.stdout(output.try_clone()?).stderr(output).spawn()?;
-        let pid = Pid::from_raw(child.id().try_into()?);
-        let status = wait(pid, timeout)?;
-        let is_complete = !IS_INTERRUPTED.load(Relaxed);
+
+        let output = File::create(&log)?;
+        let mut bash = command("bash")?;
+        bash.args(["-eu", "-o", "pipefail"]).arg(file).env("BIN", &self.bin).process_group(0);
+        bash.stdout(output.try_clone()?).stderr(output);
+        if let Some(seed) = seed {
+            bash.env("SOAK_SEED", seed.to_string());
+        }
+
+        let cpu_before = cpu()?;
+        let start = Instant::now();
+        let pid = Pid::from_raw(bash.spawn()?.id().try_into()?);
+        let mut status = wait(pid, start, limits.slow.min(limits.timeout))?;
+        if status.is_none() && limits.slow < limits.timeout && !IS_INTERRUPTED.load(Relaxed) {
+            println!("slow     {name} is still running; its log is {}", log.display());
+            status = wait(pid, start, limits.timeout)?;
+        }
+        let elapsed = start.elapsed();
+
+        // A script that Ctrl-C has cut short has neither passed nor failed.
+        let is_cut_short = status.is_none() && IS_INTERRUPTED.load(Relaxed);
         end_all(pid);
-        ensure!(is_complete, "interrupted during {name}, which is not recorded");
-        let (outcome, reason) = match status {
-            Some(WaitStatus::Exited(_, 0)) => (Outcome::Passed, String::new()),
-            _ => {
-                let how = match status {
-                    Some(WaitStatus::Exited(_, code)) => format!("exit status: {code}"),
-                    Some(WaitStatus::Signaled(_, signal, _)) => format!("killed by {signal}"),
-                    _ => format!("it did not end within {} s", timeout.as_secs()),
-                };
-                // The next run of the unit must not overwrite the log.
-                let kept = log.with_extension(format!("failed-{}.log", seed.unwrap_or(0)));
-                let last_lines = fs::rename(&log, &kept).and_then(|()| tail(&kept));
-                let last_lines = last_lines.unwrap_or_else(|error| error.to_string());
-                (Outcome::Failed, format!("{last_lines}\n{how}; the log is {}", kept.display()))
-            }
+        ensure!(!is_cut_short, "interrupted during {name}, which is not recorded");
+
+        let cpu = cpu()? - cpu_before;
+        let ending = match status {
+            Some(WaitStatus::Exited(_, 0)) => return Ok(Exit { failure: None, elapsed, cpu }),
+            Some(WaitStatus::Exited(_, code)) => format!("exit status: {code}"),
+            Some(WaitStatus::Signaled(_, signal, _)) => format!("killed by {signal}"),
+            _ => format!("killed, because it did not end within {} s", limits.timeout.as_secs()),
         };
-        Ok(Exit { outcome, reason, cpu: cpu()? - cpu_before })
+
+        // The next run of the unit must not overwrite the log. If the log has vanished, the failure
+        // must still be recorded, so that is no error.
+        let kept = log.with_extension(format!("failed-{}.log", seed.unwrap_or(0)));
+        let last_lines = fs::rename(&log, &kept).and_then(|()| tail(&kept));
+        let last_lines = last_lines.unwrap_or_else(|error| error.to_string());
+        let failure = ScriptFailure { reason: format!("{last_lines}\n{ending}"), log: kept };
+        Ok(Exit { failure: Some(failure), elapsed, cpu })
     }
 }
 
-/// Waits for a script. Returns `None` after the timeout, and after Ctrl-C.
+/// Waits for a script. Returns `None` once `limit` has passed since `start`, and after Ctrl-C.
 ///
 /// The orphans of the script are reaped as soon as they end, as `init` would do. A zombie counts
 /// as a running process, and so PostgreSQL would not start again after it was killed.
-fn wait(script: Pid, timeout: Duration) -> Result<Option<WaitStatus>> {
-    let start = Instant::now();
-    while start.elapsed() < timeout && !IS_INTERRUPTED.load(Relaxed) {
+fn wait(script: Pid, start: Instant, limit: Duration) -> Result<Option<WaitStatus>> {
+    while start.elapsed() < limit && !IS_INTERRUPTED.load(Relaxed) {
         match waitpid(None, Some(WaitPidFlag::WNOHANG))? {
             WaitStatus::StillAlive => thread::sleep(Duration::from_millis(20)),
             status if status.pid() == Some(script) => return Ok(Some(status)),

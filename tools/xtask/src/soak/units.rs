@@ -2,23 +2,31 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::process::Command;
+use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use regex_lite::Regex;
 use serde::Deserialize;
-use twox_hash::XxHash3_128;
+
+use super::shell::Limits;
 
 /// The path of the list, relative to the project root.
 pub(super) const PATH: &str = ".ci/soak.toml";
+
+/// The weights that a unit may have. The lower bound ensures that a unit is soon drawn even if all
+/// others are passed over.
+const WEIGHTS: RangeInclusive<f64> = 0.01..=100.0;
 
 /// The content of the list, with one unit for each combination of a `matrix`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct UnitList {
-    /// The wall-clock time in seconds after which a unit is ended, and has failed.
-    pub(super) timeout_seconds: u64,
-    /// Lists that several units share. `@name` stands for one in `guards` and in a `matrix`.
+    /// The wall-clock time in seconds after which a unit is reported as slow.
+    slow_seconds: u64,
+    /// The wall-clock time in seconds after which a unit is killed, and has failed.
+    timeout_seconds: u64,
+    /// Lists that several units share. `@name` stands for such a list in a `matrix`.
     #[serde(default)]
     lists: BTreeMap<String, Vec<String>>,
     /// Commands that build or install what some units need beyond the workspace.
@@ -33,44 +41,104 @@ pub(super) struct UnitList {
 #[serde(deny_unknown_fields)]
 pub(super) struct Unit {
     pub(super) name: String,
-    /// The values that `{key}` takes in the name, the command and the guards.
+    /// The values that `{key}` takes in the name, the command and the tests.
     #[serde(default)]
     matrix: BTreeMap<String, Vec<String>>,
     /// A command for Bash.
     pub(super) run: Option<String>,
     /// In place of a command, a regular expression that selects tests of the workspace.
     pub(super) tests: Option<String>,
-    /// The folders and files whose change makes the unit stale.
-    guards: Vec<String>,
+    /// How often the unit is drawn, relative to the others. The units of a matrix share it.
+    #[serde(default = "default_weight")]
+    pub(super) weight: f64,
     /// The tools without which the unit is skipped, as `.ci/has` names them.
     #[serde(default)]
     pub(super) needs: Vec<String>,
     /// A key of [`UnitList::builds`].
     pub(super) build: Option<String>,
-    /// A hash of the command and of the content of the guarded files.
+    /// The index of the `[[unit]]` in the file, which all units of a matrix have in common.
     #[serde(skip)]
-    pub(super) fingerprint: String,
+    pub(super) entry: usize,
+}
+
+fn default_weight() -> f64 {
+    1.0
 }
 
 impl UnitList {
-    /// Reads the list, and computes the fingerprints from the files as they are now.
+    /// Reads and validates the list.
     pub(super) fn read() -> Result<Self> {
         let mut list: Self = toml::from_str(&fs::read_to_string(PATH)?)?;
-        let (files, mut names) = (hash_files()?, BTreeSet::new());
-        let expanded: Result<Vec<_>> = list.units.iter().map(|unit| list.expand(unit)).collect();
-        let mut units = expanded?.concat();
-        for unit in &mut units {
-            ensure!(names.insert(unit.name.clone()), "two units are called {}", unit.name);
-            let fingerprint = list.validate(unit).and_then(|()| list.fingerprint(unit, &files));
-            unit.fingerprint = fingerprint.with_context(|| format!("the unit {}", unit.name))?;
+
+        let mut units = Vec::new();
+        for (entry, unit) in list.units.iter().enumerate() {
+            units.extend(list.expand(&Unit { entry, ..unit.clone() })?);
         }
+
+        let plain_name = Regex::new(r"^\w[\w-]*(/\w[\w-]*)*$")?;
+        let mut names = BTreeSet::new();
+        for unit in &units {
+            let name = &unit.name;
+            ensure!(names.insert(name), "two units are called {name}");
+            ensure!(
+                plain_name.is_match(name),
+                "the unit {name}: a name has only words of letters, digits, - and _, joined by /"
+            );
+            list.validate(unit).with_context(|| format!("the unit {name}"))?;
+        }
+
         list.units = units;
         Ok(list)
     }
 
-    /// Returns true if the files that a unit guards are still those that were read.
-    pub(super) fn is_unchanged(&self, unit: &Unit) -> Result<bool> {
-        Ok(self.fingerprint(unit, &hash_files()?).is_ok_and(|now| now == unit.fingerprint))
+    pub(super) fn limits(&self) -> Limits {
+        Limits {
+            slow: Duration::from_secs(self.slow_seconds),
+            timeout: Duration::from_secs(self.timeout_seconds),
+        }
+    }
+
+    /// Returns the units that some name selects, or all units if there is no name.
+    ///
+    /// # Errors
+    /// If a name selects no unit.
+    pub(super) fn select(&self, names: &[String]) -> Result<Vec<&Unit>> {
+        if names.is_empty() {
+            return Ok(self.units.iter().collect());
+        }
+
+        let names: Vec<&str> = names.iter().map(|name| name.trim_end_matches('/')).collect();
+        for name in &names {
+            let mut known = self.units.iter().flat_map(Unit::prefixes);
+            if !known.any(|prefix| prefix == *name) {
+                let suggestion = match self.most_similar_name(name) {
+                    Some(similar) => format!(" Did you mean `{similar}`?"),
+                    None => String::new(),
+                };
+                bail!("there is no unit `{name}`.{suggestion} `cargo xtask soak --list` lists all");
+            }
+        }
+
+        let is_named = |unit: &&Unit| unit.prefixes().any(|prefix| names.contains(&prefix));
+        Ok(self.units.iter().filter(is_named).collect())
+    }
+
+    /// Returns the name or prefix that the user most likely meant, unless none is close.
+    fn most_similar_name(&self, typed: &str) -> Option<&str> {
+        let mut best = None;
+        // This is the threshold at which clap suggests an option.
+        let mut best_similarity = 0.7;
+        for prefix in self.units.iter().flat_map(Unit::prefixes) {
+            // The last word is compared too, so that `kill-leader` leads to `faults/kill-leader`.
+            // It counts a little less, so that a misspelt group leads to that group.
+            let last_word = prefix.rsplit('/').next().unwrap_or(prefix);
+            let similarity = strsim::jaro(typed, prefix).max(0.9 * strsim::jaro(typed, last_word));
+            if similarity > best_similarity {
+                best = Some(prefix);
+                best_similarity = similarity;
+            }
+        }
+        best
     }
 
     /// Replaces each `@name` among some items by the items of that list.
@@ -98,39 +166,34 @@ impl UnitList {
     }
 
     fn validate(&self, unit: &Unit) -> Result<()> {
-        let is_plain = Regex::new(r"^\w[\w-]*(/\w[\w-]*)*$")?.is_match(&unit.name);
-        ensure!(is_plain, "a name has only words of letters, digits, - and _, joined by /");
         ensure!(unit.run.as_deref() != Some(""), "its command is empty");
         ensure!(unit.run.is_some() != unit.tests.is_some(), "give either `run` or `tests`");
-        ensure!(!self.resolve(&unit.guards)?.is_empty(), "name the folders that it guards");
+        ensure!(
+            WEIGHTS.contains(&unit.weight),
+            "give it a weight between {} and {}",
+            WEIGHTS.start(),
+            WEIGHTS.end()
+        );
         unit.pattern()?;
         match &unit.build {
             Some(build) if !self.builds.contains_key(build) => bail!("[builds] has no {build}"),
             _ => Ok(()),
         }
     }
-
-    fn fingerprint(&self, unit: &Unit, files: &BTreeMap<String, u128>) -> Result<String> {
-        let build = unit.build.as_ref().and_then(|name| self.builds.get(name));
-        let mut text: String = unit.run.iter().chain(&unit.tests).chain(build).cloned().collect();
-        for guard in self.resolve(&unit.guards)? {
-            let is_inside =
-                |(path, _): &(&String, _)| std::path::Path::new(path).starts_with(guard);
-            let mut inside = files.iter().filter(is_inside).peekable();
-            ensure!(inside.peek().is_some(), "it guards {guard}, and git has no file there");
-            text.extend(inside.map(|(path, hash)| format!("\n{path} {hash}")));
-        }
-        Ok(short_hash(&text))
-    }
 }
 
 impl Unit {
+    /// Returns the names that select this unit. For `a/b/c`, they are `a`, `a/b` and `a/b/c`.
+    fn prefixes(&self) -> impl Iterator<Item = &str> {
+        let groups = self.name.match_indices('/').map(|(end, _)| &self.name[..end]);
+        groups.chain([self.name.as_str()])
+    }
+
     /// Returns the unit with a value in place of `{key}`.
     fn with(&self, key: &str, value: &str) -> Self {
         let fill = |text: &String| text.replace(&format!("{{{key}}}"), value);
         let [run, tests] = [&self.run, &self.tests].map(|text| text.as_ref().map(fill));
-        let guards = self.guards.iter().map(fill).collect();
-        Self { name: fill(&self.name), run, tests, guards, ..self.clone() }
+        Self { name: fill(&self.name), run, tests, ..self.clone() }
     }
 
     /// Returns the expression that matches the start of the names of the unit's tests. A hyphen
@@ -141,18 +204,4 @@ impl Unit {
         let pattern = pattern.as_deref().map(Regex::new).transpose();
         pattern.context("`tests` is no regular expression, or has a range such as [a-z]")
     }
-}
-
-/// Returns 48 bits of a hash, as hexadecimal digits.
-pub(super) fn short_hash(text: &str) -> String {
-    format!("{:012x}", XxHash3_128::oneshot(text.as_bytes()) >> 80)
-}
-
-/// Returns a hash of the content of each file that git does not ignore, by its path.
-fn hash_files() -> Result<BTreeMap<String, u128>> {
-    let paths =
-        super::output(Command::new("git").args(["ls-files", "-coz", "--exclude-standard"]))?;
-    // A file that was deleted, or a link to a folder, has no content.
-    let hash = |path: &str| Some((path.to_owned(), XxHash3_128::oneshot(&fs::read(path).ok()?)));
-    Ok(paths.split('\0').filter_map(hash).collect())
 }

@@ -66,15 +66,6 @@ impl Workspace {
         Ok(Self { bin: bin.context("the workspace has no tests")?.into(), programs })
     }
 
-    /// Returns a hash of the names of a unit's tests. They change when another unit gives some up.
-    pub(super) fn hash_of_tests(&self, unit: &Unit) -> String {
-        let all = self.programs.iter().flat_map(|program| &program.tests);
-        let own = all.filter(|(_, owner)| **owner == unit.name).map(|(test, _)| test.as_str());
-        let mut own: Vec<&str> = own.collect();
-        own.sort_unstable();
-        if own.is_empty() { "-".into() } else { units::short_hash(&own.join("\n")) }
-    }
-
     /// Returns a script that runs the tests of a unit, the ignored ones too. The script fails if
     /// the unit has no test.
     pub(super) fn script(&self, unit: &Unit) -> Result<String> {
