@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
-use quorate_threshold::theorem::Theorem;
 use quorate_threshold::automaton::Automaton;
+use quorate_threshold::theorem::Theorem;
 use serde::{Deserialize, Serialize};
-
 
 /// A theorem about an automaton, with everything that is needed to check it without a search.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

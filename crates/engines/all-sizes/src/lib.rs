@@ -15,7 +15,7 @@ mod search;
 mod verify;
 mod witness;
 
-pub use search::{Proof, Prover, Stopped, is_covered};
 pub use quorate_threshold::theorem::{FaultKind, Lemma, Resilience, Sizes, Theorem};
+pub use search::{Proof, Prover, Stopped, is_covered};
 pub use verify::verify;
 pub use witness::{Witness, WitnessRound, WitnessSearch, find_run};

@@ -6,13 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 
-use quorate_threshold::theorem::FaultKind;
 use quorate_threshold::automaton::{
     Automaton, Body, Linear, RoundAutomaton, RoundTiming, Step, Transition, Tree, Unknown,
 };
+use quorate_threshold::theorem::FaultKind;
 
 use quorate_threshold::label_in_round;
-
 
 /// The number of phases that are searched in asynchronous rounds.
 const ASYNCHRONOUS_PHASES: i64 = 3;

@@ -11,8 +11,7 @@ use quorate_trace::text::TICKS_PER_MS;
 use crate::all_sizes::question::AllSizesQuestion;
 use crate::all_sizes::{CheckOneSize, Violations};
 use crate::error::{Error, Result};
-use crate::evidence::{Counterexample, Source};
-use crate::experiment::{Experiment, Required};
+use crate::evidence::Source;
 use crate::question::{Method, Question, SEARCHED_MAX, Search};
 use crate::script::{Event, Lie, Message, NEVER, Script, Strategy, Which};
 

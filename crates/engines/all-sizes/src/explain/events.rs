@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_threshold::theorem::{FaultKind, Lemma};
 use quorate_threshold::automaton::{Event, EventAutomaton};
+use quorate_threshold::theorem::{FaultKind, Lemma};
 
 use super::inequalities::{Leaf, Names, features, leaves, visit};
 use super::lemma::{Mirror, exchanged, joined};
@@ -81,9 +81,7 @@ fn first(proof: &Proof, body: &EventAutomaton, milestone: Milestone) -> String {
                 let is_early = passed
                     .iter()
                     .any(|it| it.contains(&Milestone::Send(message)) && !it.contains(&milestone));
-                if !is_early
-                    && proof.certificate.theorem.faults != FaultKind::Byzantine
-                {
+                if !is_early && proof.certificate.theorem.faults != FaultKind::Byzantine {
                     continue;
                 }
                 format!(

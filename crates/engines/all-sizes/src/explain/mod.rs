@@ -5,8 +5,8 @@ mod inequalities;
 mod lemma;
 mod rounds;
 
-use quorate_threshold::theorem::{FaultKind, Lemma};
 use quorate_threshold::automaton::Body;
+use quorate_threshold::theorem::{FaultKind, Lemma};
 
 use self::inequalities::{Names, leaves};
 use crate::certificate::Query;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_threshold::theorem::{FaultKind, Lemma};
 use quorate_threshold::automaton::{RoundAutomaton, RoundTiming};
+use quorate_threshold::theorem::{FaultKind, Lemma};
 
 use super::inequalities::{Leaf, Names, features, leaves};
 use super::lemma::{Mirror, exchanged, joined};

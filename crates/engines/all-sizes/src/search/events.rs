@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_threshold::theorem::{FaultKind, Theorem};
 use quorate_threshold::automaton::{
     Action, Automaton, Event, EventAutomaton, Location, Recipients, Unknown,
 };
+use quorate_threshold::theorem::{FaultKind, Theorem};
 
 use super::formula::{
     Atom, Formula, Guard, Sum, at_least, at_most, equal, global, guard_atoms, paths, variable,

@@ -5,8 +5,8 @@ use std::fmt::Write;
 use std::ops::{Add, Mul, Sub};
 use std::rc::Rc;
 
-use quorate_threshold::theorem::{Resilience, Sizes};
 use quorate_threshold::automaton::{Automaton, Linear, Tree, Unknown};
+use quorate_threshold::theorem::{Resilience, Sizes};
 
 use crate::certificate::{Clause, Inequality, Variable};
 

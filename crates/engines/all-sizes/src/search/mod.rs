@@ -9,8 +9,8 @@ mod solver;
 use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 
-use quorate_threshold::theorem::{FaultKind, Theorem};
 use quorate_threshold::automaton::{Automaton, Body, Linear, Tree};
+use quorate_threshold::theorem::{FaultKind, Theorem};
 
 use self::events::EventFormulas;
 use self::formula::{

@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_threshold::theorem::{FaultKind, Theorem};
 use quorate_threshold::automaton::{Automaton, RoundAutomaton, RoundTiming, Step, Transition};
+use quorate_threshold::theorem::{FaultKind, Theorem};
 
 use super::formula::{
     Atom, Formula, Guard, Sum, at_least, at_most, equal, global, guard_atoms, instantiate, paths,

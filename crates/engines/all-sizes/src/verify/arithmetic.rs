@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::{Add, Mul, Sub};
 use std::rc::Rc;
 
-use quorate_threshold::theorem::Sizes;
 use quorate_threshold::automaton::{Automaton, Linear, Tree, Unknown};
+use quorate_threshold::theorem::Sizes;
 
 use crate::certificate::{Clause, Inequality, Query, Refutation, Variable};
 

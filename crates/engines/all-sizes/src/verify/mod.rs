@@ -5,8 +5,8 @@ mod events;
 mod rounds;
 mod well_formed;
 
-use quorate_threshold::theorem::FaultKind;
 use quorate_threshold::automaton::{Body, Linear, Tree};
+use quorate_threshold::theorem::FaultKind;
 
 use self::arithmetic::{Checker, Refutations, facts_of_sizes, le, named, number, value_at, walk};
 use crate::certificate::{Certificate, Clause, Query};

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_threshold::theorem::FaultKind;
 use quorate_threshold::automaton::{RoundAutomaton, RoundTiming, Step};
+use quorate_threshold::theorem::FaultKind;
 
 use super::arithmetic::{
     Cases, Checker, Expression, Refutations, eq, facts_of_sizes, indexed, le, named, number,

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use libtest_mimic::Trial;
 use quorate::kernel::{Faults, Timing};
-use quorate::{Catalogue, Outcome, Question};
+use quorate::{Outcome, Question};
 use quorate_seeds::{size, soak_seed};
 use serde_json::Value as Json;
 

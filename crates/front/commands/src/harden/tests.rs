@@ -64,7 +64,7 @@ fn samples_agree_with_the_exact_probabilities() {
 }
 
 #[test]
-fn exact_estimate_matches_exhaustive_search() {
+fn exact_estimate_matches_exhaustive_search_erased() {
     for (protocol, n, f, requirement) in
         [("om", 3, 0, "ic1"), ("om", 4, 1, "ic2"), ("phase-king", 5, 1, "agreement")]
     {

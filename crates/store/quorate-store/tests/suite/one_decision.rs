@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use quorate::{Catalogue, Experiment, Method, Question};
+use quorate::{Experiment, Method, Question};
 use quorate_seeds::size;
 use quorate_server::replication::STORE_PROTOCOLS;
 
