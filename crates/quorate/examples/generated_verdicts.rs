@@ -7,7 +7,7 @@
 use quorate::kernel::{Description, Faults, Group, Links, Timing, Value};
 use quorate::problems::Consensus;
 use quorate::question::Values;
-use quorate::{Catalogue, CatalogueEntry, Question};
+use quorate::{CatalogueEntry, Question};
 use quorate_reference::generator::{
     GeneratedCase, MessagePassingTestCase, ProblemKind, RoundRuleInterpreter, RuleInterpreter,
     SynchronousTestCase,

@@ -37,9 +37,9 @@
 //! # Ok::<(), quorate::Error>(())
 //! ```
 //!
-//! This crate knows no protocol. [`check`], [`run()`] and [`sweep`] ask about one of a [`Catalogue`]
-//! by its name, and the crate `quorate-built-in` has the catalogue with Paxos, Raft and the others.
-//! The crate `quorate-commands` gives your protocols the commands of the program `quorate`.
+//! This crate knows no protocol. [`check`], [`run()`] and [`sweep`] look one up in a
+//! [`Catalogue`] by its name, and the crate `quorate-built-in` has the catalogue with Paxos, Raft
+//! and the others. The crate `quorate-commands` gives your protocols the commands of `quorate`.
 //!
 //! [`ask()`] runs the jobs that a question needs, and compares what they find with what was asked.
 //! The verdict lists them in [`jobs`](verdict::Report::jobs), and [`set_progress_handler`] gives

@@ -2,7 +2,7 @@
 
 use clap::{Arg, Command, CommandFactory};
 use quorate::Method;
-use quorate::question::{Key, Keyword as _, Section};
+use quorate::question::{KEYS, Key, Keyword as _, Section};
 use quorate_terminal::executables::{PYTHON, STORE, TEST};
 use quorate_terminal::help::{CommandExamples, with_examples};
 
@@ -181,11 +181,9 @@ pub(crate) fn command() -> Command {
                 || is_of_one_run && method == Method::Sweep
         };
         let hide = |arg: Arg| {
-            if Key::find(arg.get_id().as_str()).is_ok_and(is_refused) {
-                arg.hide(true)
-            } else {
-                arg
-            }
+            // `Key::find` would look for a similar key for every other option, at each start.
+            let key = KEYS.iter().find(|key| arg.get_id() == key.name);
+            if key.is_some_and(is_refused) { arg.hide(true) } else { arg }
         };
         all = all.mut_subcommand(method.word(), |command| command.mut_args(hide));
     }

@@ -143,8 +143,6 @@ impl Evidence {
 mod tests {
     use std::collections::BTreeSet;
 
-    use quorate::Catalogue;
-
     use super::Chapter;
     use crate::exercise;
 

@@ -262,7 +262,7 @@ fn phrases(kind: &EventKind) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Catalogue, Scene};
+    use super::Scene;
 
     /// Returns the error of a scene in which the traitor p2 tells p1 to retreat.
     fn error(more: &str) -> Option<String> {

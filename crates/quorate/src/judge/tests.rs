@@ -3,7 +3,7 @@
 use super::judge;
 use crate::evidence::Evidence;
 use crate::plan::gather;
-use crate::{Catalogue, Experiment, Outcome};
+use crate::{Experiment, Outcome};
 
 fn experiment(keys: &str) -> Experiment {
     let question = keys.replace("; ", "\n").parse().expect(keys);

@@ -72,7 +72,9 @@ impl Question {
             .find(name)
             .is_some_and(|entry| entry.capabilities.origin != capabilities::Origin::Catalogue);
         let Some(stem) = name.strip_suffix(".toml") else {
-            let scenario = Self::scenario(name).filter(|_| !is_users);
+            // The built-in scenarios are runs of the built-in protocols.
+            let has_scenarios = catalogue.has_built_in() && !is_users;
+            let scenario = if has_scenarios { Self::scenario(name) } else { None };
             return Ok(scenario.unwrap_or_else(|| Self::default().protocol(name)));
         };
         let text = std::fs::read_to_string(name).map_err(|error| {

@@ -1,8 +1,8 @@
 //! Repeats the runs that each engine finds in the protocols of the catalogue.
 
+use quorate::Method;
 use quorate::prelude::*;
 use quorate::question::SCENARIOS;
-use quorate::{Catalogue, Method};
 use quorate_seeds::seed;
 
 use crate::round_trip::assert_repeatable;

@@ -2,10 +2,10 @@
 //!
 //! This tests what the proof trusts: the extraction, the adapters, and the model in the formulas.
 
+use quorate::CatalogueEntry;
 use quorate::kernel::Mutation;
 use quorate::prelude::*;
 use quorate::threshold::Extraction;
-use quorate::{Catalogue, CatalogueEntry};
 use quorate_all_sizes::{FaultKind, Prover, Sizes, Theorem, WitnessSearch, find_run, is_covered};
 use quorate_reference::generator::Random;
 use quorate_seeds::{seed, size};

@@ -1,7 +1,7 @@
 //! The proof for any number of ballots, on the protocols of the catalogue.
 
+use quorate::Result;
 use quorate::prelude::*;
-use quorate::{Catalogue, Result};
 
 /// Checks a protocol for any number of rounds, with options that each have a value.
 fn check(line: &str) -> Result<Verdict> {

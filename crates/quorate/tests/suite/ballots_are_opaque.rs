@@ -4,11 +4,11 @@
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 
+use quorate::Result;
 use quorate::ballot_certificate::CertificateFile;
 use quorate::kernel::engine::{ballot_key, epoch_of};
 use quorate::kernel::{Notation, Renamed};
 use quorate::prelude::*;
-use quorate::{Catalogue, Result};
 
 const HASH: u64 = 0;
 const TEXT: u64 = 1;

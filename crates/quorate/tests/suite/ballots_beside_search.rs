@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use quorate::Result;
 use quorate::ballot_certificate::CertificateFile;
 use quorate::prelude::*;
 use quorate::verdict::Note;
-use quorate::{Catalogue, Result};
 use serde_json::{Value as Json, json};
 
 /// A way in which a variation differs from plain Paxos.

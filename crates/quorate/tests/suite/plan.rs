@@ -8,7 +8,7 @@ use quorate::internal::ask_unwatched;
 use quorate::prelude::*;
 use quorate::question::Bytes;
 use quorate::verdict::{JobOutcome, JobRecord};
-use quorate::{Catalogue, CatalogueEntry, Progress, Stop};
+use quorate::{CatalogueEntry, Progress, Stop};
 use quorate_seeds::{seed, size};
 
 fn question(keys: &str) -> Question {

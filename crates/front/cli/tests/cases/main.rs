@@ -22,11 +22,12 @@ fn trial(name: String, test: impl FnOnce() + Send + 'static) -> Trial {
     })
 }
 
-/// Under two other names, this executable is a program that the tests start.
+/// Under three other names, this executable is a program that the tests start.
 fn main() -> ExitCode {
     let called_as = std::env::args().next().unwrap_or_default();
     match called_as.rsplit('/').next() {
         Some("regressions") => regressions::main(),
+        Some("users-program") => regressions::main_without_built_in(),
         Some("trycmd") => transcript::compare(),
         _ => {
             let trials = transcript::trials().into_iter().chain(catalogue::trials());

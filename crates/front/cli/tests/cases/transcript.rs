@@ -37,7 +37,8 @@ pub(crate) fn trials() -> Vec<Trial> {
 fn run(name: &str) {
     let this = env::current_exe().expect("the tests have an executable");
     let programs = temp_folder(&format!("transcripts/{name}.bin"));
-    for (name, target) in [("quorate", Path::new(PROGRAM)), ("regressions", &this)] {
+    let links = [("quorate", Path::new(PROGRAM)), ("regressions", &this), ("users-program", &this)];
+    for (name, target) in links {
         std::os::unix::fs::symlink(target, programs.join(name)).expect("a link can be made");
     }
     let output = Command::new(this)

@@ -64,7 +64,7 @@ fn samples_agree_with_the_exact_probabilities() {
 }
 
 #[test]
-fn exact_estimate_matches_exhaustive_search_erased() {
+fn exact_estimate_matches_exhaustive_search() {
     for (protocol, n, f, requirement) in
         [("om", 3, 0, "ic1"), ("om", 4, 1, "ic2"), ("phase-king", 5, 1, "agreement")]
     {
@@ -76,7 +76,7 @@ fn exact_estimate_matches_exhaustive_search_erased() {
             question.model.protect = Some(protection);
             let checked = plain.with(question).expect("the question is valid");
             let runner = RoundsRunner::new(&checked).expect("it runs in rounds");
-            let answer = search(
+            let answer = search_erased(
                 &runner.question(SearchBudget::default(), false),
                 1,
                 &SearchProgress::default(),

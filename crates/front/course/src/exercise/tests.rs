@@ -1,7 +1,5 @@
 //! Tests of exercises.
 
-use quorate::Catalogue;
-
 use super::{Exercise, Goal, Task};
 use crate::input;
 

@@ -123,15 +123,23 @@ pub fn topics(catalogue: &Catalogue) -> String {
     let requirements: BTreeSet<&str> = clauses.collect();
     let terms: BTreeSet<&str> =
         terms().map(|term| &*term.word).filter(|word| !requirements.contains(word)).collect();
+    let scenarios = match scenario_names(catalogue) {
+        none if none.is_empty() => String::new(),
+        all => format!("Scenarios\n{}\n\n", names(all)),
+    };
     format!(
-        "Protocols\n{}\n\nProblems\n{}\n\nRequirements\n{}\n\nTerms\n{}\n\nScenarios\n{}\n\n\
+        "Protocols\n{}\n\nProblems\n{}\n\nRequirements\n{}\n\nTerms\n{}\n\n{scenarios}\
          `quorate explain WORD` explains one of them.\n",
         names(descriptors().map(|descriptor| descriptor.name).collect()),
         names(descriptors().map(|descriptor| descriptor.problem).collect()),
         names(requirements),
         names(terms),
-        names(scenarios::names().collect()),
     )
+}
+
+/// Returns the names of the built-in scenarios, or none if the catalogue lacks their protocols.
+fn scenario_names(catalogue: &Catalogue) -> BTreeSet<&'static str> {
+    if catalogue.has_built_in() { scenarios::names().collect() } else { BTreeSet::new() }
 }
 
 /// Explains a protocol, problem, requirement, glossary term or scenario.
@@ -146,7 +154,9 @@ pub fn explain(catalogue: &Catalogue, topic: &str) -> Result<String> {
         name.protocol.and_then(|name| catalogue.find(name)).map(|entry| &entry.descriptor);
     if let Some(descriptor) = protocol.filter(|protocol| protocol.name == wanted) {
         explain_descriptor(descriptor, wanted, &mut out);
-        scenarios::explain(descriptor.name, &mut out);
+        if catalogue.has_built_in() {
+            scenarios::explain(descriptor.name, &mut out);
+        }
     }
     if let Some(term) = glossary::find(wanted) {
         let also = if term.aliases.is_empty() {
@@ -164,7 +174,9 @@ pub fn explain(catalogue: &Catalogue, topic: &str) -> Result<String> {
         explain_claimants(catalogue, clause.name, &mut out);
     }
     explain_problem(catalogue, wanted, &mut out);
-    if let Some((_, text)) = SCENARIOS.iter().find(|scenario| scenario.0 == wanted) {
+    if catalogue.has_built_in()
+        && let Some((_, text)) = SCENARIOS.iter().find(|scenario| scenario.0 == wanted)
+    {
         let _ = writeln!(out, "{wanted} is a scenario: `quorate run {wanted}`\n\n{text}");
     }
     if let Some(Chapter { name, number, title, question, .. }) = name.chapter {
@@ -187,7 +199,7 @@ pub fn explain(catalogue: &Catalogue, topic: &str) -> Result<String> {
             .chain(clauses)
     });
     let terms = terms().flat_map(glossary::Term::names);
-    let near = hint(wanted, known.chain(terms).chain(scenarios::names()));
+    let near = hint(wanted, known.chain(terms).chain(scenario_names(catalogue)));
     Err(Error::question(format!(
         "unknown word {topic:?}{near} (`quorate explain` lists all words)"
     )))

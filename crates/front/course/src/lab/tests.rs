@@ -3,7 +3,7 @@
 use std::fs;
 
 use quorate::question::{KEYS, SCENARIOS, Section};
-use quorate::{Catalogue, Method, Question};
+use quorate::{Method, Question};
 use serde_json::{Value as Json, json};
 
 use crate::exercise;

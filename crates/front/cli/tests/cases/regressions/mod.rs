@@ -44,6 +44,11 @@ fn losses_are_not_counted(_: &Decisions, end: &RunEnd) -> Result<(), Violation> 
     }
 }
 
+/// Runs a program as a user makes it: with one protocol, and none of the built-in ones.
+pub(crate) fn main_without_built_in() -> ExitCode {
+    quorate_commands::Program::new().protocol::<cases::GivesUpAfterRetries>().run()
+}
+
 /// Runs `quorate` with these protocols added.
 pub(crate) fn main() -> ExitCode {
     type Check = fn(&Decisions, &RunEnd) -> Result<(), Violation>;
