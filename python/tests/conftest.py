@@ -51,6 +51,15 @@ def cases(names, *, slow):
     return [pytest.param(name, marks=[pytest.mark.full_size] * (name in slow)) for name in names]
 
 
+def rows(table, *, slow):
+    """Does what `cases` does for rows of several parameters. The first one names the row."""
+    assert set(slow) < {row[0] for row in table}
+    return [
+        pytest.param(*row, id=row[0], marks=[pytest.mark.full_size] * (row[0] in slow))
+        for row in table
+    ]
+
+
 def pytest_report_header():
     return sized(short="short forms", full=f"full size, SOAK_SEED={_soak_seed()}")
 

@@ -45,6 +45,11 @@ SLOW_WRONG = [
     "paxos/wrong/one-ballot-variable",
     "paxos/wrong/stale-ack",
     "raft-election/wrong/counts-copies",
+    "raft-election/wrong/deposed-by-heartbeat",
+    "raft-election/wrong/deposed-by-refusal",
+    "raft-election/wrong/deposed-ignores-timer",
+    "raft-election/wrong/deposed-only-waits",
+    "raft-election/wrong/deposed-waits-an-hour",
 ]
 
 

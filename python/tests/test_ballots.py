@@ -79,6 +79,7 @@ def test_a_handler_that_fails_on_an_old_ballot_is_named(paxos):
     assert "fails on a message of an earlier ballot" in str(check(file, **BRIEF))
 
 
+@pytest.mark.full_size
 def test_a_process_that_keeps_all_ballots_is_told_so(paxos):
     file = paxos(
         ("self.value = self.ballot = None", "self.value = self.ballot = None; self.seen = ()"),

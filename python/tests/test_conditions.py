@@ -85,7 +85,7 @@ def draw(rng, depth, is_key=False):
 @pytest.mark.parametrize("half", [0, 1])
 def test_equality_in_a_condition_is_that_of_python(half):
     pairs = [(a, b) for a in LEAVES for b in LEAVES if a == b or str(a).lower() == str(b).lower()]
-    for seed in seeds(short=60, full=1500):
+    for seed in seeds(short=20, full=1500):
         rng = random.Random(seed)
         held = draw(rng, seed % 3)
         others = (draw(rng, seed % 3) for _ in range(1000))

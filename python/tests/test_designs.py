@@ -5,7 +5,7 @@ import shlex
 import sys
 
 import pytest
-from conftest import ASSIGNMENTS, ROOT, cases, quorate
+from conftest import ASSIGNMENTS, ROOT, cases, quorate, rows
 
 import quorate as q
 from quorate._loading import load
@@ -44,9 +44,10 @@ ANSWERS = [
         r"^proved only if no message is repeated.*for any .*restarts",
     ),
 ]
+SLOW_ANSWERS = ["resend.py:Tcp -n 2"]
 
 
-@pytest.mark.parametrize(("arguments", "code", "pattern"), ANSWERS, ids=[it[0] for it in ANSWERS])
+@pytest.mark.parametrize(("arguments", "code", "pattern"), rows(ANSWERS, slow=SLOW_ANSWERS))
 def test_a_case_gets_its_right_answer(arguments, code, pattern):
     done = quorate("check", *shlex.split(arguments), cwd=CASES / "model")
     assert re.search(pattern, " ".join((done.stdout + done.stderr).split())), done

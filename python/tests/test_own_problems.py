@@ -4,7 +4,7 @@ import shlex
 from typing import Literal
 
 import pytest
-from conftest import ROOT, quorate
+from conftest import ROOT, quorate, rows
 
 import quorate as q
 
@@ -23,9 +23,10 @@ CASES = [
     ("check ricart.py:NoClockMerge", 10, "violated: mutex"),
     ("check ricart.py:Right -n 3", 0, "proved only if no message is repeated: mutex"),
 ]
+SLOW_CASES = ["check one_input_each.py"]
 
 
-@pytest.mark.parametrize(("command", "code", "text"), CASES, ids=[it[0] for it in CASES])
+@pytest.mark.parametrize(("command", "code", "text"), rows(CASES, slow=SLOW_CASES))
 def test_a_case_gets_its_answer(command, code, text):
     done = quorate(*shlex.split(command), cwd=ROOT / "python" / "tests" / "cases")
     assert text in " ".join((done.stdout + done.stderr).split())

@@ -360,6 +360,7 @@ def test_a_lease_that_expires_needs_a_fencing_token():
     assert q.check(Holder, n=2).proved
 
 
+@pytest.mark.full_size
 def test_the_queue_delivers_at_least_once_and_perhaps_twice():
     class Worker(q.Protocol, n=1, f=0, restarts=True):
         queue, done = q.role(q.services.Queue), q.durable(0)

@@ -24,6 +24,10 @@ const SHORTHANDS: [(&str, &str, &str); 5] = [
 /// Options that compare the search with a slower form of itself, which only tests need.
 const HIDDEN: [&str; 3] = ["wide-fingerprints", "no-reduction", "no-symmetry"];
 
+/// The option `--hosts` needs a C compiler and a library for networks, which few users want.
+const HOW_TO_GET_HOSTS: &str = "The usual installation lacks this option. To get it, run in \
+    Quorate's repository: cargo install --locked --path crates/front/cli --features hosts";
+
 /// The name and the keys of a question, as they were given.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct QuestionArgs {
@@ -71,7 +75,11 @@ fn option(key: &'static Key) -> Arg {
     let paragraphs = help
         .split("\n\n")
         .map(|paragraph| paragraph.split_whitespace().collect::<Vec<_>>().join(" "));
-    let paragraphs: Vec<String> = paragraphs.collect();
+    let mut paragraphs: Vec<String> = paragraphs.collect();
+    if key.name == "hosts" {
+        paragraphs.push(HOW_TO_GET_HOSTS.into());
+    }
+
     let heading = match key.section {
         _ if key.name == "traitor" => "Model",
         Section::Size | Section::Subject => "Question",

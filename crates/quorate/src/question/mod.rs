@@ -311,9 +311,6 @@ sections! {
         /// Start the same command once for each line. A process takes the first address on which it
         /// can listen. Each has its own checkpoint, FILE.1, FILE.2 and so on, and `memory` is for
         /// one process. Hosts trust each other: use a private network.
-        ///
-        /// The usual installation lacks this option. To get it, run in Quorate's repository: cargo
-        /// install --locked --path crates/front/cli --features hosts
         hosts: Option<PathBuf> = "FILE",
         /// With `all-sizes` or `rounds = any`: write a certificate for `quorate prove verify`
         certificate: Option<PathBuf> = "FILE",

@@ -54,7 +54,7 @@ fn fifty_questions() -> Vec<Question> {
 fn verdicts_are_equal_with_one_thread_and_with_four() {
     let questions = fifty_questions();
     assert_eq!(questions.len(), 50);
-    for question in &questions[..size(9, 50)] {
+    for question in &questions[..size(4, 50)] {
         let [one, four] = [1, 4].map(|threads| {
             let mut question = question.clone();
             question.budget.threads = Some(threads);

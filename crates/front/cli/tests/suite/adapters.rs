@@ -1,5 +1,7 @@
 //! `--node`, with the adapters of `adapter.py`.
 
+use quorate_seeds::size;
+
 use crate::program::{
     ProgramOutput, assert_rejected, quorate, run_args, run_printed, split, temp_folder,
 };
@@ -28,14 +30,15 @@ fn assert_fails(output: &ProgramOutput, code: i32, part: &str) {
 #[ignore = "needs python3"]
 fn each_kind_of_links_has_its_faults_and_no_others() {
     // The letters show a gap, another order, and a duplicate.
-    for (links, possible) in [
+    let kinds = [
         ("lossy", "ac ba aa"),
         ("lossy no-duplicates", "ac ba"),
         ("tcp", "ac"),
         ("fifo-lossy", "ac"),
         ("reliable", "ac ba"),
         ("reliable fifo", ""),
-    ] {
+    ];
+    for (links, possible) in kinds.into_iter().step_by(size(5, 1)) {
         for (letters, check) in
             ["ac", "ba", "aa"].into_iter().flat_map(|it| CHECKS.map(|check| (it, check)))
         {
@@ -198,11 +201,12 @@ fn a_group_that_is_stuck_is_saved_and_tried_on_a_repair() {
     let folder = temp_folder("adapter-progress");
     let [trace, scenario] =
         ["run.jsonl", "run.toml"].map(|it| folder.join(it).display().to_string());
-    for (story, repair, faults, requirement, shown) in [
+    let stories = [
         ("progress primary", "progress", "crash", "progress", "no node applies a new command"),
         ("progress gaps", "progress primary", "none", "progress", "but never at"),
         ("gossip once", "gossip", "crash", "converges", "says highest ="),
-    ] {
+    ];
+    for (story, repair, faults, requirement, shown) in stories.into_iter().take(size(1, 3)) {
         let (start, check) =
             (format!("violated: {requirement}"), &format!("check --guided 3 --faults {faults}"));
         for file in [&trace, &scenario] {

@@ -136,7 +136,8 @@ fn z3_and_cvc5_give_the_same_answers() {
     let path = temp_folder("all-sizes-smtlib").join("queries.smt2");
     let more =
         ["phase-king-3f", "bracha", "phase-king --mutant at-least", "uniform --mutant f-acks"];
-    for options in PROTOCOLS.into_iter().chain(more) {
+    let short = vec!["uniform", "uniform --mutant f-acks"];
+    for options in size(short, Vec::from_iter(PROTOCOLS.into_iter().chain(more))) {
         quorate(&format!("check {options} --all-sizes --smtlib {}", path.display()));
         let text = std::fs::read_to_string(&path).expect("it was written");
         let ours: Vec<&str> = text

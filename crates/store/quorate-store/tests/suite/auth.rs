@@ -6,7 +6,7 @@ use crate::program::run_args;
 /// Authentication survives a leader crash: ann (by certificate) and bob (by password) can still
 /// read, and the restarted process has the same users.
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn auth_survives_a_leader_crash() {
     let folder = tempfile::tempdir().expect("there is room");
     let keys = folder.path().join("keys").display().to_string();

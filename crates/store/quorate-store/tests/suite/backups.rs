@@ -9,7 +9,7 @@ use crate::program::run_args as run;
 /// A cluster restored from a backup has the backup's keys. A client that saw the revision of a
 /// write made after the backup gets a compaction error from it.
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn restored_group_continues_from_a_backup() {
     let folder = tempfile::tempdir().expect("there is room");
     let at = |name: &str| folder.path().join(name).display().to_string();

@@ -164,7 +164,7 @@ fn raft_writes_survive_leader_crash() {
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn restarted_group_has_its_keys() {
     let folder = tempfile::tempdir().expect("there is room");
     let group = TestCluster::start("up raft --nodes 3", folder.path());
@@ -189,7 +189,7 @@ fn existing_group_is_reused_and_must_match() {
 /// A lease survives a leadership transfer and the leader's crash. Its key exists while it is
 /// renewed, and is deleted afterwards.
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn lease_survives_leader_changes() {
     let folder = tempfile::tempdir().expect("there is room");
     let mut group = TestCluster::start("up raft --nodes 3", folder.path());
@@ -223,7 +223,7 @@ fn lease_survives_leader_changes() {
 /// The leader of an idle group crashes, and no client request needs a leader. The group must still
 /// elect one, or its leases would never expire.
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn an_idle_group_replaces_its_leader_and_ends_leases() {
     for protocol in ["raft", "raft-plain"] {
         let folder = tempfile::tempdir().expect("there is room");

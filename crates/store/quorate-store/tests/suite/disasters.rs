@@ -45,127 +45,127 @@ fn runbook(heading: &str) {
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn one_disk_is_lost() {
     runbook("One disk");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn a_file_is_damaged() {
     runbook("A file");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn the_majority_is_lost() {
     runbook("The majority");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn a_backup_is_bad() {
     runbook("A backup");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn a_member_on_simplex_has_a_bad_disk() {
     runbook("A member on Simplex");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn certificates_are_renewed() {
     runbook("Certificates");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn restore_drops_tls() {
     case("restore-drops-tls");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn restore_keeps_settings() {
     case("restore-keeps-settings");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn revision_has_16_digits() {
     case("revision-has-16-digits");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn log_reader_stalls() {
     case("log-reader-stalls");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn output_is_never_read() {
     case("output-is-never-read");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn join_asks_a_frozen_member() {
     case("join-asks-a-frozen-member");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn up_after_a_replacement() {
     case("up-after-a-replacement");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn version_has_a_third_field() {
     case("version-has-a-third-field");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn last_survivor() {
     case("last-survivor");
 }
 
 #[test]
-#[ignore = "needs etcdctl, etcdutl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, etcdutl"]
 fn restore_twice() {
     case("restore-twice");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn damaged_values() {
     case("damaged-values");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn observe_skips_values() {
     case("observe-skips-values");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn remove_at_a_member_that_lags() {
     case("remove-at-a-member-that-lags");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn watch_at_a_member_that_lags() {
     case("watch-at-a-member-that-lags");
 }
 
 #[test]
-#[ignore = "needs etcdctl, curl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn refused_connection() {
     case("refused-connection");
 }
@@ -183,25 +183,25 @@ fn renewal_at_a_deposed_leader() {
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn member_that_missed_a_join() {
     case("member-that-missed-a-join");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn old_delete_comes_back() {
     case("old-delete-comes-back");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn lone_member_keeps_its_revision() {
     case("lone-member-keeps-its-revision");
 }
 
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn sole_voter_restarts() {
     case("sole-voter-restarts");
 }

@@ -44,7 +44,7 @@ impl Drop for KillOnDrop {
 /// so no acknowledged write is lost and writes continue. When p2 restarts with its old data, it
 /// learns that it was removed and exits.
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn a_dead_member_is_replaced() {
     let folder = tempfile::tempdir().expect("there is room");
     let mut group = TestCluster::start("up raft --nodes 3", folder.path());

@@ -12,7 +12,7 @@ fn text(path: &Path) -> String {
 
 /// The traitor equivocates, asks to delete all keys, and changes its own store.
 #[test]
-#[ignore = "needs etcdctl"]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
 fn the_store_works_beside_the_worst_traitor_and_names_it() {
     let folder = tempfile::tempdir().expect("there is room");
     let (at, keys) = (text(folder.path()), text(&folder.path().join("signing-keys")));
