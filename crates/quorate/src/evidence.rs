@@ -106,6 +106,7 @@ pub(crate) enum Scope {
     /// The engine has searched the runs on a network within these bounds.
     Network(SearchScope, RunBounds),
     /// The engine has covered the runs of all these sizes.
+    #[cfg_attr(not(feature = "all-sizes"), allow(dead_code))]
     Sizes(Sizes),
 }
 
@@ -190,6 +191,7 @@ pub(crate) enum Gap {
     #[display("beyond this method")]
     BeyondMethod,
     #[display("no proof was found")]
+    #[cfg_attr(not(feature = "all-sizes"), allow(dead_code))]
     Unproved,
 }
 
@@ -233,6 +235,7 @@ pub(crate) enum Source {
     #[display("against the common coin")]
     CoinGame,
     #[display("in a run that was found by counting processes")]
+    #[cfg_attr(not(feature = "all-sizes"), allow(dead_code))]
     Counting,
 }
 

@@ -1,8 +1,8 @@
 //! The help of each command: examples, exit codes, and the options that `-h` shows.
 
 use clap::{Arg, Command, CommandFactory};
-use quorate::Method;
 use quorate::question::{KEYS, Key, Keyword as _, Section};
+use quorate::{Catalogue, Method};
 use quorate_terminal::executables::{PYTHON, STORE, TEST};
 use quorate_terminal::help::{CommandExamples, with_examples};
 
@@ -46,6 +46,9 @@ const GROUPS: [(&str, &str); 5] = [
     ("Judge a history", "judge"),
     ("Run the store (experimental)", "up serve status join backup restore certs gateway evidence"),
 ];
+
+/// The commands that a program without the built-in protocols refuses.
+const ABOUT_BUILT_IN: [&str; 6] = ["advise", "course", "errata", "exercise", "grade", "lab"];
 
 /// The line that the group for libraries begins with. It is an option, and no command.
 const LIBRARY_LINE: (&str, &str) =
@@ -162,7 +165,7 @@ const EXAMPLES: &[CommandExamples] = &[
 
 /// Builds the clap command with the help of every subcommand. The subcommands of the sibling
 /// programs and of the Python package are only listed.
-pub(crate) fn command() -> Command {
+pub(crate) fn command(catalogue: &Catalogue) -> Command {
     let is_common = |command: &str, option: &str| {
         SHORT_HELP_OPTIONS.contains(&option)
             || command == "harden" && HARDEN_SHORT_HELP_OPTIONS.contains(&option)
@@ -195,6 +198,16 @@ pub(crate) fn command() -> Command {
         }
         all = all.mut_subcommand(name, |command| command.display_order(own + index));
     }
+
+    // These commands are still parsed, so that their refusal can say where to find them.
+    if !catalogue.has_built_in() {
+        for name in ABOUT_BUILT_IN {
+            if all.find_subcommand(name).is_some() {
+                all = all.mut_subcommand(name, |command| command.hide(true));
+            }
+        }
+    }
+
     let template = format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}\nOptions:\n{{options}}{{after-help}}",
         grouped_commands(&all)
@@ -215,9 +228,8 @@ fn grouped_commands(program: &Command) -> String {
     for (heading, names) in GROUPS {
         text += &format!("\n{heading}:\n");
         text.extend((names == "drive").then(|| line(LIBRARY_LINE)));
-        text.extend(
-            names.split(' ').filter_map(|name| program.find_subcommand(name)).map(of_command),
-        );
+        let commands = names.split(' ').filter_map(|name| program.find_subcommand(name));
+        text.extend(commands.filter(|command| !command.is_hide_set()).map(of_command));
     }
     let is_grouped = |name| GROUPS.iter().any(|(_, names)| names.split(' ').any(|own| own == name));
     let others = program.get_subcommands().filter(|command| !is_grouped(command.get_name()));

@@ -96,7 +96,11 @@ impl Program {
             }
             completion::offer(&self.catalogue);
             let protocols = Protocols { catalogue: self.catalogue, python };
-            let parsed = synonyms::parse(&mut help::command(), &protocols.catalogue, arguments());
+            let parsed = synonyms::parse(
+                &mut help::command(&protocols.catalogue),
+                &protocols.catalogue,
+                arguments(),
+            );
             let (matches, replaced) = parsed.map_err(|failure| failure.0)?;
             // The Python package reads a command about a Python file again, and says this itself.
             if python.is_some()
@@ -113,7 +117,7 @@ impl Program {
     /// Runs a command of `quorate-store`. That program does not know the added protocols, and for
     /// one that replaces a built-in protocol it would judge the wrong code.
     fn run_store(&self, args: &[OsString]) -> Result<u8, CommandError> {
-        if args == ["serve"] {
+        if args == ["serve"] && self.catalogue.has_built_in() {
             return Err(CommandError::usage(
                 "`serve` runs one member of a store, and needs options: see `quorate serve -h`. \
                  Or try\n  quorate lab        the course in a browser\n  quorate up raft    a \
@@ -121,7 +125,7 @@ impl Program {
             ));
         }
 
-        let is_up = args[0] == "up";
+        let is_up = args[0] == "up" || args == ["help", "up"] && self.cluster.is_some();
         let named = args[1..].iter().filter_map(|arg| self.catalogue.find(arg.to_str()?));
         let (built_in, added): (Vec<_>, Vec<_>) =
             named.partition(|entry| entry.capabilities.origin == Origin::Catalogue);
@@ -134,14 +138,17 @@ impl Program {
                 return cluster(&self.catalogue);
             }
         }
-        match added.first() {
-            Some(entry) if is_up => Err(CommandError::usage(format!(
-                "`up {}` needs the crate quorate-cluster in this program: add it to Cargo.toml, \
+
+        // Without the built-in protocols, any other word is probably a misspelt one of the user's.
+        if is_up && (!added.is_empty() || !self.catalogue.has_built_in()) {
+            let name = added.first().map(|entry| format!(" {}", entry.descriptor.name));
+            return Err(CommandError::usage(format!(
+                "`up{}` needs the crate quorate-cluster in this program: add it to Cargo.toml, \
                  and call .with_cluster(quorate_cluster::run) before .run()",
-                entry.descriptor.name
-            ))),
-            _ => STORE.forward(),
+                name.unwrap_or_default()
+            )));
         }
+        STORE.forward()
     }
 }
 
@@ -165,7 +172,7 @@ fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
     let catalogue = &protocols.catalogue;
     if !catalogue.has_built_in() {
         let Some(command) = &cli.command else {
-            print(&help::command().render_help().to_string())?;
+            print(&help::command(catalogue).render_help().to_string())?;
             return Ok(exit::AS_EXPECTED);
         };
         if let Some(name) = needs_built_in(command) {
@@ -199,6 +206,6 @@ fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
         Some(Command::Replay(args)) => commands::replay(protocols, &args),
         Some(Command::Prove(args)) => prove::prove(protocols, &args),
         Some(Command::Harden(args)) => harden::harden(catalogue, &args),
-        Some(Command::Docs(docs)) => Ok(docs.run(help::command())?),
+        Some(Command::Docs(docs)) => Ok(docs.run(help::command(catalogue))?),
     }
 }

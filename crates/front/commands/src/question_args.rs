@@ -26,7 +26,8 @@ const HIDDEN: [&str; 3] = ["wide-fingerprints", "no-reduction", "no-symmetry"];
 
 /// The option `--hosts` needs a C compiler and a library for networks, which few users want.
 const HOW_TO_GET_HOSTS: &str = "The usual installation lacks this option. To get it, run in \
-    Quorate's repository: cargo install --locked --path crates/front/cli --features hosts";
+    Quorate's repository: cargo install --locked --path crates/front/cli --features hosts. \
+    For a program of your own, add features = [\"hosts\"] to its dependency quorate.";
 
 /// The name and the keys of a question, as they were given.
 #[derive(Clone, Debug, Default)]

@@ -400,7 +400,7 @@ fn commands_for(catalogue: &Catalogue, word: &str) -> Option<String> {
 
 #[test]
 fn every_synonym_is_unknown_and_stands_for_a_real_name() {
-    let mut program = crate::help::command();
+    let mut program = crate::help::command(quorate_built_in::catalogue());
     program.build();
     let has_option = |command: &Command, word: &str| {
         command.get_arguments().any(|arg| {

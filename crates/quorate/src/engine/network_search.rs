@@ -332,7 +332,8 @@ impl NetworkRunner<'_> {
         let _connection = super::hosts::connect(self.experiment, options)?;
         if files.hosts.is_some() && options.hosts.is_none() {
             refuse!("hosts" => "this program was built without `hosts`. In Quorate's repository, \
-                run: cargo install --locked --path crates/front/cli --features hosts");
+                run: cargo install --locked --path crates/front/cli --features hosts. For a \
+                program of your own, add features = [\"hosts\"] to its dependency quorate");
         }
         let saved = checkpoint::prepare(self.experiment, options)?;
         let result = search(options, saved);

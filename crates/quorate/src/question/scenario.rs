@@ -78,7 +78,10 @@ impl Question {
             return Ok(scenario.unwrap_or_else(|| Self::default().protocol(name)));
         };
         let text = std::fs::read_to_string(name).map_err(|error| {
-            let stem = stem.rsplit('/').next().filter(|stem| Self::scenario(stem).is_some());
+            let stem = stem
+                .rsplit('/')
+                .next()
+                .filter(|stem| catalogue.has_built_in() && Self::scenario(stem).is_some());
             let Some(stem) = stem else { return Error::reading(name)(error) };
             Error::File(format!(
                 "{name} cannot be read: {error}; a scenario of this name is built in: take {stem} \

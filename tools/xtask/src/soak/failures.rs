@@ -32,7 +32,7 @@ pub(super) fn read() -> Result<BTreeSet<Failure>> {
     };
 
     let mut failures = BTreeSet::new();
-    for (number, line) in (1..).zip(text.lines()) {
+    for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
         // Any blanks separate the columns, because some editors replace a tab by spaces.
         let words: Vec<&str> = line.split_whitespace().collect();
         if words.is_empty() || words.join("\t") == HEADER {

@@ -1,6 +1,15 @@
 //! Runs the tests at full size, as short units with new seeds, and records the seeds that fail
 //! (decisions 0059 and 0073).
 
+/// Prints a line as `println!` does, but does not panic if the reader has gone, as after `| head`.
+/// The run then still records its failures, and has the right exit code.
+macro_rules! say {
+    ($($arguments:tt)*) => {{
+        use std::io::Write as _;
+        let _ = writeln!(std::io::stdout(), $($arguments)*);
+    }};
+}
+
 mod draw;
 mod failures;
 mod runner;
@@ -84,11 +93,16 @@ pub(crate) fn run(args: &Args) -> Result<bool> {
 
     // The summary is also printed after Ctrl-C, since it says how to repeat the failures so far.
     summary.print();
+    for Failure { unit: name, seed } in &recorded {
+        if selected.iter().any(|unit| unit.name == *name && summary.is_skipped(unit)) {
+            say!("{name} has failed with seed {seed} before, and could not be tried here.");
+        }
+    }
     warn_of_unknown_units(&list, &recorded);
     result?;
 
     if args.deny_skips && summary.has_skips() {
-        println!("Some units were skipped, which --deny-skips forbids.");
+        say!("Some units were skipped, which --deny-skips forbids.");
         return Ok(false);
     }
     Ok(summary.is_success())
@@ -151,7 +165,7 @@ fn run_draw(
     seed: Option<u32>,
 ) -> Result<()> {
     let seed = seed.unwrap_or_else(draw::new_seed);
-    println!("drawing units; add --seed {seed} to repeat this draw");
+    say!("drawing units; add --seed {seed} to repeat this draw");
 
     // A unit that cannot run is still drawn, and then passed over. Taking it out of the draw would
     // change what the seed means for the other units, for example on a machine with more tools.
@@ -173,7 +187,7 @@ fn print_units(units: &[&Unit], recorded: &BTreeSet<Failure>) {
         for failure in recorded.iter().filter(|failure| failure.unit == unit.name) {
             line += &format!("  fails with seed {}", failure.seed);
         }
-        println!("{line}");
+        say!("{line}");
     }
 }
 

@@ -40,7 +40,7 @@ impl<'a> Runner<'a> {
 
         // The seed is not recorded if the build fails, because the unit has not run with it.
         if let Some(failure) = self.build_for(unit)? {
-            println!("FAILED   {:48} because its build has failed", unit.name);
+            say!("FAILED   {:48} because its build has failed", unit.name);
             self.summary.add_failure(row, failure.log);
             return Ok(());
         }
@@ -53,18 +53,20 @@ impl<'a> Runner<'a> {
         let exit = self.shell.run(&unit.name, &script, Some(seed), limits)?;
         self.summary.add_time(exit.elapsed);
 
+        // The seed is recorded first, because printing can wait for a slow reader.
+        if exit.failure.is_some() {
+            failures::add(&row)?;
+        }
+
         let word = if exit.failure.is_some() { "FAILED" } else { "passed" };
         let seconds = exit.elapsed.as_secs();
         let cpu_seconds = exit.cpu.as_secs();
-        println!(
-            "{word:8} {:48} seed {seed:9}, {seconds:3} s, {cpu_seconds:3} s of CPU",
-            unit.name
-        );
+        say!("{word:8} {:48} seed {seed:9}, {seconds:3} s, {cpu_seconds:3} s of CPU", unit.name);
 
         if let Some(failure) = exit.failure {
             print_indented(&failure.reason);
-            self.summary.add_failure(row.clone(), failure.log);
-            return failures::add(&row);
+            self.summary.add_failure(row, failure.log);
+            return Ok(());
         }
 
         self.summary.add_pass();
@@ -86,7 +88,7 @@ impl<'a> Runner<'a> {
         let Some(name) = &unit.build else { return Ok(None) };
 
         if !self.builds.contains_key(name) {
-            println!("building {name}");
+            say!("building {name}");
             let script = &self.list.builds[name];
             let exit = self.shell.run(&format!("builds/{name}"), script, None, Limits::NONE)?;
             if let Some(failure) = &exit.failure {
@@ -100,6 +102,6 @@ impl<'a> Runner<'a> {
 
 fn print_indented(text: &str) {
     for line in text.lines() {
-        println!("    {line}");
+        say!("    {line}");
     }
 }

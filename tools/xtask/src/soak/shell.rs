@@ -121,7 +121,7 @@ impl Shell {
         let pid = Pid::from_raw(bash.spawn()?.id().try_into()?);
         let mut status = wait(pid, start, limits.slow.min(limits.timeout))?;
         if status.is_none() && limits.slow < limits.timeout && !IS_INTERRUPTED.load(Relaxed) {
-            println!("slow     {name} is still running; its log is {}", log.display());
+            say!("slow     {name} is still running; its log is {}", log.display());
             status = wait(pid, start, limits.timeout)?;
         }
         let elapsed = start.elapsed();

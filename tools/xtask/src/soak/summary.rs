@@ -84,7 +84,7 @@ impl Summary {
     }
 
     pub(super) fn print(&self) {
-        println!(
+        say!(
             "\nsoak: {} passed, {} failed, {} skipped, in {}",
             self.passes,
             self.failures.len(),
@@ -102,21 +102,21 @@ impl Summary {
             if !hidden.is_empty() {
                 line += &format!(" and {} more", hidden.len());
             }
-            println!("skipped  {line}\n    {reason}");
+            say!("skipped  {line}\n    {reason}");
         }
 
         for (name, time) in &self.slow {
-            println!("slow     {name} took {} s", time.as_secs());
+            say!("slow     {name} took {} s", time.as_secs());
         }
 
         for (Failure { unit, seed }, log) in &self.failures {
-            println!("FAILED   {unit}");
-            println!("    repeat: cargo xtask soak --unit {unit} --seed {seed}");
-            println!("    log:    {}", log.display());
+            say!("FAILED   {unit}");
+            say!("    repeat: cargo xtask soak --unit {unit} --seed {seed}");
+            say!("    log:    {}", log.display());
         }
 
         if self.passes == 0 && self.failures.is_empty() {
-            println!("No unit has run to its end, so nothing was tested.");
+            say!("No unit has run to its end, so nothing was tested.");
         }
     }
 }

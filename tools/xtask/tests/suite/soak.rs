@@ -417,3 +417,19 @@ fn every_fuzzer_and_every_test_of_the_lab_has_a_unit() {
         }
     }
 }
+
+/// `cargo xtask soak | head` once panicked at its next line of output, and lost the failing seed.
+#[test]
+fn a_failure_is_recorded_although_nobody_reads_the_output() {
+    let repository = Repository::new("closed-output");
+    repository.write("scripts/b", "false");
+    let (reader, writer) = std::io::pipe().expect("a pipe can be made");
+    drop(reader);
+
+    let mut xtask = Command::new(env!("CARGO_BIN_EXE_quorate-xtask"));
+    xtask.args(["soak", "--unit", "script", "--seed", "4"]).env_remove("CARGO_TARGET_DIR");
+    let output = xtask.current_dir(&repository.0).stdout(writer).output().expect("it starts");
+
+    assert_eq!(output.status.code(), Some(1), "{}", String::from_utf8_lossy(&output.stderr));
+    assert_eq!(repository.read(FAILURES), "unit\tseed\nscript/b\t4\n");
+}

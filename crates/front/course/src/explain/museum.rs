@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::LazyLock;
 
+use quorate::capabilities::Origin;
 use quorate::{Catalogue, Question};
 use quorate_kernel::{MutantInfo, ProtocolDescriptor};
 use serde::Deserialize;
@@ -101,6 +102,15 @@ pub fn exhibits(protocol: &str, mutant: &str) -> Vec<Exhibit> {
     all.flat_map(Entry::exhibits).filter(|exhibit| exhibit.mutant == mutant).collect()
 }
 
+/// Returns the exhibits of a mutant of a catalogue's protocol. The museum knows nothing of a user's
+/// protocol, even if that has the name of a built-in one.
+pub(crate) fn exhibits_in(catalogue: &Catalogue, protocol: &str, mutant: &str) -> Vec<Exhibit> {
+    match catalogue.find(protocol) {
+        Some(entry) if entry.capabilities.origin == Origin::Catalogue => exhibits(protocol, mutant),
+        _ => Vec::new(),
+    }
+}
+
 impl Entry {
     fn exhibits(&'static self) -> impl Iterator<Item = Exhibit> {
         let violates = self.violates.iter().flat_map(|(requirement, mutants)| {
@@ -172,13 +182,15 @@ pub fn list_text(catalogue: &Catalogue) -> String {
                 let _ =
                     writeln!(out, "{}", wrapped(&format!("source: {}", mutant.source), "      "));
             }
-            for exhibit in exhibits(descriptor.name, &mutant.id) {
+            for exhibit in exhibits_in(catalogue, descriptor.name, &mutant.id) {
                 let _ = writeln!(out, "{}", wrapped(&exhibit.outcome_text(), "      "));
                 let _ = writeln!(out, "      {}", exhibit.trial().command());
             }
         }
     }
-    let _ = writeln!(out, "\nThe same command without --mutant finds nothing.");
+    if catalogue.has_built_in() {
+        let _ = writeln!(out, "\nThe same command without --mutant finds nothing.");
+    }
     out
 }
 
@@ -186,7 +198,7 @@ pub fn list_text(catalogue: &Catalogue) -> String {
 pub fn list_json(catalogue: &Catalogue) -> Json {
     let of = |descriptor: &ProtocolDescriptor| {
         let mutant = |mutant: &MutantInfo| {
-            let exhibits: Vec<Json> = exhibits(descriptor.name, &mutant.id)
+            let exhibits: Vec<Json> = exhibits_in(catalogue, descriptor.name, &mutant.id)
                 .iter()
                 .map(|exhibit| {
                     json!({

@@ -287,7 +287,7 @@ impl Run {
             id: mutant.id.clone(),
             rules: mutant.breaks.clone(),
             text: (!mutant.id.starts_with("without-")).then(|| mutant.text.clone()),
-            is_offered: search::is_offered(own.name, mutant),
+            is_offered: search::is_offered(catalogue, own.name, mutant),
         });
         let algorithm = Algorithm {
             name: own.name,

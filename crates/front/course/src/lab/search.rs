@@ -31,15 +31,15 @@ pub(super) fn prepare() {
 }
 
 /// Returns the question of the museum that shows a violation by a mutant within seconds.
-fn showing(protocol: &str, mutant: &str) -> Option<Question> {
-    museum::exhibits(protocol, mutant).iter().find_map(Exhibit::quick_violation)
+fn showing(catalogue: &Catalogue, protocol: &str, mutant: &str) -> Option<Question> {
+    museum::exhibits_in(catalogue, protocol, mutant).iter().find_map(Exhibit::quick_violation)
 }
 
 /// Returns true if "Break it" shows what a mutant breaks. The museum knows nothing of a user's
 /// protocol, whose mutants are all offered.
-pub(super) fn is_offered(protocol: &str, mutant: &MutantInfo) -> bool {
-    let is_unknown = museum::exhibits(protocol, &mutant.id).is_empty();
-    is_unknown || showing(protocol, &mutant.id).is_some()
+pub(super) fn is_offered(catalogue: &Catalogue, protocol: &str, mutant: &MutantInfo) -> bool {
+    let is_unknown = museum::exhibits_in(catalogue, protocol, &mutant.id).is_empty();
+    is_unknown || showing(catalogue, protocol, &mutant.id).is_some()
 }
 
 /// Returns the names of the thresholds that a student can move.
@@ -61,7 +61,8 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
         quorate::ask(catalogue, &question.budget(BUDGET))
     };
     let sample = || ask(shown.clone().method(Method::Sweep).runs(SAMPLED_RUNS));
-    let known_error = experiment.mutant.as_ref().and_then(|mutant| showing(name, &mutant.id));
+    let known_error =
+        experiment.mutant.as_ref().and_then(|mutant| showing(catalogue, name, &mutant.id));
     if experiment.network.is_none() {
         // Rounds need no bounds, and a run of the group on the screen is the better lesson.
         let is_large = experiment.group.n > SEARCHED_MAX;

@@ -44,9 +44,20 @@ fn losses_are_not_counted(_: &Decisions, end: &RunEnd) -> Result<(), Violation> 
     }
 }
 
-/// Runs a program as a user makes it: with one protocol, and none of the built-in ones.
+/// Runs a program as a user makes it: with two protocols, and none of the built-in ones.
 pub(crate) fn main_without_built_in() -> ExitCode {
-    quorate_commands::Program::new().protocol::<cases::GivesUpAfterRetries>().run()
+    // The second protocol has the name and the mutants of a built-in one, but other code.
+    let built_in = &quorate_built_in::catalogue().find("om").expect("it is built in").descriptor;
+    let namesake = Description {
+        name: built_in.name,
+        rules: built_in.rules.clone(),
+        mutants: built_in.mutants.clone(),
+        ..cases::GivesUpAfterRetries::describe()
+    };
+    quorate_commands::Program::new()
+        .protocol::<cases::GivesUpAfterRetries>()
+        .with(quorate::protocol_as::<cases::GivesUpAfterRetries>(namesake))
+        .run()
 }
 
 /// Runs `quorate` with these protocols added.
