@@ -199,8 +199,11 @@ pub(crate) fn command(catalogue: &Catalogue) -> Command {
         all = all.mut_subcommand(name, |command| command.display_order(own + index));
     }
 
-    // These commands are still parsed, so that their refusal can say where to find them.
     if !catalogue.has_built_in() {
+        // The long text announces the tour.
+        all = all.long_about(None);
+
+        // These commands are still parsed, so that their refusal can say where to find them.
         for name in ABOUT_BUILT_IN {
             if all.find_subcommand(name).is_some() {
                 all = all.mut_subcommand(name, |command| command.hide(true));
