@@ -38,8 +38,8 @@ jobs:
         include:
           - { os: ubuntu-22.04, programs: quorate quorate-test quorate-store, features: hosts }
           - { os: ubuntu-22.04-arm, programs: quorate quorate-test quorate-store, features: hosts }
-          - { os: macos-15, programs: quorate quorate-test, features: lab }
-          - { os: windows-2025, programs: quorate quorate-test, features: lab }
+          - { os: macos-15, programs: quorate quorate-test, features: "" }
+          - { os: windows-2025, programs: quorate quorate-test, features: "" }
     runs-on: ${{ matrix.os }}
     env:
       PROGRAMS: ${{ matrix.programs }}
