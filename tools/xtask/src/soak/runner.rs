@@ -53,11 +53,6 @@ impl<'a> Runner<'a> {
         let exit = self.shell.run(&unit.name, &script, Some(seed), limits)?;
         self.summary.add_time(exit.elapsed);
 
-        // The seed is recorded first, because printing can wait for a slow reader.
-        if exit.failure.is_some() {
-            failures::add(&row)?;
-        }
-
         let word = if exit.failure.is_some() { "FAILED" } else { "passed" };
         let seconds = exit.elapsed.as_secs();
         let cpu_seconds = exit.cpu.as_secs();
@@ -65,8 +60,8 @@ impl<'a> Runner<'a> {
 
         if let Some(failure) = exit.failure {
             print_indented(&failure.reason);
-            self.summary.add_failure(row, failure.log);
-            return Ok(());
+            self.summary.add_failure(row.clone(), failure.log);
+            return failures::add(&row);
         }
 
         self.summary.add_pass();
