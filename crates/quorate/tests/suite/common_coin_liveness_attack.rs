@@ -95,7 +95,7 @@ fn scenario(seed: u64, coins: &[u8]) -> String {
 fn observed_coins(seed: u64, coins: &[u8]) -> (Vec<u8>, usize) {
     let verdict = scenario(seed, coins)
         .parse()
-        .and_then(|it| quorate::run(quorate_built_in::catalogue(), &it))
+        .and_then(|question| quorate::run(quorate_built_in::catalogue(), &question))
         .expect("it is valid");
     assert!(verdict.violated().is_empty(), "{verdict}");
     let events = &verdict.trace().expect("the run is recorded").events;

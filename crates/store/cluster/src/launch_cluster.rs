@@ -65,11 +65,11 @@ fn run_cluster(experiment: &Experiment, args: &DecisionArgs, folder: &Path) -> R
     let cluster = random_id()?;
     let mut running = start(experiment, cluster, folder)?;
     let ended = wait(&mut running, experiment, folder);
-    for one in &mut running {
-        one.kill();
+    for node in &mut running {
+        node.kill();
     }
     ended?;
-    let files: Vec<PathBuf> = running.iter().map(|one| trace_of(one, folder)).collect();
+    let files: Vec<PathBuf> = running.iter().map(|node| trace_of(node, folder)).collect();
     let verdict = crate::verdict::judge(&runner, cluster, &files)?;
     let words = arguments().iter().skip(1).map(|word| quoted(&word.to_string_lossy()));
     let mut answer = Answer::new(&verdict);
@@ -78,8 +78,8 @@ fn run_cluster(experiment: &Experiment, args: &DecisionArgs, folder: &Path) -> R
     answer.present(&args.output)
 }
 
-fn trace_of(one: &LocalNodeProcess, folder: &Path) -> PathBuf {
-    folder.join(format!("{}.jsonl", one.name))
+fn trace_of(node: &LocalNodeProcess, folder: &Path) -> PathBuf {
+    folder.join(format!("{}.jsonl", node.name))
 }
 
 fn start(
@@ -89,7 +89,7 @@ fn start(
 ) -> Result<Vec<LocalNodeProcess>, Failure> {
     create_dir_all(folder).map_err(system_error)?;
     let peers: Vec<String> =
-        addresses(experiment.group.n, None)?.into_iter().map(|one| one.peers).collect();
+        addresses(experiment.group.n, None)?.into_iter().map(|node| node.peers).collect();
     let mut all = Vec::new();
     for number in 0..experiment.group.n {
         let name = format!("p{number}");
@@ -105,8 +105,8 @@ fn start(
         write_file(&config, text.to_string().as_bytes()).map_err(system_error)?;
         all.push(LocalNodeProcess::new(name, config));
     }
-    for one in &mut all {
-        one.start("node", folder)?;
+    for node in &mut all {
+        node.start("node", folder)?;
     }
     Ok(all)
 }
@@ -124,14 +124,14 @@ fn wait(
     let mut is_stopping = false;
     loop {
         let mut left = 0;
-        for one in &mut *running {
-            let Some(status) = one.poll_exit() else {
-                left += usize::from(one.is_running());
+        for node in &mut *running {
+            let Some(status) = node.poll_exit() else {
+                left += usize::from(node.is_running());
                 continue;
             };
             if !status.success() {
                 let text =
-                    format!("{} has not run to its end: {}", one.name, one.last_log_line(folder));
+                    format!("{} has not run to its end: {}", node.name, node.last_log_line(folder));
                 return Err(CommandError { code: exit::NOT_AS_EXPECTED, text }.into());
             }
         }
@@ -143,7 +143,7 @@ fn wait(
             last_change = (trace_sizes, Instant::now());
         }
         let is_quiescent =
-            last_change.1.elapsed() > quiet && running.iter().all(|one| is_idle(one, folder));
+            last_change.1.elapsed() > quiet && running.iter().all(|node| is_idle(node, folder));
         if !is_stopping && (is_quiescent || have_decided(running, experiment, folder)) {
             is_stopping = true;
             running.iter().for_each(LocalNodeProcess::terminate);
@@ -154,22 +154,22 @@ fn wait(
 
 fn trace_sizes(running: &[LocalNodeProcess], folder: &Path) -> Vec<u64> {
     let size =
-        |one: &LocalNodeProcess| fs::metadata(trace_of(one, folder)).map_or(0, |data| data.len());
+        |node: &LocalNodeProcess| fs::metadata(trace_of(node, folder)).map_or(0, |data| data.len());
     running.iter().map(size).collect()
 }
 
 /// Returns true if a node reports that it has no pending timer.
-fn is_idle(one: &LocalNodeProcess, folder: &Path) -> bool {
-    fs::read(folder.join(format!("{}.idle", one.name))).is_ok_and(|content| content == b"yes")
+fn is_idle(node: &LocalNodeProcess, folder: &Path) -> bool {
+    fs::read(folder.join(format!("{}.idle", node.name))).is_ok_and(|content| content == b"yes")
 }
 
 /// Returns true if the trace of every non-Byzantine node contains a decision.
 fn have_decided(running: &[LocalNodeProcess], experiment: &Experiment, folder: &Path) -> bool {
     let is_traitor = |at: usize| experiment.traitors.iter().any(|(who, _)| who.index() == at);
-    let decided = |one: &LocalNodeProcess| {
-        let text = fs::read_to_string(trace_of(one, folder)).unwrap_or_default();
+    let decided = |node: &LocalNodeProcess| {
+        let text = fs::read_to_string(trace_of(node, folder)).unwrap_or_default();
         let mut events = text.lines().flat_map(serde_json::from_str::<Event>);
         events.any(|event| matches!(event.kind, EventKind::Decide { .. }))
     };
-    running.iter().enumerate().all(|(at, one)| is_traitor(at) || decided(one))
+    running.iter().enumerate().all(|(at, node)| is_traitor(at) || decided(node))
 }

@@ -143,7 +143,7 @@ pub fn addresses(n: u16, port: Option<u16>) -> Result<Vec<NodeAddresses>, Comman
     };
     let pair = |at| Ok((listen(chosen(at, 1)?)?, listen(chosen(at, 0)?)?));
     let held = (0..n).map(pair).collect::<Result<Vec<_>, CommandError>>()?;
-    let text = |one: &TcpListener| reserve(one).map_err(system_error);
+    let text = |listener: &TcpListener| reserve(listener).map_err(system_error);
     held.iter()
         .map(|(peers, clients)| Ok(NodeAddresses { peers: text(peers)?, clients: text(clients)? }))
         .collect()
@@ -165,10 +165,10 @@ fn reserve(listener: &TcpListener) -> io::Result<String> {
 /// # Errors
 /// If one has no `=`.
 pub fn parse_settings(set: &[String]) -> Result<BTreeMap<String, String>, CommandError> {
-    let pair = |one: &String| {
-        let (key, value) = one.split_once('=').ok_or_else(|| {
+    let pair = |setting: &String| {
+        let (key, value) = setting.split_once('=').ok_or_else(|| {
             CommandError::usage(format!(
-                "--set {one:?} is not KEY=VALUE, as in --set snapshot=1000"
+                "--set {setting:?} is not KEY=VALUE, as in --set snapshot=1000"
             ))
         })?;
         Ok((key.to_string(), value.to_string()))

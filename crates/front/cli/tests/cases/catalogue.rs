@@ -85,7 +85,7 @@ fn the_default_traitor_lies(name: &str) {
     // Without time to search for the worst lie, a timed run shows an example.
     let brief = size("--budget 0s", "");
     let in_rounds =
-        quorate_built_in::catalogue().find(name).is_some_and(|it| it.descriptor.in_rounds);
+        quorate_built_in::catalogue().find(name).is_some_and(|entry| entry.descriptor.in_rounds);
     let (usual, timed) =
         (if in_rounds { "--budget 1s" } else { brief }, format!("--links reliable {brief}"));
     // Try only one traitor in a timed run, where finding the worst lie takes many runs.

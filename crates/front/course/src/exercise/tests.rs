@@ -34,7 +34,7 @@ fn a_written_solution_is_accepted_in_every_variant() {
             let task = Exercise::open(name, Some(student)).expect(name).task;
             let Some(solution) = &task.solution else { continue };
             let grade = input::read(solution, &task.run)
-                .and_then(|it| task.check_run(quorate_built_in::catalogue(), &it))
+                .and_then(|run| task.check_run(quorate_built_in::catalogue(), &run))
                 .expect(name);
             assert!(grade.solved, "{name} for {student}: {}", grade.text);
         }
@@ -47,7 +47,7 @@ fn a_written_solution_is_accepted_in_every_variant() {
 fn impossible_is_judged_by_the_rules_of_the_task() {
     let judge = |run: &str, more: &str| {
         let task: Task = toml::from_str(&format!("text = ''\nrun = '{run}'\n{more}")).expect(more);
-        task.check(quorate_built_in::catalogue(), "impossible").map(|it| it.solved).ok()
+        task.check(quorate_built_in::catalogue(), "impossible").map(|result| result.solved).ok()
     };
     let (om, flood) = ("om -n 4 -f 1 --inputs attack", "flood-set -n 4 -f 2 --inputs 0,1,1,1");
     assert_eq!(judge(om, "require = 'ic1'\nwith = ['lie']"), Some(true));
