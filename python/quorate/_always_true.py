@@ -164,7 +164,12 @@ class Conditions:
             return f"is a generator, which is always true. {_QUANTIFY}"
 
         body = self._definition.body if self._definition else []
-        returns = [part for one in body for part in own_nodes(one) if isinstance(part, ast.Return)]
+        returns = [
+            part
+            for statement in body
+            for part in own_nodes(statement)
+            if isinstance(part, ast.Return)
+        ]
         if len(returns) == 1 and returns[0] is body[-1] and returns[0].value:
             if reason := self._reason(returns[0].value, wanted, seen):
                 return f"returns {ast.unparse(returns[0].value)}. That {reason}"

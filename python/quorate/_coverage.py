@@ -527,7 +527,12 @@ class Coverage:
         if isinstance(error, AssertionError) and (definition := self._definition(frame.f_code)):
             # `raise AssertionError` is an assertion like any other.
             nodes = list(ast.walk(definition))
-            raised = {part for one in nodes if isinstance(one, ast.Raise) for part in ast.walk(one)}
+            raised = {
+                part
+                for statement in nodes
+                if isinstance(statement, ast.Raise)
+                for part in ast.walk(statement)
+            }
             names = {node.id for node in nodes if isinstance(node, ast.Name) and node not in raised}
 
         kinds = [kind for kind in type(error).__mro__ if issubclass(kind, _BUGS)]

@@ -125,7 +125,9 @@ impl Program {
             ));
         }
 
-        let is_up = args[0] == "up" || args == ["help", "up"] && self.cluster.is_some();
+        // If `up` is linked in, its help must come from here too, because it has fewer options.
+        let asks_for_help = args == ["help", "up"] && self.cluster.is_some();
+        let is_up = args[0] == "up" || asks_for_help;
         let named = args[1..].iter().filter_map(|arg| self.catalogue.find(arg.to_str()?));
         let (built_in, added): (Vec<_>, Vec<_>) =
             named.partition(|entry| entry.capabilities.origin == Origin::Catalogue);

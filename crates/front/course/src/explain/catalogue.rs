@@ -123,9 +123,10 @@ pub fn topics(catalogue: &Catalogue) -> String {
     let requirements: BTreeSet<&str> = clauses.collect();
     let terms: BTreeSet<&str> =
         terms().map(|term| &*term.word).filter(|word| !requirements.contains(word)).collect();
-    let scenarios = match scenario_names(catalogue) {
-        none if none.is_empty() => String::new(),
-        all => format!("Scenarios\n{}\n\n", names(all)),
+    let scenarios = if catalogue.has_built_in() {
+        format!("Scenarios\n{}\n\n", names(scenario_names(catalogue)))
+    } else {
+        String::new()
     };
     format!(
         "Protocols\n{}\n\nProblems\n{}\n\nRequirements\n{}\n\nTerms\n{}\n\n{scenarios}\

@@ -282,20 +282,20 @@ impl Run {
             )));
         }
         let experiment = Experiment::new(catalogue, question)?;
-        let own = &experiment.descriptor;
-        let mutants = own.mutant_variants.iter().map(|mutant| Mutant {
+        let descriptor = &experiment.descriptor;
+        let mutants = descriptor.mutant_variants.iter().map(|mutant| Mutant {
             id: mutant.id.clone(),
             rules: mutant.breaks.clone(),
             text: (!mutant.id.starts_with("without-")).then(|| mutant.text.clone()),
-            is_offered: search::is_offered(catalogue, own.name, mutant),
+            is_offered: search::is_offered(catalogue, descriptor.name, mutant),
         });
         let algorithm = Algorithm {
-            name: own.name,
-            source: own.source,
-            rules: own.rules.iter().map(|rule| (rule.id, rule.text)).collect(),
+            name: descriptor.name,
+            source: descriptor.source,
+            rules: descriptor.rules.iter().map(|rule| (rule.id, rule.text)).collect(),
             mutants: mutants.collect(),
             thresholds: search::thresholds(&experiment),
-            fields: own.fields.into(),
+            fields: descriptor.fields.into(),
         };
         Ok(Self {
             asked: Written::new(question),
