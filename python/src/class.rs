@@ -105,13 +105,11 @@ impl Class {
         }
         self.answer(catalogue, question.model.fifo, |catalogue| {
             let (catalogue, question) = (catalogue.clone(), question.clone());
-            let (budget, resources) = (question.budget.clone(), Resources::start());
+            let resources = Resources::start(&question.budget);
             let ask = move || ask_unwatched(&catalogue, &question);
             // Attaching once keeps the thread's state in Python. Otherwise each step makes one.
-            let watched = watch(
-                |time| resources.is_spent(&budget, time),
-                || Python::attach(|py| py.detach(ask)),
-            );
+            let watched =
+                watch(|time| resources.is_spent(time), || Python::attach(|py| py.detach(ask)));
             watched.map_err(|stuck| Error::Unfinished(stuck.to_string()))?
         })
     }

@@ -21,13 +21,14 @@ use quorate_trace::{Outcome, Trace};
 use crate::ask::watched;
 use crate::engine::{NetworkRunner, difference, repeat};
 use crate::error::{Error, Result, TIME_IS_UP, refuse};
-use crate::evidence::{self, Evidence, Finding, Gap, Limit, Scope};
+use crate::evidence::{self, Evidence, Finding, OpenReason};
 use crate::experiment::{Experiment, Required};
 use crate::judge::Verdict;
 use crate::note::Note;
 use crate::plan::{Ledger, gather};
 use crate::question::{Budget, LIBRARY_PREFIX, Max, Method, Question, Section};
 use crate::run::Run;
+use crate::scope::Dimension;
 use crate::script::Event;
 use crate::statistics::Statistics;
 
@@ -271,7 +272,7 @@ impl Adapter {
             )));
         }
         let is_whole =
-            |one: &Evidence| matches!(one.scope, Scope::Network(..)) && one.stopped.is_none();
+            |evidence: &Evidence| evidence.network_search().is_some() && evidence.stopped.is_none();
         let may_prove = is_clean && ledger.evidence.iter().any(is_whole);
         let (wanted, grace) = if may_prove {
             (coverage.steps * 100, GRACE)
@@ -615,20 +616,23 @@ fn limit_to(coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidenc
         match finding {
             Finding::Violated(_) | Finding::Open(_) => {}
             _ if is_open && required.class.is_liveness() => {
-                *finding = Finding::Open(Gap::Unrecovered);
+                *finding = Finding::Open(OpenReason::Unrecovered);
             }
             // The nodes have stated facts, and no run has shown whether those converge.
             _ if required.name == Facts::CONVERGES && !is_one_run && recoveries == 0 => {
                 let has_facts = coverage.changing_facts > 1;
-                *finding =
-                    if has_facts { Finding::Open(Gap::NothingCompared) } else { Finding::Vacuous };
+                *finding = if has_facts {
+                    Finding::Open(OpenReason::NothingCompared)
+                } else {
+                    Finding::Vacuous
+                };
             }
             _ if !is_tested => *finding = Finding::Vacuous,
             _ if lacks_crashes && required.name == Facts::CONVERGES => {
-                *finding = Finding::Open(Gap::NoLastingCrash);
+                *finding = Finding::Open(OpenReason::NoLastingCrash);
             }
-            Finding::Exhausted | Finding::CutOff(_) if !coverage.has_states => {
-                *finding = Finding::CutOff(vec![Limit::UnnamedStates]);
+            Finding::Holds(covered) if !coverage.has_states => {
+                Arc::make_mut(covered).incomplete.push(Dimension::UnnamedStates);
             }
             _ => {}
         }

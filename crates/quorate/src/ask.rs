@@ -38,7 +38,9 @@ pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdi
     let answer = || {
         let (asked, note) = with_example(Experiment::new(catalogue, question)?)?;
         let mut ledger = gather(&asked)?;
-        ledger.evidence.iter_mut().take(1).for_each(|first| first.notes.extend(note.clone()));
+        if let Some(first) = ledger.evidence.first_mut() {
+            first.notes.extend(note);
+        }
         ledger.verdict()
     };
     answer()
@@ -50,8 +52,8 @@ pub(crate) fn watched(
     budget: &Budget,
     work: impl FnOnce() -> Result<Verdict> + Send + 'static,
 ) -> Result<Verdict> {
-    let resources = Resources::start();
-    catch_panics::watch(|time| resources.is_spent(budget, time), work)
+    let resources = Resources::start(budget);
+    catch_panics::watch(|time| resources.is_spent(time), work)
         .map_err(|stuck| Error::Unfinished(stuck.to_string()))?
 }
 

@@ -14,8 +14,9 @@ use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Stop};
 use crate::experiment::Experiment;
 use crate::note::Note;
-use crate::phrase::{assumed, count};
+use crate::phrase::assumed;
 use crate::question::{Method, Question};
+use crate::scope::Limit;
 
 const SCHEMA: &str = "quorate/ballots-certificate";
 const VERSION: u32 = 1;
@@ -126,8 +127,8 @@ fn verify(catalogue: &Catalogue, file: &CertificateFile) -> Result<Verified, Str
         Err(Rejection::Stopped(why)) => return Err(Stop::Engine(why).to_string()),
     };
     let bounds = [
-        checked.limits_entries.then(|| count(certificate.entries, "entry") + " in a log"),
-        checked.limits_retries.then(|| "0 repeats of a half-stored request".into()),
+        checked.limits_entries.then(|| Limit::Entries.phrase(certificate.entries)),
+        checked.limits_retries.then(|| Limit::Retries.phrase(0)),
     ];
     // The question must not seem to claim more than the certificate has.
     let mut question = experiment.explicit();

@@ -3,10 +3,8 @@
 use std::sync::Arc;
 
 use quorate_checker::StopReason;
-use quorate_checker::network::{BallotFindings, BoundsHit, Durations, SearchFindings, SearchScope};
+use quorate_checker::network::{BallotFindings, BoundsHit, Durations, SearchFindings};
 use quorate_kernel::Assumption;
-use quorate_simulator::RunBounds;
-use quorate_simulator::semantics::FaultModel;
 use quorate_threshold::theorem::Sizes;
 use quorate_trace::text::{grouped, plural};
 use quorate_trace::validator::CounterexampleKind;
@@ -17,6 +15,7 @@ use crate::note::Note;
 use crate::phrase::count;
 use crate::question::Question;
 use crate::run::{Run, Status};
+use crate::scope::Scope;
 use crate::statistics::Statistics;
 use crate::work::Work;
 
@@ -25,7 +24,9 @@ use crate::work::Work;
 pub(crate) struct Evidence {
     /// The experiment that the engine was given, which need not be the one that was asked.
     pub(crate) experiment: Experiment,
-    pub(crate) scope: Scope,
+    /// Whether that experiment is a variation of the question: another group, model or setting.
+    pub(crate) is_variation: bool,
+    pub(crate) explored: Explored,
     pub(crate) findings: Vec<(Required, Finding)>,
     /// Why the engine has not done all of its work.
     pub(crate) stopped: Option<Stop>,
@@ -38,14 +39,22 @@ pub(crate) struct Evidence {
     /// What the runs have exercised, if that was recorded.
     pub(crate) covered: Option<Covered>,
     /// What has become of a proof without a rule of the model.
-    pub(crate) doubt: Option<Doubt>,
+    pub(crate) assumption_test: Option<AssumptionTest>,
+    /// Whether no run was found for something that the protocol says can happen. A proof may then
+    /// be vacuous.
+    pub(crate) misses_reachable_state: bool,
+    /// Why the proof for all ballots does not apply to the protocol, as a clause.
+    pub(crate) ballot_obstacle: Option<String>,
+    /// What has become of the search, if it was shared with other processes.
+    pub(crate) saving: Option<Saving>,
     pub(crate) statistics: Statistics,
+    /// Remarks for the reader. No decision depends on them.
     pub(crate) notes: Vec<Note>,
 }
 
 /// The answer to the question whether a proof needs a rule of the model.
 #[derive(Clone, Debug)]
-pub(crate) enum Doubt {
+pub(crate) enum AssumptionTest {
     /// What is proved holds without this rule too, within the same bounds.
     Needless(Assumption),
     /// A requirement is violated without the rule.
@@ -96,55 +105,82 @@ pub(crate) struct SaturationResult {
     pub(crate) is_endless: bool,
 }
 
-/// The runs that an engine has searched, in its own terms.
+/// How an engine has explored the runs of its experiment.
 #[derive(Clone, Debug)]
-pub(crate) enum Scope {
+pub(crate) enum Explored {
     /// The engine has made only some runs.
     Samples,
-    /// The engine has searched the runs in rounds with these faults.
-    Rounds(FaultModel),
-    /// The engine has searched the runs on a network within these bounds.
-    Network(SearchScope, RunBounds),
+    /// The engine has searched the runs in synchronous rounds.
+    Rounds,
+    /// The engine has searched the runs on a network.
+    Network(NetworkSearch),
     /// The engine has covered the runs of all these sizes.
     #[cfg_attr(not(feature = "all-sizes"), allow(dead_code))]
     Sizes(Sizes),
+}
+
+/// The bounds within which a network was searched.
+#[derive(Clone, Debug)]
+pub(crate) struct NetworkSearch {
+    /// The scope of the search, with only the limits that have cut off a run.
+    pub(crate) scope: Arc<Scope>,
+    /// The bound on timeouts that the search has had, even if no run has reached it.
+    pub(crate) timeouts_max: Option<u8>,
+    /// Whether the runs have a GST, so that only the timeouts before it are counted.
+    pub(crate) has_gst: bool,
+}
+
+/// What has become of a search that was to be saved in a checkpoint.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Saving {
+    /// The search was stopped for this reason, and is saved.
+    Written(Option<StopReason>),
+    Failed(std::io::ErrorKind),
+    /// A counterexample has ended the search.
+    Violated,
+    /// The hosts save only together, and the search was stopped in between.
+    BetweenCheckpoints,
+    /// The search for infinite runs, which cannot be saved, was stopped.
+    StoppedInCycles,
+    Finished,
 }
 
 /// What an engine says of one requirement.
 #[derive(Clone, Debug)]
 pub(crate) enum Finding {
     Violated(Counterexample),
-    /// The requirement holds in every run of the scope, and no bound has cut one off.
-    Exhausted,
-    /// The requirement holds up to these bounds, which some runs exceed.
-    CutOff(Vec<Limit>),
+    /// The requirement holds in every run of this scope. The judge compares the scope with the one
+    /// that was asked.
+    Holds(Arc<Scope>),
     /// The requirement holds in the runs that were made.
     Sampled,
     /// No run had anything that the requirement applies to.
     Vacuous,
-    Open(Gap),
+    Open(OpenReason),
 }
 
-/// What has kept a finished search from covering every run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Limit {
-    Timeouts,
-    Rounds,
-    /// The search has bounded the retries of requests that a crash has cut short.
-    Retries,
-    /// The search has bounded the entries of a log.
-    Entries,
-    /// The protocol declares no lies, so that only some were tried.
-    SampledLies,
-    /// A kind of fault was allowed, and happened in no run.
-    AbsentFault,
-    /// The adapter of a library names no states.
-    UnnamedStates,
+impl Finding {
+    /// Returns the scope in whose every run the requirement holds, if there is one.
+    pub(crate) fn covered_scope(&self) -> Option<&Scope> {
+        match self {
+            Self::Holds(scope) => Some(scope),
+            _ => None,
+        }
+    }
+
+    /// Returns true if a search has shown that the requirement holds in some scope.
+    pub(crate) fn holds(&self) -> bool {
+        matches!(self, Self::Holds(_))
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        matches!(self, Self::Open(_))
+    }
 }
 
 /// Why an engine can say nothing of a requirement.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, derive_more::Display)]
-pub(crate) enum Gap {
+pub(crate) enum OpenReason {
     #[display("the work was not finished")]
     Stopped,
     #[display("the search ended at the violation")]
@@ -172,6 +208,11 @@ pub(crate) enum Gap {
     NoGlobalState,
     #[display("a run was found, and could not be repeated with the real durations")]
     Untimely,
+    #[display(
+        "a counterexample fires a timer before a shorter one, which their durations rule out: add \
+            --untimed to see it"
+    )]
+    MisorderedTimers,
     #[display(
         "a run was found in which bits flip in one copy of a repeated message, and the simulator \
             cannot confirm it: try --no-duplicates"
@@ -291,14 +332,18 @@ impl Evidence {
     pub(crate) fn new(experiment: &Experiment) -> Self {
         Self {
             experiment: experiment.clone(),
-            scope: Scope::Samples,
+            is_variation: false,
+            explored: Explored::Samples,
             findings: Vec::new(),
             stopped: None,
             work: Work::ZERO,
             saturation: None,
             example: None,
             covered: None,
-            doubt: None,
+            assumption_test: None,
+            misses_reachable_state: false,
+            ballot_obstacle: None,
+            saving: None,
             statistics: Statistics::default(),
             notes: Vec::new(),
         }
@@ -306,7 +351,8 @@ impl Evidence {
 
     /// Returns the evidence of a single run.
     pub(crate) fn of_run(run: Run, source: &Source) -> Self {
-        let (mut evidence, run) = (Self::new(&run.experiment), Arc::new(run));
+        let mut evidence = Self::new(&run.experiment);
+        let run = Arc::new(run);
         for (required, status) in &run.requirements {
             let finding = match status {
                 Status::Violated(_) => Finding::Violated(Counterexample {
@@ -314,17 +360,31 @@ impl Evidence {
                     ending: CounterexampleKind::Prefix,
                     source: source.clone(),
                 }),
-                Status::Pending(_) => Finding::Open(Gap::Pending),
-                Status::Holds if run.is_truncated() => Finding::Open(Gap::Truncated),
+                Status::Pending(_) => Finding::Open(OpenReason::Pending),
+                Status::Holds if run.is_truncated() => Finding::Open(OpenReason::Truncated),
                 Status::Holds => Finding::Sampled,
             };
             evidence.findings.push((*required, finding));
         }
+
         let statistics =
             Statistics { runs: 1, fired_rules: run.fired_rules, ..Statistics::default() };
         let work =
             Work::EVENT.times(run.trace.as_ref().map_or(0, |trace| trace.events.len() as u64));
         Self { example: Some(run), statistics, work, ..evidence }
+    }
+
+    /// Returns evidence that has only a note for the reader.
+    pub(crate) fn of_note(experiment: &Experiment, note: Note) -> Self {
+        Self { notes: vec![note], ..Self::new(experiment) }
+    }
+
+    /// Returns the bounds of the search, if the evidence is from one on a network.
+    pub(crate) fn network_search(&self) -> Option<&NetworkSearch> {
+        match &self.explored {
+            Explored::Network(search) => Some(search),
+            _ => None,
+        }
     }
 
     /// Returns true if the evidence is from a saturated search.
@@ -349,7 +409,10 @@ impl Evidence {
 
     /// Returns why the runs could not have violated a requirement of the protocol's own, if so.
     pub(crate) fn vacuity(&self, required: &Required) -> Option<String> {
-        self.covered.as_ref().filter(|_| required.is_own)?.vacuity(&self.experiment, required.name)
+        if !required.is_own {
+            return None;
+        }
+        self.covered.as_ref()?.vacuity(&self.experiment, required.name)
     }
 
     /// Returns true if some run violates a requirement.
@@ -370,26 +433,26 @@ impl Evidence {
 
     /// Says in which runs a requirement holds that the engine has searched to its end.
     pub(crate) fn extent(&self, required: &Required) -> String {
-        let search = match (&self.scope, &self.statistics.search) {
-            (Scope::Sizes(sizes), _) => return format!("for {sizes}"),
-            (_, search) => search.clone().unwrap_or_default(),
-        };
-        let found = search.network.unwrap_or_default();
-        match (
-            search.runs,
-            found.liveness.filter(|search| search.is_complete() && required.class.is_liveness()),
-        ) {
-            (Some(runs), _) => format!("in all {}", count(runs, "run")),
-            _ if found.ballots.is_some() => {
-                let (ballots, states) = (self.experiment.descriptor.ballots, search.states);
-                format!("for all {ballots}, in {}", count(states, "state"))
-            }
-            (None, None) if search.states == 1 => "in the only state".into(),
-            (None, None) => format!("in all {}", count(search.states, "state")),
-            (None, Some(cycles)) => {
-                let surely = if found.is_randomised { " with probability 1" } else { "" };
-                format!("in every fair run{surely} ({})", count(cycles.states, "state"))
-            }
+        if let Explored::Sizes(sizes) = &self.explored {
+            return format!("for {sizes}");
         }
+        let search = self.statistics.search.clone().unwrap_or_default();
+        if let Some(runs) = search.runs {
+            return format!("in all {}", count(runs, "run"));
+        }
+
+        let found = search.network.unwrap_or_default();
+        let states = count(search.states, "state");
+        if found.ballots.is_some() {
+            return format!("for all {}, in {states}", self.experiment.descriptor.ballots);
+        }
+        if let Some(cycles) = found.liveness
+            && cycles.is_complete()
+            && required.class.is_liveness()
+        {
+            let surely = if found.is_randomised { " with probability 1" } else { "" };
+            return format!("in every fair run{surely} ({})", count(cycles.states, "state"));
+        }
+        if search.states == 1 { "in the only state".into() } else { format!("in all {states}") }
     }
 }

@@ -56,6 +56,7 @@
 mod adapter;
 pub mod all_sizes;
 mod ask;
+mod assumed;
 pub mod ballot_certificate;
 mod catch_panics;
 mod coverage;
@@ -74,9 +75,11 @@ mod progress;
 pub mod question;
 mod resources;
 mod run;
+mod scope;
 pub mod script;
 mod statistics;
 mod subject;
+mod task;
 pub mod verdict;
 mod work;
 
@@ -136,3 +139,4 @@ pub use quorate_trace::Outcome;
 pub use run::{Fault, ProcessSummary, Run, Witness};
 pub use script::Script;
 pub use subject::{Subject, protocol, protocol_as, rounds, rounds_as};
+pub use task::Task;

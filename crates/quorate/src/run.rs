@@ -11,6 +11,7 @@ use quorate_simulator::RunPlan;
 use quorate_simulator::semantics::{SynchronousRunCost, header_rules};
 pub use quorate_trace::Fault;
 use quorate_trace::text::ms_text;
+use quorate_trace::validator::CounterexampleKind;
 use quorate_trace::{
     DistinguishedProcess, EventKind, FaultyProcess, Footer, Header, Outcome, RequirementVerdict,
     Trace,
@@ -18,6 +19,7 @@ use quorate_trace::{
 
 use crate::experiment::{Experiment, Required};
 use crate::note::Note;
+use crate::scope::RunFacts;
 use crate::script::Moment;
 
 /// A run, with what its processes did.
@@ -42,6 +44,8 @@ pub struct Run {
     pub(crate) misorders_timers: bool,
     /// Whether a timer or a message misses its duration in a timely network.
     pub(crate) is_untimely: bool,
+    /// Whether liveness is violated only in that the run was still busy when its time was up.
+    pub(crate) is_given_up: bool,
     pub(crate) notes: Vec<Note>,
 }
 
@@ -153,6 +157,33 @@ impl ProcessSummary {
 }
 
 impl Run {
+    /// Returns what decides whether the run belongs to a scope, if it has this `ending`.
+    pub(crate) fn facts(&self, ending: CounterexampleKind) -> RunFacts<'_> {
+        let mut traitors = Vec::new();
+        for (summary, id) in self.processes.iter().zip(0..) {
+            if summary.fault == Some(Fault::Traitor) {
+                traitors.push(Process(id));
+            }
+        }
+
+        RunFacts {
+            made_in: &self.experiment.scope,
+            system: self.plan.as_ref().map(|plan| &plan.model),
+            trace: self.trace.as_ref(),
+            traitors,
+            is_prefix: ending == CounterexampleKind::Prefix,
+            has_gst: self.plan.as_ref().is_some_and(|plan| plan.gst > 0),
+        }
+    }
+
+    /// Counts the timers that fire in the run. An action of a process is no timeout.
+    pub(crate) fn timeouts(&self) -> usize {
+        let events = self.trace.iter().flat_map(|trace| &trace.events);
+        events
+            .filter(|event| matches!(event.kind, EventKind::Timer { spontaneous: false, .. }))
+            .count()
+    }
+
     /// Returns true if the run violates the requirement with this name.
     pub fn violates(&self, name: &str) -> bool {
         self.requirements.iter().any(|(required, status)| {

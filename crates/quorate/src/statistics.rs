@@ -7,6 +7,7 @@ use quorate_simulator::SweepStats;
 use quorate_simulator::semantics::SynchronousRunCost;
 use quorate_threshold::theorem::{Lemma, Sizes};
 
+use crate::assumed::Assumed;
 use crate::question::Question;
 use crate::work::Work;
 
@@ -61,21 +62,10 @@ pub struct SearchStatistics {
     pub is_complete: bool,
     /// Whether some run goes beyond the bounds of the search.
     pub is_cut_off: bool,
-    /// What the search covers without a bound, what it bounds, and what it assumes.
-    pub(crate) qualifiers: Vec<Qualifier>,
+    /// What the search takes for granted.
+    pub(crate) assumptions: Vec<Assumed>,
     /// The checker's own account of the search, if the search was on a network.
     pub network: Option<SearchFindings>,
-}
-
-/// One statement about the runs that a search covers.
-#[derive(Clone, Debug)]
-pub(crate) enum Qualifier {
-    /// The search covers any number or choice of these.
-    Unbounded(&'static str),
-    /// A bound has ended some run. It has the key of a question that sets it, and a phrase.
-    Bound(&'static str, String),
-    /// The search relies on this.
-    Assumed(String),
 }
 
 /// The runs of a sweep.

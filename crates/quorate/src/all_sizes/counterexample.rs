@@ -122,10 +122,7 @@ impl RunFinder<'_> {
             if !swept.is_empty() {
                 return Ok(swept);
             }
-            question
-                .budget
-                .budget
-                .get_or_insert(experiment.resources.started.elapsed() + LARGE_TIME);
+            question.budget.budget.get_or_insert(experiment.resources.elapsed() + LARGE_TIME);
         }
         match self.ask(question) {
             Ok(none) if none.is_empty() => Ok(counted),

@@ -66,7 +66,7 @@ pub(crate) fn note(experiment: &Experiment) -> Option<Note> {
 pub(crate) fn prove(experiment: &Experiment, check: CheckOneSize) -> Result<Evidence> {
     let must_stop =
         &|steps| experiment.deadline().map_or(steps > STEPS_MAX, |_| experiment.is_time_up());
-    if experiment.question.files.is_shared() {
+    if experiment.resources.sharing.is_some() {
         refuse!("a proof for all sizes has no checkpoints or hosts");
     }
     if let Some((key, _)) = experiment.question.subject.set.iter().find(|(_, value)| *value == OPEN)

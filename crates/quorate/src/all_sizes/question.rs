@@ -1,6 +1,7 @@
 //! Turns a question about all sizes into an automaton and a theorem about it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use quorate_all_sizes::{FaultKind, Resilience, Sizes, Theorem, is_covered};
 use quorate_catalogue::capabilities::Origin;
@@ -11,7 +12,7 @@ use quorate_threshold::automaton::{Automaton, Body};
 
 use crate::catch_panics;
 use crate::error::{Error, Result, refuse};
-use crate::evidence::{Evidence, Finding, Gap, Scope};
+use crate::evidence::{Evidence, Explored, Finding, OpenReason};
 use crate::experiment::{Experiment, Required};
 use crate::question::Size;
 use crate::statistics::{AllSizes, Statistics};
@@ -178,12 +179,14 @@ impl AllSizesQuestion {
         let needs_all =
             !self.experiment.question.subject.require.is_empty() || self.is_of_quorums();
         let finding = |required: &Required| match summary.uncovered.contains(&required.name) {
-            true => needs_all.then_some(Finding::Open(Gap::BeyondMethod)),
-            false if proved.iter().any(|name| name == required.name) => Some(Finding::Exhausted),
-            false => Some(Finding::Open(Gap::Unproved)),
+            true => needs_all.then_some(Finding::Open(OpenReason::BeyondMethod)),
+            false if proved.iter().any(|name| name == required.name) => {
+                Some(Finding::Holds(Arc::new(self.experiment.scope.clone())))
+            }
+            false => Some(Finding::Open(OpenReason::Unproved)),
         };
         Evidence {
-            scope: Scope::Sizes(summary.sizes),
+            explored: Explored::Sizes(summary.sizes),
             findings: self
                 .required
                 .iter()

@@ -1,109 +1,150 @@
 //! Decides the monotone requirements for any number of ballots (decision 0064).
+//!
+//! The checker searches one ballot after another, until a further ballot adds no new situation.
+//! That needs handlers which only copy and compare ballots. If one does more, the checker names it
+//! as an *obstacle*, and nothing is proved.
 
 use std::time::Instant;
 
 use quorate_checker::network::{
-    BallotCertificate, BallotOptions, Durations, NetworkSearchOptions, Rejection, SearchScope,
-    VerifiedBallots, saturate_ballots, verify_ballots,
+    BallotCertificate, BallotOptions, Durations, NetworkSearchOptions, NetworkSearchResult,
+    Rejection, VerifiedBallots, saturate_ballots, verify_ballots,
 };
 use quorate_kernel::{Faults, Timing};
 
 use crate::engine::NetworkRunner;
-use crate::engine::network_search::Search;
+use crate::engine::search_options::Search;
 use crate::error::Result;
 use crate::evidence::Evidence;
 use crate::note::Note;
-use crate::phrase::{describe_obstacle, each};
+use crate::phrase::describe_obstacle;
 use crate::progress::searching;
+use crate::scope::Limit;
 use crate::work::Work;
 
+/// The largest number of processes in a search by ballots.
+const PROCESSES_MAX: u16 = 16;
+
 impl NetworkRunner<'_> {
-    /// Returns what keeps this model from being searched ballot by ballot, as a clause.
+    /// Returns what keeps this scope from being searched ballot by ballot, as a clause.
     pub(crate) fn ballot_obstacle(&self) -> Option<&'static str> {
-        let (experiment, model) = (self.experiment, &self.network.model);
-        let all = [
-            (model.faults == Faults::Byzantine, "it does not cover traitors"),
-            (model.timing == Timing::Synchronous, "it does not follow the durations of synchrony"),
-            (experiment.everyone().n > 16, "it does not cover more than 16 processes"),
-            (experiment.flips > 0, "it does not cover flipped bits"),
-            (model.lossy_disks, "it does not cover disks that lose records"),
-            (experiment.question.search.no_reduction, "it is a reduction"),
-            (
-                self.monotone().is_empty(),
-                "it decides only requirements on outputs that stay violated once they are",
-            ),
-            (
-                self.monotone().iter().all(|name| experiment.is_auxiliary(name)),
-                "it forgets the votes of a ballot at its end, so it cannot tell what was chosen",
-            ),
-        ];
-        all.into_iter().find(|(is_so, _)| *is_so).map(|(_, why)| why)
+        let experiment = self.experiment;
+        let model = &self.network.model;
+        let monotone = self.monotone();
+
+        if model.faults == Faults::Byzantine {
+            Some("it does not cover traitors")
+        } else if model.timing == Timing::Synchronous {
+            Some("it does not follow the durations of synchrony")
+        } else if experiment.everyone().n > PROCESSES_MAX {
+            Some("it does not cover more than 16 processes")
+        } else if experiment.flips > 0 {
+            Some("it does not cover flipped bits")
+        } else if model.lossy_disks {
+            Some("it does not cover disks that lose records")
+        } else if experiment.question.search.no_reduction {
+            Some("it is a reduction")
+        } else if monotone.is_empty() {
+            Some("it decides only requirements on outputs that stay violated once they are")
+        } else if monotone.iter().all(|name| experiment.is_auxiliary(name)) {
+            Some("it forgets the votes of a ballot at its end, so it cannot tell what was chosen")
+        } else {
+            None
+        }
     }
 
     fn ballot_options(&self, work: Option<Work>) -> Result<NetworkSearchOptions> {
-        let mut options = self.options(Search::OPTIONAL, work, Durations::Ignored)?;
-        options.budget.steps_max = work.map(|work| work.0);
-        // A log stores a request once more with each retry. Its followers have stored all that
-        // binds them, whereas a proposer is bound by the tally in its memory.
-        let has_log = !self.decides_once();
-        options.scope = SearchScope {
-            has_gst: false,
-            timer_ratio: None,
-            retries: has_log.then_some(0),
-            is_widened: has_log && self.experiment.descriptor.restarts,
-            ..options.scope
-        };
+        let mut options = self.saturation_options(work, Durations::Ignored)?;
+        if !self.decides_once() {
+            // A log stores a request once more with each retry, so the retries need a bound.
+            options.scope.retries = Some(0);
+            // Widening forgets volatile state. That seldom gives a false alarm here, because the
+            // followers of a log have stored all that binds them. A proposer of a single decision
+            // is bound by the tally in its memory.
+            options.scope.is_widened = self.experiment.descriptor.restarts;
+        }
         Ok(options)
     }
 
     /// Searches with at most so much work. Unless that gives a proof or a run, the evidence has no
     /// findings.
     pub(super) fn search_ballots(&self, work: Option<Work>) -> Result<Evidence> {
-        let (experiment, started) = (self.experiment, Instant::now());
+        let experiment = self.experiment;
+        let started = Instant::now();
         let options = self.ballot_options(work)?;
-        let own = BallotOptions {
-            entries: experiment.question.bounds.max_entries.unwrap_or(u16::MAX),
+        let ballot_options = BallotOptions {
+            entries: experiment.scope.limits.count(Limit::Entries).unwrap_or(u16::MAX),
             seed: experiment.seed(),
             has_certificate: experiment.question.files.certificate.is_some(),
         };
+
         let result = searching(experiment, |progress| {
-            saturate_ballots(&self.instance.as_dyn(), &options, own, progress)
+            saturate_ballots(&self.instance.as_dyn(), &options, ballot_options, progress)
         });
-        let (stats, found) = (result.findings.saturation, result.findings.ballots.clone());
-        let work = Work(stats.map_or(0, |stats| stats.work));
-        let misorders = |plan| experiment.is_timed() && self.record(plan).misorders_timers;
-        let runs = result.findings.counterexamples.iter().zip(&result.plans);
-        let alarms = runs.filter(|(_, plan)| misorders(plan)).fold(
-            stats.filter(|_| result.plans.is_empty()).map_or(0, |stats| stats.alarms),
-            |all, (run, _)| all | 1 << run.requirement,
-        );
-        let unconfirmed = self.required.iter().enumerate().filter(|(at, _)| alarms >> at & 1 == 1);
-        let note = match found.as_ref().and_then(|found| found.obstacle.as_ref()) {
-            Some(obstacle) => Some(describe_obstacle(&experiment.names, obstacle)),
-            None => (alarms != 0).then(|| {
-                format!(
-                    "it has met a violation of {} that may need worse links or clocks than these, \
-                     or a ballot that no process would choose",
-                    each(unconfirmed, " and ", |(_, required)| required.name.into())
-                )
-            }),
-        };
-        if let Some(why) = note {
-            let notes = vec![Note::NoBallotProof(experiment.descriptor.ballots, why)];
-            return Ok(Evidence { work, notes, ..Evidence::new(experiment) });
+        let work = Work(result.findings.saturation.map_or(0, |stats| stats.work));
+        if let Some(obstacle) = self.obstacle_in(&result) {
+            return Ok(Evidence {
+                work,
+                ballot_obstacle: Some(obstacle),
+                ..Evidence::new(experiment)
+            });
         }
+
+        let ballots = result.findings.ballots.clone();
         let mut evidence =
             self.evidence_of_search(Search::OPTIONAL, true, &options, result, started)?;
-        if let Some(found) = found.filter(|found| found.runs > 0) {
-            let broken = found.lemmas.iter().filter(|(_, holds)| !holds);
-            evidence.notes.extend(broken.map(|(text, _)| Note::FalseLemma(text)));
+        if let Some(ballots) = ballots
+            && ballots.runs > 0
+        {
+            for (lemma, holds) in &ballots.lemmas {
+                if !holds {
+                    evidence.notes.push(Note::FalseLemma(lemma));
+                }
+            }
             evidence.notes.push(Note::BallotsTested {
-                cuts: found.cuts,
-                runs: found.runs,
-                ballots: found.ballots_in_a_run,
+                cuts: ballots.cuts,
+                runs: ballots.runs,
+                ballots: ballots.ballots_in_a_run,
             });
         }
         Ok(Evidence { work, ..evidence })
+    }
+
+    /// Returns why a result is neither a proof nor a real counterexample, as a clause.
+    fn obstacle_in(&self, result: &NetworkSearchResult) -> Option<String> {
+        let found = &result.findings;
+        if let Some(obstacle) = found.ballots.as_ref().and_then(|ballots| ballots.obstacle.as_ref())
+        {
+            return Some(describe_obstacle(&self.experiment.names, obstacle));
+        }
+
+        // The search has more runs than the scope. A violation is unconfirmed if it has no real
+        // run, or if its run fires timers in an order that their durations rule out. Bit k of the
+        // set stands for requirement k.
+        let mut unconfirmed = 0;
+        if result.plans.is_empty() {
+            unconfirmed = found.saturation.map_or(0, |stats| stats.alarms);
+        }
+        for (counterexample, plan) in found.counterexamples.iter().zip(&result.plans) {
+            if self.experiment.scope.keeps_timer_order() && self.record(plan).misorders_timers {
+                unconfirmed |= 1 << counterexample.requirement;
+            }
+        }
+        if unconfirmed == 0 {
+            return None;
+        }
+
+        let mut names = Vec::new();
+        for (index, required) in self.required.iter().enumerate() {
+            if unconfirmed >> index & 1 == 1 {
+                names.push(required.name);
+            }
+        }
+        Some(format!(
+            "it has met a violation of {} that may need worse links or clocks than these, or a \
+             ballot that no process would choose",
+            names.join(" and ")
+        ))
     }
 
     /// Checks a certificate for the experiment, by the verifier.
@@ -112,6 +153,7 @@ impl NetworkRunner<'_> {
         certificate: &BallotCertificate,
     ) -> Result<Result<VerifiedBallots, Rejection>> {
         let mut options = self.ballot_options(None)?;
+        // The size of the certificate bounds the work, so the usual limit on time does not apply.
         options.budget.deadline = None;
         Ok(searching(self.experiment, |progress| {
             verify_ballots(&self.instance.as_dyn(), &options, certificate, progress)

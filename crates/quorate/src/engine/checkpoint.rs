@@ -2,38 +2,40 @@
 
 use std::path::Path;
 
-use quorate_checker::StopReason;
 use quorate_checker::network::{
     Checkpoint, CheckpointError, CheckpointFile, CheckpointWriteResult, NetworkSearchOptions,
     SearchFindings, read_checkpoint,
 };
 
 use crate::error::{Error, Result};
+use crate::evidence::Saving;
 use crate::experiment::Experiment;
-use crate::note::Note;
-use crate::question::{Bytes, Files, Question};
+use crate::resources::Sharing;
 
 /// Tells the search where to save itself, and loads what it resumes.
 pub(super) fn prepare(
     experiment: &Experiment,
+    sharing: &Sharing,
     options: &mut NetworkSearchOptions,
 ) -> Result<Option<Checkpoint>> {
-    let (files, hosts) = (&experiment.question.files, options.hosts.clone());
+    // A checkpoint names its question and its options, so that no other search can continue it.
+    let hosts = options.hosts.clone();
     let host = hosts.as_ref().map(|hosts| format!(" # {hosts:?}")).unwrap_or_default();
-    let question = format!(
-        "{}{host}\n{:?}",
-        experiment.explicit().group(experiment.group).command(),
-        options.scope
-    );
-    let at = |path: &Path| {
+    let command = experiment.explicit().group(experiment.group).command();
+    let question = format!("{command}{host}\n{:?}", options.scope);
+
+    // Each host has its own file, so that hosts can share a folder.
+    let file_at = |path: &Path| {
         let mut path = path.as_os_str().to_owned();
-        hosts.iter().for_each(|hosts| path.push(format!(".{}", hosts.number())));
+        if let Some(hosts) = &hosts {
+            path.push(format!(".{}", hosts.number()));
+        }
         CheckpointFile { path: path.into(), question: question.clone() }
     };
-    options.checkpoint_file = files.checkpoint.as_deref().map(at);
-    let read =
-        |file: CheckpointFile| read_checkpoint(&file).map_err(|why| resume_error(&file.path, &why));
-    files.resume.as_deref().map(at).map(read).transpose()
+    options.checkpoint_file = sharing.checkpoint.as_deref().map(file_at);
+
+    let Some(file) = sharing.resume.as_deref().map(file_at) else { return Ok(None) };
+    read_checkpoint(&file).map(Some).map_err(|refusal| resume_error(&file.path, &refusal))
 }
 
 fn resume_error(path: &Path, refusal: &CheckpointError) -> Error {
@@ -57,9 +59,11 @@ fn resume_error(path: &Path, refusal: &CheckpointError) -> Error {
 }
 
 /// Returns an error if the search has refused its checkpoint.
-pub(super) fn check_accepted(files: &Files, found: &SearchFindings) -> Result<()> {
-    match (&files.hosts, &files.resume) {
-        _ if !found.checkpoint_rejected => Ok(()),
+pub(super) fn check_accepted(sharing: &Sharing, found: &SearchFindings) -> Result<()> {
+    if !found.checkpoint_rejected {
+        return Ok(());
+    }
+    match (&sharing.hosts, &sharing.resume) {
         (None, Some(path)) => Err(Error::File(format!(
             "{} does not fit this program, whose protocol behaves differently: leave out `resume` \
              to start again",
@@ -72,27 +76,16 @@ pub(super) fn check_accepted(files: &Files, found: &SearchFindings) -> Result<()
     }
 }
 
-/// Says whether the search was resumed, and whether it was saved.
-pub(super) fn notes(experiment: &Experiment, found: &SearchFindings) -> impl Iterator<Item = Note> {
-    let Question { files, budget, .. } = &experiment.question;
-    let saved = files.checkpoint.clone().map(|path| match found.checkpoint_status {
-        Some(CheckpointWriteResult::Written) => {
-            let mut again = experiment.explicit();
-            again.files = Files { resume: Some(path.clone()), ..files.clone() };
-            let is_full = found.stopped == Some(StopReason::Memory);
-            again.budget.memory =
-                is_full.then(|| Bytes(budget.memory_bytes().saturating_mul(2))).or(budget.memory);
-            Note::Saved(path, Box::new(again))
+/// Returns whether a shared search was saved, and else why not.
+pub(super) fn saving(found: &SearchFindings) -> Saving {
+    match found.checkpoint_status {
+        Some(CheckpointWriteResult::Written) => Saving::Written(found.stopped),
+        Some(CheckpointWriteResult::Failed(kind)) => Saving::Failed(kind),
+        None if !found.counterexamples.is_empty() => Saving::Violated,
+        None if found.stopped.is_some() => Saving::BetweenCheckpoints,
+        None if found.liveness.is_some_and(|cycles| cycles.stopped.is_some()) => {
+            Saving::StoppedInCycles
         }
-        Some(CheckpointWriteResult::Failed(kind)) => Note::SaveFailed(path, kind),
-        None if !found.counterexamples.is_empty() => Note::Unsaved(path, "found a violation"),
-        None if found.stopped.is_some() => {
-            Note::Unsaved(path, "was stopped between two checkpoints")
-        }
-        None if found.liveness.is_some_and(|liveness| liveness.stopped.is_some()) => {
-            Note::Unsaved(path, "was stopped while it looked for infinite runs")
-        }
-        None => Note::Unsaved(path, "came to its end"),
-    });
-    files.resume.clone().map(Note::Resumed).into_iter().chain(saved)
+        None => Saving::Finished,
+    }
 }

@@ -89,6 +89,7 @@ pub(super) fn search(
         }
         let runner = NetworkRunner::new(experiment).ok()?;
         let mut evidence = runner.fuzz(options, claimed(&runner)?, random, work, is_cancelled);
+        evidence.is_variation = true;
         evidence.notes.push(Note::Variation(Box::new(experiment.question.bare())));
         Some(evidence)
     };
@@ -202,8 +203,13 @@ impl NetworkRunner<'_> {
         if is_live && self.simulator().run(&found.plan, EVENTS_MAX).outcome.is_unfair {
             return false;
         }
-        let run = self.experiment.is_timed().then(|| self.record(&found.plan));
-        !run.is_some_and(|run| run.misorders_timers || run.is_untimely)
+
+        let scope = &self.experiment.scope;
+        if !scope.keeps_timer_order() {
+            return true;
+        }
+        let run = self.record(&found.plan);
+        !run.misorders_timers && !(scope.has_exact_durations() && run.is_untimely)
     }
 
     /// Returns a set of requirements as the engines take it: bit k stands for requirement k.

@@ -9,14 +9,16 @@ use crate::distributed_search::{ClusterConnectError, ClusterConnection};
 use crate::error::{Error, Result};
 use crate::experiment::Experiment;
 use crate::progress::{Progress, report};
+use crate::resources::Sharing;
 
 /// Connects a search to the other hosts, if the question has any. All hosts must ask the same
 /// question.
 pub(super) fn connect(
     experiment: &Experiment,
+    sharing: &Sharing,
     options: &mut NetworkSearchOptions,
 ) -> Result<Option<ClusterConnection>> {
-    let Some(file) = &experiment.question.files.hosts else { return Ok(None) };
+    let Some(file) = &sharing.hosts else { return Ok(None) };
     let question = experiment.explicit().group(experiment.group);
     let addresses = read_addresses(file)?;
     let bind = |(index, address)| Some((index, TcpListener::bind(address).ok()?));

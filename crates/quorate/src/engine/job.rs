@@ -7,9 +7,9 @@ use quorate_kernel::Timing;
 use crate::engine::guided::{self, GuidedSearch};
 use crate::engine::network::NetworkRunner;
 use crate::engine::network_run::run_once;
-use crate::engine::network_search::Search;
 use crate::engine::rounds::RoundsRunner;
 use crate::engine::saturation::Saturation;
+use crate::engine::search_options::Search;
 use crate::error::Result;
 use crate::evidence::{Evidence, Source};
 use crate::experiment::Experiment;
@@ -99,10 +99,18 @@ impl<'e> Worker<'e> {
         Ok(evidence)
     }
 
+    fn shared_runner(&self) -> Result<&NetworkRunner<'e>> {
+        if let Some(runner) = self.runner.get() {
+            return Ok(runner);
+        }
+        let runner = NetworkRunner::new(self.experiment)?;
+        Ok(self.runner.get_or_init(|| runner))
+    }
+
     fn run_engine(&self, job: &Job, is_cancelled: &dyn Fn() -> bool) -> Result<Evidence> {
         let Job { experiment, engine, work } = job;
-        let (rounds, network) =
-            (|| RoundsRunner::new(experiment), || NetworkRunner::new(experiment));
+        let rounds = || RoundsRunner::new(experiment);
+        let network = || NetworkRunner::new(experiment);
         match engine {
             Engine::Run => Ok(Evidence::of_run(run_once(experiment)?, &Source::Script)),
             Engine::Sweep => network()?.sweep(),
@@ -113,16 +121,12 @@ impl<'e> Worker<'e> {
             Engine::Search(search) => network()?.search(*search, *work),
             Engine::Saturate(saturation) => network()?.saturate(*saturation, *work),
             Engine::Ballots => network()?.search_ballots(*work),
-            Engine::Guided(search) => {
-                let own = match self.runner.get() {
-                    Some(own) => own,
-                    None => {
-                        let own = NetworkRunner::new(self.experiment)?;
-                        self.runner.get_or_init(|| own)
-                    }
-                };
-                guided::search(own, search, work.unwrap_or_default(), is_cancelled)
-            }
+            Engine::Guided(search) => guided::search(
+                self.shared_runner()?,
+                search,
+                work.unwrap_or_default(),
+                is_cancelled,
+            ),
             Engine::Bivalence(steps) => network()?.bivalent_run((*steps).into()),
         }
     }

@@ -3,6 +3,8 @@
 
 mod ballots;
 mod checkpoint;
+mod covered_scope;
+mod cross_check;
 mod guided;
 #[cfg(feature = "hosts")]
 mod hosts;
@@ -19,7 +21,8 @@ mod rounds_search;
 mod saturation;
 mod scenario;
 mod scripted_adversary;
-mod search_statistics;
+mod search_evidence;
+mod search_options;
 mod shards;
 mod splitting_adversary;
 mod stuck;
@@ -31,20 +34,22 @@ use std::time::{Duration, Instant};
 
 use quorate_checker::SearchBudget;
 use quorate_checker::network::PROCESSES_MAX;
-use quorate_kernel::Timing;
+use quorate_kernel::{Faults, Links, Timing};
 
 pub(crate) use self::guided::{ADAPTER_STEP, GuidedSearch, Target};
 pub(crate) use self::job::{Engine, Job, Worker};
 pub use self::network::NetworkRunner;
-pub(crate) use self::network_search::Search;
 pub(crate) use self::replay::{difference, repeat};
 pub use self::rounds::{RoundsRunner, erase_inputs};
 pub(crate) use self::saturation::Saturation;
+pub(crate) use self::search_options::Search;
 pub(crate) use self::variation::tight_groups;
 use crate::error::{Result, refuse};
 use crate::experiment::Experiment;
-use crate::question::SEARCHED_MAX;
+use crate::question::{Max, SEARCHED_MAX};
+use crate::scope::Limit;
 use crate::script::{Event, Strategy};
+use crate::task::Task;
 
 /// The budget of a search, if the question has none. No search runs without a limit.
 const USUAL_TIME: Duration = Duration::from_secs(600);
@@ -57,40 +62,65 @@ fn search_budget(experiment: &Experiment, after_violation: u64) -> SearchBudget 
         steps_max: None,
         after_violation: Some(after_violation),
         liveness_transitions: None,
-        memory_bytes: experiment.question.budget.memory_bytes(),
+        memory_bytes: experiment.resources.memory_bytes,
     }
+}
+
+/// Returns true for a protocol with custom requirements in which only messages relate two
+/// processes, because nothing fails and no clock runs. If it uses few links, as a ring does, even a
+/// large group can be searched (decision 0066).
+pub(crate) fn may_be_sparse(experiment: &Experiment) -> bool {
+    let Some(model) = experiment.model() else { return false };
+    let has_no_crash = model.faults == Faults::Crash
+        && experiment.scope.limits.named(Limit::Crashes) == Some(Max::Count(0));
+    let has_no_faults = (has_no_crash || model.faulty_max == 0 && !model.restarts)
+        && model.links != Links::Lossy
+        && experiment.flips == 0;
+
+    has_no_faults
+        && model.timing == Timing::Asynchronous
+        && experiment.descriptor.has_own_problem
+        && !experiment.descriptor.in_rounds
+        && !experiment.question.search.no_reduction
+        && !experiment.task.needs_state_graph()
+        && experiment.task != Task::AllBallots
 }
 
 /// Refuses what no search of every run can honour: too many processes, or single events.
 pub(crate) fn check_unscripted(experiment: &Experiment) -> Result<()> {
     let n = experiment.everyone().n;
-    let most = if experiment.may_be_sparse() { PROCESSES_MAX } else { SEARCHED_MAX };
+    let most = if may_be_sparse(experiment) { PROCESSES_MAX } else { SEARCHED_MAX };
     if n > most {
         refuse!("n" => "a search of every run takes at most {most} processes, not {n}: \
             take `method = run` or `method = sweep`");
     }
-    let keeps_delays = experiment.timing() == Timing::Synchronous && experiment.is_timed();
-    if experiment.least_delay_ticks() > 0 && !keeps_delays {
-        refuse!("delay" => "a search keeps to a least delay only if it follows the durations of a \
-            synchronous network: give `delay` from 0ms on, or take `method = sweep`");
+
+    if experiment.scope.clocks.least_delay_ticks > 0 {
+        if experiment.timing() != Timing::Synchronous || !experiment.scope.has_exact_durations() {
+            refuse!("delay" => "a search keeps to a least delay only if it follows the durations \
+                of a synchronous network: give `delay` from 0ms on, or take `method = sweep`");
+        }
+        // All copies of a message have one age, which each further sending would reset.
+        if experiment.has_duplicates() {
+            refuse!("delay" => "a search cannot keep to a least delay on links that duplicate: \
+                give `delay` from 0ms on, or take `no-duplicates` or `method = sweep`");
+        }
     }
-    // All copies of a message have one age, which each further sending would reset.
-    if experiment.least_delay_ticks() > 0 && experiment.has_duplicates() {
-        refuse!("delay" => "a search cannot keep to a least delay on links that repeat: give \
-            `delay` from 0ms on, or take `no-duplicates` or `method = sweep`");
+
+    for event in experiment.question.script.iter() {
+        match event {
+            Event::Traitor { strategy: Strategy::Worst, .. }
+            | Event::Request { .. }
+            | Event::Delay { .. } => {}
+            Event::Traitor { process, .. } => refuse!("traitor" =>
+                "check tries every message that p{process} can send: write `traitor = \
+                p{process}`, without a strategy"),
+            _ => refuse!(event.kind() =>
+                "check tries every crash, restart, loss, lie, flip and random choice within the \
+                bounds: take `{}` with `method = run`, or limit their number with `max-crashes`, \
+                `max-restarts`, `max-timeouts`, `max-losses`, `max-lies` and `max-flips`",
+                event.kind()),
+        }
     }
-    experiment.question.script.iter().try_for_each(|event| match event {
-        Event::Traitor { strategy: Strategy::Worst, .. }
-        | Event::Request { .. }
-        | Event::Delay { .. } => Ok(()),
-        Event::Traitor { process, .. } => refuse!("traitor" =>
-            "check tries every message that p{process} can send: write `traitor = p{process}`, \
-                without a strategy"),
-        _ => refuse!(event.kind() =>
-            "check tries every crash, restart, loss, lie, flip and random choice within the \
-                bounds: \
-             take `{}` with `method = run`, or limit their number with `max-crashes`, \
-             `max-restarts`, `max-timeouts`, `max-losses`, `max-lies` and `max-flips`",
-                 event.kind()),
-    })
+    Ok(())
 }

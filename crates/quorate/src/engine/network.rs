@@ -19,7 +19,7 @@ use quorate_trace::{Header, TimingAssumptions};
 
 use crate::engine::stuck::what_repeats;
 use crate::error::{Result, refuse};
-use crate::evidence::{Counterexample, Evidence, Finding, Gap, Source};
+use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source};
 use crate::experiment::{Experiment, Network, Required, Selection};
 use crate::note::Note;
 use crate::question::Method;
@@ -186,7 +186,7 @@ impl<'e> NetworkRunner<'e> {
         let mut evidence = Evidence::of_run(run, &Source::Observed);
         for (required, finding) in &mut evidence.findings {
             if self.experiment.properties.iter().any(|property| property.name == required.name) {
-                *finding = Finding::Open(Gap::NoGlobalState);
+                *finding = Finding::Open(OpenReason::NoGlobalState);
             }
         }
         Ok(evidence)
@@ -250,6 +250,7 @@ impl<'e> NetworkRunner<'e> {
             fired_rules: outcome.cited,
             misorders_timers: outcome.misorders_timers,
             is_untimely: outcome.is_untimely,
+            is_given_up: self.is_given_up(plan, &checked) && !self.is_stuck_library(&checked),
             notes,
             trace: None,
         };
@@ -289,13 +290,18 @@ impl<'e> NetworkRunner<'e> {
             && violations.iter().any(|(index, _)| self.required[*index].class.is_liveness())
     }
 
+    /// Returns true if a run violates liveness only in that it was still busy when its time was up.
+    /// The time to recover is a user's declaration, so such a run may only need longer.
+    fn is_given_up(&self, plan: &RunPlan, checked: &CheckedRun) -> bool {
+        !self.experiment.capabilities.trusts_declarations()
+            && !checked.outcome.quiescent
+            && plan.cycle_start.is_none()
+            && checked.violations.iter().any(|(index, _)| self.required[*index].class.is_liveness())
+    }
+
     fn notes(&self, plan: &RunPlan, checked: &CheckedRun) -> Vec<Note> {
         let CheckedRun { outcome, violations, undecided } = checked;
-        // The time to recover is a declaration, and a run that was given up may only need longer.
-        let is_given_up = !self.experiment.capabilities.trusts_declarations()
-            && !outcome.quiescent
-            && plan.cycle_start.is_none()
-            && violations.iter().any(|(index, _)| self.required[*index].class.is_liveness());
+        let is_given_up = self.is_given_up(plan, checked);
         let is_early = !outcome.end.complete && !undecided.is_empty() && violations.is_empty();
         let notes = [
             (outcome.broken_assumptions > 0)

@@ -247,6 +247,7 @@ impl<'e> RoundsRunner<'e> {
             experiment: experiment.clone(),
             plan: None,
             misorders_timers: false,
+            is_given_up: false,
             is_untimely: false,
             requirements: self.required.iter().copied().zip(statuses).collect(),
             processes: group.processes().map(process).collect(),

@@ -15,17 +15,19 @@ use quorate_simulator::SweepProgress;
 use quorate_simulator::semantics::RoundSetup;
 use quorate_trace::validator::CounterexampleKind;
 
-use crate::engine::search_statistics::rounds_qualifiers;
+use crate::assumed::Assumed;
 use crate::engine::{RoundsRunner, check_unscripted, search_budget};
 use crate::error::{Error, Result, refuse};
-use crate::evidence::{Counterexample, Evidence, Finding, Gap, Limit, Scope, Source, Stop};
+use crate::evidence::{Counterexample, Evidence, Explored, Finding, OpenReason, Source, Stop};
 use crate::experiment::Required;
 use crate::note::Note;
 use crate::progress::{searching, simulating};
-use crate::question::{Adversary, Bounds, Max, Question, Shard};
+use crate::question::{Adversary, Max, Shard};
 use crate::run::Run;
+use crate::scope::{Dimension, Limit, Model, Scope};
 use crate::script::Strategy;
 use crate::statistics::SearchStatistics;
+use crate::task::Task;
 use crate::work::Work;
 
 /// The work of a search after the first violation, to decide the other requirements.
@@ -51,47 +53,50 @@ const RUNS_MAX: u64 = 20_000;
 impl RoundsRunner<'_> {
     /// Refuses what a search in rounds cannot honour, unless it has no effect.
     pub(crate) fn check_searchable(&self) -> Result<()> {
-        let Question { bounds, search, files, .. } = &self.experiment.question;
-        // The plan has refused timers and crashes beyond f, and the model has the losses.
-        let Bounds {
-            max_timeouts: _,
-            max_crashes,
-            max_restarts,
-            max_lies,
-            max_losses: _,
-            max_entries: _,
-            timer_ratio: _,
-        } = *bounds;
-        let refusals = [
-            ("probabilities", search.probabilities.is_some(), "have no scheduler"),
-            ("undecided", search.undecided.is_some(), "have no scheduler"),
-            (
-                "adversary",
-                search.adversary == Some(Adversary::Twins),
-                "have every lie and no twins",
-            ),
-            ("hosts", files.hosts.is_some(), "are searched on one host"),
-            ("checkpoint", files.checkpoint.is_some(), "cannot be saved and resumed"),
-            ("resume", files.resume.is_some(), "cannot be saved and resumed"),
-            (
-                "max-crashes",
-                max_crashes
-                    .and_then(Max::count)
-                    .is_some_and(|max| u16::from(max) < self.model.faulty_max),
-                "bound the crashes by `f` alone",
-            ),
-            (
-                "max-lies",
-                max_lies.and_then(Max::count).is_some() && self.model.faults == Faults::Byzantine,
-                "bound the traitors by `f`, and not their lies",
-            ),
-            ("max-restarts", max_restarts > Some(Max::Count(0)), "have no restarts"),
-        ];
-        if let Some((key, _, reason)) = refusals.into_iter().find(|(_, is_given, _)| *is_given) {
+        let experiment = self.experiment;
+        let limits = &experiment.scope.limits;
+        let refuse_key = |key: &'static str, reason: &str| -> Result<()> {
             refuse!(key => "synchronous rounds {reason}: leave out `{key}`, or search a network \
                 with `timing = asynchronous`");
+        };
+
+        match experiment.task {
+            Task::Probabilities(_) => return refuse_key("probabilities", "have no scheduler"),
+            Task::Bivalence(_) => return refuse_key("undecided", "have no scheduler"),
+            _ => {}
         }
-        check_unscripted(self.experiment)
+        if experiment.scope.adversary == Adversary::Twins {
+            return refuse_key("adversary", "have every lie and no twins");
+        }
+        if let Some(sharing) = &experiment.resources.sharing {
+            let reason = match sharing.hosts {
+                Some(_) => "are searched on one host",
+                None => "cannot be saved and resumed",
+            };
+            return refuse_key(sharing.key(), reason);
+        }
+
+        // The plan has refused timers and crashes beyond f, and the model has the losses.
+        if limits.count(Limit::Crashes).is_some_and(|most| most < self.model.faulty_max) {
+            return refuse_key("max-crashes", "bound the crashes by `f` alone");
+        }
+        if limits.count(Limit::Lies).is_some() && self.model.faults == Faults::Byzantine {
+            return refuse_key("max-lies", "bound the traitors by `f`, and not their lies");
+        }
+        if limits.named(Limit::Restarts) > Some(Max::Count(0)) {
+            return refuse_key("max-restarts", "have no restarts");
+        }
+        check_unscripted(experiment)
+    }
+
+    /// Returns the scope that a finished search has covered.
+    fn covered_scope(&self) -> Arc<Scope> {
+        let mut covered =
+            Scope { model: Model::Rounds(self.model.clone()), ..self.experiment.scope.clone() };
+        if !self.declares_lies {
+            covered.incomplete.push(Dimension::UndeclaredLies);
+        }
+        Arc::new(covered)
     }
 
     pub(super) fn search(&self) -> Result<Evidence> {
@@ -101,7 +106,7 @@ impl RoundsRunner<'_> {
         let RoundsSearchStats { runs, states, transitions, depth, .. } = answer.work;
         let mut evidence = Evidence::new(experiment);
         evidence.work = Work::STEP.times(transitions);
-        evidence.scope = Scope::Rounds(self.model.clone());
+        evidence.explored = Explored::Rounds;
         evidence.stopped = answer.stopped.map(Stop::Engine);
         evidence.statistics.fired_rules = answer.fired_rules;
         evidence.statistics.search = Some(SearchStatistics {
@@ -111,7 +116,7 @@ impl RoundsRunner<'_> {
             depth: depth.into(),
             seconds: started.elapsed().as_secs_f64(),
             is_complete: answer.stopped.is_none(),
-            qualifiers: rounds_qualifiers(experiment, is_assumed),
+            assumptions: if is_assumed { vec![Assumed::DeclaredSymmetry] } else { Vec::new() },
             ..SearchStatistics::default()
         });
         evidence.notes.extend((!self.declares_lies).then(|| Note::undeclared_lies(experiment)));
@@ -142,10 +147,9 @@ impl RoundsRunner<'_> {
         for (index, required) in self.required.iter().enumerate() {
             let finding = match answer.stopped {
                 _ if evidence.finding(required.name).is_some() || was_missed => continue,
-                Some(_) => Finding::Open(Gap::Stopped),
+                Some(_) => Finding::Open(OpenReason::Stopped),
                 None if answer.tested >> index & 1 == 0 => Finding::Vacuous,
-                None if self.declares_lies => Finding::Exhausted,
-                None => Finding::CutOff(vec![Limit::SampledLies]),
+                None => Finding::Holds(self.covered_scope()),
             };
             evidence.findings.push((*required, finding));
         }
@@ -167,7 +171,7 @@ impl RoundsRunner<'_> {
         let experiment = self.experiment;
         let (budget, threads) = (
             search_budget(experiment, AFTER_VIOLATION.count_of(Work::STEP)),
-            experiment.question.budget.threads(),
+            experiment.resources.threads,
         );
         let symmetry = !experiment.question.search.no_symmetry
             && experiment.instrumentation().properties.is_empty();

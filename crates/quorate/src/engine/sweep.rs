@@ -12,7 +12,7 @@ use quorate_simulator::{CheckedRun, EVENTS_MAX, RunPlan, SeedSweep, SweepProgres
 use crate::engine::NetworkRunner;
 use crate::engine::shards::{SweepShardResults, Swept, merge_shards, resume_results, save_results};
 use crate::error::{Error, Result, refuse};
-use crate::evidence::{Counterexample, Evidence, Finding, Gap, Source, Stop};
+use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source, Stop};
 use crate::note::Note;
 use crate::progress::simulating;
 use crate::question::{Method, Question, SWEEP_RUNS, Sweep};
@@ -254,13 +254,13 @@ impl NetworkRunner<'_> {
                 *required,
                 match untested >> index & 1 {
                     _ if tally.violations.contains_key(required.name) => continue,
-                    _ if is_incomplete || tally.runs == 0 => Finding::Open(Gap::Stopped),
+                    _ if is_incomplete || tally.runs == 0 => Finding::Open(OpenReason::Stopped),
                     // Runs that end before liveness is due say nothing about it.
                     _ if required.class.is_liveness()
                         && self.network.scripted.end_time.is_some()
                         && tally.unsettled > 0 =>
                     {
-                        Finding::Open(Gap::Pending)
+                        Finding::Open(OpenReason::Pending)
                     }
                     0 => Finding::Sampled,
                     _ => Finding::Vacuous,

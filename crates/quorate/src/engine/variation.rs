@@ -6,6 +6,7 @@ use quorate_kernel::{Claim, Group};
 
 use crate::experiment::Experiment;
 use crate::question::{Question, Values};
+use crate::scope::Dimension;
 
 /// How many processes more than the default a drawn group may have.
 const MORE_PROCESSES: u16 = 2;
@@ -29,9 +30,15 @@ pub(super) fn draw_variation(
     let has_other_model = !claims.is_empty() && random.chance(eighths / 2);
     if has_other_model {
         let claim = random.pick(&claims);
-        drawn.model.timing = Some(claim.timing).filter(|timing| *timing != descriptor.timing);
-        drawn.model.links = Some(claim.links).filter(|links| *links != descriptor.links);
-        drawn.model.faults = Some(claim.faults).filter(|faults| *faults != descriptor.faults);
+        if claim.timing != descriptor.timing {
+            drawn.model.timing = Some(claim.timing);
+        }
+        if claim.links != descriptor.links {
+            drawn.model.links = Some(claim.links);
+        }
+        if claim.faults != descriptor.faults {
+            drawn.model.faults = Some(claim.faults);
+        }
         drawn.subject.set = claim.settings().into_iter().chain(drawn.subject.set).collect();
         bound = claim.within;
     }
@@ -43,7 +50,7 @@ pub(super) fn draw_variation(
     if !groups.is_empty() && (has_other_model || random.chance(eighths)) {
         drawn = drawn.group(random.pick(&groups));
     }
-    if random.chance(4) && is_trusted {
+    if random.chance(4) && is_trusted && experiment.may_vary(&Dimension::Values) {
         drawn.subject.values = Some(Values::Count(3));
     }
     if !descriptor.one_input && !descriptor.has_own_problem && random.chance(eighths / 3) {
@@ -72,23 +79,25 @@ pub(super) fn without_unclaimed_restarts(
     drawn.with(question).ok()
 }
 
-/// Returns one claim for each model, bound and setting other than those of the protocol itself.
+/// Returns one claim for each model, bound and setting other than those of the protocol itself,
+/// unless it would change what the question names.
 fn claims_in_other_models(experiment: &Experiment) -> Vec<&Claim> {
     let terms =
         |claim: &Claim| (claim.timing, claim.links, claim.faults, claim.within.text, claim.only);
+    let named = &experiment.question.model;
     let mut known = vec![terms(&experiment.descriptor.claim(""))];
-    let mut is_new = |claim: &&Claim| {
-        let is_new = !known.contains(&terms(claim));
-        known.push(terms(claim));
-        is_new
-    };
-    experiment
-        .descriptor
-        .claims
-        .iter()
-        .filter(|claim| claim.is_promise())
-        .filter(&mut is_new)
-        .collect()
+
+    let mut claims = Vec::new();
+    for claim in experiment.descriptor.claims.iter() {
+        let keeps_named = named.timing.is_none_or(|timing| timing == claim.timing)
+            && named.links.is_none_or(|links| links == claim.links)
+            && named.faults.is_none_or(|faults| faults == claim.faults);
+        if claim.is_promise() && keeps_named && !known.contains(&terms(claim)) {
+            known.push(terms(claim));
+            claims.push(claim);
+        }
+    }
+    claims
 }
 
 /// Returns the smallest groups that tolerate the usual number of faults, and one fault more. A

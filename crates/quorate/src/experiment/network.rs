@@ -240,7 +240,7 @@ fn model(experiment: &Experiment) -> SystemModel {
         fifo: fifo || descriptor.fifo && !replaces_order && !reorder,
         queues_self_messages: queue_self_messages || descriptor.queues_self_messages,
         duplicates: !no_duplicates && !counts_losses && (descriptor.duplicates || given.is_some()),
-        restarts: experiment.has_restarts(experiment.faults),
+        restarts: experiment.restarts_beside(experiment.faults),
         lossy_disks: lossy_disks
             || script.iter().any(|event| matches!(event, Event::Crash { lost_records: 1.., .. })),
         flips_max: experiment.flips,
@@ -260,7 +260,7 @@ fn roles(experiment: &Experiment) -> Roles {
     if descriptor.roles.is_empty() {
         return Roles::default();
     }
-    let (has_restarts, is_asked) = (experiment.has_restarts(faults), !descriptor.has_restarts());
+    let (has_restarts, is_asked) = (experiment.restarts_beside(faults), !descriptor.has_restarts());
     let mut next = group.n;
     let others = Vec::from_iter(descriptor.roles.iter().map(|role| {
         let f = if faults == Faults::Crash { role.f } else { 0 };

@@ -65,28 +65,6 @@ impl Experiment {
             .collect()
     }
 
-    /// Returns what narrows the runs down to some beginnings, each as a phrase.
-    pub(crate) fn restrictions(&self) -> Vec<String> {
-        let Question { model, script, .. } = &self.question;
-        let traitors = self
-            .traitors
-            .iter()
-            .map(|(who, _)| format!("the traitor {}", self.names.process(*who)));
-        let inputs =
-            self.inputs.iter().map(|all| format!("the inputs {}", self.input_names(all).join(",")));
-        let others = [
-            (
-                script.iter().any(|event| !matches!(event.kind(), "traitor" | "request" | "delay")),
-                "the events given",
-            ),
-            (script.iter().any(|event| event.kind() == "delay"), "the delays given"),
-            (self.has_requests(), "the requests given"),
-            (model.requests_first && self.network.is_some(), "requests that come first"),
-        ];
-        let others = others.into_iter().filter(|(is_so, _)| *is_so).map(|(_, text)| text.into());
-        inputs.chain(traitors).chain(others).collect()
-    }
-
     /// Returns which processes have inputs, unless the question gives those.
     fn input_premise(&self) -> Option<String> {
         let kinds = self.input_kinds();

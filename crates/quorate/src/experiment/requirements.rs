@@ -10,7 +10,7 @@ use quorate_trace::text::hint;
 
 use crate::error::{Error, Result, refuse};
 use crate::experiment::{Experiment, Network};
-use crate::question::Method;
+use crate::task::Task;
 
 /// The largest number of requirements besides `no-panic`. The engines keep sets of them in 64 bits.
 const REQUIREMENTS_MAX: usize = 62;
@@ -82,15 +82,17 @@ impl Experiment {
                 .claims
                 .iter()
                 .all(|claim| claim.applies_with(&settings) || !claim.applies_with(&[]));
-        let is_of_one_size = !self.question.is_about_all_sizes();
-        match (self.question.method, is_of_one_size && self.is_outside_bound()) {
-            (Method::Run, _) => Unclaimed::Elsewhere,
+        let is_outside_bound = self.is_outside_bound();
+        match self.task {
+            Task::Run => Unclaimed::Elsewhere,
+            Task::Sweep if is_outside_bound => Unclaimed::All,
+            Task::Sweep | Task::AllSizes if is_own_model => Unclaimed::Nothing,
+            Task::Sweep | Task::AllSizes => Unclaimed::Elsewhere,
             // On a network, the rest of the problem gets jobs of its own.
-            (Method::Check, true) if self.network.is_some() => Unclaimed::Elsewhere,
-            (_, true) => Unclaimed::All,
+            _ if is_outside_bound && self.network.is_some() => Unclaimed::Elsewhere,
+            _ if is_outside_bound => Unclaimed::All,
             _ if is_own_model => Unclaimed::Nothing,
-            (Method::Check, _) if is_of_one_size => Unclaimed::Safety,
-            _ => Unclaimed::Elsewhere,
+            _ => Unclaimed::Safety,
         }
     }
 
@@ -102,8 +104,11 @@ impl Experiment {
             return SystemAssumptions { links, ..SystemAssumptions::synchronous(group, faults) };
         };
         // A script also times the actions. Only its run shows whether a timer misses its duration.
-        let timing =
-            if network.breaks_synchrony(!self.is_timed()) { Timing::Partial } else { model.timing };
+        let timing = if network.breaks_synchrony(!self.scope.has_exact_durations()) {
+            Timing::Partial
+        } else {
+            model.timing
+        };
         // Claims speak of the group, which does not restart if only a role is made to.
         let spares_group = self.descriptor.has_restarts() && !self.descriptor.restarts;
         let restarts = model.restarts && !spares_group;
@@ -116,7 +121,7 @@ impl Experiment {
         let is_empty = count == 0
             && named.is_empty()
             && !claims.iter().any(|claim| is_no_panic(claim.requirement));
-        if is_empty && self.question.method != Method::Run && self.reachability().count() == 0 {
+        if is_empty && self.task != Task::Run && self.reachability().count() == 0 {
             let (name, failure) = (self.descriptor.name, (self.code.no_panic)().name);
             let remedy = left_out
                 .first()
@@ -160,7 +165,7 @@ impl Experiment {
             let one = self.find_requirement(&known, name)?;
             if self.is_auxiliary(one.name) {
                 assert!(self.judges_auxiliary_outputs(), "{} must have no alias", one.name);
-                if self.question.search.undecided.is_some() {
+                if matches!(self.task, Task::Bivalence(_)) {
                     refuse!("undecided" => "a search for a run without a decision does not judge \
                         {name}: leave out one of the two");
                 }

@@ -144,8 +144,31 @@ pub(super) fn commander(
     }
 }
 
-/// Returns the names of the values and processes of a question.
-pub(super) fn names(descriptor: &ProtocolDescriptor, question: &Question) -> Result<Names> {
+/// Returns the names of the values, and of all processes of `group` that have one.
+pub(super) fn names_in_group(
+    descriptor: &ProtocolDescriptor,
+    question: &Question,
+    group: Group,
+    parent: Option<&Experiment>,
+) -> Result<Names> {
+    let mut names = given_names(descriptor, question)?;
+    let by_role = names_by_role(descriptor, group);
+
+    // A derived question has no labels, but its runs are shown with those of its parent. Names that
+    // come from roles fit only a group of the same size.
+    if let Some(parent) = parent
+        && names.processes.is_empty()
+        && (by_role.is_empty() || parent.group.n == group.n)
+    {
+        names.processes.clone_from(&parent.names.processes);
+    }
+
+    names.processes.extend(by_role.into_iter().skip(names.processes.len()));
+    Ok(names)
+}
+
+/// Returns the names of the values and processes that a question gives.
+fn given_names(descriptor: &ProtocolDescriptor, question: &Question) -> Result<Names> {
     let processes = question.labels.names.clone();
     for (id, name) in processes.iter().enumerate() {
         let is_word =
@@ -162,7 +185,7 @@ pub(super) fn names(descriptor: &ProtocolDescriptor, question: &Question) -> Res
 }
 
 /// Returns the names that all processes have by their roles, or none if they go by their ids.
-pub(super) fn names_by_role(descriptor: &ProtocolDescriptor, group: Group) -> Vec<String> {
+fn names_by_role(descriptor: &ProtocolDescriptor, group: Group) -> Vec<String> {
     if descriptor.roles.is_empty() && descriptor.singular.is_empty() {
         return Vec::new();
     }

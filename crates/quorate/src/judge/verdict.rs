@@ -26,9 +26,11 @@ impl Deref for Verdict {
 }
 
 impl Verdict {
-    /// Returns the verdict with the record of the jobs behind it.
-    pub(crate) fn with_jobs(self, jobs: Vec<JobRecord>) -> Self {
-        Self(Report { jobs, ..self.0 })
+    /// Returns the verdict with the record of the jobs behind it, and the plan's notes on them.
+    pub(crate) fn with_jobs(mut self, jobs: Vec<JobRecord>, notes: Vec<Note>) -> Self {
+        self.0.jobs = jobs;
+        self.0.notes.extend(notes);
+        self
     }
 
     /// Asserts that every run within the bounds was searched, and none violates a requirement.

@@ -1,18 +1,21 @@
-//! The strategy that proves the monotone requirements for any number of ballots (decision 0064).
+//! The stage that proves the monotone requirements for any number of ballots (decision 0064).
 //!
 //! What stays bounded is the number of clients and the length of logs. Both begin small, and are
-//! raised while the work is likely to last.
+//! raised while the work is likely to last. Each proof replaces the one before it, which it covers.
 
-use super::bounds::with_proposers;
+use super::bounds::inputs_of_proposers;
 use super::scheduler::Scheduler;
 use crate::ballot_certificate;
+use crate::coverage::Covered;
 use crate::engine::{Engine, NetworkRunner};
 use crate::error::Result;
 use crate::evidence::Evidence;
 use crate::experiment::Experiment;
-use crate::judge::exceeded_bound;
+use crate::judge::exceeds_limits;
 use crate::note::Note;
-use crate::question::{Bounds, Max};
+use crate::question::Max;
+use crate::scope::Limit;
+use crate::task::Task;
 use crate::work::Work;
 
 /// The work of all searches together, if the question leaves the rounds open.
@@ -29,116 +32,177 @@ const LEAST_GROWTH_OF_LOGS: u64 = 8;
 const SIZES: [(Option<u16>, u16); 6] =
     [(Some(1), 1), (Some(2), 1), (Some(2), 2), (None, 2), (None, 3), (None, 4)];
 
-/// Tries the proof, if the runs so far have asked for a ballot. If the question asks for any number
-/// of rounds, a note says why there is none.
-pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    let mut covered = scheduler.ledger.evidence.iter().filter_map(|one| one.covered.as_ref());
-    let has_ballots = covered.any(|covered| covered.has_new_ballot());
-    let obstacle = NetworkRunner::new(asked)?.ballot_obstacle().or((!has_ballots).then_some(
-        "no handler asks for a ballot. A proof needs the opaque types Ballot or Epoch in place of \
-         numbers",
-    ));
-    let obstacle = match obstacle {
-        None => search(scheduler, asked)?,
-        obstacle => obstacle,
-    };
-    if asked.question.has_any_rounds() && scheduler.ledger.is_clean() {
-        let note = obstacle.map(|why| Note::NoBallotProof(asked.descriptor.ballots, why.into()));
-        let written = ballot_certificate::write(asked, &scheduler.ledger.evidence)?;
-        let notes = note.into_iter().chain(written).collect();
-        scheduler.accept(Evidence { notes, ..Evidence::new(asked) });
-    }
-    Ok(())
+/// How the series of searches has ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ending {
+    /// The method does not apply, or the first search was too large. The clause says which.
+    NoSearch(&'static str),
+    /// A search has given a proof, and a larger one has met an obstacle.
+    ObstacleBeyondProof,
+    /// The evidence says all that there is to say.
+    Done,
 }
 
-/// Searches while the work lasts. Returns a clause if it has not even lasted for one search.
-fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<&'static str>> {
-    let is_asked = asked.question.has_any_rounds();
-    let mut left = match asked.question.budget.budget {
+/// The last search that has given a proof.
+struct Proved {
+    experiment: Experiment,
+    work: Work,
+    /// Whether its bound on the entries of a log has cut off a run.
+    limits_entries: bool,
+}
+
+/// Tries the proof, if the runs so far have asked for a ballot. If the question asks for any number
+/// of rounds, a note says why there is none.
+pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
+    let evidence = &scheduler.ledger.evidence;
+    let has_ballots =
+        evidence.iter().any(|found| found.covered.as_ref().is_some_and(Covered::has_new_ballot));
+
+    let ending = if let Some(obstacle) = NetworkRunner::new(asked)?.ballot_obstacle() {
+        Ending::NoSearch(obstacle)
+    } else if !has_ballots {
+        Ending::NoSearch(
+            "no handler asks for a ballot. A proof needs the opaque types Ballot or Epoch in place \
+             of numbers",
+        )
+    } else {
+        search(scheduler, asked)?
+    };
+
+    if asked.task == Task::AllBallots && scheduler.ledger.is_clean() {
+        let mut notes = Vec::new();
+        if let Ending::NoSearch(why) = ending {
+            notes.push(Note::NoBallotProof(asked.descriptor.ballots, why.into()));
+        }
+        notes.extend(ballot_certificate::write(asked, &scheduler.ledger.evidence)?);
+        scheduler.accept(Evidence { notes, ..Evidence::new(asked) });
+    }
+    Ok(ending)
+}
+
+/// Searches the sizes in turn while the work lasts.
+fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
+    let is_asked = asked.task == Task::AllBallots;
+    let mut work_left = match asked.resources.time {
         Some(time) => Work::seconds(time.as_secs_f64() * if is_asked { 0.7 } else { 0.3 }),
         None if is_asked => ASKED_WORK,
         None => USUAL_WORK,
     };
-    let (mut last, mut has_log) = (None::<(Experiment, Work)>, true);
+
+    let mut proved: Option<Proved> = None;
     for experiment in experiments(asked)? {
-        if let Some((previous, work)) = &last {
-            // A bound that the question gives must be reached, whatever it takes.
-            let given = asked.question.bounds.max_entries;
-            let is_needed = given > previous.question.bounds.max_entries && has_log;
-            let growth = if has_log { LEAST_GROWTH_OF_LOGS } else { LEAST_GROWTH };
-            if !has_log && previous.inputs == experiment.inputs {
+        if let Some(last) = &proved {
+            // If no run has reached the bound on entries, a higher one gives the same search.
+            if !last.limits_entries && last.experiment.inputs == experiment.inputs {
                 continue;
-            } else if left < work.times(growth) && !is_needed {
+            }
+            if !is_worth_trying(asked, last, work_left) {
                 break;
             }
         }
-        let purpose = if last.is_none() { "proof" } else { "wider proof" };
-        let mut evidence = scheduler.attempt(purpose, &experiment, Engine::Ballots, Some(left))?;
+
+        let purpose = if proved.is_none() { "proof" } else { "wider proof" };
+        let mut evidence =
+            scheduler.attempt(purpose, &experiment, Engine::Ballots, Some(work_left))?;
         // The search covers any number of timeouts and restarts, whatever the question allows.
-        if evidence.counterexamples().any(|(_, run)| exceeded_bound(asked, run).is_some()) {
+        if evidence.counterexamples().any(|(_, found)| exceeds_limits(asked, found)) {
             let why = "it has met a violation beyond the given bounds. Leave those out".into();
-            let notes = vec![Note::NoBallotProof(asked.descriptor.ballots, why)];
-            evidence = Evidence { notes, ..Evidence::new(asked) };
+            evidence = Evidence { ballot_obstacle: Some(why), ..Evidence::new(asked) };
         }
+
         let Some(found) = evidence.search_findings() else {
-            let is_out_of_work =
-                last.is_none() && evidence.notes.is_empty() && evidence.stopped.is_none();
-            for note in &mut evidence.notes {
-                let Note::NoBallotProof(_, why) = note else { continue };
-                if !is_asked {
-                    *why = "ask with --rounds any to see what is in the way".into();
-                }
-                if last.is_some() {
-                    *note = Note::NoWiderProof(std::mem::take(why));
-                }
-            }
-            scheduler.accept(evidence);
-            return Ok(is_out_of_work.then_some("it needs more work (raise it with --budget)"));
+            return Ok(end_without_result(scheduler, asked, evidence, proved.is_some()));
         };
-        (left, has_log) = (left.without(evidence.work), found.cut_off.entries);
-        last = Some((experiment, evidence.work));
+        work_left = work_left.without(evidence.work);
+        proved =
+            Some(Proved { experiment, work: evidence.work, limits_entries: found.cut_off.entries });
         scheduler.replace_saturated(evidence);
         if !scheduler.ledger.is_clean() {
             break;
         }
     }
-    Ok(None)
+    Ok(Ending::Done)
+}
+
+/// Returns true if the search after the `last` one is likely to fit into the work that is left.
+fn is_worth_trying(asked: &Experiment, last: &Proved, work_left: Work) -> bool {
+    if !last.limits_entries {
+        return work_left >= last.work.times(LEAST_GROWTH);
+    }
+
+    // A bound that the question gives must be reached, whatever it takes.
+    let entries = |experiment: &Experiment| experiment.scope.limits.count(Limit::Entries);
+    entries(asked) > entries(&last.experiment) || work_left >= last.work.times(LEAST_GROWTH_OF_LOGS)
+}
+
+/// Accepts the evidence of a search that has met an obstacle or was not finished, with a note on it.
+fn end_without_result(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    mut evidence: Evidence,
+    has_proof: bool,
+) -> Ending {
+    let mut ending = Ending::Done;
+    if let Some(mut why) = evidence.ballot_obstacle.take() {
+        // An obstacle takes many lines, which only those want who have asked for this proof.
+        if asked.task != Task::AllBallots {
+            why = "ask with --rounds any to see what is in the way".into();
+        }
+        if has_proof {
+            evidence.notes.push(Note::NoWiderProof(why));
+            ending = Ending::ObstacleBeyondProof;
+        } else {
+            evidence.notes.push(Note::NoBallotProof(asked.descriptor.ballots, why));
+        }
+    } else if !has_proof && evidence.stopped.is_none() {
+        ending = Ending::NoSearch("it needs more work (raise it with --budget)");
+    }
+
+    scheduler.accept(evidence);
+    ending
 }
 
 /// Returns the different experiments of the [`SIZES`] that the question allows.
 fn experiments(asked: &Experiment) -> Result<Vec<Experiment>> {
-    let (runner, given) = (NetworkRunner::new(asked)?, &asked.question.bounds);
-    let mut question = asked.question.clone().rounds(Max::Any);
-    if asked.question.has_any_rounds() && question.subject.require.is_empty() {
-        question.subject.require = runner.monotone().into_iter().map(String::from).collect();
-    }
-    // The proof forgets what happened in a ballot at its end, so it cannot count votes. Their
-    // outputs would also tie a proposer to the acceptor beside it, which the proof must keep apart.
-    if runner.required.iter().any(|required| asked.is_auxiliary(required.name)) {
-        let provable = runner.monotone().into_iter().filter(|name| !asked.is_auxiliary(name));
-        question.subject.require = provable.map(String::from).collect();
-    }
-    let restarts = asked.model().is_some_and(|model| model.restarts).then_some(Max::Any);
-    question.bounds = Bounds {
-        max_timeouts: given.max_timeouts.or(Some(Max::Any)),
-        max_crashes: given.max_crashes.or(restarts),
-        max_restarts: given.max_restarts.or(restarts),
-        ..given.clone()
-    };
+    let runner = NetworkRunner::new(asked)?;
+    let mut question = asked.question.clone();
     for (key, value) in asked.descriptor.ballot_settings {
         question.subject.set.entry((*key).into()).or_insert((*value).into());
     }
-    let mut all = Vec::<Experiment>::new();
-    // With one proposal, all that decide once agree anyway.
-    for (proposers, usual) in SIZES.into_iter().skip(runner.decides_once().into()) {
-        let mut sized = with_proposers(asked, question.clone(), proposers)?;
-        let entries =
-            given.max_entries.map_or(usual, |most| if usual == 1 { most.min(1) } else { most });
-        sized.bounds.max_entries = Some(entries);
-        if all.iter().all(|known| known.question != sized) {
-            all.push(asked.with(sized)?);
-            all.last_mut().into_iter().for_each(|new| new.unclaimed = asked.unclaimed);
+
+    // The proof forgets what happened in a ballot at its end, so it cannot count votes. Their
+    // outputs would also tie a proposer to the acceptor beside it, which the proof must keep apart.
+    // A certificate names its requirements, so a question for one does too.
+    let judges_votes = runner.required.iter().any(|required| asked.is_auxiliary(required.name));
+    if judges_votes || asked.task == Task::AllBallots && question.subject.require.is_empty() {
+        let provable = runner.monotone().into_iter().filter(|name| !asked.is_auxiliary(name));
+        question.subject.require = provable.map(String::from).collect();
+    }
+
+    let mut limits = asked.scope.limits.clone();
+    limits.set(Limit::Rounds, Max::Any);
+    limits.set_default(Limit::Timeouts, Max::Any);
+    if asked.has_restarts() {
+        limits.set_default(Limit::Crashes, Max::Any);
+        limits.set_default(Limit::Restarts, Max::Any);
+    }
+
+    // With one proposal, all processes that decide once agree anyway.
+    let sizes = if runner.decides_once() { &SIZES[1..] } else { &SIZES[..] };
+    let mut experiments = Vec::<Experiment>::new();
+    for &(proposers, usual_entries) in sizes {
+        question.subject.inputs = inputs_of_proposers(asked, proposers)?;
+        // Even if the question gives the entries, the smallest searches come first.
+        let entries = match asked.scope.limits.count(Limit::Entries) {
+            Some(given) if usual_entries > 1 => given,
+            _ => usual_entries,
+        };
+        limits.set(Limit::Entries, entries);
+
+        let experiment = asked.restricted(question.clone(), &limits)?;
+        if experiments.iter().all(|known| known.scope != experiment.scope) {
+            experiments.push(experiment);
         }
     }
-    Ok(all)
+    Ok(experiments)
 }

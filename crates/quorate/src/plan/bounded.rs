@@ -1,5 +1,10 @@
-//! The strategy for a question that gives bounds. Saturated and breadth-first searches take turns,
-//! since either can be far smaller than the other.
+//! The stages for a question that gives bounds.
+//!
+//! Two engines can search every run within bounds. The breadth-first search decides any
+//! requirement, and finds shortest counterexamples. The saturated search decides only the *monotone*
+//! ones, which stay violated once they are. It has the runs of links that lose, duplicate and
+//! reorder, so on better links it may have violations that are not real. Either engine can be far
+//! faster than the other, so they take turns.
 
 use quorate_kernel::Links;
 use quorate_kernel::any::is_no_panic;
@@ -10,155 +15,254 @@ use super::scheduler::Scheduler;
 use super::{bounds, finite, follow_up, saturated};
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::Result;
-use crate::evidence::{Evidence, Finding, Scope, Source};
+use crate::evidence::{Evidence, Source};
 use crate::experiment::{Experiment, Required};
 use crate::question::Max;
+use crate::scope::Limit;
+use crate::task::Task;
 use crate::work::Work;
 
 /// The work of a breadth-first search that is over before a saturated one is worth its start.
 const TINY: Work = Work::STATE.times(10_000);
 
-/// Searches every run within the bounds. Returns the experiment of the breadth-first search.
-pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experiment>> {
-    let bounded = &bounds::completed(asked)?;
-    if let Some(steps) = asked.question.search.undecided {
-        return scheduler.run("search", bounded, Engine::Bivalence(steps), None).map(|()| None);
-    }
-    let runner = NetworkRunner::new(bounded)?;
-    let monotone = runner.monotone();
-    let is_other = |own: &&Required| !monotone.contains(&own.name) && !is_no_panic(own.name);
-    let others = Vec::from_iter(runner.required.iter().filter(is_other));
-    let (searched, safety) = split_by_restarts(bounded, &others)?;
-    if scheduler.ledger.is_proved() {
-        // Weaker links have given the proof.
-    } else if monotone.is_empty()
-        && searched.question.bounds.has_any()
-        && asked.deadline().is_none()
-    {
-        finite::on_any_links(scheduler, &searched, as_asked(&searched), USUAL.times(3))?;
-    } else if monotone.is_empty() {
-        breadth_first::whole(scheduler, &searched)?;
-        raise_timeouts(scheduler, asked, &searched)?;
-    } else {
-        take_turns(scheduler, bounded, &searched, !others.is_empty())?;
-    }
-    if let Some(safety) = safety.filter(|_| scheduler.ledger.is_clean()) {
-        finite::on_any_links(scheduler, &safety, Search::FINITE, USUAL)?;
-    }
-    follow_up::deadlock(scheduler, asked)?;
-    Ok(Some(searched))
+/// The experiments of a bounded check.
+struct Searches {
+    /// The question with the defaults of the bounds that it leaves out.
+    bounded: Experiment,
+    /// The experiment of the breadth-first search. No process is correct in an endless cycle of
+    /// crashes, so if liveness is judged, this has one restart in place of any number.
+    breadth_first: Experiment,
+    /// Whether the two differ in that way.
+    has_fewer_restarts: bool,
+    has_monotone: bool,
+    /// The requirements that only the breadth-first search can decide.
+    non_monotone: Vec<Required>,
 }
 
-/// Raises a bound on timeouts that the question does not give, while the search stays small.
+/// Searches every run within the bounds. Returns the experiment of the breadth-first search.
+pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experiment>> {
+    let bounded = bounds::with_defaults(asked)?;
+    if let Task::Bivalence(steps) = asked.task {
+        scheduler.run("search", &bounded, Engine::Bivalence(steps), None)?;
+        return Ok(None);
+    }
+    let searches = Searches::new(bounded)?;
+
+    // 1. The main search, unless weaker links have given the proof already.
+    if !scheduler.ledger.is_proved() {
+        searches.decide(scheduler, asked)?;
+    }
+
+    // 2. The safety that the main search has had with fewer restarts than were asked for.
+    if let Some(safety) = searches.safety_with_all_restarts()?
+        && scheduler.ledger.is_clean()
+    {
+        finite::on_any_links(scheduler, &safety, Search::FINITE, USUAL)?;
+    }
+
+    // 3. Invariants hold trivially in a protocol that gets stuck, so a clean one is tested for that.
+    follow_up::deadlock(scheduler, asked)?;
+    Ok(Some(searches.breadth_first))
+}
+
+impl Searches {
+    fn new(bounded: Experiment) -> Result<Self> {
+        let runner = NetworkRunner::new(&bounded)?;
+        let monotone = runner.monotone();
+        let mut non_monotone = runner.required;
+        non_monotone
+            .retain(|required| !monotone.contains(&required.name) && !is_no_panic(required.name));
+
+        let has_liveness = non_monotone.iter().any(|required| required.class.is_liveness());
+        let has_fewer_restarts = has_liveness && bounded.scope.limits.names_any_restarts();
+        let breadth_first = if has_fewer_restarts {
+            bounded.with_limit(Limit::Crashes, Max::Any)?.with_limit(Limit::Restarts, 1)?
+        } else {
+            bounded.clone()
+        };
+
+        let has_monotone = !monotone.is_empty();
+        Ok(Self { bounded, breadth_first, has_fewer_restarts, has_monotone, non_monotone })
+    }
+
+    /// Returns the experiment for the safety that is not monotone, if the breadth-first search has
+    /// had too few restarts for it.
+    fn safety_with_all_restarts(&self) -> Result<Option<Experiment>> {
+        let safety = self.non_monotone.iter().filter(|required| !required.class.is_liveness());
+        let names = Vec::from_iter(safety.map(|required| required.name.to_owned()));
+        if !self.has_fewer_restarts || names.is_empty() {
+            return Ok(None);
+        }
+
+        let mut question = self.bounded.question.clone();
+        question.subject.require = names;
+        self.bounded.with(question).map(Some)
+    }
+
+    /// Chooses the engines for the main search.
+    fn decide(&self, scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+        let is_shared = asked.resources.sharing.is_some();
+
+        if self.has_monotone && !is_shared {
+            return self.take_turns(scheduler);
+        }
+        if self.has_monotone {
+            // Only the breadth-first search can be shared, so it takes every turn that it can.
+            breadth_first::whole(scheduler, &self.breadth_first)?;
+            if self.has_fewer_restarts
+                && scheduler.ledger.is_clean()
+                && !scheduler.ledger.is_stopped()
+            {
+                saturated::search(scheduler, &self.bounded, None)?;
+            }
+            return Ok(());
+        }
+
+        // Without a count of faults the states may be endless, so such a search gets limited work
+        // unless the user has provided for a long one.
+        let may_be_endless = self.breadth_first.scope.limits.names_endless_runs();
+        if may_be_endless && asked.deadline().is_none() && !is_shared {
+            let search = as_asked(&self.breadth_first);
+            finite::on_any_links(scheduler, &self.breadth_first, search, USUAL.times(3))?;
+            return Ok(());
+        }
+
+        breadth_first::whole(scheduler, &self.breadth_first)?;
+        if !may_be_endless {
+            raise_timeouts(scheduler, asked, &self.breadth_first)?;
+        }
+        Ok(())
+    }
+
+    /// Lets the saturated search begin, and the breadth-first search decide what is left.
+    fn take_turns(&self, scheduler: &mut Scheduler) -> Result<()> {
+        let may_be_endless = self.bounded.scope.limits.names_endless_runs();
+        if self.non_monotone.is_empty() {
+            self.alternate(scheduler)?;
+        } else {
+            // The breadth-first search must run anyway, so the other gets only a short turn. With
+            // endless runs it is the only one that can finish, and gets all the work it needs.
+            self.saturate(scheduler, if may_be_endless { None } else { Some(2.0) })?;
+        }
+
+        // The counterexample of a saturated search is real, but seldom the shortest.
+        if matches!(scheduler.ledger.violation(), Some(Source::Saturated(_))) {
+            return self.search_briefly(scheduler, "shorter run", USUAL);
+        }
+        if !needs_another_turn(&scheduler.ledger) {
+            return Ok(());
+        }
+        if !may_be_endless {
+            return breadth_first::whole(scheduler, &self.breadth_first);
+        }
+
+        let search = Search {
+            liveness: Some(SHORT_LIVENESS),
+            is_optional: !self.non_monotone.is_empty(),
+            ..Search::WHOLE
+        };
+        let work = Some(scaled(&self.bounded, USUAL));
+        scheduler.run("search", &self.breadth_first, Engine::Search(search), work)
+    }
+
+    /// If all requirements are monotone, either engine can answer alone. They get growing turns
+    /// until one has.
+    fn alternate(&self, scheduler: &mut Scheduler) -> Result<()> {
+        let limits = &self.bounded.scope.limits;
+        let may_be_endless = limits.names_endless_runs();
+        let has_worst_links = self.has_worst_links();
+
+        // On better links a breadth-first search may be tiny. With any restarts it is also the only
+        // one that needs no bound on the retries of a request.
+        if !has_worst_links || limits.names_any_restarts() {
+            self.search_briefly(scheduler, "first search", TINY)?;
+        }
+        if !needs_another_turn(&scheduler.ledger) {
+            return Ok(());
+        }
+        let needs_more_work =
+            self.saturate(scheduler, Some(if has_worst_links { 15.0 } else { 10.0 }))?;
+
+        // More work is wasted on better links, where most runs of the saturated search were not
+        // asked for, and on a check that only follows a failed proof for all ballots.
+        let is_fallback = scheduler.ledger.asked.task == Task::AllBallots;
+        if !needs_more_work || is_fallback || !(has_worst_links || may_be_endless) {
+            return Ok(());
+        }
+        self.search_briefly(scheduler, "search", USUAL.times(2))?;
+        if needs_another_turn(&scheduler.ledger) {
+            self.saturate(scheduler, if may_be_endless { None } else { Some(60.0) })?;
+        }
+        Ok(())
+    }
+
+    /// Returns true if the saturated search has exactly the runs that were asked for.
+    fn has_worst_links(&self) -> bool {
+        self.bounded
+            .model()
+            .is_some_and(|model| model.links == Links::Lossy && model.duplicates && !model.fifo)
+    }
+
+    /// Gives the saturated search a turn of so many `seconds` of work, or an unlimited one. Returns
+    /// true if it has failed only for lack of work.
+    fn saturate(&self, scheduler: &mut Scheduler, mut seconds: Option<f64>) -> Result<bool> {
+        // If the breadth-first search may be the only one that can answer, it keeps half of a budget.
+        let may_fail = !self.has_worst_links() && !self.bounded.scope.limits.names_endless_runs();
+        if may_fail && let Some(time) = self.bounded.resources.time {
+            seconds = seconds.map(|seconds| seconds.min(time.as_secs_f64() / 2.0));
+        }
+        saturated::search(scheduler, &self.bounded, seconds.map(Work::seconds))
+    }
+
+    /// Gives the breadth-first search a turn. If that is too short, it says nothing.
+    fn search_briefly(
+        &self,
+        scheduler: &mut Scheduler,
+        purpose: &'static str,
+        work: Work,
+    ) -> Result<()> {
+        let search = Search { is_optional: true, ..as_asked(&self.bounded) };
+        scheduler.run(purpose, &self.breadth_first, Engine::Search(search), Some(work))
+    }
+}
+
+/// Returns true if nothing is violated or stopped, and no search has decided every requirement.
+fn needs_another_turn(ledger: &Ledger) -> bool {
+    let ends_the_turns = |evidence: &Evidence| {
+        // A breadth-first search that leaves a requirement open would do so again.
+        let leaves_work = evidence.is_saturated()
+            && evidence.findings.iter().any(|(_, finding)| finding.is_open());
+        evidence.stopped.is_some() || evidence.network_search().is_some() && !leaves_work
+    };
+    ledger.is_clean() && !ledger.evidence.iter().any(ends_the_turns)
+}
+
+/// If the question does not give the bound on timeouts, this raises it while the search stays tiny,
+/// because the default is often one too few for a bug to show.
 fn raise_timeouts(
     scheduler: &mut Scheduler,
     asked: &Experiment,
     searched: &Experiment,
 ) -> Result<()> {
-    let is_chosen = asked.question.bounds.max_timeouts.is_none()
-        && !asked.question.files.is_shared()
-        && asked.question.search.probabilities.is_none();
-    for timeouts in DEEPER_TIMEOUTS.into_iter().filter(|_| is_chosen) {
-        let last = scheduler.ledger.evidence.last().filter(|_| scheduler.ledger.is_clean());
-        let Some((Scope::Network(scope, _), Some(found))) =
-            last.map(|last| (&last.scope, last.search_findings()))
-        else {
+    // Probabilities are computed for one bound, which must stay the same.
+    if asked.scope.limits.named(Limit::Timeouts).is_some() || asked.task.needs_state_graph() {
+        return Ok(());
+    }
+
+    for timeouts in DEEPER_TIMEOUTS {
+        let Some(last) = scheduler.ledger.evidence.last() else { break };
+        let (Some(search), Some(found)) = (last.network_search(), last.search_findings()) else {
             break;
         };
-        if !found.cut_off.timers
-            || found.stopped.is_some()
-            || Work::STATE.times(found.explored.states) > TINY
-        {
+        let is_tiny = found.stopped.is_none() && Work::STATE.times(found.explored.states) <= TINY;
+        if !scheduler.ledger.is_clean() || !found.cut_off.timers || !is_tiny {
             break;
         }
-        if scope.timeouts_max.is_some_and(|most| most < timeouts) {
-            let deeper = searched.with(searched.question.clone().max_timeouts(timeouts))?;
+
+        if search.timeouts_max.is_some_and(|most| u16::from(most) < timeouts) {
+            let deeper = searched.with_limit(Limit::Timeouts, timeouts)?;
             scheduler.run("more timeouts", &deeper, Engine::Search(Search::FINITE), Some(BRIEF))?;
         }
     }
     Ok(())
-}
-
-/// Decides the monotone requirements of `bounded`, and all requirements of `searched`. `has_others`
-/// says whether some requirements are not monotone.
-fn take_turns(
-    scheduler: &mut Scheduler,
-    bounded: &Experiment,
-    searched: &Experiment,
-    has_others: bool,
-) -> Result<()> {
-    let (bounds, has_any) = (&bounded.question.bounds, bounded.question.bounds.has_any());
-    let search = |scheduler: &mut Scheduler, purpose, work| {
-        let engine = Engine::Search(Search { is_optional: true, ..as_asked(bounded) });
-        scheduler.run(purpose, searched, engine, Some(work))
-    };
-    // The saturated search has the runs of links that lose, repeat and reorder, and no others.
-    let is_exact = bounded
-        .model()
-        .is_some_and(|model| model.links == Links::Lossy && model.duplicates && !model.fifo);
-    // Where the breadth-first search may be the only one that can answer, it gets half the budget.
-    let budget = bounded.question.budget.budget.filter(|_| !is_exact && !has_any);
-    let most = budget.map_or(f64::INFINITY, |time| time.as_secs_f64() / 2.0);
-    let saturate = |scheduler: &mut Scheduler, seconds: Option<f64>| {
-        saturated::search(scheduler, bounded, seconds.map(|own| Work::seconds(most.min(own))))
-    };
-    if has_others {
-        saturate(scheduler, (!has_any).then_some(2.0))?;
-    } else {
-        // Only the breadth-first search has no bound on the retries of a request.
-        if !is_exact || bounds.has_any_restarts() {
-            search(scheduler, "first search", TINY)?;
-        }
-        let seconds = if is_exact { 15.0 } else { 10.0 };
-        let needs_more_work = is_open(&scheduler.ledger) && saturate(scheduler, Some(seconds))?;
-        // On better links, the saturated search has many runs that were not asked for.
-        let may_end = !scheduler.ledger.asked.question.has_any_rounds();
-        if needs_more_work && may_end && (is_exact || has_any) {
-            search(scheduler, "search", USUAL.times(2))?;
-            if is_open(&scheduler.ledger) {
-                saturate(scheduler, (!has_any).then_some(60.0))?;
-            }
-        }
-    }
-    if matches!(scheduler.ledger.violation(), Some(Source::Saturated(_))) {
-        search(scheduler, "shorter run", USUAL)
-    } else if !is_open(&scheduler.ledger) {
-        Ok(())
-    } else if has_any {
-        // Without a count of faults, the breadth-first search seldom has an end.
-        let liveness = Some(SHORT_LIVENESS);
-        let engine = Engine::Search(Search { liveness, is_optional: has_others, ..Search::WHOLE });
-        scheduler.run("search", searched, engine, Some(scaled(bounded, USUAL)))
-    } else {
-        breadth_first::whole(scheduler, searched)
-    }
-}
-
-/// Returns true if nothing is violated or spent, and no search has settled every requirement.
-fn is_open(ledger: &Ledger) -> bool {
-    let has_gap = |evidence: &Evidence| {
-        evidence.findings.iter().any(|(_, finding)| matches!(finding, Finding::Open(_)))
-    };
-    let settles = |evidence: &Evidence| {
-        matches!(evidence.scope, Scope::Network(..))
-            && !(evidence.is_saturated() && has_gap(evidence))
-    };
-    ledger.is_clean() && !ledger.evidence.iter().any(|one| settles(one) || one.stopped.is_some())
-}
-
-/// Returns an experiment for liveness, and one for the other requirements as they were asked. No
-/// process is correct in a cycle of crashes, so liveness gets one restart in place of any.
-fn split_by_restarts(
-    asked: &Experiment,
-    required: &[&Required],
-) -> Result<(Experiment, Option<Experiment>)> {
-    let (liveness, safety): (Vec<&Required>, Vec<_>) =
-        required.iter().partition(|required| required.class.is_liveness());
-    if !asked.question.bounds.has_any_restarts() || liveness.is_empty() {
-        return Ok((asked.clone(), None));
-    }
-    let once = asked.with(asked.question.clone().max_crashes(Max::Any).max_restarts(1))?;
-    let mut question = asked.question.clone();
-    question.subject.require = safety.iter().map(|required| required.name.into()).collect();
-    Ok((once, (!safety.is_empty()).then(|| asked.with(question)).transpose()?))
 }

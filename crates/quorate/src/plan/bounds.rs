@@ -1,70 +1,68 @@
 //! The bounds that the plan chooses where a question gives none.
+//!
+//! Each function returns an experiment whose scope lies within the asked one, and keeps whatever the
+//! question names. What a search of it leaves out becomes a gap, which the verdict states.
 
-use quorate_checker::network::SearchScope;
-use quorate_kernel::{Faults, Group, Inputs, ProofBounds, Timing};
+use quorate_kernel::{Faults, Inputs, ProofBounds, Timing};
 
 use crate::engine::NetworkRunner;
 use crate::error::Result;
 use crate::experiment::Experiment;
-use crate::question::{Bounds, Max, Question};
+use crate::question::Max;
+use crate::scope::{Limit, Limits};
 use crate::script::{Event, Strategy};
+use crate::task::Task;
 
 /// The highest bound on rounds beside any restarts or timeouts, unless one is given.
 const USUAL_ROUNDS: u16 = 2;
 
-/// Returns the experiment of another question, unless the protocol refuses it.
-pub(super) fn valid(asked: &Experiment, question: Question) -> Option<Experiment> {
-    asked.with(question).ok().filter(|experiment| experiment.requirements().is_ok())
-}
+/// Returns the experiment of a question that gives some bounds, with defaults for the others. A
+/// limit that is still not named then gets the checker's default.
+pub(super) fn with_defaults(asked: &Experiment) -> Result<Experiment> {
+    let given = &asked.scope.limits;
+    let counts_faults = [Limit::Timeouts, Limit::Crashes, Limit::Restarts]
+        .into_iter()
+        .any(|limit| given.named(limit).is_some());
+    // Rounds that are simulated with timers end by themselves. Under synchrony a timeout is an
+    // ordinary step, so a search with the few that a protocol declares would hardly begin.
+    let needs_many_timeouts = asked.descriptor.in_rounds
+        || asked.timing() == Timing::Synchronous && !asked.waits_for_messages();
 
-/// Returns a question that gives some bounds, with the defaults of the others.
-pub(super) fn completed(asked: &Experiment) -> Result<Experiment> {
-    let Question { bounds, search, files, .. } = &asked.question;
-    let has_counts = bounds.max_timeouts.or(bounds.max_crashes).or(bounds.max_restarts).is_some();
-    let is_timed_synchrony = asked.timing() == Timing::Synchronous && !asked.waits_for_messages();
-    let bounds = match asked.model().map(|model| SearchScope::for_model(model, false)) {
-        // A search that can be continued may be wide.
-        Some(widest) if files.has_checkpoint() && !has_counts => Bounds {
-            max_timeouts: widest.timeouts_max.map(Max::Count),
-            max_crashes: Some(widest.crashes.into()),
-            max_restarts: Some(widest.restarts.into()),
-            ..bounds.clone()
-        },
-        // Rounds that are simulated with timers end by themselves. Under synchrony a timeout is an
-        // ordinary step, so a search without any would hardly begin.
-        _ if has_counts || asked.descriptor.in_rounds || is_timed_synchrony => bounds.clone(),
-        _ if search.undecided.is_some() => {
-            Bounds { max_timeouts: None, max_lies: bounds.max_lies, ..declared(asked) }
+    let mut limits = given.clone();
+    if !counts_faults && !needs_many_timeouts {
+        limits = declared_limits(asked);
+        limits.name(Limit::Lies, given.named(Limit::Lies));
+        // A run that stays undecided must be fair, so all of its timers fire.
+        if matches!(asked.task, Task::Bivalence(_)) {
+            limits.name(Limit::Timeouts, None);
         }
-        _ => Bounds { max_lies: bounds.max_lies, ..declared(asked) },
-    };
-    let mut question = Question { bounds, ..asked.question.clone() };
-    // The adapter of a library gets its last round as a parameter.
-    let has_last_round =
-        asked.capabilities.has_opaque_states() && question.subject.set.contains_key("rounds");
-    if question.bounds.has_any() && !asked.descriptor.in_rounds && !has_last_round {
-        question
-            .subject
-            .rounds
-            .get_or_insert(USUAL_ROUNDS.min(asked.descriptor.proof.rounds).into());
     }
-    asked.with(question)
+
+    // The adapter of a library gets its last round as a parameter.
+    let has_last_round = asked.descriptor.in_rounds
+        || asked.capabilities.has_opaque_states()
+            && asked.question.subject.set.contains_key("rounds");
+    if limits.names_endless_runs() && !has_last_round {
+        limits.set_default(Limit::Rounds, USUAL_ROUNDS.min(asked.descriptor.proof.rounds));
+    }
+    asked.with_limits(&limits)
 }
 
-/// Returns the bounds within which the protocol says that a search ends in seconds.
-pub(super) fn declared(asked: &Experiment) -> Bounds {
-    let (search, has_traitors) = (&asked.descriptor.search, asked.faults == Faults::Byzantine);
-    let has_restarts = asked.model().is_some_and(|model| model.restarts) && !has_traitors;
-    // With the usual one restart, a run has at most one crash more than those that last.
-    let lasting = asked.model().map_or(0, |model| model.faulty_max);
-    let crashes = asked.group.f.clamp(lasting, lasting + 1).clamp(1, 100);
-    let crashes = has_restarts.then_some(Max::Count(crashes as u8));
-    Bounds {
-        max_timeouts: Some(search.timers.into()),
-        max_lies: search.lies.filter(|_| has_traitors).map(Max::Count),
-        max_crashes: asked.question.bounds.max_crashes.or(crashes),
-        ..asked.question.bounds.clone()
+/// Returns the limits within which the protocol says that a search ends in seconds.
+pub(super) fn declared_limits(asked: &Experiment) -> Limits {
+    let declared = &asked.descriptor.search;
+    let mut limits = asked.scope.limits.clone();
+    limits.set(Limit::Timeouts, u16::from(declared.timers));
+
+    if asked.faults == Faults::Byzantine {
+        limits.name(Limit::Lies, declared.lies.map(Max::Count));
+    } else if asked.has_restarts() {
+        // With the usual one restart, a run has at most one crash more than those that last.
+        let lasting = asked.model().map_or(0, |model| model.faulty_max);
+        let crashes = asked.group.f.clamp(lasting, lasting + 1).clamp(1, 100);
+        limits.set_default(Limit::Crashes, crashes);
     }
+    limits
 }
 
 /// Returns the timing of a first search. What holds under asynchrony holds under partial synchrony,
@@ -73,109 +71,131 @@ pub(super) fn first_timing(asked: &Experiment) -> Timing {
     if asked.timing() == Timing::Partial { Timing::Asynchronous } else { asked.timing() }
 }
 
-/// Returns the question with what it leaves open taken from the protocol's default search.
-pub(super) fn narrowed(asked: &Experiment, timing: Timing, timeouts: u8) -> Result<Experiment> {
-    let (search, Group { n, f }) = (&asked.descriptor.search, asked.group);
-    let mut narrow = asked.question.clone().timing(timing);
-    narrow.bounds = Bounds { max_timeouts: Some(timeouts.into()), ..declared(asked) };
-    narrow.subject.rounds = search.rounds.map(Max::Count);
-    narrow.model.links = narrow.model.links.or(search.links);
+/// Returns the experiment of a first search, which takes what the question leaves open from the
+/// protocol's default search.
+pub(super) fn narrowed(asked: &Experiment, timing: Timing, timeouts: u16) -> Result<Experiment> {
+    let declared = &asked.descriptor.search;
+    let mut limits = declared_limits(asked);
+    limits.set(Limit::Timeouts, timeouts);
+    limits.name(Limit::Rounds, declared.rounds.map(Max::Count));
+
+    let mut question = asked.question.clone().timing(timing);
+    question.model.links = question.model.links.or(declared.links);
     if asked.inputs.is_none() {
-        for (key, value) in search.settings {
-            narrow.subject.set.entry((*key).into()).or_insert((*value).into());
+        for (key, value) in declared.settings {
+            question.subject.set.entry((*key).into()).or_insert((*value).into());
         }
         if let Some(inputs) = declared_inputs(asked) {
-            narrow = narrow.inputs(inputs);
+            question = question.inputs(inputs);
             // One vector of inputs proves nothing, so late requests are left to the random runs.
-            narrow.model.requests_first = true;
+            question.model.requests_first = true;
         }
     }
-    let has_one_traitor = asked.faults == Faults::Byzantine && f == 1;
-    if search.only_last_is_byzantine && has_one_traitor && asked.traitors.is_empty() {
-        narrow.script.push(Event::Traitor { process: n - 1, strategy: Strategy::Worst });
+    if declared.only_last_is_byzantine && has_one_unnamed_traitor(asked) {
+        let process = asked.group.n - 1;
+        question.script.push(Event::Traitor { process, strategy: Strategy::Worst });
     }
-    let mut narrow = asked.with(narrow)?;
-    if search.links.is_none() {
-        narrow.unclaimed = asked.unclaimed;
+
+    // On worse links than it assumes, the protocol claims other requirements.
+    if declared.links.is_some() {
+        limits.write_to(&mut question);
+        return asked.with(question);
     }
-    Ok(narrow)
+    asked.restricted(question, &limits)
 }
 
-/// Returns the input of each process in the protocol's default search, if that names any.
-fn declared_inputs(asked: &Experiment) -> Option<Vec<&'static str>> {
+fn has_one_unnamed_traitor(asked: &Experiment) -> bool {
+    asked.faults == Faults::Byzantine && asked.group.f == 1 && asked.traitors.is_empty()
+}
+
+/// Returns the input of each process in the protocol's default search, if that names any. The last
+/// one that it names stands for all further processes.
+fn declared_inputs(asked: &Experiment) -> Option<Vec<String>> {
     let inputs = asked.descriptor.search.inputs.split_terminator(',');
     let last = inputs.clone().next_back()?;
-    Some(inputs.chain(std::iter::repeat(last)).take(asked.everyone().size()).collect())
+    let padded = inputs.chain(std::iter::repeat(last)).take(asked.everyone().size());
+    Some(padded.map(String::from).collect())
 }
 
-/// Returns the question with these bounds for what it leaves open.
+/// Returns the experiment of a proof within these bounds, unless the protocol refuses it. The
+/// question must give no bounds itself.
 pub(super) fn within(asked: &Experiment, bounds: ProofBounds) -> Option<Experiment> {
-    let ProofBounds {
-        rounds,
-        timeouts,
-        restarts,
-        retries: _,
-        lies,
-        any_traitor,
-        proposers,
-        settings,
-    } = bounds;
-    let max = |count: Option<u8>| count.map_or(Max::Any, Max::Count);
-    let (mut question, has_traitors) =
-        (asked.question.clone().rounds(rounds), asked.faults == Faults::Byzantine);
-    let has_restarts = asked.model()?.restarts && !has_traitors;
-    question.bounds = Bounds {
-        max_timeouts: Some(max(timeouts)),
-        max_crashes: has_restarts.then_some(Max::Any),
-        max_restarts: Some(if has_restarts { max(restarts) } else { Max::Count(0) }),
-        max_lies: lies.filter(|_| has_traitors).map(Max::Count),
-        ..Bounds::default()
-    };
+    let ProofBounds { rounds, timeouts, restarts, retries, lies, any_traitor, proposers, settings } =
+        bounds;
+    let bound = |count: Option<u8>| count.map_or(Max::Any, |count| Max::Count(count.into()));
+    asked.model()?;
+
+    let mut limits = Limits::default();
+    limits.set(Limit::Rounds, rounds);
+    limits.set(Limit::Timeouts, bound(timeouts));
+    limits.set(Limit::Retries, bound(retries));
+    limits.set(Limit::Restarts, 0);
+    if asked.faults == Faults::Byzantine {
+        limits.name(Limit::Lies, lies.map(Max::Count));
+    } else if asked.has_restarts() {
+        // The restarts bound the crashes.
+        limits.set(Limit::Crashes, Max::Any);
+        limits.set(Limit::Restarts, bound(restarts));
+    }
+
+    let mut question = asked.question.clone();
+    question.subject.inputs = inputs_of_proposers(asked, proposers).ok()?;
     for (key, value) in settings {
         question.subject.set.entry((*key).into()).or_insert((*value).into());
     }
-    question = with_proposers(asked, question, proposers).ok()?;
     let is_last = asked.descriptor.search.only_last_is_byzantine;
-    if (is_last || !any_traitor) && has_traitors && asked.group.f == 1 && asked.traitors.is_empty()
-    {
+    if (is_last || !any_traitor) && has_one_unnamed_traitor(asked) {
         let process = if is_last { asked.group.n - 1 } else { 0 };
         question.script.push(Event::Traitor { process, strategy: Strategy::Worst });
     }
-    let mut narrow = asked.with(question).ok()?;
-    narrow.unclaimed = asked.unclaimed;
-    Some(narrow)
+    asked.restricted(question, &limits).ok()
 }
 
-/// Returns a question in which so many processes get an input, in turn 0 and 1, unless the one that
-/// was asked says which do.
-pub(super) fn with_proposers(
+/// Returns the inputs with which so many processes propose, in turn 0 and 1. For `None`, or if the
+/// plan may not choose, it returns those of the question, which are empty for every vector.
+pub(super) fn inputs_of_proposers(
     asked: &Experiment,
-    question: Question,
     proposers: Option<u16>,
-) -> Result<Question> {
+) -> Result<Vec<String>> {
     let all_propose = asked.input_kinds().iter().all(|kind| *kind == Inputs::Values);
-    let is_open = all_propose && asked.inputs.is_none() && !asked.has_requests();
-    let Some(count) = proposers.filter(|_| is_open) else { return Ok(question) };
-    // A process without an input is one whose request has not come yet.
-    let is_late = NetworkRunner::new(asked)?.instance.plan_generator.late_requests;
-    let input = |who: u16| {
-        if who < count || !is_late {
-            asked.names.values[usize::from(who % 2)].as_str()
-        } else {
-            "-"
-        }
+    let may_choose = all_propose && asked.inputs.is_none() && !asked.has_requests();
+    let count = match proposers {
+        Some(count) if may_choose => count,
+        _ => return Ok(asked.question.subject.inputs.clone()),
     };
-    let declared =
-        declared_inputs(asked).filter(|all| count >= asked.group.n && !all.contains(&"-"));
-    Ok(question.inputs(declared.unwrap_or_else(|| (0..asked.everyone().n).map(input).collect())))
+
+    // If all propose, the protocol knows best which vector is the hardest.
+    if let Some(declared) = declared_inputs(asked)
+        && count >= asked.group.n
+        && declared.iter().all(|input| input != "-")
+    {
+        return Ok(declared);
+    }
+
+    // A process without an input is one whose request has not come yet. That is a run of the asked
+    // scope only if requests may be late.
+    let may_be_late = NetworkRunner::new(asked)?.instance.plan_generator.late_requests;
+    let mut inputs = Vec::new();
+    for process in 0..asked.everyone().n {
+        if process < count || !may_be_late {
+            inputs.push(asked.names.values[usize::from(process % 2)].clone());
+        } else {
+            inputs.push("-".into());
+        }
+    }
+    Ok(inputs)
 }
 
-/// Returns the question with each single parameter changed, within small bounds.
+/// Returns the variations of the question in which one parameter has another of its declared
+/// values, each within small bounds. They are made on demand, since only the first few are searched.
 pub(super) fn with_one_parameter_changed(asked: &Experiment) -> impl Iterator<Item = Experiment> {
-    let is_open = |key: &str| asked.is_open() && !asked.question.subject.set.contains_key(key);
-    let ranges = asked.descriptor.ranges.iter().filter(move |(key, _)| is_open(key));
+    let mut questions = Vec::new();
+    for (key, values) in asked.descriptor.ranges {
+        if asked.has_variations && !asked.question.subject.set.contains_key(*key) {
+            questions.extend(values.iter().map(|value| asked.question.clone().set(key, value)));
+        }
+    }
+
     let bounds = ProofBounds { proposers: Some(2), ..ProofBounds::USUAL };
-    ranges
-        .flat_map(|(key, values)| values.iter().map(|value| asked.question.clone().set(key, value)))
-        .filter_map(move |question| within(&asked.with(question).ok()?, bounds))
+    questions.into_iter().filter_map(move |question| within(&asked.with(question).ok()?, bounds))
 }

@@ -1,15 +1,16 @@
-//! The breadth-first searches that several strategies use, and their amounts of work.
+//! The breadth-first searches that several stages use, and their amounts of work.
 
 use quorate_kernel::DefaultSearch;
 
-use super::bounds::{completed, first_timing, narrowed};
+use super::bounds::{first_timing, narrowed, with_defaults};
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
 use crate::engine::{Engine, Search};
 use crate::error::Result;
 use crate::evidence::{Evidence, Source};
 use crate::experiment::Experiment;
-use crate::question::Question;
+use crate::scope::Limit;
+use crate::task::Task;
 use crate::work::Work;
 
 /// The work of a search for a shorter run, a deeper bound or an unclaimed requirement.
@@ -21,33 +22,42 @@ pub(super) const LIVENESS: Work = Work::seconds(60.0);
 /// The work for infinite runs, if the question names neither.
 pub(super) const SHORT_LIVENESS: Work = Work::seconds(3.0);
 /// The bounds on timeouts to which a search is raised while it stays small.
-pub(super) const DEEPER_TIMEOUTS: [u8; 5] = [1, 2, 4, 8, 16];
+pub(super) const DEEPER_TIMEOUTS: [u16; 5] = [1, 2, 4, 8, 16];
 
 /// Returns `work` once for each twenty seconds of the budget, and at least once.
 pub(super) fn scaled(asked: &Experiment, work: Work) -> Work {
-    work.times(asked.question.budget.budget.map_or(1, |time| time.as_secs().div_ceil(20).max(1)))
+    work.times(asked.resources.time.map_or(1, |time| time.as_secs().div_ceil(20).max(1)))
 }
 
-/// Returns the options of a search that the question itself asks for.
+/// Returns the options of a search that the question itself asks for. If there is a budget, only
+/// that limits the search for infinite runs.
 pub(super) fn as_asked(asked: &Experiment) -> Search {
-    Search { liveness: asked.deadline().is_none().then_some(LIVENESS), ..Search::WHOLE }
+    let liveness = if asked.deadline().is_some() { None } else { Some(LIVENESS) };
+    Search { liveness, ..Search::WHOLE }
 }
 
-/// Searches every run within the bounds of the experiment, until the budget is spent. If the
-/// question is about any number of rounds, the search may have no end, and its work is limited.
+/// Searches every run within the bounds of the experiment, until the budget is spent. This is the
+/// search that a checkpoint or further hosts are for.
 pub(super) fn whole(scheduler: &mut Scheduler, experiment: &Experiment) -> Result<()> {
-    let work = scheduler.ledger.asked.question.has_any_rounds().then(|| scaled(experiment, USUAL));
-    scheduler.run("search", experiment, Engine::Search(as_asked(experiment)), work)
+    // After a failed proof for all ballots the search only looks for a bug, and may have no end.
+    let is_fallback = scheduler.ledger.asked.task == Task::AllBallots;
+    let work = if is_fallback { Some(scaled(experiment, USUAL)) } else { None };
+
+    let is_shared = experiment.resources.sharing.is_some();
+    let search = Search { is_shared, ..as_asked(experiment) };
+    scheduler.run("search", experiment, Engine::Search(search), work)
 }
 
-/// Returns true if the protocol leaves the bounds of its search to the plan.
+/// Returns true if the protocol leaves the bounds of its search to the plan: it declares none, or
+/// is searched only because the durations of its timers can be followed.
 pub(super) fn may_deepen(asked: &Experiment) -> bool {
-    let own = &asked.descriptor;
-    own.search == DefaultSearch::WHOLE || own.default_search.is_none() && asked.is_timed()
+    let descriptor = &asked.descriptor;
+    descriptor.search == DefaultSearch::WHOLE
+        || descriptor.default_search.is_none() && asked.scope.keeps_timer_order()
 }
 
 /// Returns true if a search may still improve the answer: something is not proved, or the best
-/// violation is a probe's, which is not the simplest.
+/// counterexample is a probe's, which is not minimised.
 pub(super) fn is_unanswered(ledger: &Ledger) -> bool {
     matches!(ledger.violation(), Some(Source::Probe)) || ledger.is_unproved()
 }
@@ -86,18 +96,22 @@ pub(super) fn briefly(scheduler: &mut Scheduler, asked: &Experiment) -> Result<(
     with_work(scheduler, asked, BRIEF)
 }
 
-/// Makes the small searches of a follow-up question, with so much work for the first.
+/// Makes the small searches of a follow-up question, with so much work for the first. They are all
+/// optional, because a follow-up question may not make the verdict inconclusive.
 pub(super) fn with_work(scheduler: &mut Scheduler, asked: &Experiment, work: Work) -> Result<()> {
-    let Question { subject, bounds, .. } = &asked.question;
+    if asked.network.is_none() {
+        return scheduler.run("search", asked, Engine::Rounds, None);
+    }
+
     let liveness = Some(SHORT_LIVENESS.divided_by(3));
     let engine = Engine::Search(Search { liveness, ..Search::OPTIONAL });
     let work = Some(scaled(asked, work));
-    if asked.network.is_none() {
-        scheduler.run("search", asked, Engine::Rounds, None)
-    } else if bounds.max_timeouts.is_some() || subject.rounds.is_some() {
-        scheduler.run("search", &completed(asked)?, engine, work)
-    } else {
-        scheduler.run("search", &narrowed(asked, first_timing(asked), 0)?, engine, work)?;
-        deepen(scheduler, asked)
+
+    // If the question bounds the length of its runs, one search is all that it asks for.
+    let limits = &asked.scope.limits;
+    if limits.named(Limit::Timeouts).is_some() || limits.named(Limit::Rounds).is_some() {
+        return scheduler.run("search", &with_defaults(asked)?, engine, work);
     }
+    scheduler.run("search", &narrowed(asked, first_timing(asked), 0)?, engine, work)?;
+    deepen(scheduler, asked)
 }

@@ -1,89 +1,106 @@
-//! The strategy that proves the monotone requirements where a question gives no bounds. It begins
-//! with small bounds, and raises them one at a time while its work lasts: iterative deepening.
+//! The stages that prove the monotone requirements where a question gives no bounds. They begin
+//! with small bounds, and widen the scope step by step while the work lasts: iterative deepening.
+//!
+//! The ledger keeps only the widest proof. A search that runs out of work says nothing, so a failed
+//! step costs work and never a proof.
 
 use std::collections::VecDeque;
 
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Faults, ProofBounds};
 
-use super::bounds::{with_one_parameter_changed, within};
-use super::saturated::{COUNT_MAX, Saturator};
+use super::bounds::{inputs_of_proposers, with_one_parameter_changed, within};
+use super::saturated::Saturator;
 use super::scheduler::Scheduler;
 use crate::coverage::Covered;
 use crate::engine::NetworkRunner;
 use crate::error::Result;
 use crate::evidence::{Evidence, SaturationResult};
-use crate::experiment::Experiment;
-use crate::judge::are_proved;
+use crate::experiment::{Experiment, Widening};
+use crate::judge::is_settled;
 use crate::note::Note;
-use crate::question::Question;
+use crate::scope::Limit;
 use crate::work::Work;
 
 /// The work of all searches together, without a budget.
 const USUAL_WORK: Work = Work::seconds(4.0);
-/// The work that no raise may use. Most raises fail, so it is kept for the first proof alone.
+/// The work that no wider search may use. Most of them fail, so it is kept for the first proof.
 const RESERVE: Work = Work::seconds(1.5);
-/// A raised bound is tried only if so many times the work of the last proof is left.
+/// A wider search is tried only if so many times the work of the last proof is left.
 const LEAST_GROWTH: u64 = 2;
 /// The work that an attempt counts for at least.
 const LEAST_WORK: Work = Work::seconds(0.005);
-/// The work of a search that only looks for errors.
+/// The work of a search that only looks for bugs.
 const SIDE_WORK: Work = Work::seconds(0.4);
-/// The work of a search that only tells whether a raise lets idle code run.
+/// The work of a search that only tells whether a step exercises more code.
 const PROBE_WORK: Work = Work::seconds(0.08);
 
-/// Raises one bound of a proof, or returns `None` if that bound has ended no run.
-type Raise = fn(ProofBounds, &SaturationResult) -> Option<ProofBounds>;
+/// A way to widen a proof.
+#[derive(Clone, Copy)]
+enum Step {
+    /// Allows any number of something.
+    Lift(Limit),
+    /// Allows one more.
+    Raise(Limit),
+    AnyTraitor,
+    AnyInputs,
+    OneMoreProposer,
+}
 
-/// The ways to raise a bound, the largest steps first. They take turns, each until it has failed
-/// once.
-const RAISES: [Raise; 11] = [
-    |old, _| Some(ProofBounds { restarts: None, ..old }),
-    |old, _| Some(ProofBounds { lies: None, ..old }),
-    |old, _| Some(ProofBounds { any_traitor: true, ..old }),
-    |old, found| found.limits_retries.then_some(ProofBounds { retries: None, ..old }),
-    |old, _| Some(ProofBounds { proposers: None, ..old }),
-    |old, found| found.cut_off.timers.then_some(ProofBounds { timeouts: None, ..old }),
-    |old, found| {
-        let timeouts = Some(one_more(old.timeouts?)?);
-        found.cut_off.timers.then_some(ProofBounds { timeouts, ..old })
-    },
-    |old, found| {
-        let rounds = one_more(old.rounds.try_into().ok()?)?.into();
-        found.cut_off.rounds.then_some(ProofBounds { rounds, ..old })
-    },
-    |old, found| {
-        let retries = Some(one_more(old.retries?)?);
-        found.limits_retries.then_some(ProofBounds { retries, ..old })
-    },
-    |old, _| Some(ProofBounds { restarts: Some(one_more(old.restarts?)?), ..old }),
-    |old, _| Some(ProofBounds { proposers: Some(old.proposers?.checked_add(1)?), ..old }),
+/// The steps, the largest first. They take turns, each until it has failed once.
+const STEPS: [Step; 11] = [
+    Step::Lift(Limit::Restarts),
+    Step::Lift(Limit::Lies),
+    Step::AnyTraitor,
+    Step::Lift(Limit::Retries),
+    Step::AnyInputs,
+    Step::Lift(Limit::Timeouts),
+    Step::Raise(Limit::Timeouts),
+    Step::Raise(Limit::Rounds),
+    Step::Raise(Limit::Retries),
+    Step::Raise(Limit::Restarts),
+    Step::OneMoreProposer,
 ];
 
-/// Bounds for errors that need more leaders, or more restarts, than a proof may reach.
+/// Bounds for bugs that need more leaders, or more restarts, than a proof may reach.
 const OTHER_BOUNDS: [ProofBounds; 2] = [
     ProofBounds { rounds: 3, timeouts: Some(2), ..ProofBounds::RECOVERING },
     ProofBounds { restarts: Some(2), proposers: Some(1), ..ProofBounds::USUAL },
 ];
 
-fn one_more(count: u8) -> Option<u8> {
-    (count < COUNT_MAX).then(|| count + 1)
+/// An experiment that a proof is tried for.
+#[derive(Clone)]
+struct Candidate {
+    experiment: Experiment,
+    /// How many processes were given an input, or `None` for every vector of inputs.
+    proposers: Option<u16>,
 }
 
-/// The largest bounds within which some requirements are proved.
+/// The widest scope in which some requirements are proved.
 #[derive(Clone)]
 struct Proof {
-    bounds: ProofBounds,
+    candidate: Candidate,
     result: SaturationResult,
     /// The requirements that hold and were tested: bit k stands for requirement k.
     proved: u64,
-    covered: Covered,
+    coverage: Covered,
 }
 
 impl Proof {
-    /// Returns true if the runs of some evidence have exercised what those of the proof have not.
-    fn is_exceeded_by(&self, other: &Evidence) -> bool {
-        other.covered.as_ref().is_some_and(|covered| covered.exceeds(&self.covered))
+    /// Returns true if the runs of some evidence have exercised code that those of the proof have
+    /// not.
+    fn is_exceeded_by(&self, evidence: &Evidence) -> bool {
+        evidence.covered.as_ref().is_some_and(|coverage| coverage.exceeds(&self.coverage))
+    }
+
+    /// Returns false if a limit has ended no run of the proof, so that a higher one changes nothing.
+    fn is_limited_by(&self, limit: Limit) -> bool {
+        match limit {
+            Limit::Timeouts => self.result.cut_off.timers,
+            Limit::Rounds => self.result.cut_off.rounds,
+            Limit::Retries => self.result.limits_retries,
+            _ => true,
+        }
     }
 }
 
@@ -102,50 +119,57 @@ pub(super) fn prove<'d>(
     asked: &'d Experiment,
 ) -> Result<Option<Deepening<'d>>> {
     let runner = NetworkRunner::new(asked)?;
+    let evidence = &scheduler.ledger.evidence;
     let mut wanted = runner.monotone();
     // The proof for all ballots leaves out the requirements on votes. Unless they are named, they
     // are not worth a second, bounded proof: the verdict says that they were only tested.
-    let has_ballot_proof =
-        scheduler.ledger.evidence.iter().any(|evidence| evidence.ballots().is_some());
+    let has_ballot_proof = evidence.iter().any(|found| found.ballots().is_some());
     if has_ballot_proof && asked.question.subject.require.is_empty() {
         wanted.retain(|name| !asked.is_auxiliary(name));
     }
-    if are_proved(asked, &scheduler.ledger.evidence, &wanted) {
+    if wanted.iter().all(|name| is_settled(asked, evidence, name)) {
         return Ok(None);
     }
-    let budget = asked.question.budget.budget.map(|time| time.as_secs_f64().min(1e6));
-    let work_left =
-        budget.map_or(USUAL_WORK, |budget| Work::seconds((0.4 * budget).min(1.0 + 0.3 * budget)));
+
+    // About a third of a budget goes to the proofs, and the rest to the guided searches.
+    let work_left = asked.resources.time.map_or(USUAL_WORK, |time| {
+        let seconds = time.as_secs_f64().min(1e6);
+        Work::seconds((0.4 * seconds).min(1.0 + 0.3 * seconds))
+    });
     let mut deepening =
         Deepening { asked, saturator: Saturator::new(asked), work_left, best: None };
-    // With one proposal, all that decide once agree anyway.
-    let fewest_proposers = if runner.decides_once() { 2 } else { 1 };
-    let own = asked.descriptor.proof;
-    let smaller = Vec::from_iter((fewest_proposers..=2).rev().map(|count| ProofBounds {
-        proposers: Some(count),
-        settings: own.settings,
+
+    // With one proposal, all processes that decide once agree anyway.
+    let declared = asked.descriptor.proof;
+    let proposer_counts: &[u16] = if runner.decides_once() { &[2] } else { &[2, 1] };
+    let smaller = Vec::from_iter(proposer_counts.iter().map(|count| ProofBounds {
+        proposers: Some(*count),
+        settings: declared.settings,
         ..ProofBounds::USUAL
     }));
-    match own == ProofBounds::USUAL {
-        true => deepening.undeclared_proof(scheduler, &smaller)?,
-        false => deepening.declared_proof(scheduler, &smaller)?,
+    if declared == ProofBounds::USUAL {
+        deepening.undeclared_proof(scheduler, &smaller)?;
+    } else {
+        deepening.declared_proof(scheduler, &smaller)?;
     }
     Ok(deepening.best.is_some().then_some(deepening))
 }
 
 impl Deepening<'_> {
-    /// Looks for errors within other bounds, and then raises those of the proof.
+    /// Looks for bugs within other bounds, and then widens the scope of the proof.
     pub(super) fn widen(mut self, scheduler: &mut Scheduler) -> Result<()> {
-        self.look_for_errors(scheduler)?;
-        let wider = self.exercise_idle_code(scheduler)?;
-        self.raise(scheduler)?;
-        let is_wanted = |wider: &Evidence| {
-            scheduler.ledger.is_clean()
-                && self.best.as_ref().is_some_and(|best| best.is_exceeded_by(wider))
-        };
-        if let Some(wider) = wider.filter(is_wanted) {
-            let notes = vec![Note::IdleCode(Box::new(wider.experiment.explicit()))];
-            scheduler.accept(Evidence { notes, ..Evidence::new(self.asked) });
+        self.look_for_bugs(scheduler)?;
+        // A step that exercises more code is worth more than one that only adds states.
+        let too_large = self.exercise_idle_code(scheduler)?;
+        self.take_steps(scheduler)?;
+
+        // If the proof still misses that code, tell the user which longer check would cover it.
+        if let Some(wider) = too_large
+            && scheduler.ledger.is_clean()
+            && self.best.as_ref().is_some_and(|best| best.is_exceeded_by(&wider))
+        {
+            let note = Note::IdleCode(Box::new(wider.experiment.explicit()));
+            scheduler.accept(Evidence::of_note(self.asked, note));
         }
         Ok(())
     }
@@ -162,10 +186,12 @@ impl Deepening<'_> {
     /// Tries the bounds that the protocol declares, and then smaller ones. Those bounds are known
     /// to fit in its usual group, so they get most of the work.
     fn declared_proof(&mut self, scheduler: &mut Scheduler, smaller: &[ProofBounds]) -> Result<()> {
-        let own = self.asked.descriptor.proof;
-        for bounds in [&own].into_iter().chain(smaller.iter().filter(|bounds| **bounds != own)) {
+        let declared = self.asked.descriptor.proof;
+        let fallbacks = smaller.iter().copied().filter(|bounds| *bounds != declared);
+
+        for bounds in [declared].into_iter().chain(fallbacks) {
             let work = self.work_left.without(self.work_left.divided_by(8));
-            self.attempt(scheduler, "proof", *bounds, work)?;
+            self.first_attempt(scheduler, bounds, work)?;
             if self.has_proof() || !self.may_go_on(scheduler) {
                 break;
             }
@@ -180,45 +206,64 @@ impl Deepening<'_> {
         scheduler: &mut Scheduler,
         smaller: &[ProofBounds],
     ) -> Result<()> {
-        let (all, usual) = (self.work_left, self.question(ProofBounds::USUAL));
-        if self.question(smaller[0]) != usual {
-            self.attempt(scheduler, "proof", smaller[0], all.divided_by(2))?;
+        let total = self.work_left;
+        let half = total.divided_by(2);
+        let scope = |bounds| within(self.asked, bounds).map(|experiment| experiment.scope);
+        if scope(smaller[0]) != scope(ProofBounds::USUAL) {
+            self.first_attempt(scheduler, smaller[0], half)?;
         }
-        // The usual bounds need more work than the smaller ones, so they cannot fit if those do
-        // not.
-        if self.work_left > all.divided_by(2) && self.may_go_on(scheduler) {
-            self.work_left = all;
-            self.attempt(scheduler, "proof", ProofBounds::USUAL, all.divided_by(2))?;
+
+        // The usual bounds need more work than the smaller ones, so they cannot fit if those have
+        // used up their half.
+        if self.work_left > half && self.may_go_on(scheduler) {
+            self.work_left = total;
+            self.first_attempt(scheduler, ProofBounds::USUAL, half)?;
         }
+
         for bounds in &smaller[1..] {
             if !self.has_proof() && self.may_go_on(scheduler) {
-                self.attempt(scheduler, "proof", *bounds, self.work_left.divided_by(2))?;
+                self.first_attempt(scheduler, *bounds, self.work_left.divided_by(2))?;
             }
         }
         Ok(())
     }
 
-    /// Returns the question within some bounds, unless the protocol refuses it.
-    fn question(&self, bounds: ProofBounds) -> Option<Question> {
-        within(self.asked, bounds).map(|experiment| experiment.question)
+    /// Tries a proof within some bounds, unless the protocol refuses them.
+    fn first_attempt(
+        &mut self,
+        scheduler: &mut Scheduler,
+        bounds: ProofBounds,
+        work: Work,
+    ) -> Result<()> {
+        if let Some(experiment) = within(self.asked, bounds) {
+            let candidate = Candidate { experiment, proposers: bounds.proposers };
+            self.attempt(scheduler, "proof", &candidate, work)?;
+        }
+        Ok(())
     }
 
-    /// Makes brief searches that only look for errors: within other bounds, and with one parameter
+    /// Makes brief searches that only look for bugs: within other bounds, and with one parameter
     /// changed. They get half of the work that is left.
-    fn look_for_errors(&mut self, scheduler: &mut Scheduler) -> Result<()> {
+    fn look_for_bugs(&mut self, scheduler: &mut Scheduler) -> Result<()> {
+        // A process that tallies lies has so many local states that a brief search gets no depth.
         let asked = self.asked;
-        let each = SIDE_WORK.max(self.work_left.divided_by(16));
-        // The closures of processes that tally lies leave a brief search no depth.
-        let count = self.work_left.divided_by(2).count_of(each) as usize;
-        let count = if asked.faults == Faults::Byzantine { 0 } else { count };
-        let others = OTHER_BOUNDS.into_iter().filter_map(|bounds| within(asked, bounds));
-        for other in others.chain(with_one_parameter_changed(asked)).take(count) {
-            if !self.may_go_on(scheduler) || NetworkRunner::new(&other).is_err() {
+        if asked.faults == Faults::Byzantine {
+            return Ok(());
+        }
+
+        let work = SIDE_WORK.max(self.work_left.divided_by(16));
+        let count = self.work_left.divided_by(2).count_of(work) as usize;
+        let other_bounds = OTHER_BOUNDS.into_iter().filter_map(|bounds| within(asked, bounds));
+        for experiment in other_bounds.chain(with_one_parameter_changed(asked)).take(count) {
+            if !self.may_go_on(scheduler) || NetworkRunner::new(&experiment).is_err() {
                 continue;
             }
+
+            // What another setting needs of the abstraction says nothing about the proof.
             let mut saturator = self.saturator;
-            let evidence = saturator.attempt(scheduler, "other bounds", (&other, Some(0)), each)?;
+            let evidence = saturator.attempt(scheduler, "other bounds", &experiment, work)?;
             self.work_left = self.work_left.without(evidence.work.max(LEAST_WORK));
+            // In another setting, the protocol may not claim every requirement.
             if evidence.counterexamples().any(|(required, _)| required.promised) {
                 self.accept_violation(scheduler, evidence);
             }
@@ -226,126 +271,176 @@ impl Deepening<'_> {
         Ok(())
     }
 
-    /// Returns the bounds of a proof after a raise, if they allow more runs.
-    fn raised(&self, proof: &Proof, raise: Raise) -> Option<ProofBounds> {
-        raise(proof.bounds, &proof.result).filter(|raised| {
-            self.question(*raised).is_some_and(|next| {
-                Some(next) != self.question(proof.bounds) || raised.retries != proof.bounds.retries
-            })
-        })
+    /// Returns what a proof becomes by one step, if that adds runs.
+    fn widened(&self, proof: &Proof, step: Step) -> Option<Candidate> {
+        let asked = self.asked;
+        let mut proposers = proof.candidate.proposers;
+        let widening = match step {
+            Step::Lift(limit) | Step::Raise(limit) if !proof.is_limited_by(limit) => return None,
+            Step::Lift(limit) => Widening::Lift(limit),
+            Step::Raise(limit) => Widening::Raise(limit),
+            // The question or the protocol may have chosen the traitor.
+            Step::AnyTraitor
+                if !asked.traitors.is_empty() || asked.descriptor.search.only_last_is_byzantine =>
+            {
+                return None;
+            }
+            Step::AnyTraitor => Widening::AnyTraitor,
+            Step::AnyInputs => {
+                proposers = None;
+                Widening::Inputs(inputs_of_proposers(asked, proposers).ok()?)
+            }
+            Step::OneMoreProposer => {
+                proposers = Some(proposers?.checked_add(1)?);
+                Widening::Inputs(inputs_of_proposers(asked, proposers).ok()?)
+            }
+        };
+        Some(Candidate { experiment: proof.candidate.experiment.widen(&widening)?, proposers })
     }
 
-    /// If other runs have exercised something that the proof has not, finds the smallest raise with
-    /// which a brief search does too, and tries it first. Returns that search if its bounds are too
-    /// large for a proof.
+    /// If other runs have exercised code that the proof has not, finds the smallest step after
+    /// which a brief search does too, and takes that step first. Returns that brief search if its
+    /// scope is too large for a proof.
     fn exercise_idle_code(&mut self, scheduler: &mut Scheduler) -> Result<Option<Evidence>> {
-        let mut raises = RAISES.into_iter().rev();
-        while let (Some(raise), Some(proof)) = (raises.next(), self.best.clone()) {
-            let is_idle = scheduler.ledger.evidence.iter().any(|one| proof.is_exceeded_by(one));
-            if !is_idle || self.work_left <= PROBE_WORK || !self.may_go_on(scheduler) {
+        let mut steps = STEPS.into_iter().rev();
+        while let Some(step) = steps.next()
+            && let Some(proof) = self.best.clone()
+        {
+            let misses_code =
+                scheduler.ledger.evidence.iter().any(|evidence| proof.is_exceeded_by(evidence));
+            if !misses_code || self.work_left <= PROBE_WORK || !self.may_go_on(scheduler) {
                 break;
             }
-            let Some(raised) = self.raised(&proof, raise) else { continue };
-            let probe = self.search(scheduler, "idle code", raised, PROBE_WORK)?;
-            let Some(probe) = probe.filter(|one| proof.is_exceeded_by(one) || one.is_violated())
-            else {
+
+            let Some(wider) = self.widened(&proof, step) else { continue };
+            let Some(probe) = self.search(scheduler, "idle code", &wider, PROBE_WORK)? else {
                 continue;
             };
-            let left = self.work_left.without(RESERVE);
-            let is_proved = if probe.findings.is_empty() {
-                left > proof.result.work.times(LEAST_GROWTH)
-                    && self.attempt(scheduler, "wider proof", raised, left)?
+            if !proof.is_exceeded_by(&probe) && !probe.is_violated() {
+                continue;
+            }
+
+            // The probe has findings only if it was finished, and then it is the proof itself.
+            let work = self.work_left.without(RESERVE);
+            let is_proved = if !probe.findings.is_empty() {
+                self.accept(scheduler, &wider, probe.clone())
+            } else if work > proof.result.work.times(LEAST_GROWTH) {
+                self.attempt(scheduler, "wider proof", &wider, work)?
             } else {
-                self.accept(scheduler, raised, probe.clone())
+                false
             };
             if !is_proved {
                 return Ok(Some(probe));
             }
-            raises = RAISES.into_iter().rev();
+            steps = STEPS.into_iter().rev();
         }
         Ok(None)
     }
 
-    /// Raises the bounds of a proof while that is likely to succeed with the work that is left.
-    fn raise(&mut self, scheduler: &mut Scheduler) -> Result<()> {
-        // A raise that changes nothing now is idle until another one has succeeded.
-        let (mut raises, mut idle) = (VecDeque::from(RAISES), Vec::new());
-        while let (Some(raise), Some(proof)) = (raises.pop_front(), self.best.clone()) {
-            let (left, last) = (self.work_left.without(RESERVE), proof.result.work);
-            if left <= last.times(LEAST_GROWTH) || !self.may_go_on(scheduler) {
+    /// Widens the proof while that is likely to succeed with the work that is left.
+    fn take_steps(&mut self, scheduler: &mut Scheduler) -> Result<()> {
+        let mut queue = VecDeque::from(STEPS);
+        // A step that adds no run now may do so after another step has succeeded.
+        let mut postponed = Vec::new();
+
+        while let Some(step) = queue.pop_front()
+            && let Some(proof) = self.best.clone()
+        {
+            let available = self.work_left.without(RESERVE);
+            let last_work = proof.result.work;
+            if available <= last_work.times(LEAST_GROWTH) || !self.may_go_on(scheduler) {
                 break;
             }
-            let Some(raised) = self.raised(&proof, raise) else {
-                idle.push(raise);
+            let Some(wider) = self.widened(&proof, step) else {
+                postponed.push(step);
                 continue;
             };
-            let work = left.divided_by(3).max(last.times(4)).min(left);
-            if self.attempt(scheduler, "wider proof", raised, work)? {
-                raises.extend(idle.drain(..).chain([raise]));
+
+            // One failure may not use up the work of the smaller steps that follow.
+            let work = available.divided_by(3).max(last_work.times(4)).min(available);
+            if self.attempt(scheduler, "wider proof", &wider, work)? {
+                queue.extend(postponed.drain(..));
+                queue.push_back(step);
             }
         }
         Ok(())
     }
 
-    /// Searches within some bounds, and returns true if that gives a new best proof.
+    /// Searches a candidate, and returns true if that gives a new best proof.
     fn attempt(
         &mut self,
         scheduler: &mut Scheduler,
         purpose: &'static str,
-        bounds: ProofBounds,
+        candidate: &Candidate,
         work: Work,
     ) -> Result<bool> {
-        let evidence = self.search(scheduler, purpose, bounds, work)?;
-        Ok(evidence.is_some_and(|evidence| self.accept(scheduler, bounds, evidence)))
+        match self.search(scheduler, purpose, candidate, work)? {
+            Some(evidence) => Ok(self.accept(scheduler, candidate, evidence)),
+            None => Ok(false),
+        }
     }
 
-    /// Searches within some bounds, unless the protocol refuses them.
+    /// Searches a candidate, unless the protocol refuses it.
     fn search(
         &mut self,
         scheduler: &mut Scheduler,
         purpose: &'static str,
-        bounds: ProofBounds,
+        candidate: &Candidate,
         work: Work,
     ) -> Result<Option<Evidence>> {
-        let is_valid = |experiment: &Experiment| NetworkRunner::new(experiment).is_ok();
-        let Some(experiment) = within(self.asked, bounds).filter(is_valid) else { return Ok(None) };
+        if NetworkRunner::new(&candidate.experiment).is_err() {
+            return Ok(None);
+        }
+
         let mut evidence =
-            self.saturator.attempt(scheduler, purpose, (&experiment, bounds.retries), work)?;
-        // The note `RoundsUnreached` is meant for a bound that the user has given in vain.
+            self.saturator.attempt(scheduler, purpose, &candidate.experiment, work)?;
+        // This note is meant for a bound that the user has given in vain.
         evidence.notes.retain(|note| !matches!(note, Note::RoundsUnreached));
         self.work_left = self.work_left.without(evidence.work.max(LEAST_WORK));
         Ok(Some(evidence))
     }
 
     /// Puts a search in the place of the best proof, if it proves no less or has a violation.
-    /// Returns true for a proof. One that has tested nothing is kept only to be raised.
-    fn accept(&mut self, scheduler: &mut Scheduler, bounds: ProofBounds, found: Evidence) -> bool {
+    /// Returns true if it is the new best proof.
+    fn accept(
+        &mut self,
+        scheduler: &mut Scheduler,
+        candidate: &Candidate,
+        found: Evidence,
+    ) -> bool {
         let Some(result) = found.saturation else { return false };
         if found.is_violated() {
             self.accept_violation(scheduler, found);
             return false;
         }
-        let named = NetworkRunner::new(&found.experiment)
+
+        // A wider search may have a false alarm, and must not replace the proof of that requirement.
+        let judged = NetworkRunner::new(&found.experiment)
             .map_or(0, |runner| runner.mask(|required| !is_no_panic(required.name)));
-        let proved = result.holding & result.tested & named;
+        let proved = result.holding & result.tested & judged;
         let proves_less = self.best.as_ref().is_some_and(|best| best.proved & !proved != 0);
-        if result.holding & named == 0 || proves_less {
+        if result.holding & judged == 0 || proves_less {
             return false;
         }
-        let covered = found.covered.clone().unwrap_or_default();
-        self.best = Some(Proof { bounds, result, proved, covered });
+
+        let coverage = found.covered.clone().unwrap_or_default();
+        self.best = Some(Proof { candidate: candidate.clone(), result, proved, coverage });
+        // A search that has tested nothing is no proof, but a wider one may be.
         if proved != 0 {
             scheduler.replace_saturated(found);
         }
         true
     }
 
-    /// Accepts a violation, with a note if it has other parameters than were asked for.
+    /// Accepts a violation. If it has other parameters than were asked for, it is of a variation.
     fn accept_violation(&mut self, scheduler: &mut Scheduler, mut evidence: Evidence) {
-        let mut question = self.asked.question.bare();
-        question.subject.set.clone_from(&evidence.experiment.question.subject.set);
-        let is_varied = question.subject.set != self.asked.question.subject.set;
-        evidence.notes.extend(is_varied.then(|| Note::Variation(Box::new(question))));
+        let settings = &evidence.experiment.question.subject.set;
+        if *settings != self.asked.question.subject.set {
+            let mut variation = self.asked.question.bare();
+            variation.subject.set.clone_from(settings);
+            evidence.is_variation = true;
+            evidence.notes.push(Note::Variation(Box::new(variation)));
+        }
         scheduler.replace_saturated(evidence);
     }
 }

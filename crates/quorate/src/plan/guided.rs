@@ -145,7 +145,7 @@ pub(super) fn search_after<T>(
     if scheduler.ledger.is_unproved() && walks_last {
         walk(scheduler, asked, false)?;
     }
-    if asked.is_open() && scheduler.ledger.is_clean() && scheduler.ledger.is_proved() {
+    if asked.has_variations && scheduler.ledger.is_clean() && scheduler.ledger.is_proved() {
         walk(scheduler, asked, true)?;
         let portfolio = Portfolio::new(&scheduler.ledger, asked, true);
         portfolio.run(scheduler, |scheduler| Ok(scheduler.ledger.is_clean()))?;
@@ -180,7 +180,7 @@ fn walk(scheduler: &mut Scheduler, asked: &Experiment, is_proved: bool) -> Resul
     let own = (!is_proved).then_some(Target::Question);
     let others = tight_groups(asked)
         .into_iter()
-        .filter(|group| asked.is_open() && *group != asked.group)
+        .filter(|group| asked.has_variations && *group != asked.group)
         .filter_map(|group| asked.with(asked.question.clone().group(group)).ok())
         .map(|other| Target::Variation(Box::new(other)));
     let splits = own.clone().into_iter().chain(others);
@@ -229,7 +229,7 @@ struct Portfolio<'p> {
 impl<'p> Portfolio<'p> {
     fn new(ledger: &Ledger, asked: &'p Experiment, is_proved: bool) -> Self {
         // The more parameters a protocol has, the more of the jobs are broad.
-        let ranges = if asked.is_open() { asked.descriptor.ranges.len() } else { 0 };
+        let ranges = if asked.has_variations { asked.descriptor.ranges.len() } else { 0 };
         let (broad, deep) = match ranges {
             _ if is_proved => (1, 0),
             0..=1 => (1, 3),
@@ -247,7 +247,7 @@ impl<'p> Portfolio<'p> {
     /// Returns the number of jobs that come before the others. They are the first random runs,
     /// which find most errors that need other parameters, and take a moment.
     fn early_jobs(&self) -> u64 {
-        let drawn = self.jobs_within(self.work(self.asked.question.budget.budget));
+        let drawn = self.jobs_within(self.work(self.asked.resources.time));
         if self.is_proved { 0 } else { (BROAD[0].jobs as u64).min(drawn - 1) }
     }
 
@@ -265,7 +265,7 @@ impl<'p> Portfolio<'p> {
         scheduler: &mut Scheduler,
         first: impl FnOnce(&mut Scheduler) -> Result<bool> + Send,
     ) -> Result<()> {
-        let work = self.work(self.asked.question.budget.budget);
+        let work = self.work(self.asked.resources.time);
         let drawn = self.jobs_within(work);
         let scenes = work.count_of(Work::STEP.times(8 * SCENES[0].steps));
         let count = drawn + if self.is_proved { 0 } else { scenes + scenes / 2 };
@@ -314,7 +314,7 @@ impl<'p> Portfolio<'p> {
     fn job(&self, index: u64, pass: &[Kind]) -> (GuidedSearch, Work) {
         let Kind { method, steps, group, .. } =
             index.checked_sub(1).map_or(COIN_GAME, |at| pass[(at % pass.len() as u64) as usize]);
-        let target = match self.asked.is_open() && index > 0 {
+        let target = match self.asked.has_variations && index > 0 {
             true => Target::Drawn { group_eighths: group, must_differ: self.is_proved },
             false => Target::Question,
         };

@@ -1,39 +1,49 @@
 //! The ledger: what the jobs of one question have found so far, and what each has cost.
 
 use crate::engine::{Engine, Job};
-use crate::evidence::{Counterexample, Evidence, Finding, Scope, Source, Stop};
+use crate::evidence::{Counterexample, Evidence, Finding, Saving, Source, Stop};
 use crate::experiment::{Experiment, Required};
 use crate::judge::{is_proved, violations};
 use crate::statistics::{JobOutcome, JobRecord};
 use crate::work::Work;
 
-/// The evidence for the judge, and a record of every job. Strategies read it to choose their jobs.
+/// The evidence for the judge, and a record of every job. The stages of the plan read it to choose
+/// their jobs.
 pub(crate) struct Ledger {
     pub(crate) asked: Experiment,
     pub(crate) evidence: Vec<Evidence>,
     /// A job may have a record and no evidence, as has a search that a wider one has replaced.
     pub(crate) records: Vec<JobRecord>,
-}
-
-/// Returns the first requirement that the ledger shows to be violated, with its counterexample.
-pub(super) fn first_violation(ledger: &Ledger) -> Option<(Required, Counterexample)> {
-    let found = violations(&ledger.asked, &ledger.evidence);
-    found.first().map(|&(_, required, counterexample)| (*required, counterexample.clone()))
+    /// What has become of the search that a checkpoint or hosts are for, once it has run.
+    pub(crate) saving: Option<Saving>,
 }
 
 impl Ledger {
     pub(crate) fn new(asked: &Experiment) -> Self {
-        Self { asked: asked.clone(), evidence: Vec::new(), records: Vec::new() }
+        Self { asked: asked.clone(), evidence: Vec::new(), records: Vec::new(), saving: None }
+    }
+
+    /// Returns the violated requirement that the verdict would show, with its counterexample.
+    pub(super) fn first_violation(&self) -> Option<(Required, Counterexample)> {
+        let violations = violations(&self.asked, &self.evidence);
+        let first = violations.first()?;
+        Some((*first.required, first.counterexample.clone()))
     }
 
     /// Returns how the violation was found that the verdict would show, if there is one.
     pub(super) fn violation(&self) -> Option<&Source> {
-        violations(&self.asked, &self.evidence).first().map(|&(.., found)| &found.source)
+        let violations = violations(&self.asked, &self.evidence);
+        violations.first().map(|violation| &violation.counterexample.source)
     }
 
     /// Returns true if the user has interrupted the work.
     pub(crate) fn is_interrupted(&self) -> bool {
         self.evidence.iter().any(|evidence| evidence.stopped == Some(Stop::HALT))
+    }
+
+    /// Returns true if a resource has run out, or the user has interrupted the work.
+    pub(super) fn is_stopped(&self) -> bool {
+        self.evidence.iter().any(|evidence| matches!(evidence.stopped, Some(Stop::Engine(_))))
     }
 
     /// Returns true if nothing is violated, and the user has not interrupted the work.
@@ -51,54 +61,78 @@ impl Ledger {
         self.is_clean() && !self.is_proved()
     }
 
+    /// Returns the work of all jobs so far.
+    pub(super) fn work(&self) -> Work {
+        self.records.iter().map(|record| record.work).sum()
+    }
+
     /// Returns the evidence of the latest breadth-first search on a network that has any.
     pub(super) fn last_search(&self) -> Option<&Evidence> {
-        let mut all = self.evidence.iter();
-        all.rfind(|one| matches!(one.scope, Scope::Network(..)) && !one.is_saturated())
+        let mut evidence = self.evidence.iter();
+        evidence.rfind(|found| found.network_search().is_some() && !found.is_saturated())
+    }
+
+    /// Returns true if a saturated search has been finished.
+    pub(super) fn has_saturated_search(&self) -> bool {
+        self.evidence.iter().any(Evidence::is_saturated)
     }
 
     /// Returns true if some search has shown that a requirement holds within its bounds.
     pub(super) fn has_bounded_proof(&self, name: &str) -> bool {
-        let mut findings = self.evidence.iter().filter_map(|evidence| evidence.finding(name));
-        findings.any(|finding| matches!(finding, Finding::Exhausted | Finding::CutOff(_)))
+        self.evidence.iter().any(|evidence| evidence.finding(name).is_some_and(Finding::holds))
     }
 
-    /// Returns the requirements that the last search or sample to judge them could not violate.
+    /// Returns the requirements that the last search or sample to judge them could not violate. A
+    /// saturated search does not count, because it has runs that were not asked for.
     pub(super) fn vacuous(&self) -> Vec<&'static str> {
-        let searches = self.evidence.iter().filter(|evidence| !evidence.is_saturated());
-        let last = |name| searches.clone().rev().find_map(|evidence| evidence.finding(name));
-        let judged = searches.clone().flat_map(|evidence| &evidence.findings);
-        let names = judged.map(|(required, _)| required.name);
-        names.filter(|name| matches!(last(name), Some(Finding::Vacuous))).collect()
+        let mut vacuous = Vec::new();
+        for evidence in self.evidence.iter().filter(|evidence| !evidence.is_saturated()) {
+            for (required, finding) in &evidence.findings {
+                vacuous.retain(|name| *name != required.name);
+                if matches!(finding, Finding::Vacuous) {
+                    vacuous.push(required.name);
+                }
+            }
+        }
+        vacuous
     }
 
-    /// Records a job that has ended. `purpose` says why its strategy has chosen it.
+    /// Records a job that has ended. `purpose` says why its stage has chosen it.
     pub(super) fn record(&mut self, purpose: &'static str, job: &Job, evidence: &Evidence) {
+        self.saving = evidence.saving.or(self.saving);
+
         // A guided search whose method does not apply to the protocol has done nothing.
         let is_guided = matches!(job.engine, Engine::Guided(_));
         if is_guided && evidence.work == Work::ZERO && !evidence.is_violated() {
             return;
         }
-        let holds = |(_, finding): &(_, Finding)| {
-            matches!(finding, Finding::Exhausted | Finding::CutOff(_))
-        };
-        let is_search =
-            matches!(job.engine, Engine::Search(_) | Engine::Saturate(_) | Engine::Ballots);
-        let outcome = match (evidence.counterexamples().next(), evidence.stopped) {
-            (Some((required, _)), _) => JobOutcome::Violated(required.name),
-            (_, Some(Stop::Engine(_))) => JobOutcome::Stopped,
-            (_, Some(Stop::States)) => JobOutcome::Unfinished,
-            _ if evidence.findings.iter().any(holds) => JobOutcome::Finished,
-            _ if is_search && evidence.findings.is_empty() => JobOutcome::Unfinished,
-            _ => JobOutcome::NoViolation,
-        };
-        let (own, asked) = (evidence.experiment.question.bare(), self.asked.question.bare());
+
+        let question = evidence.experiment.question.bare();
+        let is_derived = question != self.asked.question.bare();
         self.records.push(JobRecord {
             purpose,
             engine: job.engine.name(evidence),
-            question: (own != asked).then(|| Box::new(own)),
+            question: is_derived.then(|| Box::new(question)),
             work: evidence.work,
-            outcome,
+            outcome: outcome_of(job, evidence),
         });
+    }
+}
+
+fn outcome_of(job: &Job, evidence: &Evidence) -> JobOutcome {
+    if let Some((required, _)) = evidence.counterexamples().next() {
+        return JobOutcome::Violated(required.name);
+    }
+
+    // An optional search that has run out of work has no findings, and does not count as stopped.
+    let is_search = matches!(job.engine, Engine::Search(_) | Engine::Saturate(_) | Engine::Ballots);
+    match evidence.stopped {
+        Some(Stop::Engine(_)) => JobOutcome::Stopped,
+        Some(Stop::States) => JobOutcome::Unfinished,
+        None if evidence.findings.iter().any(|(_, finding)| finding.holds()) => {
+            JobOutcome::Finished
+        }
+        None if is_search && evidence.findings.is_empty() => JobOutcome::Unfinished,
+        None => JobOutcome::NoViolation,
     }
 }

@@ -1,15 +1,18 @@
 //! Which jobs a question needs, in which order, and with how much work (decision 0062).
 //!
-//! Each strategy is a function in a module of its own. It reads the [`Ledger`], and gives jobs to
-//! the [`Scheduler`]. No strategy asks who wrote the protocol, and none looks at the clock to
-//! choose a job. Running out of time can only cut the plan short, and the verdict then says so.
+//! A plan is a list of stages, each of which is a function. A stage reads the [`Ledger`] of what is
+//! known so far, and gives jobs to the [`Scheduler`]. A wrong plan can waste time or miss a proof,
+//! but cannot give a wrong verdict, because the judge checks all evidence against the question.
+//!
+//! No stage asks who wrote the protocol, and none looks at the clock to choose a job. Running out of
+//! time can only cut the plan short, and the verdict then says so.
 
+mod assumptions;
 mod ballots;
 mod bounded;
 mod bounds;
 mod breadth_first;
 mod deepening;
-mod doubts;
 mod finite;
 mod follow_up;
 mod guided;
@@ -17,6 +20,7 @@ mod ledger;
 mod rounds;
 mod saturated;
 mod scheduler;
+mod sharing;
 mod unbounded;
 mod unreachable_bounds;
 
@@ -30,9 +34,10 @@ use crate::engine::{Engine, RoundsRunner, Search, check_unscripted};
 use crate::error::{Result, refuse};
 use crate::evidence::{Evidence, Finding};
 use crate::experiment::{Experiment, Unclaimed};
-use crate::judge::{Verdict, exceeded_bound, judge, violations};
-use crate::note::Note;
-use crate::question::{self, Bounds, Max, Method, Question};
+use crate::judge::{Verdict, exceeds_limits, judge, violations};
+use crate::question::{self, Max};
+use crate::scope::{InfiniteRuns, Limit, Limits};
+use crate::task::Task;
 
 /// Carries out the plan of a question, and reports each interim verdict.
 ///
@@ -40,12 +45,11 @@ use crate::question::{self, Bounds, Max, Method, Question};
 /// If no engine can answer the question as it is asked, or two engines disagree.
 pub(crate) fn gather(asked: &Experiment) -> Result<Ledger> {
     unreachable_bounds::check(asked)?;
+    sharing::check(asked)?;
 
-    // A report can learn of an interruption before the search has begun. A search that is to be
-    // saved must begin all the same, so its question gets no interim verdicts.
-    let reports = asked.question.method == Method::Check && !asked.question.files.has_checkpoint();
-    let mut scheduler = Scheduler::new(asked, reports);
-    answer(&mut scheduler, asked).map(|()| scheduler.ledger)
+    let mut scheduler = Scheduler::new(asked, asked.task.is_check());
+    answer(&mut scheduler, asked)?;
+    Ok(scheduler.ledger)
 }
 
 impl Ledger {
@@ -54,53 +58,73 @@ impl Ledger {
     /// # Errors
     /// See [`judge`].
     pub(crate) fn verdict(self) -> Result<Verdict> {
-        judge(&self.asked, &self.evidence).map(|verdict| verdict.with_jobs(self.records))
+        let verdict = judge(&self.asked, &self.evidence)?;
+        let notes = sharing::notes(&self, &verdict);
+        Ok(verdict.with_jobs(self.records, notes))
     }
 }
 
+/// Chooses the plan for the task.
 fn answer(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    let has_opaque_states = asked.capabilities.has_opaque_states();
-    match asked.question.method {
-        Method::Run => scheduler.run("run", asked, Engine::Run, None),
-        Method::Sweep => scheduler.run("sweep", asked, Engine::Sweep, None),
-        Method::Check if asked.question.search.guided.is_some() => only_guided(scheduler, asked),
-        Method::Check if has_opaque_states && asked.is_bounded() => {
-            breadth_first::whole(scheduler, &bounds::completed(asked)?)
+    let is_library = asked.capabilities.has_opaque_states();
+    match asked.task {
+        Task::Run => scheduler.run("run", asked, Engine::Run, None),
+        Task::Sweep => scheduler.run("sweep", asked, Engine::Sweep, None),
+        Task::Guided(_) => only_guided(scheduler, asked),
+        _ if is_library && asked.is_bounded() => {
+            breadth_first::whole(scheduler, &bounds::with_defaults(asked)?)
         }
-        // Opaque states seldom recur, so no search of all runs gets past an election.
-        Method::Check if has_opaque_states => only_guided(scheduler, asked),
-        Method::Check if asked.question.is_about_all_sizes() => {
+        // The states of a library seldom recur, so no search of all runs gets past an election.
+        _ if is_library => only_guided(scheduler, asked),
+        Task::AllSizes => {
             let evidence = all_sizes::prove(asked, violations_at_one_size)?;
             scheduler.accept(evidence);
             Ok(())
         }
-        Method::Check => check(scheduler, asked),
+        Task::Check | Task::AllBallots | Task::Bivalence(_) | Task::Probabilities(_) => {
+            check(scheduler, asked)
+        }
     }
 }
 
+/// The stages of a check of one group.
 fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    if asked.question.has_any_rounds() {
-        any_rounds(scheduler, asked)?;
+    // 1. The requirements come first, since a counterexample makes all later stages needless.
+    let mut searched = None;
+    if asked.task == Task::AllBallots {
+        prove_for_all_ballots(scheduler, asked)?;
     } else {
-        let searched = search(scheduler, asked)?;
+        searched = search(scheduler, asked)?;
+
+        // 2. What the protocol does not claim matters less, and needs more states.
         check_unclaimed(scheduler, asked, searched.as_ref())?;
     }
+
+    // 3. A proof is vacuous unless the states that the protocol calls reachable are reached.
     follow_up::reachability(scheduler, asked, answer)?;
-    if asked.network.is_some() {
-        doubts::doubt(scheduler, asked)?;
-    }
+
+    // 4. Only now is it known which proofs stand, and so which assumptions are worth testing.
+    assumptions::test(scheduler, asked)?;
+
+    // 5. A proof for all sizes is only a remark on a clean verdict, so it may not delay one.
     if scheduler.ledger.is_clean() {
         let notes = Vec::from_iter(all_sizes::note(asked));
         scheduler.accept(Evidence { notes, ..Evidence::new(asked) });
     }
-    Ok(())
+
+    // 6. If any stage was stopped, a checkpoint must exist to continue from.
+    sharing::save_if_stopped(scheduler, searched.as_ref())
 }
 
-/// Searches for the requirements of a question. Returns the experiment of its breadth-first search.
+/// Searches for the requirements of a question. Returns the experiment of its breadth-first search,
+/// if it has one.
 fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experiment>> {
     if asked.network.is_none() {
-        return rounds::check(scheduler, asked).map(|()| None);
+        rounds::check(scheduler, asked)?;
+        return Ok(None);
     }
+
+    // Where retransmissions pile up, no search of the asked links would end, so this comes first.
     finite::retransmissions(scheduler, asked)?;
     if asked.is_bounded() {
         bounded::check(scheduler, asked)
@@ -109,51 +133,76 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experi
     }
 }
 
-/// Tries the proof for any number of rounds. Without one, the usual searches look for a run.
-fn any_rounds(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    let mut usual = asked.question.clone().group(asked.group);
-    (usual.subject.rounds, usual.bounds.max_entries, usual.files.certificate) = (None, None, None);
-    if usual.subject.require.is_empty() {
-        let safety =
-            asked.requirements()?.required.into_iter().filter(|own| !own.class.is_progress());
-        usual.subject.require = safety.map(|required| required.name.into()).collect();
-    }
-    let usual = asked.with(usual)?;
-    let unbounded = asked.with(Question { bounds: Bounds::default(), ..usual.question.clone() })?;
-    // The random runs tell whether the protocol has ballots. They keep to no bounds.
+/// Tries the proof for any number of ballots. If that fails, the usual searches look for a
+/// counterexample, since a failed proof is none.
+fn prove_for_all_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    let usual = usual_check_of_safety(asked)?;
+
+    // Random runs tell whether the protocol asks for ballots at all. They keep to no limits, so a
+    // violation in one counts only if it happens to stay within those of the question.
+    let unlimited = usual.with_limits(&Limits::default())?;
     let mut probe =
-        scheduler.attempt("probe", &unbounded, Engine::Probe, Some(unbounded::PROBE))?;
-    probe.findings.retain(|(_, finding)| {
-        matches!(finding, Finding::Violated(run) if exceeded_bound(asked, run).is_none())
-    });
+        scheduler.attempt("probe", &unlimited, Engine::Probe, Some(unbounded::PROBE))?;
+    probe.findings.retain(
+        |(_, finding)| matches!(finding, Finding::Violated(found) if !exceeds_limits(asked, found)),
+    );
     scheduler.accept(probe);
-    ballots::prove(scheduler, asked)?;
+
+    let ending = ballots::prove(scheduler, asked)?;
     let outcome = judge(asked, &scheduler.ledger.evidence)?.outcome;
-    let mut notes = scheduler.ledger.evidence.iter().flat_map(|evidence| &evidence.notes);
-    let is_narrow = notes.any(|note| matches!(note, Note::NoWiderProof(_)));
-    if scheduler.ledger.is_clean()
-        && (is_narrow || !matches!(outcome, Outcome::Proved | Outcome::NotTested))
-    {
+    let is_proved = matches!(outcome, Outcome::Proved | Outcome::NotTested);
+    // An obstacle that shows only with more inputs may well be a bug.
+    let is_suspect = ending == ballots::Ending::ObstacleBeyondProof;
+    if scheduler.ledger.is_clean() && (!is_proved || is_suspect) {
         search(scheduler, &usual)?;
     }
     Ok(())
 }
 
+/// Returns the ordinary check of the same group and of those requirements that a proof for all
+/// ballots is about.
+fn usual_check_of_safety(asked: &Experiment) -> Result<Experiment> {
+    let mut question = asked.question.clone().group(asked.group);
+    question.subject.rounds = None;
+
+    if question.subject.require.is_empty() {
+        for required in asked.requirements()?.required {
+            if !required.class.is_progress() {
+                question.subject.require.push(required.name.into());
+            }
+        }
+    }
+    asked.with(question)
+}
+
 /// Leaves out the exhaustive search, and refuses what only that can honour.
 fn only_guided(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    let Question { bounds, search, .. } = &asked.question;
-    let is_bounded = if asked.network.is_some() {
+    let has_bounds = if asked.network.is_some() {
         check_unscripted(asked)?;
         asked.is_bounded()
     } else {
         RoundsRunner::new(asked)?.check_searchable()?;
-        asked.flips > 0 || asked.fault_model().is_lossy() || *bounds != Bounds::default()
+        // The number of rounds is no bound here, and random runs in rounds only have crashes and
+        // lies.
+        let mut limits = asked.scope.limits.clone();
+        limits.name(Limit::Rounds, None);
+        limits != Limits::default() || asked.flips > 0 || asked.fault_model().is_lossy()
     };
-    let plain = question::Search { guided: search.guided, ..question::Search::default() };
-    if is_bounded || *search != plain {
+
+    // These two options may name their defaults, which the scope has resolved.
+    let switches = &asked.question.search;
+    let harmless = question::Search {
+        guided: switches.guided,
+        fairness: switches.fairness,
+        adversary: switches.adversary,
+        ..question::Search::default()
+    };
+    let steers_search = *switches != harmless || asked.scope.infinite_runs != InfiniteRuns::USUAL;
+    if has_bounds || steers_search || asked.resources.sharing.is_some() {
         refuse!("guided" => "only a search of every run can answer this question: leave out \
             `guided`, or the options that bound or steer that search");
     }
+
     if asked.capabilities.has_opaque_states() {
         return guided::in_passes(scheduler, asked);
     }
@@ -164,35 +213,45 @@ fn only_guided(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     Ok(())
 }
 
-/// Outside its bound, a protocol often breaks a requirement that it never claims. On a network
-/// those need far more states, so they come last, and get few. `searched` is the experiment that
-/// the claimed ones were searched in.
+/// With more faults than it tolerates, a protocol often breaks a requirement that it never claims.
+/// This looks briefly for such a run. `searched` is the experiment in which the claimed
+/// requirements were searched.
 fn check_unclaimed(
     scheduler: &mut Scheduler,
     asked: &Experiment,
     searched: Option<&Experiment>,
 ) -> Result<()> {
-    let Question { subject, bounds, files, .. } = &asked.question;
-    if asked.network.is_none()
-        || asked.faults == Faults::Crash && bounds.max_crashes == Some(Max::Count(0))
-        || !asked.is_outside_bound()
-        || !subject.require.is_empty()
-        || files.is_shared()
-    {
+    // In rounds the first search has judged these requirements too.
+    let is_wanted = asked.network.is_some()
+        && asked.is_outside_bound()
+        && asked.question.subject.require.is_empty();
+    let has_no_crash = asked.faults == Faults::Crash
+        && asked.scope.limits.named(Limit::Crashes) == Some(Max::Count(0));
+    if !is_wanted || has_no_crash {
         return Ok(());
     }
-    let widened = |experiment: &Experiment| {
+
+    let with_all_requirements = |experiment: &Experiment| {
         let mut experiment = experiment.clone();
         experiment.unclaimed = Unclaimed::All;
         experiment
     };
-    if let Some(searched) = searched.filter(|_| scheduler.ledger.is_clean()) {
-        let liveness = Some(breadth_first::SHORT_LIVENESS);
-        let engine = Engine::Search(Search { liveness, ..Search::OPTIONAL });
-        scheduler.run("unclaimed", &widened(searched), engine, Some(breadth_first::BRIEF))?;
+    if let Some(searched) = searched
+        && scheduler.ledger.is_clean()
+    {
+        let search = Search { liveness: Some(breadth_first::SHORT_LIVENESS), ..Search::OPTIONAL };
+        let work = Some(breadth_first::BRIEF);
+        scheduler.run(
+            "unclaimed",
+            &with_all_requirements(searched),
+            Engine::Search(search),
+            work,
+        )?;
     }
+
+    // Random runs keep to no bounds.
     if !asked.is_bounded() && scheduler.ledger.is_clean() {
-        guided::sample(scheduler, &widened(asked))?;
+        guided::sample(scheduler, &with_all_requirements(asked))?;
     }
     Ok(())
 }
@@ -201,8 +260,10 @@ fn check_unclaimed(
 fn violations_at_one_size(asked: &Experiment) -> Result<Violations> {
     let mut scheduler = Scheduler::new(asked, false);
     answer(&mut scheduler, asked)?;
+
+    // The verdict is not needed, but the judge must have admitted each run.
     let evidence = &scheduler.ledger.evidence;
     drop(judge(asked, evidence)?);
     let found = violations(asked, evidence).into_iter();
-    Ok(found.map(|(_, required, counterexample)| (*required, counterexample.clone())).collect())
+    Ok(found.map(|violation| (*violation.required, violation.counterexample.clone())).collect())
 }

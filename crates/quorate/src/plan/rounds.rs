@@ -19,7 +19,7 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     let Group { n, f } = asked.group;
     let runner = RoundsRunner::new(asked)?;
     runner.check_searchable()?;
-    if !asked.is_open() {
+    if !asked.has_variations {
         // Against several traitors in a large group, the search may never come to an end.
         if asked.faults == Faults::Byzantine && f > 1 && n > SEARCHED_UNASKED {
             guided::sample(scheduler, asked)?;

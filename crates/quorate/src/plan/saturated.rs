@@ -1,4 +1,7 @@
 //! A series of saturated searches of one protocol, each as coarse as the earlier ones allow.
+//!
+//! A saturated search refines its abstraction when it meets a spurious counterexample. A later
+//! search with wider bounds would meet the same one, so it begins with the refined abstraction.
 
 use quorate_checker::network::Durations;
 
@@ -6,13 +9,12 @@ use super::breadth_first::scaled;
 use super::scheduler::Scheduler;
 use crate::engine::{Engine, Saturation};
 use crate::error::Result;
-use crate::evidence::{Abstraction, Evidence, SaturationResult};
-use crate::experiment::Experiment;
+use crate::evidence::{Abstraction, Evidence};
+use crate::experiment::{Experiment, RAISED_MAX};
 use crate::note::Note;
+use crate::question::Max;
+use crate::scope::Limit;
 use crate::work::Work;
-
-/// The highest number to which a bound is raised.
-pub(super) const COUNT_MAX: u8 = 16;
 
 /// Remembers the abstraction to which the earlier searches were refined.
 #[derive(Clone, Copy)]
@@ -20,7 +22,8 @@ pub(super) struct Saturator(Abstraction);
 
 impl Saturator {
     pub(super) fn new(experiment: &Experiment) -> Self {
-        // A protocol that survives restarts has stored most of what binds it.
+        // Widening forgets volatile state. A protocol that survives restarts has stored most of
+        // what binds it, so it seldom gets a false alarm from that.
         let is_widened = experiment.descriptor.restarts;
         Self(Abstraction { is_widened, durations: Durations::Ignored })
     }
@@ -30,13 +33,14 @@ impl Saturator {
         &mut self,
         scheduler: &mut Scheduler,
         purpose: &'static str,
-        (experiment, retries): (&Experiment, Option<u8>),
+        experiment: &Experiment,
         work: Work,
     ) -> Result<Evidence> {
-        let engine =
-            Engine::Saturate(Saturation { retries, abstraction: self.0, is_optional: true });
+        let engine = Engine::Saturate(Saturation { abstraction: self.0, is_optional: true });
         let evidence = scheduler.attempt(purpose, experiment, engine, Some(work))?;
-        self.0 = evidence.saturation.map_or(self.0, |result| result.abstraction);
+        if let Some(result) = evidence.saturation {
+            self.0 = result.abstraction;
+        }
         Ok(evidence)
     }
 }
@@ -44,34 +48,45 @@ impl Saturator {
 /// Decides the monotone requirements within the bounds of an experiment. Returns true if that has
 /// failed only for lack of work.
 ///
-/// With any restarts, the retries of requests are then raised as far as a little more work allows.
+/// With any number of restarts, a client could retry a request for ever, and a log would grow with
+/// each retry. So the first search allows no retry, and later ones as many as little work allows.
 pub(super) fn search(
     scheduler: &mut Scheduler,
     experiment: &Experiment,
     work: Option<Work>,
 ) -> Result<bool> {
     let Saturator(abstraction) = Saturator::new(experiment);
-    let engine = Engine::Saturate(Saturation { retries: Some(0), abstraction, is_optional: false });
-    let mut evidence = scheduler.attempt("proof", experiment, engine, work)?;
-    let (Some(first), spent) = (evidence.saturation, evidence.work) else { return Ok(false) };
-    let is_endless = first.is_endless && experiment.question.bounds.has_any();
-    evidence.notes.extend(is_endless.then_some(Note::EndlessClosure));
+    let engine = Engine::Saturate(Saturation { abstraction, is_optional: false });
+    let without_retries = experiment.with_limit(Limit::Retries, 0)?;
+    let mut evidence = scheduler.attempt("proof", &without_retries, engine, work)?;
+    let Some(first) = evidence.saturation else { return Ok(false) };
+
+    let spent = evidence.work;
+    if first.is_endless && experiment.scope.limits.names_endless_runs() {
+        evidence.notes.push(Note::EndlessClosure);
+    }
     scheduler.accept(evidence);
-    // Where a request can be stored only once, any number of retries costs little.
+
+    // Any number of retries comes first, because it costs little if a request is stored only once.
     let more_retries = [
-        (None, spent.times(2) + Work::seconds(0.25)),
-        (Some(1), scaled(experiment, Work::seconds(3.0))),
-        (Some(COUNT_MAX), Work::seconds(0.05)),
+        (Max::Any, spent.times(2) + Work::seconds(0.25)),
+        (Max::Count(1), scaled(experiment, Work::seconds(3.0))),
+        (Max::Count(RAISED_MAX), Work::seconds(0.05)),
     ];
-    let (mut saturator, mut best) = (Saturator(first.abstraction), first);
+    let mut saturator = Saturator(first.abstraction);
+    let mut best = first;
     for (retries, work) in more_retries {
         if best.holding == 0 || !best.limits_retries || !scheduler.ledger.is_clean() {
             break;
         }
-        let next = saturator.attempt(scheduler, "more retries", (experiment, retries), work)?;
-        let is_better = |result: &SaturationResult| result.holding != 0 || result.has_alarm;
-        if let Some(result) = next.saturation.filter(is_better) {
-            scheduler.replace_saturated(next);
+
+        let wider = experiment.with_limit(Limit::Retries, retries)?;
+        let evidence = saturator.attempt(scheduler, "more retries", &wider, work)?;
+        // A search that has run out of work says nothing, so the earlier one stays.
+        if let Some(result) = evidence.saturation
+            && (result.holding != 0 || result.has_alarm)
+        {
+            scheduler.replace_saturated(evidence);
             best = result;
         }
     }

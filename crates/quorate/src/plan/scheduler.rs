@@ -1,4 +1,4 @@
-//! The scheduler runs the jobs that the strategies choose, and keeps their ledger.
+//! The scheduler runs the jobs that the stages of the plan choose, and keeps their ledger.
 //!
 //! The verdict is defined by the order of the jobs on one thread. Further threads only begin the
 //! jobs of a batch early, and what they find beyond the first violation is discarded. So the
@@ -22,9 +22,16 @@ use crate::work::Work;
 /// Runs the jobs of one question.
 pub(super) struct Scheduler {
     pub(super) ledger: Ledger,
-    /// The interim verdict that was reported last, and the number of times that evidence has been
-    /// accepted since. It is `None` for a follow-up question, whose verdict nobody waits for.
-    interim: Option<(String, usize)>,
+    /// It is `None` for a follow-up question, whose verdict nobody waits for.
+    interim: Option<Interim>,
+}
+
+/// What the user has been told of the verdict so far.
+struct Interim {
+    /// The line that was reported last, which is empty before the first report.
+    line: String,
+    /// Whether evidence has been accepted since, so that the verdict may have changed.
+    has_news: bool,
 }
 
 /// Jobs about one experiment that do not depend on each other. They are made on demand, since
@@ -52,7 +59,8 @@ impl Scheduler {
     /// Creates the scheduler of a question. If `reports` is set, each change of the verdict goes to
     /// the progress handler.
     pub(super) fn new(asked: &Experiment, reports: bool) -> Self {
-        Self { ledger: Ledger::new(asked), interim: reports.then(|| (String::new(), 1)) }
+        let interim = reports.then(|| Interim { line: String::new(), has_news: true });
+        Self { ledger: Ledger::new(asked), interim }
     }
 
     /// Runs a job and gives its evidence to the ledger.
@@ -68,7 +76,7 @@ impl Scheduler {
         Ok(())
     }
 
-    /// Runs a job and records it, but leaves its evidence to the strategy. After an interruption no
+    /// Runs a job and records it, but leaves its evidence to the caller. After an interruption no
     /// job is run any more, and the evidence says nothing.
     pub(super) fn attempt(
         &mut self,
@@ -80,6 +88,17 @@ impl Scheduler {
         if !self.report_verdict() {
             return Ok(Evidence::new(experiment));
         }
+        self.execute(purpose, experiment, engine, work)
+    }
+
+    /// Runs a job and records it, even after an interruption.
+    pub(super) fn execute(
+        &mut self,
+        purpose: &'static str,
+        experiment: &Experiment,
+        engine: Engine,
+        work: Option<Work>,
+    ) -> Result<Evidence> {
         let job = Job { experiment: experiment.recorded(), engine, work };
         let evidence = Worker::new(&job.experiment).run(&job, &|| false)?;
         self.ledger.record(purpose, &job, &evidence);
@@ -91,18 +110,21 @@ impl Scheduler {
 
     /// Gives evidence to the ledger, and so to the judge.
     pub(super) fn accept(&mut self, evidence: Evidence) {
-        self.interim.iter_mut().for_each(|(_, accepted)| *accepted += 1);
+        if let Some(interim) = &mut self.interim {
+            interim.has_news = true;
+        }
         self.ledger.evidence.push(evidence);
     }
 
     /// Gives evidence to the ledger in place of the latest saturated search of its kind, which it
     /// improves on.
     pub(super) fn replace_saturated(&mut self, evidence: Evidence) {
-        let all = &mut self.ledger.evidence;
-        let is_alike = |old: &Evidence| {
-            old.is_saturated() && old.ballots().is_some() == evidence.ballots().is_some()
+        let is_same_kind = |earlier: &Evidence| {
+            earlier.is_saturated() && earlier.ballots().is_some() == evidence.ballots().is_some()
         };
-        all.iter().rposition(is_alike).map(|index| all.remove(index));
+        if let Some(index) = self.ledger.evidence.iter().rposition(is_same_kind) {
+            self.ledger.evidence.remove(index);
+        }
         self.accept(evidence);
     }
 
@@ -111,32 +133,41 @@ impl Scheduler {
         self.accept(Evidence { stopped: Some(why), ..Evidence::new(&self.ledger.asked) });
     }
 
-    /// Lets a strategy answer another question, and returns that question's ledger. Its jobs are
-    /// recorded here too, with this `purpose`.
+    /// Lets some `stages` answer a follow-up question, and returns that question's ledger. Its jobs
+    /// are recorded here too, with this `purpose`.
     pub(super) fn ask(
         &mut self,
         purpose: &'static str,
-        other: &Experiment,
-        strategy: impl FnOnce(&mut Self, &Experiment) -> Result<()>,
+        follow_up: &Experiment,
+        stages: impl FnOnce(&mut Self, &Experiment) -> Result<()>,
     ) -> Result<Ledger> {
-        let mut scheduler = Self::new(other, false);
+        // The checkpoint and the hosts are for the search of the first question.
+        let mut follow_up = follow_up.clone();
+        follow_up.resources.sharing = None;
+
+        let mut scheduler = Self::new(&follow_up, false);
         if self.report_verdict() {
-            strategy(&mut scheduler, other)?;
+            stages(&mut scheduler, &follow_up)?;
         }
-        for mut record in scheduler.ledger.records.iter().cloned() {
+        let ledger = scheduler.ledger;
+
+        for mut record in ledger.records.iter().cloned() {
             record.purpose = purpose;
-            record.question.get_or_insert_with(|| Box::new(other.question.bare()));
+            record.question.get_or_insert_with(|| Box::new(follow_up.question.bare()));
             self.ledger.records.push(record);
         }
-        let mut stops = scheduler.ledger.evidence.iter().filter_map(|evidence| evidence.stopped);
-        let interrupted = scheduler.ledger.is_interrupted().then_some(Stop::HALT);
-        if let Some(why) = interrupted.or(stops.find(|stop| *stop != Stop::States)) {
-            self.stop(why);
+
+        // If the follow-up question was stopped, the plan of this question is not whole either.
+        let mut stops = ledger.evidence.iter().filter_map(|evidence| evidence.stopped);
+        if ledger.is_interrupted() {
+            self.stop(Stop::HALT);
+        } else if let Some(spent) = stops.find(|stop| *stop != Stop::States) {
+            self.stop(spent);
         }
-        Ok(scheduler.ledger)
+        Ok(ledger)
     }
 
-    /// Runs the strategy `first`, and then the jobs of a batch until one has a violation or is
+    /// Runs the stage `first`, and then the jobs of a batch until one has a violation or is
     /// stopped. Returns their evidence in order, for the caller to combine.
     ///
     /// While this thread is busy with `first`, the others begin the batch. If `first` returns
@@ -149,8 +180,8 @@ impl Scheduler {
         let state = BatchState { end: batch.count.into(), ..BatchState::default() };
         let mut is_wanted = Ok(false);
         let leader = Some((&mut *self, first, &mut is_wanted));
-        let others = (1..batch.experiment.question.budget.threads()).map(|_| None);
-        let finished = run_in_parallel([leader].into_iter().chain(others), |leader| {
+        let followers = (1..batch.experiment.resources.threads).map(|_| None);
+        let finished = run_in_parallel([leader].into_iter().chain(followers), |leader| {
             let Some((scheduler, first, is_wanted)) = leader else {
                 return state.work(batch);
             };
@@ -161,65 +192,97 @@ impl Scheduler {
             state.progress.stop.store(true, Relaxed);
             Vec::new()
         });
+
         // After an interruption, a violation that another thread has found is still worth showing.
-        let is_wanted = is_wanted?;
-        if !is_wanted && (!self.ledger.is_interrupted() || self.ledger.violation().is_some()) {
+        let is_interrupted = self.ledger.is_interrupted();
+        if !is_wanted? && (!is_interrupted || self.ledger.violation().is_some()) {
             return Ok(Vec::new());
-        } else if state.progress.stop.load(Relaxed) && !self.ledger.is_interrupted() {
+        }
+        if state.progress.stop.load(Relaxed) && !is_interrupted {
             self.stop(Stop::HALT);
         }
+
+        // One thread would not have begun the jobs after the first violation, so they do not count.
         let mut finished = Vec::from_iter(finished.into_iter().flatten());
         finished.retain(|(index, ..)| *index < state.end.load(Relaxed));
         finished.sort_by_key(|(index, ..)| *index);
-        let record = |(_, job, evidence): Finished| {
-            evidence.inspect(|evidence| self.ledger.record(batch.purpose, &job, evidence))
-        };
-        finished.into_iter().map(record).collect()
+
+        let mut results = Vec::new();
+        for (_, job, evidence) in finished {
+            let evidence = evidence?;
+            self.ledger.record(batch.purpose, &job, &evidence);
+            results.push(evidence);
+        }
+        Ok(results)
     }
 
     /// Reports the verdict so far if it has changed. Returns false if the user has interrupted.
     ///
     /// This is done before a job and not after it, so the last change is left to the final verdict.
     fn report_verdict(&mut self) -> bool {
-        let Ledger { asked, evidence, .. } = &self.ledger;
         if self.ledger.is_interrupted() {
             return false;
         }
-        let Some((last, accepted @ 1..)) = &mut self.interim else { return true };
-        *accepted = 0;
-        let verdict = (!evidence.is_empty()).then(|| judge(asked, evidence).ok()).flatten();
-        // A proof may be empty until all that the protocol says can happen has been reached.
-        let may_be_empty =
-            asked.reachability().count() > 0 && asked.question.subject.require.is_empty();
-        let line = match verdict.as_ref().map(|verdict| (verdict.leading_outcome(), verdict)) {
-            // Once the budget is spent, the final verdict follows at once.
-            _ if asked.is_time_up() => return true,
-            Some((outcome, verdict))
-                if outcome == Outcome::Violated || outcome == Outcome::Proved && !may_be_empty =>
-            {
-                let bounds = verdict.extent.bounds.join(", ");
-                let up_to = if bounds.is_empty() || outcome == Outcome::Violated {
-                    String::new()
-                } else {
-                    format!(", up to {bounds}")
-                };
-                format!("{}{}{up_to}", outcome.word(), verdict.headline())
+        let Some(interim) = &mut self.interim else { return true };
+        // Once the budget is spent, the final verdict follows at once.
+        if !interim.has_news || self.ledger.asked.is_time_up() {
+            return true;
+        }
+        interim.has_news = false;
+
+        let line = match interim_line(&self.ledger) {
+            Some(line) => line,
+            None if interim.line.is_empty() => {
+                format!("no violation found ({})", self.ledger.asked.descriptor.name)
             }
-            _ if last.is_empty() => format!("no violation found ({})", asked.descriptor.name),
-            _ => return true,
+            None => return true,
         };
-        if std::mem::replace(last, line.clone()) != line && report(Progress::Verdict(line)) {
+        if line == interim.line {
+            return true;
+        }
+
+        interim.line.clone_from(&line);
+        let must_stop = report(Progress::Verdict(line));
+        if must_stop {
             self.stop(Stop::HALT);
         }
-        !self.ledger.is_interrupted()
+        !must_stop
     }
+}
+
+/// Returns the first line of the verdict so far, if that is a violation or a proof.
+fn interim_line(ledger: &Ledger) -> Option<String> {
+    let asked = &ledger.asked;
+    if ledger.evidence.is_empty() {
+        return None;
+    }
+    let verdict = judge(asked, &ledger.evidence).ok()?;
+
+    // A proof may be vacuous until all that the protocol says can happen has been reached.
+    let may_be_vacuous =
+        asked.reachability().count() > 0 && asked.question.subject.require.is_empty();
+    let outcome = verdict.leading_outcome();
+    let mut line = format!("{}{}", outcome.word(), verdict.headline());
+    match outcome {
+        Outcome::Violated => {}
+        Outcome::Proved if !may_be_vacuous => {
+            let bounds = Vec::from_iter(verdict.extent.bounds.iter().map(ToString::to_string));
+            if !bounds.is_empty() {
+                line = format!("{line}, up to {}", bounds.join(", "));
+            }
+        }
+        _ => return None,
+    }
+    Some(line)
 }
 
 impl BatchState {
     /// Takes jobs from the batch until none is left that is needed.
     fn work(&self, batch: &Batch<'_>) -> Vec<Finished> {
         let recorded = batch.experiment.recorded();
-        let (worker, mut finished) = (Worker::new(&recorded), Vec::new());
+        let worker = Worker::new(&recorded);
+        let mut finished = Vec::new();
+
         loop {
             let index = self.next.fetch_add(1, Relaxed);
             let is_cancelled =
@@ -227,15 +290,20 @@ impl BatchState {
             if is_cancelled() || self.is_stopped.load(Relaxed) {
                 return finished;
             }
+
             let job = (batch.job)(index);
-            let evidence = worker.run(&job, &is_cancelled);
-            match &evidence {
+            let result = worker.run(&job, &is_cancelled);
+            match &result {
                 Ok(evidence) if !evidence.is_violated() => {
                     self.is_stopped.fetch_or(evidence.stopped.is_some(), Relaxed);
                 }
-                _ => _ = self.end.fetch_min(index + 1, Relaxed),
+                // A violation or an error ends the batch. The earlier jobs must still finish,
+                // because one of them may have a violation too, and then comes first.
+                _ => {
+                    self.end.fetch_min(index + 1, Relaxed);
+                }
             }
-            finished.push((index, job, evidence));
+            finished.push((index, job, result));
             self.progress.runs.fetch_add(1, Relaxed);
         }
     }

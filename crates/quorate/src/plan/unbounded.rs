@@ -1,7 +1,11 @@
-//! The strategy for a question about every run on a network, which no single engine can answer.
+//! The stages for a question about every run on a network, which no single engine can answer.
 //!
-//! A first search and a first sample find most errors. The proof within bounds comes right after
-//! them, and the guided searches then look beyond it.
+//! Cheap searches for bugs come first, since most protocols that are checked have one. The proof
+//! within bounds follows, and the guided searches then look beyond its bounds. Each stage is skipped
+//! once there is a counterexample, or a proof for every run.
+//!
+//! The *narrow* experiment is the question within the small bounds that its protocol declares. Its
+//! breadth-first search finds shortest counterexamples, and is a proof if no bound cuts off a run.
 
 use quorate_kernel::Timing;
 use quorate_kernel::any::is_no_panic;
@@ -10,15 +14,17 @@ use super::bounds::{self, first_timing, narrowed};
 use super::breadth_first::{
     self, BRIEF, SHORT_LIVENESS, USUAL, is_cut_off, is_shallow, is_unanswered, may_deepen, scaled,
 };
+use super::deepening::{self, Deepening};
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
-use super::{ballots, deepening, finite, follow_up, guided};
-use crate::engine::{Engine, NetworkRunner, Search};
+use super::{ballots, finite, follow_up, guided};
+use crate::engine::{Engine, NetworkRunner, Search, may_be_sparse};
 use crate::error::Result;
 use crate::evidence::{Evidence, Stop};
 use crate::experiment::Experiment;
 use crate::judge::needs_asynchrony;
-use crate::question::{Bounds, Max, Question};
+use crate::scope::Limit;
+use crate::task::Task;
 use crate::work::Work;
 
 /// The largest group that is searched if no bounds are given.
@@ -28,168 +34,281 @@ pub(super) const PROBE: Work = Work::EVENT.times(20_000);
 /// The work of the last search for a question that has no other proof.
 const LAST_SEARCH: Work = Work::STATE.times(10_000_000);
 
-/// Combines the engines. Returns the experiment of the first search, if the question gets one.
+/// What the stages of one check share.
+struct Stages<'a> {
+    asked: &'a Experiment,
+    /// Whether the protocol may be searched breadth first at all.
+    is_searchable: bool,
+    /// The narrow experiment, if the protocol is searchable and the group is small.
+    narrow: Option<Experiment>,
+    /// Whether the saturated search can prove some requirement. If so, a large breadth-first search
+    /// would only delay that proof, and is put off.
+    has_monotone: bool,
+}
+
+/// Combines the engines. Returns the experiment of the breadth-first search, if there is one.
 pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experiment>> {
     let runner = NetworkRunner::new(asked)?;
-    let judged = || runner.required.iter().filter(|required| !is_no_panic(required.name));
     let is_searchable = asked.descriptor.search.enabled || may_deepen(asked);
-    let has_safety = judged().any(|required| !required.class.is_liveness());
-    let names_liveness = !asked.question.subject.require.is_empty()
-        && judged().any(|required| required.class.is_liveness());
     if is_searchable {
         runner.check_searchable()?;
     }
+
+    // 1. Liveness that the user names gets a search of its own, since the later stages give the
+    //    infinite runs little work. If nothing else is asked, those stages have nothing to add.
+    let names_liveness = !asked.question.subject.require.is_empty() && runner.judges_liveness();
     if names_liveness && !scheduler.ledger.is_proved() {
-        let narrow = named_liveness(scheduler, asked)?;
+        let mut judged = runner.required.iter();
+        let has_safety =
+            judged.any(|required| !required.class.is_liveness() && !is_no_panic(required.name));
+        let searched = search_named_liveness(scheduler, asked, !has_safety)?;
         if !has_safety {
             follow_up::variations(scheduler, asked)?;
-            return Ok(Some(narrow));
+            return Ok(Some(searched));
         }
     }
-    let is_small = asked.group.n <= SEARCHED_UNASKED;
-    let narrow = (is_searchable && is_small)
-        .then(|| narrowed(asked, first_timing(asked), asked.descriptor.search.timers))
-        .transpose()?;
-    // A large first search would only delay a proof that the saturated search can give.
-    let is_deferred = !runner.monotone().is_empty();
-    if let Some(narrow) = narrow.as_ref().filter(|_| scheduler.ledger.is_clean()) {
-        if !scheduler.ledger.is_proved() {
-            scheduler.run("probe", asked, Engine::Probe, Some(PROBE))?;
-            let is_clean = scheduler.ledger.is_clean();
-            let work = if is_clean && !is_deferred { first_work(asked) } else { BRIEF };
-            search(scheduler, narrow, work, !is_clean)?;
-        }
-        follow_up::deadlock(scheduler, asked)?;
-    } else if is_searchable && asked.may_be_sparse() && scheduler.ledger.is_unproved() {
-        let narrow = narrowed(asked, first_timing(asked), asked.descriptor.search.timers)?;
-        let engine = Engine::Search(Search { is_sparse: true, ..first_search(asked, true) });
-        scheduler.run("sparse search", &narrow, engine, Some(first_work(asked)))?;
+
+    let mut stages =
+        Stages { asked, is_searchable, narrow: None, has_monotone: !runner.monotone().is_empty() };
+    if is_searchable && asked.group.n <= SEARCHED_UNASKED {
+        stages.narrow = Some(first_experiment(asked)?);
     }
+
+    // 2. A few random runs and a small search find most bugs, each with its shortest run.
+    stages.first_search(scheduler)?;
+
+    // 3. Thousands of random runs find the bugs that need more faults than that search has had.
     if is_unanswered(&scheduler.ledger) {
         guided::sample(scheduler, asked)?;
     }
-    let prove = |scheduler: &mut Scheduler| {
-        let is_wanted = |ledger: &Ledger| is_small && ledger.is_unproved();
-        // A question about any number of rounds comes here after that proof has failed.
-        if is_wanted(&scheduler.ledger) && !scheduler.ledger.asked.question.has_any_rounds() {
-            ballots::prove(scheduler, asked)?;
-        }
-        if is_wanted(&scheduler.ledger) { deepening::prove(scheduler, asked) } else { Ok(None) }
-    };
-    guided::search_after(scheduler, asked, prove, |scheduler, deepening| {
-        deepening.map_or(Ok(()), |deepening| deepening.widen(scheduler))?;
-        let Some(narrow) = &narrow else { return Ok(()) };
-        // Beside a proof within bounds, the whole search is worth its work only if it may prove
-        // more.
-        let has_proof = scheduler.ledger.evidence.iter().any(Evidence::is_saturated);
-        let is_worthwhile = !has_proof || may_cover_every_run(&scheduler.ledger);
-        if is_deferred && is_worthwhile && has_too_many_states(&scheduler.ledger, narrow) {
-            search(scheduler, narrow, first_work(asked), has_proof)?;
-        }
-        follow_up::variations(scheduler, asked)
-    })?;
-    if let Some(narrow) = narrow.as_ref().filter(|narrow| is_out_of_work(&scheduler.ledger, narrow))
-    {
-        let has_proof = scheduler.ledger.evidence.iter().any(Evidence::is_saturated);
-        let engine = Engine::Search(first_search(asked, has_proof));
-        if asked.deadline().is_some() {
-            scheduler.run("last search", narrow, engine, None)?;
-        } else if !has_proof && has_too_many_states(&scheduler.ledger, narrow) {
-            scheduler.run("last search", narrow, engine, Some(LAST_SEARCH))?;
-        }
-    }
-    Ok(narrow)
+
+    // 4. The first proof comes before the guided searches, so that the user sees it early.
+    // 5. Its bounds are raised after the first guided searches, which are quicker to find a bug.
+    //    The other guided searches run beside both stages if there are threads for them.
+    guided::search_after(
+        scheduler,
+        asked,
+        |scheduler| stages.prove(scheduler),
+        |scheduler, proof| stages.widen(scheduler, proof),
+    )?;
+
+    // 6. The last search has no natural end, so it gets whatever the others have left.
+    stages.last_search(scheduler)?;
+    Ok(stages.narrow)
 }
 
-/// Returns true if the question names the group of a protocol with a problem of its own. Such a
-/// user wants a proof for that group, and will wait longer for it.
+fn first_experiment(asked: &Experiment) -> Result<Experiment> {
+    narrowed(asked, first_timing(asked), asked.descriptor.search.timers.into())
+}
+
+impl<'a> Stages<'a> {
+    fn first_search(&self, scheduler: &mut Scheduler) -> Result<()> {
+        let asked = self.asked;
+        if !scheduler.ledger.is_clean() {
+            return Ok(());
+        }
+
+        let Some(narrow) = &self.narrow else {
+            // A large group can still be searched if it uses few links, as a ring does.
+            if self.is_searchable && may_be_sparse(asked) && scheduler.ledger.is_unproved() {
+                let search = Search { is_sparse: true, ..first_options(asked, true) };
+                let work = Some(first_work(asked));
+                let large = first_experiment(asked)?;
+                scheduler.run("sparse search", &large, Engine::Search(search), work)?;
+            }
+            return Ok(());
+        };
+
+        if !scheduler.ledger.is_proved() {
+            scheduler.run("probe", asked, Engine::Probe, Some(PROBE))?;
+            // If the probe has a counterexample, the search only looks for a shorter one.
+            let is_answered = !scheduler.ledger.is_clean();
+            let work = if is_answered || self.has_monotone { BRIEF } else { first_work(asked) };
+            search_narrow(scheduler, narrow, work, is_answered)?;
+        }
+        follow_up::deadlock(scheduler, asked)
+    }
+
+    /// Proves the monotone requirements: for all ballots if possible, and else within small bounds.
+    fn prove(&self, scheduler: &mut Scheduler) -> Result<Option<Deepening<'a>>> {
+        if self.asked.group.n > SEARCHED_UNASKED {
+            return Ok(None);
+        }
+
+        // A question about all ballots comes here only after that proof has failed.
+        if scheduler.ledger.is_unproved() && scheduler.ledger.asked.task != Task::AllBallots {
+            ballots::prove(scheduler, self.asked)?;
+        }
+        if !scheduler.ledger.is_unproved() {
+            return Ok(None);
+        }
+        deepening::prove(scheduler, self.asked)
+    }
+
+    /// Covers more runs: with higher bounds, with the search that was put off, and in variations.
+    fn widen(&self, scheduler: &mut Scheduler, proof: Option<Deepening<'_>>) -> Result<()> {
+        if let Some(proof) = proof {
+            proof.widen(scheduler)?;
+        }
+        let Some(narrow) = &self.narrow else { return Ok(()) };
+
+        // Beside a proof within bounds, that search is worth its work only if it may prove more.
+        let has_proof = scheduler.ledger.has_saturated_search();
+        let is_worthwhile = !has_proof || may_cover_every_run(&scheduler.ledger);
+        if self.has_monotone && is_worthwhile && has_too_many_states(&scheduler.ledger, narrow) {
+            search_narrow(scheduler, narrow, first_work(self.asked), has_proof)?;
+        }
+        follow_up::variations(scheduler, self.asked)
+    }
+
+    /// Repeats the narrow search with much more work, if it has been too large so far.
+    fn last_search(&self, scheduler: &mut Scheduler) -> Result<()> {
+        let Some(narrow) = &self.narrow else { return Ok(()) };
+        if !is_out_of_work(&scheduler.ledger, narrow) {
+            return Ok(());
+        }
+
+        // Unless the user has provided for a long search, it is made only as a last resort.
+        let has_proof = scheduler.ledger.has_saturated_search();
+        let is_last_resort = !has_proof && has_too_many_states(&scheduler.ledger, narrow);
+        if expects_long_search(self.asked) || is_last_resort {
+            run_last_search(scheduler, narrow, first_options(self.asked, has_proof))?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns true if the user has given time for a long search, or continues one.
+fn expects_long_search(asked: &Experiment) -> bool {
+    let resumes = asked.resources.sharing.as_ref().is_some_and(|sharing| sharing.resume.is_some());
+    asked.deadline().is_some() || resumes
+}
+
+/// Runs the search that a checkpoint is for. If it can be saved, its work needs no limit.
+fn run_last_search(scheduler: &mut Scheduler, narrow: &Experiment, search: Search) -> Result<()> {
+    let is_shared = narrow.resources.sharing.is_some();
+    let work = if is_shared || narrow.deadline().is_some() { None } else { Some(LAST_SEARCH) };
+    scheduler.run("last search", narrow, Engine::Search(Search { is_shared, ..search }), work)
+}
+
+/// Returns true if the question names the group of a protocol with custom requirements. Such a user
+/// wants a proof for that group, and will wait longer for it.
 fn wants_proof(asked: &Experiment) -> bool {
-    asked.descriptor.has_own_problem && !asked.is_open()
+    asked.descriptor.has_own_problem && !asked.has_variations
 }
 
 fn first_work(asked: &Experiment) -> Work {
     USUAL.times(if wants_proof(asked) { 2 } else { 1 })
 }
 
-fn first_search(asked: &Experiment, is_optional: bool) -> Search {
+fn first_options(asked: &Experiment, is_optional: bool) -> Search {
     // Within the bounds that a protocol declares, the infinite runs can hardly prove anything.
-    let liveness = Some(if may_deepen(asked) { SHORT_LIVENESS } else { Work::ZERO });
-    Search { liveness, is_optional, ..Search::WHOLE }
+    let liveness = if may_deepen(asked) { SHORT_LIVENESS } else { Work::ZERO };
+    Search { liveness: Some(liveness), is_optional, ..Search::WHOLE }
 }
 
 /// Returns true if nothing is violated, and the last search was of this experiment, and has
 /// stopped at the plan's limit.
 fn is_out_of_work(ledger: &Ledger, experiment: &Experiment) -> bool {
-    let last = ledger.last_search().filter(|last| last.experiment.question == experiment.question);
-    last.is_some_and(|last| last.stopped == Some(Stop::States)) && ledger.is_clean()
+    let Some(last) = ledger.last_search() else { return false };
+    last.experiment.question == experiment.question
+        && last.stopped == Some(Stop::States)
+        && ledger.is_clean()
 }
 
 /// Returns true if the last search was of this experiment, and had too little work even for the
 /// finite runs.
 fn has_too_many_states(ledger: &Ledger, experiment: &Experiment) -> bool {
-    let findings = ledger.last_search().and_then(Evidence::search_findings);
-    is_out_of_work(ledger, experiment) && findings.is_some_and(|found| found.stopped.is_some())
+    let found = ledger.last_search().and_then(Evidence::search_findings);
+    is_out_of_work(ledger, experiment) && found.is_some_and(|found| found.stopped.is_some())
 }
 
-/// Returns true unless processes may restart, or a bound has cut off a run of the last search.
+/// Returns true if a finished narrow search might leave no gap: no bound has cut off a run so far,
+/// and there are no restarts, which it always bounds.
 fn may_cover_every_run(ledger: &Ledger) -> bool {
-    let findings = ledger.last_search().and_then(Evidence::search_findings);
-    findings.is_some_and(|found| !found.cut_off.any())
-        && ledger.asked.model().is_some_and(|model| !model.restarts)
+    let found = ledger.last_search().and_then(Evidence::search_findings);
+    found.is_some_and(|found| !found.cut_off.any()) && !ledger.asked.has_restarts()
 }
 
-/// Searches the narrow experiment, and then with more timeouts or with GST if that calls for it.
-fn search(
+/// Searches the narrow experiment, and then with more faults or with GST if its result calls for it.
+fn search_narrow(
     scheduler: &mut Scheduler,
     narrow: &Experiment,
     work: Work,
     is_optional: bool,
 ) -> Result<()> {
     let asked = &scheduler.ledger.asked.clone();
-    // A search with durations has zones, and often cannot end.
-    let engine = |timing: Timing| {
-        let has_zones = asked.is_timed() && timing != Timing::Asynchronous;
-        Engine::Search(first_search(asked, is_optional || has_zones))
-    };
-    scheduler.run("first search", narrow, engine(narrow.timing()), Some(work))?;
+    // A search with exact durations often cannot end, so the verdict must not depend on it.
+    let options = first_options(asked, is_optional || narrow.scope.has_exact_durations());
+    scheduler.run("first search", narrow, Engine::Search(options), Some(work))?;
+
     if may_deepen(asked) {
         breadth_first::deepen(scheduler, asked)?;
-        // The catalogue's problems need ballots or rounds, which grow with the timeouts.
-        let may_end = if asked.descriptor.has_own_problem { is_cut_off } else { is_shallow };
-        if may_end(&scheduler.ledger) {
-            let work = scaled(asked, if wants_proof(asked) { USUAL } else { BRIEF });
-            let engine = Engine::Search(Search { any_timeouts: true, ..Search::FINITE });
-            scheduler.run("any timeouts", narrow, engine, Some(work))?;
-        }
+        search_any_timeouts(scheduler, asked, narrow)?;
         finite::any_restarts(scheduler, narrow)?;
     }
-    let needs_gst = (scheduler.ledger.evidence.iter().flat_map(Evidence::counterexamples))
-        .any(|(_, found)| needs_asynchrony(asked, found));
+
+    // An asynchronous counterexample to liveness says nothing of partial synchrony.
+    let needs_gst = scheduler.ledger.evidence.iter().any(|evidence| {
+        evidence.counterexamples().any(|(_, found)| needs_asynchrony(asked, found))
+    });
     if needs_gst {
-        let settled = narrowed(asked, Timing::Partial, asked.descriptor.search.timers)?;
-        let has_zones = asked.is_timed();
-        let engine = Engine::Search(first_search(asked, has_zones));
-        scheduler.run("after GST", &settled, engine, Some(USUAL))?;
+        let settled = narrowed(asked, Timing::Partial, asked.descriptor.search.timers.into())?;
+        let options = first_options(asked, settled.scope.has_exact_durations());
+        scheduler.run("after GST", &settled, Engine::Search(options), Some(USUAL))?;
     }
     Ok(())
 }
 
-/// Searches the infinite runs in which no timer fires before GST. Returns that experiment.
-fn named_liveness(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Experiment> {
-    let bounds = Bounds { max_timeouts: Some(Max::Count(0)), ..bounds::declared(asked) };
-    let narrow = asked.with(Question { bounds, ..asked.question.clone() })?;
+/// Drops the bound on timeouts, if the states are likely to be finite without it.
+fn search_any_timeouts(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    narrow: &Experiment,
+) -> Result<()> {
+    // The standard problems need ballots or rounds, which grow with the timeouts. So they are tried
+    // only if they have stayed small so far.
+    let may_be_finite = if asked.descriptor.has_own_problem {
+        is_cut_off(&scheduler.ledger)
+    } else {
+        is_shallow(&scheduler.ledger)
+    };
+    if !may_be_finite {
+        return Ok(());
+    }
+
+    let work = scaled(asked, if wants_proof(asked) { USUAL } else { BRIEF });
+    let search = Search { any_timeouts: true, ..Search::FINITE };
+    scheduler.run("any timeouts", narrow, Engine::Search(search), Some(work))
+}
+
+/// Searches the infinite runs in which no timer fires before GST, and returns that experiment.
+/// `is_main` says whether the check has no other breadth-first search.
+fn search_named_liveness(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    is_main: bool,
+) -> Result<Experiment> {
+    let mut limits = bounds::declared_limits(asked);
+    limits.set(Limit::Timeouts, 0);
+    let mut narrow = asked.with_limits(&limits)?;
+    if !is_main {
+        narrow.resources.sharing = None;
+    }
+
     // The first attempt soon gives way to the guided searches, or leaves them half of a budget.
-    let half = asked.question.budget.budget.map(|time| Work::seconds(time.as_secs_f64() / 2.0));
-    let engine =
-        Engine::Search(Search { liveness: half.or(Some(SHORT_LIVENESS)), ..Search::WHOLE });
-    scheduler.run("first search", &narrow, engine, Some(USUAL))?;
+    let liveness = match asked.resources.time {
+        Some(time) => Work::seconds(time.as_secs_f64() / 2.0),
+        None => SHORT_LIVENESS,
+    };
+    let search = Search { liveness: Some(liveness), ..Search::WHOLE };
+    scheduler.run("first search", &narrow, Engine::Search(search), Some(USUAL))?;
+
     if scheduler.ledger.is_unproved() {
         guided::search(scheduler, asked)?;
     }
     if is_out_of_work(&scheduler.ledger, &narrow) {
-        let engine = Engine::Search(breadth_first::as_asked(asked));
-        let work = asked.deadline().is_none().then_some(LAST_SEARCH);
-        scheduler.run("last search", &narrow, engine, work)?;
+        run_last_search(scheduler, &narrow, breadth_first::as_asked(asked))?;
     }
     Ok(narrow)
 }

@@ -475,27 +475,3 @@ impl Budget {
         self.memory.map_or(4 << 30, |bytes| bytes.0)
     }
 }
-
-impl Bounds {
-    /// Returns true if processes may crash and restart any number of times.
-    pub(crate) fn has_any_restarts(&self) -> bool {
-        self.max_restarts == Some(Max::Any) && self.max_crashes.and_then(Max::count).is_none()
-    }
-
-    /// Returns true if the restarts or the timeouts are said to have no bound.
-    pub(crate) fn has_any(&self) -> bool {
-        self.has_any_restarts() || self.max_timeouts == Some(Max::Any)
-    }
-}
-
-impl Files {
-    /// Returns true if a search is saved or resumed.
-    pub(crate) fn has_checkpoint(&self) -> bool {
-        self.checkpoint.is_some() || self.resume.is_some()
-    }
-
-    /// Returns true if a search is shared with another process, earlier, later or on another host.
-    pub(crate) fn is_shared(&self) -> bool {
-        self.has_checkpoint() || self.hosts.is_some()
-    }
-}

@@ -1,30 +1,35 @@
-//! What a verdict covers: its model, its bounds, its assumptions, and what never ran.
+//! How far a verdict goes: its bounds, its assumptions, and what its runs have not exercised.
+//!
+//! The bounds are not written down separately. They are the gaps that the scope of each proof
+//! leaves among all runs of the protocol, so a proof cannot have a bound that the verdict omits.
+
+use std::fmt::{self, Display};
 
 use quorate_kernel::any::{Modality, is_no_panic};
 use quorate_kernel::{Assumption, Faults, Inputs, Links, Process, Timing};
-use quorate_simulator::semantics::RoleFaults;
 use quorate_trace::Outcome;
 
+use crate::assumed::{Assumed, Unbounded};
 use crate::coverage::Covered;
-use crate::evidence::{Condition, Doubt, Evidence, Finding, Limit};
+use crate::evidence::{AssumptionTest, Condition, Evidence, Explored};
 use crate::experiment::{Experiment, Required};
-use crate::phrase::{assumed, each};
-use crate::question::{Fairness, Method};
-use crate::statistics::Qualifier;
+use crate::question::{Adversary, Fairness, Max};
+use crate::scope::{Dimension, Gap, Limit, Model, Scope};
+use crate::task::Task;
 use crate::verdict::Report;
 
-/// The answers to the questions of a sceptical reader. Each list has phrases for people.
+/// The answers to the questions of a sceptical reader.
 ///
 /// They are about the proofs. A verdict without a proof has the bounds of its last search.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Extent {
-    /// What every proof covers without a bound, such as `losses` and `restarts`.
-    pub unbounded: Vec<&'static str>,
+    /// What every proof covers without a bound, such as losses and restarts.
+    pub unbounded: Vec<Unbounded>,
     /// The bounds that have ended some run, such as `1 timeout`.
-    pub bounds: Vec<String>,
+    pub bounds: Vec<Bound>,
     /// The beginnings to which the runs are narrowed, such as `the inputs 0,1,-`.
-    pub restrictions: Vec<String>,
+    pub restrictions: Vec<Bound>,
     /// Whether Quorate has chosen some of those bounds or restrictions, and not the question.
     pub is_within_bounds: bool,
     /// Whether some liveness is proved only with probability 1.
@@ -32,12 +37,12 @@ pub struct Extent {
     /// The rules of the model without which a proved requirement is violated.
     pub only_if: Vec<Condition>,
     /// What the proofs assume besides the rules in `only_if`, and may or may not need.
-    pub assumes: Vec<String>,
+    pub assumes: Vec<Assumed>,
     /// The lemmas of the protocol that hold in all states of a proof for any number of ballots.
     pub lemmas: Vec<&'static str>,
     /// The ids of the protocol's rules that no run has executed.
     pub idle_rules: Vec<&'static str>,
-    /// The functions, lines, actions and timers that no run has exercised.
+    /// The functions, lines, actions and timers that no run has exercised, each as a phrase.
     pub never_ran: Vec<String>,
     /// The invariants that hold and read only fields which no step changes, with those fields.
     pub unchanged: Vec<(&'static str, Vec<String>)>,
@@ -45,273 +50,432 @@ pub struct Extent {
     pub(crate) rules: Vec<Assumption>,
 }
 
-/// A requirement that is proved, with the evidence of its proof.
-type Proof<'e> = (Required, &'e Evidence);
-
-fn qualifiers(evidence: &Evidence) -> &[Qualifier] {
-    evidence.statistics.search.as_ref().map_or(&[], |search| &search.qualifiers)
+/// A respect in which a verdict covers only some runs of the protocol. It displays as a phrase,
+/// such as `2 timeouts (for agreement)`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Bound {
+    /// What is covered.
+    pub gap: Gap,
+    /// Whether Quorate has chosen the bound. If not, the question gives it.
+    pub is_chosen: bool,
+    /// Whether this is a bound on timeouts that counts only those before GST.
+    pub is_before_gst: bool,
+    /// The proved requirements that have this bound. It is empty if nothing is proved.
+    pub requirements: Vec<&'static str>,
+    /// The proved requirements that do not have it.
+    pub exempt: Vec<&'static str>,
+    /// The gap in words, with the names of values and processes.
+    phrase: String,
 }
 
-/// Returns true if a proof covers any number of timeouts, although its search has a bound on them.
-/// The fair cycles are searched without that bound.
-fn is_beyond_timeouts((required, evidence): &Proof<'_>) -> bool {
-    let is_bounded = |one: &Qualifier| matches!(one, Qualifier::Bound("max-timeouts", _));
-    qualifiers(evidence).iter().any(is_bounded)
-        && match evidence.finding(required.name) {
-            Some(Finding::CutOff(limits)) => !limits.contains(&Limit::Timeouts),
-            finding => matches!(finding, Some(Finding::Exhausted)),
-        }
+/// A requirement that is proved, with the search that has proved it.
+#[derive(Clone, Copy)]
+pub(crate) struct Proof<'e> {
+    pub(crate) required: Required,
+    pub(crate) evidence: &'e Evidence,
+    /// The scope in whose every run the requirement holds.
+    pub(crate) covered: &'e Scope,
 }
 
-fn push_new<T: PartialEq>(all: &mut Vec<T>, one: T) {
-    all.extend((!all.contains(&one)).then_some(one));
-}
+impl Bound {
+    /// Returns true for a bound on how much happens in a run, and false for one on how it begins.
+    fn is_on_events(&self) -> bool {
+        matches!(self.gap, Gap::Limit(..) | Gap::Other(Dimension::Adversary))
+    }
 
-/// Returns the text of a bound. Unless it `limits` all proofs, it names the requirements of some.
-fn attributed(text: &str, proofs: &[Proof<'_>], limits: impl Fn(&Proof<'_>) -> bool) -> String {
-    let (bounded, others): (Vec<&Proof<'_>>, Vec<_>) = proofs
-        .iter()
-        .filter(|(required, _)| !is_no_panic(required.name))
-        .partition(|proof| limits(proof));
-    let names = |all: &[&Proof<'_>]| each(all, " and ", |proof| proof.0.name.into());
-    match (bounded.is_empty(), others.is_empty()) {
-        (_, true) => text.into(),
-        (true, false) => format!("{text} (for failures of handlers)"),
-        _ if others.len() < bounded.len() => format!("{text} (except for {})", names(&others)),
-        _ => format!("{text} (for {})", names(&bounded)),
+    fn is_same_as(&self, bound: &Self) -> bool {
+        self.gap == bound.gap && self.is_before_gst == bound.is_before_gst
     }
 }
 
+impl Display for Bound {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&self.phrase)?;
+
+        // The absence of panics is always judged, so naming it would only make the list longer.
+        let without_panics = |names: &[&'static str]| {
+            Vec::from_iter(names.iter().copied().filter(|name| !is_no_panic(name)))
+        };
+        let bounded = without_panics(&self.requirements);
+        let exempt = without_panics(&self.exempt);
+        if exempt.is_empty() {
+            Ok(())
+        } else if bounded.is_empty() {
+            out.write_str(" (for failures of handlers)")
+        } else if exempt.len() < bounded.len() {
+            write!(out, " (except for {})", exempt.join(" and "))
+        } else {
+            write!(out, " (for {})", bounded.join(" and "))
+        }
+    }
+}
+
+/// Returns the bounds on events of a search that has proved nothing.
+pub(crate) fn bounds_of_search(asked: &Experiment, search: &Evidence) -> Vec<Bound> {
+    let mut bounds = bounds_of_unproved(asked, search);
+    bounds.retain(Bound::is_on_events);
+    bounds
+}
+
+fn bounds_of_unproved(asked: &Experiment, search: &Evidence) -> Vec<Bound> {
+    match &search.explored {
+        Explored::Network(network) => bounds_in(asked, &network.scope, network.has_gst),
+        _ => bounds_in(asked, &search.experiment.scope, false),
+    }
+}
+
+/// Returns a bound for each gap that `covered` leaves among all runs of the asked protocol.
+fn bounds_in(asked: &Experiment, covered: &Scope, has_gst: bool) -> Vec<Bound> {
+    let chosen = Vec::from_iter(covered.gaps(&asked.scope).iter().map(Gap::dimension));
+
+    let mut bounds = Vec::new();
+    for gap in covered.gaps(&asked.scope.unrestricted()) {
+        let is_before_gst = has_gst && matches!(gap, Gap::Limit(Limit::Timeouts, _));
+        let phrase = match &gap {
+            Gap::Limit(limit, most) if is_before_gst => limit.phrase(*most) + " before GST",
+            Gap::Limit(limit, most) => limit.phrase(*most),
+            Gap::Inputs(inputs) => format!("the inputs {}", asked.input_names(inputs).join(",")),
+            Gap::Traitor(traitor) => format!("the traitor {}", asked.names.process(*traitor)),
+            Gap::Setting(key, value) => format!("{key}={value}"),
+            Gap::Other(Dimension::Adversary) => "the lies of twins".into(),
+            Gap::Other(Dimension::Events) => "the events given".into(),
+            Gap::Other(Dimension::Delays) => "the delays given".into(),
+            Gap::Other(Dimension::Requests) => "the requests given".into(),
+            Gap::Other(Dimension::RequestsFirst) => "requests that come first".into(),
+            // The judge accepts no proof with any other gap, so this search claims nothing.
+            Gap::Other(_) => continue,
+        };
+        bounds.push(Bound {
+            is_chosen: chosen.contains(&gap.dimension()),
+            gap,
+            is_before_gst,
+            requirements: Vec::new(),
+            exempt: Vec::new(),
+            phrase,
+        });
+    }
+    bounds
+}
+
+/// Returns the bounds of all proofs, each with the requirements that it applies to.
+fn bounds_of_proofs(asked: &Experiment, proofs: &[Proof<'_>]) -> Vec<Bound> {
+    let mut bounds: Vec<Bound> = Vec::new();
+    for proof in proofs {
+        let has_gst = proof.evidence.network_search().is_some_and(|search| search.has_gst);
+        for bound in bounds_in(asked, proof.covered, has_gst) {
+            let known = bounds.iter().position(|known| known.is_same_as(&bound));
+            let index = known.unwrap_or(bounds.len());
+            if known.is_none() {
+                bounds.push(bound);
+            }
+            bounds[index].requirements.push(proof.required.name);
+        }
+    }
+
+    for bound in &mut bounds {
+        let names = proofs.iter().map(|proof| proof.required.name);
+        bound.exempt = names.filter(|name| !bound.requirements.contains(name)).collect();
+    }
+    bounds
+}
+
 impl Extent {
-    /// Describes the `proofs` of a report, or else its `search`. `evidence` is all that is known
-    /// about the protocol and the group of the question.
+    /// Describes the `proofs` of a report about `subject`, or else its `search`. `evidence` is all
+    /// that is known about that protocol and group.
     pub(crate) fn new(
         report: &Report,
+        subject: &Experiment,
         proofs: &[Proof<'_>],
         search: Option<&Evidence>,
         evidence: &[&Evidence],
     ) -> Self {
-        let (asked, mut new) = (report.subject(), Self::default());
+        let mut extent = Self::default();
         let is_violated = report.violation().is_some();
+
         // That no handler fails is no reason to describe a search that says nothing else.
-        let has_proof = proofs.iter().any(|(required, _)| !is_no_panic(required.name))
-            || report.outcome == Outcome::Proved;
+        let has_proof = report.outcome == Outcome::Proved
+            || proofs.iter().any(|proof| !is_no_panic(proof.required.name));
         let proofs = if has_proof { proofs } else { &[] };
-        if asked.question.method == Method::Run
+
+        // A single run and a counterexample speak for themselves, and a proof for all sizes names
+        // its sizes.
+        if subject.task == Task::Run
             || report.statistics.all_sizes.is_some()
             || is_violated && !has_proof
         {
-            return new;
+            return extent;
         }
-        let searches: Vec<&Evidence> = match proofs {
-            [] => search.into_iter().collect(),
-            proofs => proofs.iter().map(|(_, proof)| *proof).collect(),
+
+        let bounds = match search {
+            _ if has_proof => bounds_of_proofs(subject, proofs),
+            Some(search) => bounds_of_unproved(subject, search),
+            None => bounds_in(subject, &subject.scope, false),
         };
-        new.restrictions = asked.restrictions();
-        searches.iter().for_each(|search| new.add_bounds(&report.asked, search, proofs));
+        extent.is_within_bounds = bounds.iter().any(|bound| bound.is_chosen);
+        (extent.bounds, extent.restrictions) = bounds.into_iter().partition(Bound::is_on_events);
+        if !has_proof && search.is_none() {
+            // Only a search keeps to bounds on events.
+            extent.bounds.clear();
+        }
         if is_violated {
-            return new;
+            return extent;
         }
-        let leads = report.leading_outcome() == Outcome::Proved;
-        let runs = if leads { &searches[..] } else { evidence };
-        let covered = Covered::from_iter(runs.iter().filter_map(|one| one.covered.as_ref()));
-        if report.outcome != Outcome::Inconclusive && !asked.capabilities.has_opaque_states() {
-            let rules = runs.iter().fold(0, |all, one| all | one.statistics.fired_rules);
-            let all = asked.descriptor.rules.iter().zip(0..u64::BITS);
-            new.idle_rules =
-                all.filter(|(_, at)| rules >> at & 1 == 0).map(|(rule, _)| rule.id).collect();
-            new.never_ran = covered.never_ran(asked);
-            new.add_unchanged(report, &covered);
+
+        // What only random runs have exercised is not covered by the proof that leads the verdict.
+        let leads_with_proof = report.leading_outcome() == Outcome::Proved;
+        let searches = Vec::from_iter(proofs.iter().map(|proof| proof.evidence));
+        let runs = if leads_with_proof { &searches[..] } else { evidence };
+        let coverage = Covered::from_iter(runs.iter().filter_map(|found| found.covered.as_ref()));
+        if report.outcome != Outcome::Inconclusive && !subject.capabilities.has_opaque_states() {
+            extent.add_coverage(report, runs, &coverage);
         }
-        if leads {
-            let is_shared = |noun: &&str| {
-                let has = |one: &Qualifier| matches!(one, Qualifier::Unbounded(own) if own == noun);
-                let is_free = |proof: &Proof<'_>| {
-                    qualifiers(proof.1).iter().any(has)
-                        || *noun == "timeouts" && is_beyond_timeouts(proof)
-                };
-                proofs.iter().all(is_free)
-            };
-            let nouns = searches.iter().flat_map(|search| qualifiers(search));
-            let nouns = nouns.filter_map(|one| {
-                if let Qualifier::Unbounded(noun) = one { Some(*noun) } else { None }
-            });
-            let timeouts = proofs.iter().any(is_beyond_timeouts).then_some("timeouts");
-            nouns
-                .chain(timeouts)
-                .filter(is_shared)
-                .for_each(|noun| push_new(&mut new.unbounded, noun));
-            new.add_assumptions(asked, proofs, &covered, evidence);
-            let lemmas = searches.iter().find_map(|one| one.ballots()).into_iter();
-            let lemmas = lemmas.flat_map(|found| &found.lemmas);
-            new.lemmas = lemmas.filter(|(_, holds)| *holds).map(|(text, _)| *text).collect();
+
+        if leads_with_proof {
+            extent.unbounded = unbounded_in_all(proofs);
+            extent.add_rules(subject, proofs, &coverage, evidence);
+            extent.add_other_assumptions(subject, proofs, &coverage);
+            if let Some(ballots) = searches.iter().find_map(|search| search.ballots()) {
+                let holding = ballots.lemmas.iter().filter(|(_, holds)| *holds);
+                extent.lemmas = holding.map(|(lemma, _)| *lemma).collect();
+            }
         }
         if report.is_clean() {
-            new.assumes.extend(asked.guarantees.iter().cloned());
+            extent.assumes.extend(subject.guarantees.iter().cloned().map(Assumed::Guarantee));
         }
-        new
+        extent
     }
 
-    /// Adds the bounds of one search. One that does not hold for all `proofs` names its own.
-    fn add_bounds(&mut self, asked: &Experiment, search: &Evidence, proofs: &[Proof<'_>]) {
-        let value = |experiment: &Experiment, key: &str| {
-            experiment.question.entries().find(|(own, _)| own.name == key).map(|(_, value)| value)
-        };
-        for qualifier in qualifiers(search) {
-            let Qualifier::Bound(key, text) = qualifier else { continue };
-            let has = |one: &Qualifier| matches!(one, Qualifier::Bound(_, own) if own == text);
-            let is_bounded = |proof: &Proof<'_>| {
-                qualifiers(proof.1).iter().any(has)
-                    && !(*key == "max-timeouts" && is_beyond_timeouts(proof))
-            };
-            if !proofs.is_empty() && !proofs.iter().any(is_bounded) {
-                continue;
+    /// Returns true if every proof covers any number of ballots, terms or rounds.
+    pub fn covers_all_ballots(&self) -> bool {
+        self.unbounded.iter().any(|unbounded| matches!(unbounded, Unbounded::Ballots(_)))
+    }
+
+    /// Records what the `runs` have not exercised, since a bug there would have gone unnoticed.
+    fn add_coverage(&mut self, report: &Report, runs: &[&Evidence], coverage: &Covered) {
+        let asked = &report.asked;
+
+        let fired = runs.iter().fold(0, |rules, found| rules | found.statistics.fired_rules);
+        for (rule, bit) in asked.descriptor.rules.iter().zip(0..u64::BITS) {
+            if fired >> bit & 1 == 0 {
+                self.idle_rules.push(rule.id);
             }
-            let given = value(asked, key);
-            self.is_within_bounds |= given.is_none() || given != value(&search.experiment, key);
-            push_new(&mut self.bounds, attributed(text, proofs, is_bounded));
         }
-        let given = asked.restrictions();
-        let is_chosen = |(key, _): &&(&str, &str)| !asked.question.subject.set.contains_key(*key);
-        let restrictions = |search: &Evidence| {
-            let settings =
-                asked.descriptor.ballot_settings.iter().filter(|_| search.ballots().is_some());
-            let settings = settings.filter(is_chosen).map(|(key, value)| format!("{key}={value}"));
-            Vec::from_iter(search.experiment.restrictions().into_iter().chain(settings))
-        };
-        for text in restrictions(search).iter().filter(|text| !given.contains(text)) {
-            self.is_within_bounds = true;
-            let is_restricted = |proof: &Proof<'_>| restrictions(proof.1).contains(text);
-            push_new(&mut self.restrictions, attributed(text, proofs, is_restricted));
-        }
-    }
+        self.never_ran = coverage.never_ran(asked);
 
-    fn add_unchanged(&mut self, report: &Report, covered: &Covered) {
-        let (asked, untested) = (&report.asked, report.names(Outcome::NotTested));
+        // An invariant that is not tested says so itself.
+        let untested = report.names(Outcome::NotTested);
         for property in asked.instrumentation().properties {
             let is_invariant =
                 matches!(property.modality, Modality::Always | Modality::EventuallyAlways);
-            let fields = covered.unchanged(asked, &property).unwrap_or_default();
+            let fields = coverage.unchanged(asked, &property).unwrap_or_default();
             if is_invariant && !fields.is_empty() && !untested.contains(&property.name) {
-                self.unchanged
-                    .push((property.name, fields.into_iter().map(String::from).collect()));
+                let fields = fields.into_iter().map(String::from).collect();
+                self.unchanged.push((property.name, fields));
             }
         }
     }
 
-    fn add_assumptions(
+    /// Records the rules of the model that the proofs may depend on. The plan has tested some: a
+    /// rule that proved needless is dropped, and one that proved needed becomes an "only if".
+    fn add_rules(
         &mut self,
         asked: &Experiment,
         proofs: &[Proof<'_>],
-        covered: &Covered,
+        coverage: &Covered,
         evidence: &[&Evidence],
     ) {
-        let relies_on =
-            |rule: &Assumption| proofs.iter().any(|proof| relies_on(asked, proof, covered, *rule));
-        self.rules = Assumption::ALL.into_iter().filter(relies_on).collect();
-        for doubt in evidence.iter().filter_map(|one| one.doubt.as_ref()) {
-            match doubt {
-                Doubt::Needless(rule) => self.rules.retain(|other| other != rule),
-                Doubt::Needed(condition) => self.only_if.push(Condition::clone(condition)),
+        for rule in Assumption::ALL {
+            if proofs.iter().any(|proof| relies_on(asked, proof, coverage, rule)) {
+                self.rules.push(rule);
             }
         }
-        self.is_probabilistic = self.rules.contains(&Assumption::RandomChoices);
-        let is_open = |rule: &&Assumption| self.only_if.iter().all(|one| one.assumption != **rule);
-        self.assumes =
-            self.rules.iter().filter(is_open).map(|rule| assumed(*rule).into()).collect();
-        self.assumes.extend(spared_roles(asked));
-        for (required, proof) in proofs {
-            for qualifier in qualifiers(proof) {
-                if let Qualifier::Assumed(text) = qualifier {
-                    push_new(&mut self.assumes, text.clone());
-                }
+
+        for test in evidence.iter().filter_map(|found| found.assumption_test.as_ref()) {
+            match test {
+                AssumptionTest::Needless(needless) => self.rules.retain(|rule| rule != needless),
+                AssumptionTest::Needed(condition) => self.only_if.push(Condition::clone(condition)),
             }
-            let Some(model) = asked.model().filter(|_| required.class.is_liveness()) else {
+        }
+
+        self.is_probabilistic = self.rules.contains(&Assumption::RandomChoices);
+        for rule in &self.rules {
+            if self.only_if.iter().all(|condition| condition.assumption != *rule) {
+                self.assumes.push(Assumed::Rule(*rule));
+            }
+        }
+    }
+
+    /// Records the assumptions that the plan does not test.
+    fn add_other_assumptions(
+        &mut self,
+        asked: &Experiment,
+        proofs: &[Proof<'_>],
+        coverage: &Covered,
+    ) {
+        let mut assumptions = spared_roles(asked);
+        for proof in proofs {
+            if let Some(search) = &proof.evidence.statistics.search {
+                assumptions.extend(search.assumptions.iter().cloned());
+            }
+
+            // Liveness on a network holds only in the fair runs.
+            let Some(model) = asked.model() else { continue };
+            if !proof.required.class.is_liveness() {
                 continue;
-            };
-            let is_strong = asked.question.search.fairness == Some(Fairness::Strong);
-            let fairness = match (is_strong, covered.has_strongly_fair_action()) {
-                (true, _) => "strong fairness",
-                (false, true) => "strong fairness where an action declares it, and else weak",
-                (false, false) => "weak fairness",
-            };
-            push_new(&mut self.assumes, fairness.into());
-            if model.links == Links::Lossy
-                && proof.search_findings().is_some_and(|found| found.liveness.is_some())
-            {
-                push_new(
-                    &mut self.assumes,
-                    "a message that is sent again and again arrives".into(),
-                );
+            }
+            assumptions.push(match proof.covered.infinite_runs.fairness {
+                Fairness::Strong => Assumed::StrongFairness,
+                Fairness::Weak if coverage.has_strongly_fair_action() => Assumed::DeclaredFairness,
+                Fairness::Weak => Assumed::WeakFairness,
+            });
+            let has_cycles =
+                proof.evidence.search_findings().is_some_and(|found| found.liveness.is_some());
+            if model.links == Links::Lossy && has_cycles {
+                assumptions.push(Assumed::FairLoss);
+            }
+        }
+
+        for assumption in assumptions {
+            if !self.assumes.contains(&assumption) {
+                self.assumes.push(assumption);
             }
         }
     }
 }
 
-/// Names the roles that never fail while others do, and those that never restart while others do.
-fn spared_roles(asked: &Experiment) -> Vec<String> {
-    let Some(model) = asked.model().filter(|model| model.faulty_max > 0 || model.restarts) else {
-        return Vec::new();
-    };
-    let phrase = |role: &RoleFaults| {
-        let verb = match (role.may_fail(), role.restarts) {
-            (false, _) => "fail",
-            (true, false) if model.restarts => "restart",
-            _ => return None,
-        };
-        let names = asked.names.list(role.processes.clone().map(Process));
-        Some(format!("{names} never {verb}{}", if role.processes.len() == 1 { "s" } else { "" }))
-    };
-    model.roles.0.iter().filter_map(phrase).collect()
+/// Returns what each of the proofs covers without a bound.
+fn unbounded_in_all(proofs: &[Proof<'_>]) -> Vec<Unbounded> {
+    let Some((first, others)) = proofs.split_first() else { return Vec::new() };
+    let mut shared = unbounded_in(first);
+    for proof in others {
+        let unbounded = unbounded_in(proof);
+        shared.retain(|noun| unbounded.contains(noun));
+    }
+    shared
 }
 
-/// Returns true if a rule of the model holds in the runs of a proof, and can matter to it.
-fn relies_on(
-    asked: &Experiment,
-    (required, proof): &Proof<'_>,
-    covered: &Covered,
-    rule: Assumption,
-) -> bool {
-    let Some(model) = proof.experiment.model().filter(|_| !asked.descriptor.in_rounds) else {
-        return false;
+/// Returns the things that happen in the runs of a proof, and of which it covers any number.
+fn unbounded_in(proof: &Proof<'_>) -> Vec<Unbounded> {
+    let Proof { evidence, covered, .. } = *proof;
+    let experiment = &evidence.experiment;
+    let is_free = |limit| covered.limit(limit) == Max::Any;
+    let has_any_inputs = covered.start.inputs.is_none()
+        && !experiment.has_requests()
+        && experiment.input_kinds().contains(&Inputs::Values);
+
+    let candidates = match &covered.model {
+        Model::Rounds(model) => {
+            let faults = if model.faulty_max == 0 { Faults::None } else { model.faults };
+            vec![
+                (Unbounded::Inputs, has_any_inputs),
+                (Unbounded::Losses, model.is_lossy() && is_free(Limit::Losses)),
+                (Unbounded::Crashes, faults == Faults::Crash),
+                (
+                    Unbounded::Omissions,
+                    matches!(faults, Faults::Omission | Faults::GeneralOmission),
+                ),
+                (Unbounded::Lies, faults == Faults::Byzantine),
+            ]
+        }
+        Model::Network { system, .. } => {
+            let is_lossy = system.links == Links::Lossy;
+            let has_liars = system.faults == Faults::Byzantine
+                && system.faulty_max > 0
+                && covered.adversary == Adversary::Messages;
+            // Without restarts, "any crashes" are all that f allows.
+            let has_all_lasting_crashes = covered.lasting_crashes() > 0
+                && covered.limit(Limit::Restarts) == Max::Count(0)
+                && covered.limit(Limit::Crashes) == Max::Count(covered.lasting_crashes());
+            // The finite runs may have cut off timeouts that the search for fair cycles has had.
+            let has_timeouts = evidence.covered.as_ref().is_some_and(Covered::has_timeout)
+                || evidence.search_findings().is_some_and(|found| found.cut_off.timers);
+            vec![
+                (Unbounded::Inputs, has_any_inputs),
+                (Unbounded::Delays, system.timing != Timing::Synchronous),
+                (Unbounded::Losses, is_lossy && is_free(Limit::Losses)),
+                (Unbounded::Duplicates, is_lossy && system.duplicates),
+                (Unbounded::Lies, has_liars && is_free(Limit::Lies)),
+                (Unbounded::Crashes, is_free(Limit::Crashes) || has_all_lasting_crashes),
+                (Unbounded::Restarts, is_free(Limit::Crashes) && is_free(Limit::Restarts)),
+                (Unbounded::Timeouts, has_timeouts && is_free(Limit::Timeouts)),
+                (Unbounded::Ballots(experiment.descriptor.ballots), evidence.ballots().is_some()),
+            ]
+        }
     };
-    let has_crashes = model.faults == Faults::Crash && model.faulty_max > 0;
+    candidates.into_iter().filter(|(_, is_unbounded)| *is_unbounded).map(|(noun, _)| noun).collect()
+}
+
+/// Returns the roles that never fail while others do, and those that never restart while others do.
+fn spared_roles(asked: &Experiment) -> Vec<Assumed> {
+    let mut spared = Vec::new();
+    let Some(model) = asked.model() else { return spared };
+    if model.faulty_max == 0 && !model.restarts {
+        return spared;
+    }
+
+    for role in &model.roles.0 {
+        let names = asked.names.list(role.processes.clone().map(Process));
+        let is_single = role.processes.len() == 1;
+        if !role.may_fail() {
+            spared.push(Assumed::RoleNeverFails { names, is_single });
+        } else if model.restarts && !role.restarts {
+            spared.push(Assumed::RoleNeverRestarts { names, is_single });
+        }
+    }
+    spared
+}
+
+/// Returns true if a rule of the model holds in the runs of a proof, and can matter to it. A rule
+/// cannot matter if no run has the event that it is about, which `coverage` tells.
+fn relies_on(asked: &Experiment, proof: &Proof<'_>, coverage: &Covered, rule: Assumption) -> bool {
+    let Proof { required, evidence, covered } = *proof;
+    // A protocol in rounds has these rules as a part of its problem.
+    let Some(model) = covered.system() else { return false };
+    if asked.descriptor.in_rounds {
+        return false;
+    }
+
+    // The saturated search has the runs of the worst links, whichever are asked for.
+    let uses_links = coverage.has_message() && !evidence.is_saturated();
     match rule {
         Assumption::ImmediateSelfMessages => {
-            let is_queued = proof.ballots().is_some_and(|found| found.queues_self_messages);
-            !model.queues_self_messages && !is_queued && covered.has_self_message()
+            let is_queued = evidence.ballots().is_some_and(|found| found.queues_self_messages);
+            !model.queues_self_messages && !is_queued && coverage.has_self_message()
         }
+        // A missing request is a late one as far as safety can tell. A single requester must ask,
+        // or nothing happens at all.
         Assumption::AllRequests => {
-            let requesters =
-                asked.input_kinds().iter().filter(|kind| **kind != Inputs::None).count();
-            let is_open =
+            let requesters = asked.input_kinds().into_iter().filter(|kind| *kind != Inputs::None);
+            let must_all_ask =
                 asked.inputs.is_none() && !asked.has_requests() && !asked.has_optional_requests();
-            required.class.is_progress() && is_open && requesters > 1
+            required.class.is_progress() && must_all_ask && requesters.count() > 1
         }
+        // Safety is proved for every result of a coin.
         Assumption::RandomChoices => {
-            let is_randomised = proof
+            let has_random_cycles = evidence
                 .search_findings()
                 .is_some_and(|found| found.is_randomised && found.liveness.is_some());
             required.class.is_liveness()
-                && is_randomised
-                && !asked.question.search.adversarial_coins
+                && has_random_cycles
+                && !covered.infinite_runs.has_adversarial_coins
         }
-        // The saturated search has the runs of the worst links, whichever are asked for.
         Assumption::NoDuplicates => {
-            !(model.links == Links::Lossy && model.duplicates)
-                && covered.has_message()
-                && !proof.is_saturated()
+            uses_links && !(model.links == Links::Lossy && model.duplicates)
         }
-        Assumption::Fifo => model.fifo && covered.has_message() && !proof.is_saturated(),
-        Assumption::NoRestarts => has_crashes && !model.restarts,
+        Assumption::Fifo => uses_links && model.fifo,
+        Assumption::NoRestarts => {
+            model.faults == Faults::Crash && model.faulty_max > 0 && !model.restarts
+        }
         // With any other timing, a process may be arbitrarily slow already.
         Assumption::NoPauses => model.timing == Timing::Synchronous,
         Assumption::NoRepeatedRequests => {
-            let mut requesters = (0..).map(Process).zip(asked.input_kinds());
-            asked.repeats_requests() == Some(false)
-                && model.restarts
-                && requesters
-                    .any(|(who, kind)| kind != Inputs::None && model.roles.may_restart(who))
+            let mut processes = (0..).map(Process).zip(asked.input_kinds());
+            let may_lose_a_request = model.restarts
+                && processes.any(|(process, kind)| {
+                    kind != Inputs::None && model.roles.may_restart(process)
+                });
+            may_lose_a_request && asked.repeats_requests() == Some(false)
         }
     }
 }

@@ -82,7 +82,7 @@ impl Report {
         let is_bounded = extent.is_within_bounds && is_proved;
         let end = if is_bounded { ", within bounds" } else { "" };
         let limits = [
-            (extent.unbounded.contains(&ballots), for_all.as_str()),
+            (extent.covers_all_ballots(), for_all.as_str()),
             (is_bounded && rules.is_empty(), " within bounds"),
             (extent.is_probabilistic, " with probability 1"),
         ];

@@ -13,7 +13,8 @@ use crate::question::Keyword;
 use crate::run::{Fault, ProcessSummary};
 use crate::script::Moment;
 use crate::verdict::{
-    AllSizes, Condition, Extent, Judgment, Note, Report, Statistics, SweepStatistics,
+    AllSizes, Assumed, Bound, Condition, Extent, Gap, Judgment, Note, Report, Statistics,
+    SweepStatistics,
 };
 
 impl Report {
@@ -68,9 +69,13 @@ impl Report {
             ("probabilities", statistics.probabilities.as_ref().map(probabilities_json)),
         ];
         for (key, part) in parts {
-            part.into_iter().for_each(|part| verdict[key] = part);
+            if let Some(part) = part {
+                verdict[key] = part;
+            }
         }
-        self.extent_json().into_iter().for_each(|(key, part)| verdict[key] = part);
+        for (key, part) in self.extent_json() {
+            verdict[key] = part;
+        }
         verdict
     }
 
@@ -92,7 +97,7 @@ impl Report {
     }
 
     /// Returns the fields that say how far the verdict goes.
-    fn extent_json(&self) -> [(&'static str, Json); 10] {
+    fn extent_json(&self) -> [(&'static str, Json); 12] {
         let Extent {
             unbounded,
             bounds,
@@ -107,19 +112,23 @@ impl Report {
             unchanged,
             rules: _,
         } = &self.extent;
-        let needed = only_if.iter().map(|condition| assumed(condition.assumption).to_owned());
-        let condition = |one: &Condition| {
-            let (rule, command) = (assumed(one.assumption), one.question.command());
-            json!({"assumes": rule, "violated": one.requirement, "reproduce": command})
-        };
+
+        // The rules that a proof is known to need come first.
+        let needed = only_if.iter().map(|condition| (Assumed::Rule(condition.assumption), true));
+        let others = assumes.iter().map(|assumption| (assumption.clone(), false));
+        let assumptions = Vec::from_iter(needed.chain(others));
+        let gaps = Vec::from_iter(bounds.iter().chain(restrictions));
+
         let rules = idle_rules.iter().map(|id| format!("rule {id}"));
         let is_proved = self.leading_outcome() == Outcome::Proved;
         [
             ("within_bounds", json!(*is_within_bounds && is_proved)),
             ("probabilistic", json!(is_probabilistic)),
-            ("unbounded", json!(unbounded)),
-            ("bounds", bounds.iter().chain(restrictions).cloned().collect()),
-            ("assumes", needed.chain(assumes.clone()).collect()),
+            ("unbounded", unbounded.iter().map(ToString::to_string).collect()),
+            ("bounds", gaps.iter().map(ToString::to_string).collect()),
+            ("gaps", gaps.into_iter().map(gap).collect()),
+            ("assumes", assumptions.iter().map(|(assumed, _)| assumed.to_string()).collect()),
+            ("assumptions", assumptions.iter().map(assumption).collect()),
             ("only_if", only_if.iter().map(condition).collect()),
             ("lemmas", json!(lemmas)),
             ("sampled", json!(self.names(Outcome::NoViolation))),
@@ -136,7 +145,7 @@ impl Report {
             .map(|(name, (runs, seed))| json!({"name": name, "runs": runs, "seed": seed}));
         json!({
             "seeds": {"from": sweep.seeds.start, "to": sweep.seeds.end},
-            "threads": self.asked.question.budget.threads(),
+            "threads": self.asked.resources.threads,
             "seconds": sweep.seconds,
             "events": tally.events,
             "crashes": tally.crashes,
@@ -158,13 +167,44 @@ impl Report {
     }
 }
 
-fn histogram(all: &Histogram, scale: f64) -> Json {
-    let [p50, p95, p99] = [50, 95, 99].map(|percent| all.percentile(percent) as f64 / scale);
-    let counts =
-        Json::from_iter(all.counts().map(|(number, count)| json!([number as f64 / scale, count])));
-    let (runs, mean, max) = (all.runs(), all.mean() / scale, all.max() as f64 / scale);
+fn gap(bound: &Bound) -> Json {
+    let limit = match bound.gap {
+        Gap::Limit(_, most) => Some(most),
+        _ => None,
+    };
     json!({
-        "runs": runs, "mean": mean, "p50": p50, "p95": p95, "p99": p99, "max": max, "counts": counts
+        "dimension": bound.gap.dimension().key(),
+        "limit": limit,
+        "chosen": bound.is_chosen,
+        "requirements": bound.requirements,
+        "text": bound.to_string(),
+    })
+}
+
+fn assumption((assumed, is_needed): &(Assumed, bool)) -> Json {
+    json!({"name": assumed.name(), "needed": is_needed, "text": assumed.to_string()})
+}
+
+fn condition(condition: &Condition) -> Json {
+    json!({
+        "assumes": assumed(condition.assumption),
+        "violated": condition.requirement,
+        "reproduce": condition.question.command(),
+    })
+}
+
+/// Describes a distribution. Each of its numbers is divided by `scale`.
+fn histogram(histogram: &Histogram, scale: f64) -> Json {
+    let scaled = |number: u64| number as f64 / scale;
+    let counts = histogram.counts().map(|(number, count)| json!([scaled(number), count]));
+    json!({
+        "runs": histogram.runs(),
+        "mean": histogram.mean() / scale,
+        "p50": scaled(histogram.percentile(50)),
+        "p95": scaled(histogram.percentile(95)),
+        "p99": scaled(histogram.percentile(99)),
+        "max": scaled(histogram.max()),
+        "counts": Json::from_iter(counts),
     })
 }
 
@@ -179,7 +219,7 @@ fn judgment(report: &Report, Judgment { required, outcome, witness, remark }: &J
 }
 
 fn judgments(report: &Report) -> Json {
-    report.requirements.iter().map(|one| judgment(report, one)).collect()
+    report.requirements.iter().map(|judged| judgment(report, judged)).collect()
 }
 
 fn process((summary, id): (&ProcessSummary, u16)) -> Json {
@@ -195,7 +235,9 @@ fn process((summary, id): (&ProcessSummary, u16)) -> Json {
         "output": summary.output.as_ref().map(|(output, _)| output),
         "at": at,
     });
-    summary.leads.iter().for_each(|leads| process["leads"] = json!(leads));
+    if let Some(leads) = &summary.leads {
+        process["leads"] = json!(leads);
+    }
     process
 }
 

@@ -14,15 +14,18 @@ use quorate_simulator::RunPlan;
 use quorate_simulator::semantics::SystemModel;
 use quorate_trace::{Outcome, Trace};
 
-pub use self::extent::Extent;
+pub use self::extent::{Bound, Extent};
+pub(crate) use self::extent::{Proof, bounds_of_search};
 pub use self::json::runs_json;
 pub use self::summary::Line;
+pub use crate::assumed::{Assumed, Unbounded};
 pub use crate::evidence::Condition;
-use crate::evidence::{Evidence, Scope, Stop};
+use crate::evidence::{Evidence, Explored, Stop};
 use crate::experiment::{Ambiguity, Experiment, Required};
 pub use crate::note::{Note, Survival};
 use crate::question::{Bounds, Method, Question, SWEEP_RUNS, Sweep};
 use crate::run::{Run, Witness};
+pub use crate::scope::{Dimension, Gap, Limit};
 pub use crate::statistics::{
     AllSizes, JobOutcome, JobRecord, SearchStatistics, SizeStatus, Statistics, SweepStatistics,
 };
@@ -40,6 +43,8 @@ pub struct Report {
     pub requirements: Vec<Judgment>,
     /// The index of the requirement that `run` is shown for.
     pub(crate) shown: Option<usize>,
+    /// Whether that run has another model or setting than the question.
+    pub(crate) is_of_variation: bool,
     /// The simplest violation that was found, or the run that was asked for, or an example.
     pub run: Option<Arc<Run>>,
     /// Why the plan was not carried out whole. The rest of the plan might have found a violation.
@@ -124,19 +129,17 @@ impl Report {
 
     /// Returns the question that gives this verdict again, unless it is that of a replay.
     pub fn again(&self) -> Question {
-        let (asked, mut again) = (
-            &self.asked.question,
-            Question { bounds: self.bounds.clone(), ..self.asked.explicit() },
-        );
+        let asked = &self.asked.question;
+        let mut again = self.asked.explicit();
         if let Some(origin) = asked.origin.as_ref().filter(|origin| !origin.is_changed) {
             again = Question::default().method(asked.method).protocol(&origin.name);
             again.node.clone_from(&asked.node);
         }
-        // The budget decides how much the guided searches do.
-        again.budget.budget = asked
-            .budget
-            .budget
-            .filter(|_| asked.method == Method::Check && !self.asked.is_bounded());
+        // The resources decide how far a check gets, and how much its guided searches do.
+        if self.asked.task.is_check() {
+            again.budget.budget = asked.budget.budget;
+            again.budget.memory = asked.budget.memory;
+        }
         if let Some(seed) = self.statistics.sweep.as_ref().and_then(|sweep| sweep.first_failure) {
             let needed = seed.wrapping_sub(self.asked.seed()).saturating_add(1);
             again.sweep.runs = again.sweep.runs.or((needed > SWEEP_RUNS).then_some(needed));
@@ -164,7 +167,9 @@ impl Report {
         left_out: Vec<&'static str>,
     ) {
         let is_main = |one: &Evidence| main.is_some_and(|main| std::ptr::eq(main, one));
-        if let Some(main) = main.filter(|_| self.asked.is_bounded() && !self.bounds.has_any()) {
+        if let Some(main) = main
+            .filter(|_| self.asked.is_bounded() && !self.asked.scope.limits.names_endless_runs())
+        {
             self.bounds.clone_from(&main.experiment.question.bounds);
         }
         self.notes = self.premises();
@@ -179,10 +184,10 @@ impl Report {
             };
             self.notes.extend(one.notes.iter().filter(is_apt).cloned());
         }
-        self.statistics.seconds = self.asked.resources.started.elapsed().as_secs_f64();
+        self.statistics.seconds = self.asked.resources.elapsed().as_secs_f64();
         let finished = evidence
             .iter()
-            .filter(|one| matches!(one.scope, Scope::Rounds(_)) && one.stopped.is_none());
+            .filter(|one| matches!(one.explored, Explored::Rounds) && one.stopped.is_none());
         let mut others = Vec::new();
         for group in
             finished.map(|one| one.experiment.group).filter(|group| *group != self.asked.group)
@@ -211,7 +216,7 @@ impl Report {
 
     /// Returns true if the script of a synchronous run changes the duration of a timer.
     fn is_untimely(&self) -> bool {
-        self.asked.is_timed()
+        self.asked.scope.has_exact_durations()
             && self.asked.timing() == Timing::Synchronous
             && self.run.as_ref().is_some_and(|run| run.is_untimely)
     }

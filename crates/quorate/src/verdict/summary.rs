@@ -10,7 +10,7 @@ use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 use crate::experiment::Required;
 use crate::phrase::{assumed, count, each};
 use crate::question::{Max, Method, Question};
-use crate::verdict::{Extent, Judgment, Note, Report};
+use crate::verdict::{Extent, Judgment, Report};
 
 /// The most requirements that hold for which the answer also gives their definitions.
 const DEFINED_MAX: usize = 3;
@@ -64,8 +64,7 @@ impl Report {
     /// Returns the timing in the verdict. A finite asynchronous run is also one before
     /// GST.
     pub(super) fn timing(&self) -> Timing {
-        let is_variation = self.notes.iter().any(|note| matches!(note, Note::Variation(_)));
-        if is_variation { self.subject().timing() } else { self.asked.timing() }
+        if self.is_of_variation { self.subject().timing() } else { self.asked.timing() }
     }
 
     /// Returns the model of the verdict in phrases: faults, timing, links, inputs and parameters.
@@ -188,7 +187,9 @@ impl Report {
     fn unbounded(&self) -> Vec<String> {
         let inputs = || format!("inputs of {}", count(self.asked.domain.size, "value"));
         let nouns = self.extent.unbounded.iter();
-        nouns.map(|&noun| if noun == "inputs" { inputs() } else { noun.into() }).collect()
+        nouns
+            .map(|&noun| if noun == super::Unbounded::Inputs { inputs() } else { noun.to_string() })
+            .collect()
     }
 
     /// Returns what is broken and how, or why the work has ended.

@@ -91,8 +91,8 @@ pub(super) fn answer_call(catalogue: &Catalogue) -> Result<u8, Failure> {
     });
     std::thread::spawn(|| {
         let limit = Budget { memory: Some(Bytes(MEMORY_GIB_MAX << 30)), ..Budget::default() };
-        let resources = Resources::start();
-        while !resources.is_memory_full(&limit) {
+        let resources = Resources::start(&limit);
+        while !resources.is_memory_full() {
             std::thread::sleep(HEARTBEAT);
             send("");
         }

@@ -1,0 +1,150 @@
+//! What a proof takes for granted, and what it covers without any bound.
+
+use std::fmt::{self, Display};
+
+use quorate_kernel::Assumption;
+use quorate_trace::text::{ms_text, plural};
+
+use crate::phrase::assumed;
+
+/// Something that a proof takes for granted. It displays as a clause, such as `clocks are exact`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+#[allow(missing_docs)]
+pub enum Assumed {
+    /// A rule of the model, which a check tests by searching without it.
+    Rule(Assumption),
+    /// The processes of a role, with these names, never fail although others do.
+    RoleNeverFails { names: String, is_single: bool },
+    /// The processes of a role never restart although others do.
+    RoleNeverRestarts { names: String, is_single: bool },
+    /// A requirement that is declared monotone stays violated once it is.
+    DeclaredMonotone,
+    /// The processes that are declared symmetric behave alike.
+    DeclaredSymmetry,
+    /// The multicasts of different senders do not affect each other.
+    IndependentSenders,
+    /// A message takes between so many ticks, always or only after GST.
+    Delays { least_ticks: u64, most_ticks: u64, after_gst: bool },
+    /// No clock drifts.
+    ExactClocks,
+    /// A timer that is restarted for ever does not hide a deadlock.
+    NoDeadlockBehindTimers,
+    /// After GST, no timer fires while a message is on its way.
+    MessagesBeforeTimers,
+    /// After GST, at most so many other timers fire before a pending one.
+    TimerRatio(u8),
+    /// A step that stays enabled is eventually taken.
+    WeakFairness,
+    /// A step that is enabled infinitely often is eventually taken.
+    StrongFairness,
+    /// The actions that declare it are strongly fair, and all other steps weakly fair.
+    DeclaredFairness,
+    /// Lossy links do not lose a message every time that it is sent.
+    FairLoss,
+    /// What the services of a design guarantee, in their own words.
+    Guarantee(String),
+}
+
+impl Assumed {
+    /// Returns the name of the assumption in JSON, such as `exact-clocks`.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Rule(Assumption::ImmediateSelfMessages) => "immediate-self-messages",
+            Self::Rule(Assumption::AllRequests) => "all-requests",
+            Self::Rule(Assumption::RandomChoices) => "random-choices",
+            Self::Rule(Assumption::NoDuplicates) => "no-duplicates",
+            Self::Rule(Assumption::Fifo) => "fifo",
+            Self::Rule(Assumption::NoRestarts) => "no-restarts",
+            Self::Rule(Assumption::NoPauses) => "no-pauses",
+            Self::Rule(Assumption::NoRepeatedRequests) => "no-repeated-requests",
+            Self::RoleNeverFails { .. } => "role-never-fails",
+            Self::RoleNeverRestarts { .. } => "role-never-restarts",
+            Self::DeclaredMonotone => "declared-monotone",
+            Self::DeclaredSymmetry => "declared-symmetry",
+            Self::IndependentSenders => "independent-senders",
+            Self::Delays { .. } => "delays",
+            Self::ExactClocks => "exact-clocks",
+            Self::NoDeadlockBehindTimers => "no-deadlock-behind-timers",
+            Self::MessagesBeforeTimers => "messages-before-timers",
+            Self::TimerRatio(_) => "timer-ratio",
+            Self::WeakFairness => "weak-fairness",
+            Self::StrongFairness => "strong-fairness",
+            Self::DeclaredFairness => "declared-fairness",
+            Self::FairLoss => "fair-loss",
+            Self::Guarantee(_) => "guarantee",
+        }
+    }
+}
+
+impl Display for Assumed {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ending = |is_single: &bool| if *is_single { "s" } else { "" };
+        match self {
+            Self::Rule(rule) => out.write_str(assumed(*rule)),
+            Self::RoleNeverFails { names, is_single } => {
+                write!(out, "{names} never fail{}", ending(is_single))
+            }
+            Self::RoleNeverRestarts { names, is_single } => {
+                write!(out, "{names} never restart{}", ending(is_single))
+            }
+            Self::DeclaredMonotone => out.write_str("the requirement is monotone as declared"),
+            Self::DeclaredSymmetry => out.write_str("the declared symmetry"),
+            Self::IndependentSenders => out.write_str("senders are independent"),
+            Self::Delays { least_ticks, most_ticks, after_gst } => {
+                let most = ms_text(*most_ticks);
+                let after = if *after_gst { " after GST" } else { "" };
+                if *least_ticks == 0 {
+                    return write!(out, "a message takes at most {most}{after}");
+                }
+                write!(out, "a message takes between {} and {most}{after}", ms_text(*least_ticks))
+            }
+            Self::ExactClocks => out.write_str("clocks are exact"),
+            Self::NoDeadlockBehindTimers => {
+                out.write_str("no deadlock hides behind a timer that is always set again")
+            }
+            Self::MessagesBeforeTimers => {
+                out.write_str("messages are faster than timers after GST")
+            }
+            Self::TimerRatio(ratio) => {
+                let others = plural((*ratio).into(), "other");
+                write!(out, "after GST a pending timer is overtaken by at most {others}")
+            }
+            Self::WeakFairness => out.write_str("weak fairness"),
+            Self::StrongFairness => out.write_str("strong fairness"),
+            Self::DeclaredFairness => {
+                out.write_str("strong fairness where an action declares it, and else weak")
+            }
+            Self::FairLoss => out.write_str("a message that is sent again and again arrives"),
+            Self::Guarantee(text) => out.write_str(text),
+        }
+    }
+}
+
+/// Something of which a proof covers any number or any choice. It displays as a plural noun.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, derive_more::Display)]
+#[non_exhaustive]
+#[allow(missing_docs)]
+pub enum Unbounded {
+    #[display("inputs")]
+    Inputs,
+    #[display("delays")]
+    Delays,
+    #[display("losses")]
+    Losses,
+    #[display("duplicates")]
+    Duplicates,
+    #[display("lies")]
+    Lies,
+    #[display("crashes")]
+    Crashes,
+    #[display("omissions")]
+    Omissions,
+    #[display("restarts")]
+    Restarts,
+    #[display("timeouts")]
+    Timeouts,
+    /// Any number of ballots. The protocol gives its word for them, such as `terms`.
+    #[display("{_0}")]
+    Ballots(&'static str),
+}

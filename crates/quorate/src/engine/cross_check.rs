@@ -1,0 +1,163 @@
+//! Tests a search that has found no violation, with random runs within its bounds.
+//!
+//! The simulator shares no search code with the checker. If one of its runs violates a requirement,
+//! the search has missed a counterexample, and its result must not become a proof.
+
+use quorate_checker::network::{Durations, NetworkSearchOptions, SearchFindings};
+use quorate_kernel::Faults;
+use quorate_simulator::semantics::{ByzantineStrategy, FaultEvent};
+use quorate_simulator::{CheckedRun, RunBounds, RunPlan};
+
+use crate::engine::NetworkRunner;
+use crate::error::{Error, Result};
+use crate::evidence::{Evidence, Source};
+use crate::note::Note;
+use crate::work::Work;
+
+/// The least number of events in all random runs together: about 30 ms.
+const EVENTS_MIN: u64 = 40_000;
+
+/// One event is simulated for so many transitions of the search: about 5% of its time.
+const TRANSITIONS_PER_EVENT: u64 = 200;
+
+/// The most events of one random run.
+const RUN_EVENTS: u64 = 2_000;
+
+/// The cost of starting a random run, in events.
+const RUN_COST: u64 = 20;
+
+/// A random run that violates a requirement.
+struct Missed {
+    plan: RunPlan,
+    /// The index of the requirement.
+    requirement: usize,
+}
+
+impl NetworkRunner<'_> {
+    /// Follows a search without a violation by random runs. If one of them has a violation, it
+    /// replaces all findings of the `evidence`.
+    ///
+    /// # Errors
+    /// If nothing explains why the search has missed that run, which is a bug in Quorate.
+    pub(super) fn cross_check(
+        &self,
+        options: &NetworkSearchOptions,
+        found: &SearchFindings,
+        evidence: &mut Evidence,
+    ) -> Result<()> {
+        let events = EVENTS_MIN.max(found.explored.transitions / TRANSITIONS_PER_EVENT);
+        // A saturated search speaks only of the requirements that it has shown to hold.
+        let judged = found.saturation.map_or(u64::MAX, |stats| stats.holding);
+        let (runs, missed) = self.first_violation_within(options, judged, events);
+        evidence.work += Work::EVENT.times(events);
+        let Some(missed) = missed else {
+            evidence.notes.push(Note::SimulatorAgrees(runs));
+            return Ok(());
+        };
+
+        let Some(explanation) = self.why_missed(&missed, options, found) else {
+            return Err(Error::Defect(format!(
+                "the search has no violation of {}, and the simulator has one with seed {}",
+                self.required[missed.requirement].name, missed.plan.seed
+            )));
+        };
+        evidence.notes.push(Note::Missed(explanation));
+
+        // The minimiser knows no bounds, so its run counts only if it still fails within them.
+        let Missed { mut plan, requirement } = missed;
+        let minimised = self.minimised(&plan, requirement);
+        if let Some((simpler, run)) = self.run_within(minimised, options.bounds(), RUN_EVENTS)
+            && run.violates(requirement)
+        {
+            plan = simpler;
+        }
+        evidence.findings = vec![self.violation(&plan, requirement, Source::Random)];
+        Ok(())
+    }
+
+    /// Returns a known way in which the simulator has more runs than this search, as a clause.
+    fn why_missed(
+        &self,
+        missed: &Missed,
+        options: &NetworkSearchOptions,
+        found: &SearchFindings,
+    ) -> Option<&'static str> {
+        let experiment = self.experiment;
+        let is_standard = self.instance.requirements[missed.requirement].is_standard();
+
+        if found.stopped.is_some() || found.cut_off.tosses {
+            Some("the search had not reached it")
+        } else if experiment.faults == Faults::Byzantine && !missed.plan.traitors.is_empty() {
+            Some("its traitor sends what is not among the protocol's lies")
+        } else if found.uses_timestamps || options.scope.durations != Durations::Ignored {
+            Some("it depends on durations")
+        } else if found.cut_off.entries {
+            Some("it has a longer log")
+        } else if found.saturation.is_some_and(|stats| stats.limits_retries) {
+            Some("it repeats a request more often")
+        } else if found.saturation.is_some() && !is_standard {
+            Some("the requirement is declared monotone, and is not")
+        } else if !experiment.capabilities.trusts_declarations() && options.is_split() {
+            Some("senders are not independent")
+        } else {
+            None
+        }
+    }
+
+    /// Simulates random runs within the bounds of a search until `events` are used up. Returns the
+    /// number of runs, and the first that violates a requirement whose bit is set in `judged`.
+    fn first_violation_within(
+        &self,
+        options: &NetworkSearchOptions,
+        judged: u64,
+        mut events: u64,
+    ) -> (u64, Option<Missed>) {
+        let simulator = self.simulator();
+        let bounds = options.bounds();
+        let mut seed = self.experiment.seed();
+        let mut runs = 0;
+
+        while events > 0 {
+            let mut plan = simulator.plan(seed);
+            seed = seed.wrapping_add(1);
+            if options.scope.twin_copies > 0 {
+                silence_traitors(&mut plan);
+            }
+
+            events = events.saturating_sub(RUN_COST);
+            let Some((plan, run)) = self.run_within(plan, bounds, RUN_EVENTS) else { continue };
+            runs += 1;
+            // A run that reaches a bound is executed twice.
+            let executions = if run.outcome.quiescent { 1 } else { 2 };
+            events = events.saturating_sub(executions * run.outcome.events);
+
+            for (requirement, _) in &run.violations {
+                if judged >> requirement & 1 == 1 {
+                    return (runs, Some(Missed { plan, requirement: *requirement }));
+                }
+            }
+        }
+        (runs, None)
+    }
+
+    /// Simulates the run that `plan` describes as far as it stays within the bounds of a search.
+    /// Returns the truncated plan and the run's verdicts.
+    pub(crate) fn run_within(
+        &self,
+        plan: RunPlan,
+        bounds: RunBounds,
+        events_max: u64,
+    ) -> Option<(RunPlan, CheckedRun)> {
+        let (plan, ran) = self.instance.as_dyn().run_within(plan, bounds, events_max)?;
+        Some((plan, self.instance.check(&ran)))
+    }
+}
+
+/// Makes the traitors of a run silent, which is the only strategy of the simulator that twins can
+/// reproduce.
+fn silence_traitors(plan: &mut RunPlan) {
+    for (_, strategy) in &mut plan.traitors {
+        *strategy = ByzantineStrategy::Silent;
+    }
+    plan.fault_events.retain(|(_, event)| !matches!(event, FaultEvent::SpontaneousLie { .. }));
+}

@@ -1,0 +1,150 @@
+//! Derives further experiments from the one that was asked.
+//!
+//! A derived experiment is resolved from a question like any other. So its scope is consistent,
+//! and its question is a command that reproduces whatever an engine finds in it.
+
+use std::sync::Arc;
+
+use quorate_catalogue::CatalogueEntry;
+use quorate_kernel::{Assumption, Faults, Links, Timing};
+
+use crate::error::Result;
+use crate::experiment::{Experiment, REPEAT_REQUESTS};
+use crate::question::{Max, Question};
+use crate::scope::{Limit, Limits};
+use crate::script::Event;
+
+/// The highest number to which a limit is raised.
+pub(crate) const RAISED_MAX: u16 = 16;
+
+/// One step from a scope to a wider one. Raising a bound of a proof and testing an assumption are
+/// both such steps.
+#[derive(Clone, Debug)]
+pub(crate) enum Widening {
+    /// Allows something to happen once more.
+    Raise(Limit),
+    /// Allows something to happen any number of times.
+    Lift(Limit),
+    /// Takes these inputs, or every vector of inputs if the list is empty.
+    Inputs(Vec<String>),
+    /// Lets any process be the traitor.
+    AnyTraitor,
+    /// Drops a rule of the model.
+    Drop(Assumption),
+}
+
+impl Experiment {
+    /// Checks another question about the same protocol. Its budget counts from the same instant.
+    ///
+    /// # Errors
+    /// If the question is invalid.
+    pub fn with(&self, mut question: Question) -> Result<Self> {
+        // If a proof for all ballots fails, bounded searches follow, and those have no certificate.
+        if self.question.has_any_rounds() && !question.has_any_rounds() {
+            question.files.certificate = None;
+            question.bounds.max_entries = None;
+        }
+        // These files are resources, which the new experiment inherits.
+        question.files.checkpoint = None;
+        question.files.resume = None;
+        question.files.hosts = None;
+
+        Self::resolve(Arc::clone(&self.declared), question, Some(self))
+    }
+
+    /// Returns the experiment of another question, unless the protocol refuses that question.
+    pub(crate) fn try_with(&self, question: Question) -> Option<Self> {
+        let experiment = self.with(question).ok()?;
+        experiment.requirements().ok()?;
+        Some(experiment)
+    }
+
+    /// Returns the same experiment with other code for its protocol.
+    pub(crate) fn with_code(&self, entry: CatalogueEntry) -> Result<Self> {
+        let mut experiment = Self::resolve(Arc::new(entry), self.question.clone(), Some(self))?;
+        experiment.network.clone_from(&self.network);
+        experiment.scope = experiment.resolve_scope()?;
+        Ok(experiment)
+    }
+
+    /// Returns the experiment of `question` within `limits`. It judges the same requirements as
+    /// this one, although a narrower model might promise more of them.
+    pub(crate) fn restricted(&self, mut question: Question, limits: &Limits) -> Result<Self> {
+        limits.write_to(&mut question);
+        let mut experiment = self.with(question)?;
+        // Some limits have no key in a question.
+        experiment.scope.limits.clone_from(limits);
+        experiment.unclaimed = self.unclaimed;
+        Ok(experiment)
+    }
+
+    /// Returns the same experiment within other limits.
+    pub(crate) fn with_limits(&self, limits: &Limits) -> Result<Self> {
+        self.restricted(self.question.clone(), limits)
+    }
+
+    /// Returns the same experiment with another bound for one limit.
+    pub(crate) fn with_limit(&self, limit: Limit, bound: impl Into<Max<u16>>) -> Result<Self> {
+        let mut limits = self.scope.limits.clone();
+        limits.set(limit, bound);
+        self.with_limits(&limits)
+    }
+
+    /// Returns the experiment after one step of widening. Returns `None` if the step adds no run,
+    /// or the protocol refuses the result.
+    pub(crate) fn widen(&self, step: &Widening) -> Option<Self> {
+        let mut question = self.question.clone();
+        let mut limits = self.scope.limits.clone();
+        match step {
+            // Naming restarts would add them to a model without any, and a search has none beside
+            // traitors.
+            Widening::Raise(Limit::Restarts) | Widening::Lift(Limit::Restarts)
+                if !self.has_restarts() || self.faults == Faults::Byzantine =>
+            {
+                return None;
+            }
+            Widening::Raise(limit) => {
+                let raised = limits.count(*limit)?.checked_add(1)?;
+                if raised > RAISED_MAX {
+                    return None;
+                }
+                limits.set(*limit, raised);
+            }
+            // A search has no default bound on lies, so the command can do without the option.
+            Widening::Lift(Limit::Lies) => limits.name(Limit::Lies, None),
+            Widening::Lift(limit) => limits.set(*limit, Max::Any),
+            Widening::Inputs(inputs) => question.subject.inputs.clone_from(inputs),
+            Widening::AnyTraitor => {
+                question.script.events.retain(|event| !matches!(event, Event::Traitor { .. }));
+            }
+            Widening::Drop(rule) => drop_rule(*rule, &mut question, &mut limits),
+        }
+
+        let wider = self.restricted(question, &limits).ok()?;
+        wider.requirements().ok()?;
+        if self.scope.covers(&wider.scope) {
+            return None;
+        }
+        Some(wider)
+    }
+}
+
+fn drop_rule(rule: Assumption, question: &mut Question, limits: &mut Limits) {
+    match rule {
+        Assumption::ImmediateSelfMessages => question.model.queue_self_messages = true,
+        Assumption::AllRequests => question.model.optional_requests = true,
+        Assumption::RandomChoices => question.search.adversarial_coins = true,
+        Assumption::NoDuplicates => question.model.links = Some(Links::Lossy),
+        Assumption::Fifo => question.model.reorder = true,
+        Assumption::NoRestarts => limits.set(Limit::Restarts, 1),
+        // A pause makes the messages and the timers of its process late by any time. If every
+        // process may pause, no bound on time is left.
+        Assumption::NoPauses => {
+            question.model.timing = Some(Timing::Asynchronous);
+            question.script.events.retain(|event| !matches!(event, Event::Delay { .. }));
+        }
+        Assumption::NoRepeatedRequests => {
+            question.subject.set.insert(REPEAT_REQUESTS.into(), "1".into());
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Decides in which dimensions a counterexample may differ from the question.
+//!
+//! `quorate check raft` asks whether Raft is correct, and names no group. A proof is then about the
+//! usual group, which the verdict names. But a bug may show only with five processes, three values
+//! or another setting, so the check also tries such *variations*, as far as the protocol claims to
+//! be correct in them. A variation never changes what the question names.
+
+use quorate_kernel::{Links, Process};
+
+use crate::experiment::Experiment;
+use crate::question::{Method, Values};
+use crate::scope::{Dimension, Limit};
+use crate::task::Task;
+
+/// The keys that do not point at one particular system, so that variations make sense beside them.
+const GENERAL_KEYS: [&str; 7] =
+    ["set", "mutant", "require", "seed", "max-flips", "no-duplicates", "requests-first"];
+
+impl Experiment {
+    /// Returns true for a check that does not point at one particular group, model or script.
+    ///
+    /// If the user names a default, such as the protocol's own timing, only that dimension is
+    /// fixed. If the plan names it in a question that it has derived, it means that one system.
+    pub(super) fn leaves_room_for_variations(&self, is_derived: bool) -> bool {
+        // A scenario describes one experiment, and a library declares no claims.
+        if !self.task.is_check()
+            || self.question.origin.is_some()
+            || self.capabilities.has_opaque_states()
+            || self.scope.limits.named(Limit::Losses).is_some()
+        {
+            return false;
+        }
+
+        let mut harmless = GENERAL_KEYS.to_vec();
+        if !is_derived {
+            harmless.extend(self.keys_with_default_values());
+        }
+        // A single run has no bounds and no options of a search, so this leaves those out.
+        self.question.clone().method(Method::Run).key_other_than(&harmless).is_none()
+    }
+
+    /// Returns the keys of the subject and the model that the question sets to their defaults.
+    fn keys_with_default_values(&self) -> Vec<&'static str> {
+        let descriptor = &self.descriptor;
+        let subject = &self.question.subject;
+        let model = &self.question.model;
+        // Lossy links that are named duplicate, even if those of the protocol do not.
+        let has_usual_links = model.links == Some(descriptor.links)
+            && !descriptor.in_rounds
+            && (descriptor.links != Links::Lossy || descriptor.duplicates);
+
+        let candidates = [
+            ("values", subject.values == Some(Values::Count(2))),
+            ("commander", subject.commander == Some(Process::default())),
+            ("faults", model.faults == Some(self.usual_faults())),
+            ("timing", model.timing == Some(descriptor.timing)),
+            ("links", has_usual_links),
+            ("protect", model.protect.is_some_and(|code| code.is_none())),
+        ];
+        candidates.into_iter().filter(|(_, is_default)| *is_default).map(|(key, _)| key).collect()
+    }
+
+    /// Returns true if a counterexample answers the question although it differs from the scope in
+    /// this dimension.
+    pub(crate) fn may_vary(&self, dimension: &Dimension) -> bool {
+        let question = &self.question;
+        let is_any_size = self.has_variations || self.task == Task::AllSizes;
+        // A protocol may declare that its first search needs worse links than it assumes, because
+        // surviving them is its purpose.
+        let has_other_links = self.given_links().is_none()
+            && (self.has_variations || self.descriptor.search.links.is_some());
+
+        match dimension {
+            Dimension::N => is_any_size && question.group.n.is_none(),
+            Dimension::F => is_any_size && question.group.f.is_none(),
+            Dimension::Values => self.has_variations && question.subject.values.is_none(),
+            Dimension::Timing => self.has_variations && question.model.timing.is_none(),
+            Dimension::Faults => self.has_variations && question.model.faults.is_none(),
+            Dimension::Links => has_other_links,
+            Dimension::Duplicates => has_other_links && !question.model.no_duplicates,
+            // These follow from the kind of faults.
+            Dimension::Recovery | Dimension::Roles => self.has_variations,
+            // Some requirements say nothing unless a parameter is set, so the plan may set it.
+            Dimension::Setting(key) => !question.subject.set.contains_key(key),
+            _ => false,
+        }
+    }
+}

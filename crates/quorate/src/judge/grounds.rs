@@ -1,0 +1,232 @@
+//! Judges one requirement from all that the engines have found about it.
+//!
+//! The strongest ground wins: a counterexample, then a proof (see `proofs.rs`), then a search or
+//! random runs without a violation. A requirement that no run could have violated is "not tested"
+//! in place of either of the last two, and without any ground the outcome is inconclusive.
+
+use quorate_kernel::any::is_no_panic;
+use quorate_trace::Outcome;
+
+use super::proofs::{proves_within_bounds, settles};
+use crate::coverage::Covered;
+use crate::evidence::{Counterexample, Evidence, Explored, Finding, OpenReason};
+use crate::experiment::{Experiment, Required};
+use crate::phrase::count;
+use crate::task::Task;
+use crate::verdict::{Judgment, Proof, bounds_of_search};
+
+/// A counterexample, with its requirement and the evidence that it is part of.
+#[derive(Clone, Copy)]
+pub(crate) struct Violation<'e> {
+    pub(crate) evidence: &'e Evidence,
+    pub(crate) required: &'e Required,
+    pub(crate) counterexample: &'e Counterexample,
+}
+
+/// What one piece of evidence says of one requirement.
+type Statement<'e> = (&'e Evidence, &'e Finding);
+
+/// What the judgment of each requirement rests on.
+pub(super) struct Grounds<'a, 'e> {
+    pub(super) asked: &'a Experiment,
+    /// The evidence about the protocol and the group that were asked, in the order of the jobs.
+    pub(super) evidence: &'a [&'e Evidence],
+    pub(super) violations: &'a [Violation<'e>],
+}
+
+impl<'e> Grounds<'_, 'e> {
+    pub(super) fn judgment(&self, required: &Required) -> Judgment {
+        let name = required.name;
+        if let Some(violation) = self.violations.iter().find(|found| found.required.name == name) {
+            return Judgment {
+                required: *violation.required,
+                outcome: Outcome::Violated,
+                witness: violation.counterexample.run.witness(name).cloned(),
+                remark: violation.counterexample.source.to_string(),
+            };
+        }
+
+        let (mut outcome, mut remark) = self.without_violation(required);
+        // Who asks for all ballots wants a proof, so a mere lack of counterexamples is no answer.
+        if outcome == Outcome::NoViolation && self.asked.task == Task::AllBallots {
+            outcome = Outcome::Inconclusive;
+            remark = format!("no violation {remark}");
+        }
+
+        // If a single run has ended before the requirement was due, say what is still to happen.
+        let is_pending = |evidence: &&&Evidence| {
+            matches!(evidence.finding(name), Some(Finding::Open(OpenReason::Pending)))
+        };
+        let unfinished_run =
+            self.evidence.iter().find(is_pending).and_then(|evidence| evidence.example.as_ref());
+        let witness = unfinished_run.and_then(|run| run.witness(name).cloned());
+        Judgment { required: *required, outcome, witness, remark }
+    }
+
+    /// Returns the proof of each requirement that is judged to be proved.
+    pub(super) fn proofs(&self, judgments: &[Judgment]) -> Vec<Proof<'e>> {
+        let proved = judgments.iter().filter(|judgment| judgment.outcome == Outcome::Proved);
+        proved.filter_map(|judgment| self.proof(&judgment.required)).collect()
+    }
+
+    /// Returns what each piece of evidence says of a requirement, the latest first.
+    fn statements(&self, required: &Required) -> Vec<Statement<'e>> {
+        let mut statements = Vec::new();
+        for evidence in self.evidence.iter().rev() {
+            if let Some(finding) = evidence.finding(required.name) {
+                statements.push((*evidence, finding));
+            }
+        }
+        statements
+    }
+
+    /// Returns the best proof of a requirement: one that settles it, or else one within bounds.
+    fn proof(&self, required: &Required) -> Option<Proof<'e>> {
+        let statements = self.statements(required);
+        let as_proof = |&(evidence, finding): &Statement<'e>| {
+            Some(Proof { required: *required, evidence, covered: finding.covered_scope()? })
+        };
+
+        let settling =
+            statements.iter().find(|(evidence, finding)| settles(self.asked, evidence, finding));
+        if let Some(statement) = settling {
+            return as_proof(statement);
+        }
+
+        // A protocol with a known bug may well have another just beyond the bounds.
+        if !self.violations.is_empty() {
+            return None;
+        }
+        // If the runs within the bounds have not tested the requirement, wider runs may still do.
+        let within_bounds = statements.iter().filter(|(evidence, finding)| {
+            evidence.vacuity(required).is_none()
+                && proves_within_bounds(self.asked, evidence, required, finding)
+        });
+        // A proof for all ballots is worth more than any other, and otherwise the latest is widest.
+        within_bounds.min_by_key(|(evidence, _)| evidence.ballots().is_none()).and_then(as_proof)
+    }
+
+    /// Returns the outcome of a requirement that has no counterexample, and what it rests on.
+    fn without_violation(&self, required: &Required) -> (Outcome, String) {
+        // No requirement is evaluated after a panic, so the runs that go on from one are unknown.
+        if self.violations.iter().any(|violation| is_no_panic(violation.required.name)) {
+            return (Outcome::Inconclusive, "not judged after a handler has failed".into());
+        }
+
+        if let Some(proof) = self.proof(required) {
+            return match proof.evidence.vacuity(required) {
+                Some(cause) => (Outcome::NotTested, cause),
+                None => (Outcome::Proved, proof.evidence.extent(required)),
+            };
+        }
+
+        let statements = self.statements(required);
+        let (samples, searches): (Vec<Statement<'e>>, Vec<Statement<'e>>) = statements
+            .iter()
+            .partition(|(evidence, _)| matches!(evidence.explored, Explored::Samples));
+
+        // The work that was planned is not done. An earlier search that was stopped does not count,
+        // because the latest one has made up for it.
+        for (_, finding) in searches.first().into_iter().chain(&samples) {
+            if matches!(finding, Finding::Open(OpenReason::Stopped)) {
+                return self.inconclusive(None);
+            }
+        }
+
+        let search = searches.iter().find(|(_, finding)| finding.holds());
+        let is_sampled = samples.iter().any(|(_, finding)| matches!(finding, Finding::Sampled));
+        if search.is_none() && !is_sampled {
+            return self.without_runs(&statements);
+        }
+        if let Some(cause) = self.vacuity(required) {
+            return (Outcome::NotTested, cause);
+        }
+        self.without_proof(required, search.map(|(evidence, _)| *evidence), is_sampled)
+    }
+
+    /// Returns the outcome of a requirement that holds in a `search` which is no proof, or in
+    /// random runs, or in both.
+    fn without_proof(
+        &self,
+        required: &Required,
+        search: Option<&Evidence>,
+        is_sampled: bool,
+    ) -> (Outcome, String) {
+        if is_sampled && matches!(self.asked.task, Task::Run | Task::Bivalence(_)) {
+            return (Outcome::Holds, String::new());
+        }
+        // Random runs toss fair coins, so they say nothing of liveness against an adversary's.
+        let needs_other_coins =
+            self.asked.scope.infinite_runs.has_adversarial_coins && required.class.is_liveness();
+        if is_sampled && needs_other_coins {
+            return self.inconclusive(Some(OpenReason::FairCoins));
+        }
+
+        let mut parts = Vec::new();
+        if let Some(search) = search {
+            let extent = search.extent(required);
+            let bounds = bounds_of_search(self.asked, search);
+            if bounds.is_empty() {
+                parts.push(format!("{extent} within the bounds"));
+            } else {
+                let phrases = Vec::from_iter(bounds.iter().map(ToString::to_string));
+                parts.push(format!("{extent} up to {}", phrases.join(", ")));
+            }
+        }
+        if is_sampled {
+            parts.push(format!("in {}", count(self.random_runs(required), "random run")));
+        }
+        (Outcome::NoViolation, parts.join(", and "))
+    }
+
+    /// Returns the outcome of a requirement that no engine has seen to hold.
+    fn without_runs(&self, statements: &[Statement<'e>]) -> (Outcome, String) {
+        // A saturated search leaves open whatever is not monotone. That is worth saying only if no
+        // other engine has looked at the requirement.
+        for (evidence, finding) in statements {
+            if let Finding::Open(reason) = finding
+                && (!evidence.is_saturated() || statements.len() == 1)
+            {
+                return self.inconclusive(Some(*reason));
+            }
+        }
+
+        if statements.iter().any(|(_, finding)| matches!(finding, Finding::Vacuous)) {
+            return (Outcome::NotTested, "no run contained anything it applies to".into());
+        }
+        self.inconclusive(None)
+    }
+
+    /// Returns the inconclusive outcome. Without a `reason`, the work has ended too early.
+    fn inconclusive(&self, reason: Option<OpenReason>) -> (Outcome, String) {
+        let unfinished =
+            if self.violations.is_empty() { OpenReason::Stopped } else { OpenReason::Preempted };
+        (Outcome::Inconclusive, reason.unwrap_or(unfinished).to_string())
+    }
+
+    /// Returns why no run of any engine could have violated a custom requirement, if that is so.
+    /// A single run is not expected to exercise everything.
+    fn vacuity(&self, required: &Required) -> Option<String> {
+        let coverage =
+            Vec::from_iter(self.evidence.iter().filter_map(|evidence| evidence.covered.as_ref()));
+        if !required.is_own || self.asked.task == Task::Run || coverage.is_empty() {
+            return None;
+        }
+        Covered::from_iter(coverage).vacuity(self.asked, required.name)
+    }
+
+    /// Returns the number of random runs that have tested a requirement.
+    fn random_runs(&self, required: &Required) -> u64 {
+        // The liveness of a library is tested only in the runs whose faults end.
+        let needs_recovery =
+            self.asked.capabilities.has_opaque_states() && required.class.is_liveness();
+
+        let mut runs = 0;
+        for evidence in self.evidence {
+            let statistics = &evidence.statistics;
+            runs +=
+                if needs_recovery { statistics.recoveries.iter().sum() } else { statistics.runs };
+        }
+        runs
+    }
+}

@@ -1,0 +1,128 @@
+//! Decides whether a search without a counterexample is a proof for the question that was asked.
+//!
+//! An engine says that a requirement holds in some *covered* scope. Its gaps are the respects in
+//! which that scope lacks runs of the asked one. There are three cases:
+//!
+//! - The search *settles* the requirement if it leaves no gap, or if the question asks for a
+//!   bounded search and the only gaps are the defaults of the bounds that it leaves out.
+//! - It is a proof *within bounds* if each gap is a choice that the plan was free to make. The plan
+//!   goes on to look for counterexamples beyond those bounds.
+//! - With any other gap it proves nothing.
+//!
+//! In the first two cases the verdict lists every gap, so nothing is claimed beyond the covered
+//! scope.
+
+use quorate_kernel::Faults;
+
+use crate::evidence::{Evidence, Explored, Finding};
+use crate::experiment::{Experiment, Required};
+use crate::question::Max;
+use crate::scope::{Gap, Limit, Scope};
+use crate::task::Task;
+
+/// Returns true if evidence is about the code and the group that were asked.
+pub(super) fn is_same_subject(asked: &Experiment, evidence: &Evidence) -> bool {
+    let given = &evidence.experiment;
+    let is_same_size = match (&evidence.explored, asked.task) {
+        // A proof for all sizes varies those of n and f that its question leaves out.
+        (Explored::Sizes(_), Task::AllSizes) => given.question.group == asked.question.group,
+        (Explored::Sizes(_), _) | (_, Task::AllSizes) => false,
+        _ => given.group == asked.group,
+    };
+    is_same_size
+        && given.descriptor.name == asked.descriptor.name
+        && given.mutation() == asked.mutation()
+}
+
+/// Returns true if a finding proves its requirement, and leaves nothing for the plan to search.
+pub(super) fn settles(asked: &Experiment, evidence: &Evidence, finding: &Finding) -> bool {
+    let Some(covered) = finding.covered_scope() else { return false };
+    is_same_subject(asked, evidence)
+        && has_asked_last_round(asked, evidence)
+        && covered.covers(&sufficient_scope(asked, evidence))
+}
+
+/// Returns the smallest scope whose proof answers the question.
+fn sufficient_scope(asked: &Experiment, evidence: &Evidence) -> Scope {
+    if !asked.is_bounded() {
+        return asked.scope.clone();
+    }
+    let mut sufficient = asked.scope.with_least_defaults();
+
+    // A process may open a ballot at each timeout and at each boot. So a bound on either also
+    // bounds the ballots, unless the search itself is one by ballots.
+    if asked.task == Task::AllBallots {
+        sufficient.limits.set(Limit::Timeouts, Max::Any);
+        if evidence.ballots().is_none() && asked.has_restarts() {
+            sufficient.limits.set(Limit::Crashes, Max::Any);
+            sufficient.limits.set(Limit::Restarts, Max::Any);
+        }
+    }
+    sufficient
+}
+
+/// Returns false if the search has had a last round of the plan's choice.
+///
+/// A protocol is told its last round, and may stop by itself before it reaches that bound. So even
+/// if no run was cut off, runs without a last round are still worth sampling.
+fn has_asked_last_round(asked: &Experiment, evidence: &Evidence) -> bool {
+    let limits = &asked.scope.limits;
+    // Beside endless restarts or timeouts, a last round is the default of a bounded search.
+    let has_default = limits.named(Limit::Rounds).is_none() && limits.names_endless_runs();
+    has_default
+        || evidence.experiment.scope.limits.count(Limit::Rounds) == limits.count(Limit::Rounds)
+}
+
+/// Returns true if a finding proves its requirement within bounds that the plan has chosen, where
+/// the question gives none. The first line of the verdict then says so.
+pub(super) fn proves_within_bounds(
+    asked: &Experiment,
+    evidence: &Evidence,
+    required: &Required,
+    finding: &Finding,
+) -> bool {
+    let Some(covered) = finding.covered_scope() else { return false };
+
+    // A counterexample is expected for a planted bug, and for a requirement that the protocol does
+    // not promise. If none was found, the bounds were too small, and "proved" would mislead.
+    if asked.mutant.is_some() || !required.promised {
+        return false;
+    }
+
+    let may_have_bounds = match asked.task {
+        Task::AllBallots => evidence.ballots().is_some(),
+        _ => !asked.is_bounded() && is_meant_as_proof(asked, evidence, covered),
+    };
+    may_have_bounds
+        && is_same_subject(asked, evidence)
+        && covered.gaps(&asked.scope).iter().all(|gap| is_left_to_the_plan(asked, gap))
+}
+
+/// Returns false for a search whose bounds are so narrow that it can only find bugs.
+fn is_meant_as_proof(asked: &Experiment, evidence: &Evidence, covered: &Scope) -> bool {
+    if evidence.is_saturated() {
+        return true;
+    }
+
+    // For the problems of the catalogue, a breadth-first search has only the few runs that the
+    // protocol declares. With custom requirements it is the only proof there is, but a search in
+    // which no timer may fire has not seen the protocol recover from anything.
+    let forbids_timeouts = covered.limits.count(Limit::Timeouts) == Some(0);
+    asked.descriptor.has_own_problem
+        && evidence
+            .search_findings()
+            .is_some_and(|found| !(forbids_timeouts && found.cut_off.timers))
+}
+
+/// Returns true if the question leaves this dimension open, so that the plan may narrow it down.
+fn is_left_to_the_plan(asked: &Experiment, gap: &Gap) -> bool {
+    match gap {
+        // Counting losses also rules out duplicates, which is another model.
+        Gap::Limit(Limit::Losses, _) => false,
+        Gap::Limit(limit, _) => asked.scope.limits.named(*limit).is_none(),
+        Gap::Inputs(_) => asked.inputs.is_none(),
+        Gap::Traitor(_) => asked.faults == Faults::Byzantine && asked.traitors.is_empty(),
+        Gap::Setting(key, _) => !asked.question.subject.set.contains_key(key),
+        Gap::Other(_) => false,
+    }
+}

@@ -1,0 +1,227 @@
+//! The stage that tests the assumptions of a proof (decision 0063).
+//!
+//! A model has rules that its user may not know of, for example that a message to oneself arrives
+//! at once. For each rule that a proof may depend on, and that nobody has asked for, this stage
+//! widens the scope of the proof by dropping the rule, and searches it briefly. A counterexample
+//! makes the verdict "proved only if". If the search is too large, the rule stays an assumption.
+
+use quorate_kernel::{Assumption, Links, Timing};
+use quorate_trace::{EventKind, Outcome};
+
+use super::ledger::Ledger;
+use super::scheduler::Scheduler;
+use crate::engine::{Engine, NetworkRunner, Search};
+use crate::error::{Error, Result};
+use crate::evidence::{AssumptionTest, Condition, Evidence, Stop};
+use crate::experiment::{Experiment, REPEAT_REQUESTS, Required, Widening};
+use crate::judge::{judge, proofs};
+use crate::progress::{Progress, report};
+use crate::question::{Max, Model, Question};
+use crate::run::Run;
+use crate::scope::Limit;
+use crate::verdict::Proof;
+use crate::work::Work;
+
+/// The least work of one test.
+const LEAST_WORK: Work = Work::STATE.times(50_000);
+
+/// One test gets this fraction of the work that the question has had so far.
+const SHARE: u64 = 25;
+
+/// The bound on timeouts of a bounded check that does not name one.
+const USUAL_TIMEOUTS: Max<u8> = Max::Count(2);
+
+/// Tries the proofs without each rule of the model that neither the protocol nor the question
+/// names.
+pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    // Synchronous rounds have none of these rules.
+    if asked.network.is_none() || asked.task.needs_state_graph() || !scheduler.ledger.is_clean() {
+        return Ok(());
+    }
+    let mut undeclared = Assumption::ALL.to_vec();
+    undeclared.retain(|rule| !asked.descriptor.assumes.contains(rule) && !is_given(asked, *rule));
+    if undeclared.is_empty() {
+        return Ok(());
+    }
+
+    let evidence = scheduler.ledger.evidence.clone();
+    let verdict = judge(asked, &evidence)?;
+    if verdict.leading_outcome() != Outcome::Proved {
+        return Ok(());
+    }
+    let proofs = proofs(&verdict, &evidence);
+    let work = scheduler.ledger.work().divided_by(SHARE).max(LEAST_WORK);
+
+    for &rule in verdict.extent.rules.iter().filter(|rule| undeclared.contains(rule)) {
+        if report(Progress::Doubt(rule)) {
+            scheduler.stop(Stop::HALT);
+        }
+        let assumption_test = test_rule(scheduler, rule, &proofs, work)?;
+        scheduler.accept(Evidence { assumption_test, ..Evidence::new(asked) });
+    }
+    Ok(())
+}
+
+/// Returns true if the question itself chooses a rule, or the protocol does by what it declares.
+/// Its user then knows of the rule, and the verdict only lists it.
+fn is_given(asked: &Experiment, rule: Assumption) -> bool {
+    let Question { subject, model, .. } = &asked.question;
+    let descriptor = &asked.descriptor;
+    let limits = &asked.scope.limits;
+    let rules_out = |limit| limits.named(limit) == Some(Max::Count(0));
+
+    match rule {
+        Assumption::ImmediateSelfMessages | Assumption::RandomChoices => false,
+        // The standard problems say that every process proposes.
+        Assumption::AllRequests => !descriptor.has_own_problem,
+        // Reliable links are what a protocol gets that says nothing.
+        Assumption::NoDuplicates => {
+            asked.given_links().is_some()
+                || model.no_duplicates
+                || descriptor.links != Links::Reliable
+        }
+        // Only TCP is in doubt: it keeps the order within one connection, but an old connection may
+        // deliver after a new one.
+        Assumption::Fifo => model.fifo || descriptor.links != Links::Lossy || descriptor.duplicates,
+        Assumption::NoRestarts => {
+            model.crash_stop || limits.named(Limit::Restarts).is_some() || rules_out(Limit::Crashes)
+        }
+        // Who asks for synchrony thinks of the network, and seldom of a garbage collector.
+        Assumption::NoPauses => asked.timing() != Timing::Synchronous,
+        Assumption::NoRepeatedRequests => {
+            subject.set.contains_key(REPEAT_REQUESTS) || rules_out(Limit::Restarts)
+        }
+    }
+}
+
+/// Returns true if a requirement is tried without a rule.
+fn is_tested(rule: Assumption, required: &Required) -> bool {
+    match rule {
+        // The proofs of the other requirements hold without these two rules already.
+        Assumption::AllRequests => required.class.is_progress(),
+        Assumption::RandomChoices => required.class.is_liveness(),
+        // Links that duplicate also lose, and pauses can make every attempt time out. Nearly no
+        // liveness survives either, so a counterexample would tell the user nothing.
+        Assumption::NoDuplicates | Assumption::NoPauses => !required.class.is_progress(),
+        Assumption::ImmediateSelfMessages
+        | Assumption::Fifo
+        | Assumption::NoRestarts
+        | Assumption::NoRepeatedRequests => true,
+    }
+}
+
+/// Repeats the searches of the `proofs` without a rule. Returns `None` if they settle nothing.
+fn test_rule(
+    scheduler: &mut Scheduler,
+    rule: Assumption,
+    proofs: &[Proof<'_>],
+    work: Work,
+) -> Result<Option<AssumptionTest>> {
+    let mut untried =
+        Vec::from_iter(proofs.iter().filter(|proof| is_tested(rule, &proof.required)));
+
+    // A rule is needless only if every proof that may rely on it has been repeated without it.
+    let mut is_needless = match rule {
+        Assumption::NoDuplicates | Assumption::NoPauses => untried.len() == proofs.len(),
+        // One restart is tried, which says nothing of more.
+        Assumption::NoRestarts => false,
+        _ => true,
+    };
+
+    // The requirements that one search has proved are tested by one search too.
+    while let Some(search) = untried.first().map(|proof| proof.evidence) {
+        let together = untried.extract_if(.., |proof| std::ptr::eq(proof.evidence, search));
+        let names = Vec::from_iter(together.map(|proof| proof.required.name));
+        let Some(ledger) = search_without(scheduler, rule, search, &names, work)? else {
+            return Ok(None);
+        };
+
+        if let Some((required, found)) = ledger.first_violation() {
+            // Lossy links differ in more than duplicates, so a run without one blames another rule.
+            if rule == Assumption::NoDuplicates && !has_duplicate(&found.run) {
+                return Ok(None);
+            }
+            let question = question_that_shows(&ledger.asked, &required, &found.run);
+            let condition = Condition { assumption: rule, requirement: required.name, question };
+            return Ok(Some(AssumptionTest::Needed(Box::new(condition))));
+        }
+        is_needless &= names.iter().all(|name| ledger.has_bounded_proof(name));
+    }
+    Ok(is_needless.then_some(AssumptionTest::Needless(rule)))
+}
+
+fn has_duplicate(run: &Run) -> bool {
+    let mut events = run.trace.iter().flat_map(|trace| &trace.events);
+    events.any(|event| matches!(event.kind, EventKind::Duplicate { .. }))
+}
+
+/// Searches for the requirements with these `names` within the bounds of their `proof`, but without
+/// a rule. So a violation is due to that rule. Returns `None` if that search is not possible.
+fn search_without(
+    scheduler: &mut Scheduler,
+    rule: Assumption,
+    proof: &Evidence,
+    names: &[&str],
+    work: Work,
+) -> Result<Option<Ledger>> {
+    let asked = &scheduler.ledger.asked;
+    let mut whole = asked.question.clone();
+    whole.subject.require = names.iter().map(|name| (*name).to_owned()).collect();
+
+    let mut narrow = proof.experiment.question.clone();
+    narrow.subject.require.clone_from(&whole.subject.require);
+    // The proof may have had weaker links than were asked for, which must not take the blame.
+    let Model { timing, requests_first, .. } = narrow.model;
+    narrow.model = Model { timing, requests_first, ..whole.model.clone() };
+    if rule == Assumption::NoRestarts {
+        narrow = narrow.max_crashes(1);
+    }
+    // A process that counts duplicates has endless silent steps, which the reduction would list
+    // before it counts a single state.
+    narrow.search.no_reduction |= rule == Assumption::NoDuplicates;
+
+    // The narrow experiment is searched, and the judge checks its runs against the whole one.
+    let without_rule = |question| asked.with(question).ok()?.widen(&Widening::Drop(rule));
+    let (Some(whole), Some(narrow)) = (without_rule(whole), without_rule(narrow)) else {
+        return Ok(None);
+    };
+    if NetworkRunner::new(&narrow).and_then(|runner| runner.check_searchable()).is_err() {
+        return Ok(None);
+    }
+
+    // A synchronous search does not count timeouts, so its bound on them says nothing.
+    let any_timeouts = rule == Assumption::NoPauses
+        || proof.network_search().is_some_and(|search| search.timeouts_max.is_none());
+    let engine = Engine::Search(Search { liveness: Some(work), any_timeouts, ..Search::OPTIONAL });
+    let result = scheduler
+        .ask("doubt", &whole, |scheduler, _| scheduler.run("search", &narrow, engine, Some(work)));
+    match result {
+        Ok(ledger) => Ok(Some(ledger)),
+        // The user has not asked this question, so its refusal is no error of theirs.
+        Err(Error::Question { .. }) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns the question whose verdict shows the counterexample `run`, which a search without a rule
+/// has found. `relaxed` is the user's question without that rule.
+fn question_that_shows(relaxed: &Experiment, required: &Required, run: &Run) -> Question {
+    let searched = &run.experiment.question;
+    let mut question = relaxed.explicit();
+    question.subject.set.clone_from(&searched.subject.set);
+    question.subject.require = vec![required.name.into()];
+    if !relaxed.is_bounded() {
+        return question;
+    }
+
+    // A question with bounds gets few timeouts unless it names them, and the run may need more.
+    // The timeouts of a fair run are not counted.
+    let mut needed = searched.bounds.max_timeouts;
+    if !required.class.is_progress() {
+        needed = needed.max(u8::try_from(run.timeouts()).ok().map(Max::Count));
+    }
+    if needed > Some(question.bounds.max_timeouts.unwrap_or(USUAL_TIMEOUTS)) {
+        question.bounds.max_timeouts = needed;
+    }
+    question
+}
