@@ -21,7 +21,7 @@ use quorate_kernel::{
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, RoundView, Scope, Synchronous, ThresholdRounds};
 
-use crate::mutants::is_time_to_decide;
+use crate::mutants::{is_time_to_decide, repeats_early_decision};
 
 rules! {
     FLOOD = "1": "in every round send the values not sent before to all";
@@ -94,6 +94,12 @@ impl Message for ValueSetMessage {
     }
 }
 
+impl FloodSetProcess {
+    fn smallest_seen(&self) -> Value {
+        self.seen.first().copied().unwrap_or(Value::DEFAULT)
+    }
+}
+
 impl ThresholdRounds for FloodSetProcess {
     type Message = ValueSetMessage;
 
@@ -130,6 +136,10 @@ impl ThresholdRounds for FloodSetProcess {
     }
 
     fn receive(&mut self, _: u16, view: &RoundView<'_, ValueSetMessage>) -> Option<Value> {
+        if repeats_early_decision(view, EARLY) {
+            return Some(self.smallest_seen());
+        }
+
         self.sent = self.seen.clone();
         let learns = !view.has_mutation(WITHOUT_LEARN);
         let is_new =
@@ -144,7 +154,7 @@ impl ThresholdRounds for FloodSetProcess {
         }
         self.has_decided.0 = quiet;
         view.cite(DECIDE);
-        Some(self.seen.first().copied().unwrap_or(Value::DEFAULT))
+        Some(self.smallest_seen())
     }
 
     fn describe() -> Description {

@@ -19,7 +19,7 @@ use quorate_kernel::{
 use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, RoundView, Scope, Synchronous, ThresholdRounds};
 
-use crate::mutants::is_time_to_decide;
+use crate::mutants::{is_time_to_decide, repeats_early_decision};
 
 rules! {
     FLOOD = "1": "send the smallest value known to all, if it has not been sent yet";
@@ -48,6 +48,12 @@ pub struct MinFloodProcess {
     unsent: bool,
 }
 
+impl MinFloodProcess {
+    fn decision(&self) -> Value {
+        if self.smallest.is_bottom() { Value::DEFAULT } else { self.smallest }
+    }
+}
+
 impl ThresholdRounds for MinFloodProcess {
     type Message = Value;
 
@@ -70,6 +76,10 @@ impl ThresholdRounds for MinFloodProcess {
     }
 
     fn receive(&mut self, _: u16, view: &RoundView<'_, Value>) -> Option<Value> {
+        if repeats_early_decision(view, EARLY) {
+            return Some(self.decision());
+        }
+
         let is_smaller = |value: &Value| view.domain.contains(*value) && *value < self.smallest;
         let smaller = view.tally(|value| Some(*value).filter(is_smaller));
         let stopped_learning = view.has_mutation(QUIET_ROUND) && !self.unsent && view.round > 1;
@@ -83,7 +93,7 @@ impl ThresholdRounds for MinFloodProcess {
             return None;
         }
         view.cite(DECIDE);
-        Some(if self.smallest.is_bottom() { Value::DEFAULT } else { self.smallest })
+        Some(self.decision())
     }
 
     fn describe() -> Description {
