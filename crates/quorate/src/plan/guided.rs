@@ -1,5 +1,13 @@
-//! The strategies that prove nothing, and reach far beyond any bounds: random runs, walks, views,
-//! scenes and long runs, of the question and of variations of it (decisions 0047, 0057 and 0065).
+//! The stages that prove nothing, and reach far beyond any bounds (decisions 0047, 0057 and 0065).
+//!
+//! They make random runs, and searches that are guided by coverage: *views* keep the runs that show
+//! a process something new, *scenes* let groups of processes talk in turn, and *walks* take random
+//! steps of the checker. A job is about the question, or about a *variation* of it in which the
+//! protocol also claims to be correct. Any counterexample is a real run, and any lack of one means
+//! little, so no choice in this file can make a verdict wrong.
+//!
+//! The index of a job determines its method and its seed. So the result does not depend on the
+//! number of threads, and a *shard* can take every k-th job.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,6 +25,7 @@ use crate::evidence::{Evidence, Finding, Stop};
 use crate::experiment::Experiment;
 use crate::note::Note;
 use crate::question::Shard;
+use crate::task::Task;
 use crate::work::Work;
 
 /// A number of jobs of one kind.
@@ -113,8 +122,8 @@ pub(super) fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()
     search_after(scheduler, asked, |_| Ok(()), |_, ()| Ok(()))
 }
 
-/// Runs the strategy `prove`, a few guided searches, the strategy `widen` with what `prove` has
-/// returned, and then the other guided searches. On several threads those run beside all that.
+/// Runs the stage `prove`, a few guided searches, the stage `widen` with what `prove` has returned,
+/// and then the other guided searches. On several threads those run beside all that.
 ///
 /// If the question itself is proved, only its variations are searched, with less work.
 pub(super) fn search_after<T>(
@@ -125,7 +134,9 @@ pub(super) fn search_after<T>(
 ) -> Result<()> {
     let portfolio = Portfolio::new(&scheduler.ledger, asked, false);
     // Where the walks take the place of all searches, they are the longest job, and come last.
-    let walks_last = asked.question.search.guided.is_some();
+    let walks_last = matches!(asked.task, Task::Guided(_));
+
+    // This returns whether the portfolio is still wanted afterwards.
     let first = |scheduler: &mut Scheduler| {
         let proof = prove(scheduler)?;
         if scheduler.ledger.is_unproved() {
@@ -145,6 +156,8 @@ pub(super) fn search_after<T>(
     if scheduler.ledger.is_unproved() && walks_last {
         walk(scheduler, asked, false)?;
     }
+
+    // A proof is about one group and one setting, so the variations may still have a bug.
     if asked.has_variations && scheduler.ledger.is_clean() && scheduler.ledger.is_proved() {
         walk(scheduler, asked, true)?;
         let portfolio = Portfolio::new(&scheduler.ledger, asked, true);
@@ -153,49 +166,64 @@ pub(super) fn search_after<T>(
     Ok(())
 }
 
-/// Returns the source of the random choices of one job.
-fn random(asked: &Experiment, job: u64) -> Random {
-    Random::new(Random::new(asked.seed()).bits() ^ job)
+/// Returns the source of the random choices of the job with this index.
+fn random(asked: &Experiment, index: u64) -> Random {
+    Random::new(Random::new(asked.seed()).bits() ^ index)
 }
 
-/// Runs the strategy `first`, and then the share of `count` jobs that the question's shard has.
+fn shard_of(asked: &Experiment) -> Shard {
+    asked.question.sweep.shard.unwrap_or(Shard::WHOLE)
+}
+
+/// Runs the stage `first`, and then those of `count` jobs that belong to the question's shard.
 fn run_shard(
     scheduler: &mut Scheduler,
-    (purpose, asked): (&'static str, &Experiment),
+    purpose: &'static str,
+    asked: &Experiment,
     first: impl FnOnce(&mut Scheduler) -> Result<bool> + Send,
     count: u64,
     job: impl Fn(u64) -> (GuidedSearch, Work) + Sync,
 ) -> Result<Vec<Evidence>> {
-    let Shard { number, count: shards } = asked.question.sweep.shard.unwrap_or(Shard::WHOLE);
+    // Shards are numbered from 1. The second of three has the jobs 1, 4, 7 and so on.
+    let shard = shard_of(asked);
     let job = &|index| {
-        let (search, work) = job(index * shards + number - 1);
+        let (search, work) = job(index * shard.count + shard.number - 1);
         Job { experiment: asked.clone(), engine: Engine::Guided(search), work: Some(work) }
     };
-    let count = (count + shards - number) / shards;
+    let count = (count + shard.count - shard.number) / shard.count;
     scheduler.run_batch(first, &Batch { purpose, experiment: asked, count, job })
 }
 
-/// Splits each tight group in two, and gives the question random walks unless it `is_proved`.
+/// Looks for a split brain, in which two halves of a group decide apart, and makes random walks. If
+/// the question itself `is_proved`, only its variations are searched.
 fn walk(scheduler: &mut Scheduler, asked: &Experiment, is_proved: bool) -> Result<()> {
-    let own = (!is_proved).then_some(Target::Question);
-    let others = tight_groups(asked)
-        .into_iter()
-        .filter(|group| asked.has_variations && *group != asked.group)
-        .filter_map(|group| asked.with(asked.question.clone().group(group)).ok())
-        .map(|other| Target::Variation(Box::new(other)));
-    let splits = own.clone().into_iter().chain(others);
-    let work = walks_work(&scheduler.ledger, asked)?;
-    // Each shard takes a part of the walks, since they are the longest job.
-    let shards = asked.question.sweep.shard.unwrap_or(Shard::WHOLE).count;
-    let jobs = Vec::from_iter(splits.map(|target| (Method::SplitBrain, target, SPLIT_WORK)));
-    let walks = (Method::Walks, Target::Question, work.divided_by(shards));
+    // A wrong quorum shows in the smallest groups that tolerate a number of faults.
+    let mut jobs = Vec::new();
+    if !is_proved {
+        jobs.push((Method::SplitBrain, Target::Question, SPLIT_WORK));
+    }
+    for group in tight_groups(asked) {
+        if asked.has_variations
+            && group != asked.group
+            && let Ok(variation) = asked.with(asked.question.clone().group(group))
+        {
+            jobs.push((Method::SplitBrain, Target::Variation(Box::new(variation)), SPLIT_WORK));
+        }
+    }
+
+    // The walks are the longest job, so they are divided into one job for each shard.
+    let shards = shard_of(asked).count;
+    let walks_work = walks_work(&scheduler.ledger, asked)?.divided_by(shards);
+    let walks = (Method::Walks, Target::Question, walks_work);
     let count = jobs.len() as u64 + if is_proved { 0 } else { shards };
+
+    // The inverted index gives other seeds than those of the portfolio.
     let job = |index: u64| {
         let (method, target, work) = jobs.get(index as usize).unwrap_or(&walks).clone();
         (GuidedSearch { method, random: random(asked, !index), target, vacuous: Vec::new() }, work)
     };
-    let all = run_shard(scheduler, ("walks", asked), |_| Ok(true), count, job)?;
-    scheduler.accept(without_count(combined(asked, all)));
+    let results = run_shard(scheduler, "walks", asked, |_| Ok(true), count, job)?;
+    scheduler.accept(combined(asked, &results));
     Ok(())
 }
 
@@ -203,12 +231,13 @@ fn walk(scheduler: &mut Scheduler, asked: &Experiment, is_proved: bool) -> Resul
 /// they mostly repeat what a proof within bounds has covered. Their work is the share of the safety
 /// requirements that are still open, and at least a quarter.
 fn walks_work(ledger: &Ledger, asked: &Experiment) -> Result<Work> {
-    if let Some(percent) = asked.question.search.guided {
-        // Walks find the simple errors soonest, so they are most of a short check.
+    if let Task::Guided(percent) = asked.task {
+        // Walks find the simple bugs soonest, so they are most of a short check.
         let first = ONLY_WALKS_WORK.times(percent.min(ONLY_WALKS_PERCENT).into());
         let first = first.divided_by(ONLY_WALKS_PERCENT.into());
         return Ok(first.max(Work(asked.share_of(WALKS_WORK.0))));
     }
+
     let mut safety = asked.requirements()?.required;
     safety.retain(|required| !required.class.is_progress() && !is_no_panic(required.name));
     let open = safety.iter().filter(|required| !ledger.has_bounded_proof(required.name)).count();
@@ -217,72 +246,92 @@ fn walks_work(ledger: &Ledger, asked: &Experiment) -> Result<Work> {
 }
 
 /// The jobs that draw their own variation of the question.
+///
+/// Job 0 is the game against the coin. Then the pass is repeated while the work lasts, and then
+/// come the scenes and the long runs.
 struct Portfolio<'p> {
     asked: &'p Experiment,
     /// Whether every run of the question itself has been searched.
     is_proved: bool,
-    /// The jobs that are repeated until the work is done.
+    /// The kind of each job of one pass.
     pass: Vec<Kind>,
+    /// The requirements that no run so far could have violated.
     vacuous: Vec<&'static str>,
 }
 
 impl<'p> Portfolio<'p> {
     fn new(ledger: &Ledger, asked: &'p Experiment, is_proved: bool) -> Self {
         // The more parameters a protocol has, the more of the jobs are broad.
-        let ranges = if asked.has_variations { asked.descriptor.ranges.len() } else { 0 };
-        let (broad, deep) = match ranges {
+        let parameters = if asked.has_variations { asked.descriptor.ranges.len() } else { 0 };
+        let (broad, deep) = match parameters {
             _ if is_proved => (1, 0),
             0..=1 => (1, 3),
             2..=7 => (1, 2),
             _ => (3, 1),
         };
         let has_traitors = asked.faults == Faults::Byzantine && asked.group.f > 0;
-        let deep = if has_traitors { DEEP_BYZANTINE.repeat(deep) } else { DEEP.repeat(deep) };
-        let kinds = BROAD.repeat(broad).into_iter().chain(deep);
-        let pass = kinds.flat_map(|kind| std::iter::repeat_n(kind, kind.jobs)).collect();
+        let deep_kinds = if has_traitors { DEEP_BYZANTINE } else { DEEP };
+
+        let mut pass = Vec::new();
+        for kind in BROAD.repeat(broad).into_iter().chain(deep_kinds.repeat(deep)) {
+            pass.extend(std::iter::repeat_n(kind, kind.jobs));
+        }
         let vacuous = if is_proved { Vec::new() } else { ledger.vacuous() };
         Self { asked, is_proved, pass, vacuous }
     }
 
-    /// Returns the number of jobs that come before the others. They are the first random runs,
-    /// which find most errors that need other parameters, and take a moment.
+    /// Returns the number of jobs from job 1 on that run before the others. They are the first
+    /// random runs, which find most bugs that need other parameters, and take a moment.
     fn early_jobs(&self) -> u64 {
-        let drawn = self.jobs_within(self.work(self.asked.resources.time));
-        if self.is_proved { 0 } else { (BROAD[0].jobs as u64).min(drawn - 1) }
+        if self.is_proved {
+            return 0;
+        }
+        let planned = self.jobs_within(self.work(self.asked.resources.time));
+        (BROAD[0].jobs as u64).min(planned - 1)
     }
 
     fn run_early(&self, scheduler: &mut Scheduler) -> Result<()> {
         let job = |index| self.job(1 + index, &self.pass);
-        let all =
-            run_shard(scheduler, ("guided", self.asked), |_| Ok(true), self.early_jobs(), job)?;
-        scheduler.accept(without_count(combined(self.asked, all)));
+        let results =
+            run_shard(scheduler, "guided", self.asked, |_| Ok(true), self.early_jobs(), job)?;
+        scheduler.accept(combined(self.asked, &results));
         Ok(())
     }
 
-    /// Runs the other jobs, after the strategy `first` or beside it.
+    /// Runs the jobs that are not early, after the stage `first` or beside it.
     fn run(
         &self,
         scheduler: &mut Scheduler,
         first: impl FnOnce(&mut Scheduler) -> Result<bool> + Send,
     ) -> Result<()> {
         let work = self.work(self.asked.resources.time);
-        let drawn = self.jobs_within(work);
-        let scenes = work.count_of(Work::STEP.times(8 * SCENES[0].steps));
-        let count = drawn + if self.is_proved { 0 } else { scenes + scenes / 2 };
+        let in_passes = self.jobs_within(work);
+        let scenes =
+            if self.is_proved { 0 } else { work.count_of(Work::STEP.times(8 * SCENES[0].steps)) };
+        let long_runs = scenes / 2;
         let early = self.early_jobs();
-        let job = |index| {
-            let index = if index == 0 { 0 } else { index + early };
-            match u64::checked_sub(index, drawn) {
-                None => self.job(index, &self.pass),
-                Some(later) if later < scenes => self.job(index, &SCENES),
-                Some(_) => self.job(index, &LONG_RUNS),
+
+        let job = |position| {
+            let index = if position == 0 { 0 } else { position + early };
+            if index < in_passes {
+                self.job(index, &self.pass)
+            } else if index < in_passes + scenes {
+                self.job(index, &SCENES)
+            } else {
+                self.job(index, &LONG_RUNS)
             }
         };
-        let all = run_shard(scheduler, ("guided", self.asked), first, count - early, job)?;
-        // A short budget plans fewer jobs than a plain check has.
-        let is_short = !all.is_empty() && drawn < self.jobs_within(self.work(None));
-        let mut evidence = combined(self.asked, all);
-        evidence.stopped = evidence.stopped.or(is_short.then_some(Stop::TIME));
+        let count = in_passes + scenes + long_runs - early;
+        let results = run_shard(scheduler, "guided", self.asked, first, count, job)?;
+
+        let mut evidence = combined(self.asked, &results);
+        if !evidence.is_violated() {
+            evidence.notes.extend(note_on_variations(self.asked, &results));
+        }
+        // A short budget plans fewer jobs than a plain check has, and the verdict must say so.
+        if !results.is_empty() && in_passes < self.jobs_within(self.work(None)) {
+            evidence.stopped.get_or_insert(Stop::TIME);
+        }
         scheduler.accept(evidence);
         Ok(())
     }
@@ -291,73 +340,102 @@ impl<'p> Portfolio<'p> {
     /// for, or else with the budget.
     fn work(&self, budget: Option<Duration>) -> Work {
         let usual = USUAL_WORK.divided_by(if self.is_proved { PROVED_DIVISOR } else { 1 });
-        match budget.filter(|_| self.asked.question.search.guided.is_none()) {
-            Some(budget) => {
+        match budget {
+            Some(budget) if !matches!(self.asked.task, Task::Guided(_)) => {
                 // Half of a longer budget is left to the proofs.
                 let budget = budget.min(budget / 2 + USUAL_BUDGET / 2).min(BUDGET_MAX);
                 usual.divided_by(USUAL_BUDGET.as_millis() as u64).times(budget.as_millis() as u64)
             }
-            None => Work(self.asked.share_of(usual.0)),
+            _ => Work(self.asked.share_of(usual.0)),
         }
     }
 
     /// Returns the number of jobs that fit into `work`, with the game against the coin.
     fn jobs_within(&self, work: Work) -> u64 {
-        let (steps, per_pass) =
-            (work.count_of(Work::STEP), self.pass.iter().map(|job| job.steps).sum::<u64>());
-        let mut left = steps % per_pass;
-        let fits = |job: &&Kind| left.checked_sub(job.steps).map(|rest| left = rest).is_some();
-        1 + steps / per_pass * self.pass.len() as u64
-            + self.pass.iter().take_while(fits).count() as u64
+        let steps = work.count_of(Work::STEP);
+        let steps_per_pass: u64 = self.pass.iter().map(|kind| kind.steps).sum();
+        let mut jobs = 1 + steps / steps_per_pass * self.pass.len() as u64;
+
+        // The last pass may be incomplete.
+        let mut steps_left = steps % steps_per_pass;
+        for kind in &self.pass {
+            if kind.steps > steps_left {
+                break;
+            }
+            steps_left -= kind.steps;
+            jobs += 1;
+        }
+        jobs
     }
 
-    fn job(&self, index: u64, pass: &[Kind]) -> (GuidedSearch, Work) {
-        let Kind { method, steps, group, .. } =
-            index.checked_sub(1).map_or(COIN_GAME, |at| pass[(at % pass.len() as u64) as usize]);
-        let target = match self.asked.has_variations && index > 0 {
-            true => Target::Drawn { group_eighths: group, must_differ: self.is_proved },
-            false => Target::Question,
+    /// Returns the job with this index, whose kind is one of `kinds` in turn.
+    fn job(&self, index: u64, kinds: &[Kind]) -> (GuidedSearch, Work) {
+        let random = random(self.asked, index);
+        if index == 0 {
+            // The game is about the question itself, so a proof makes it needless.
+            let steps = if self.is_proved { 0 } else { COIN_GAME.steps };
+            let target = Target::Question;
+            let search = GuidedSearch { method: COIN_GAME.method, random, target, vacuous: vec![] };
+            return (search, Work::STEP.times(steps));
+        }
+
+        let kind = kinds[((index - 1) % kinds.len() as u64) as usize];
+        let target = if self.asked.has_variations {
+            Target::Drawn { group_eighths: kind.group, must_differ: self.is_proved }
+        } else {
+            Target::Question
         };
-        let examines = method == Method::RandomRuns && index <= VACUITY_JOBS;
-        let vacuous = if examines { self.vacuous.clone() } else { Vec::new() };
-        let steps = if self.is_proved && index == 0 { 0 } else { steps };
-        let search = GuidedSearch { method, random: random(self.asked, index), target, vacuous };
-        (search, Work::STEP.times(steps))
+        let tests_vacuity = kind.method == Method::RandomRuns && index <= VACUITY_JOBS;
+        let vacuous = if tests_vacuity { self.vacuous.clone() } else { Vec::new() };
+        (
+            GuidedSearch { method: kind.method, random, target, vacuous },
+            Work::STEP.times(kind.steps),
+        )
     }
 }
 
-/// Returns the jobs of the first pass over a library, each with its work in new steps.
+/// Returns the jobs of the first pass over a library, each with its work in new steps. If liveness
+/// is judged, its job is the last.
 fn first_pass(asked: &Experiment) -> Result<Vec<(Method, u64)>> {
     let runner = NetworkRunner::new(asked)?;
     let config = runner.instance.config.get::<Config>();
-    let all = PASS.iter().map(|(_, steps)| steps).sum();
+    let all_steps = PASS.iter().map(|(_, steps)| steps).sum();
+
     // Every question judges panics, but they get searches of their own only if they are named.
     let named = &asked.question.subject.require;
     let is_liveness = |name: &String| [Facts::PROGRESS, Facts::CONVERGES].contains(&name.as_str());
-    let mut pass = match asked.timing() {
-        _ if !named.is_empty() && named.iter().all(is_liveness) => Vec::new(),
-        Timing::Synchronous => vec![(Method::RandomRuns, all)],
+    let mut pass = if !named.is_empty() && named.iter().all(is_liveness) {
+        Vec::new()
+    } else if asked.timing() == Timing::Synchronous {
+        // Only random runs keep to a bound on delays.
+        vec![(Method::RandomRuns, all_steps)]
+    } else if config.session.has_exact_durations() {
         // Scenes fire timers in any order.
-        _ if config.session.has_exact_durations() => vec![(Method::LongRuns, all)],
-        _ if asked.question.subject.set.contains_key("rounds") => PASS_WITH_LAST_ROUND.to_vec(),
-        _ => PASS.to_vec(),
+        vec![(Method::LongRuns, all_steps)]
+    } else if asked.question.subject.set.contains_key("rounds") {
+        PASS_WITH_LAST_ROUND.to_vec()
+    } else {
+        PASS.to_vec()
     };
+
     if config.judged.has_liveness() {
+        // A node may stay down only if it is known which nodes must then make progress.
         let may_crash = config.knows_majorities(asked.group.n);
-        let steps = if pass.is_empty() { all } else { RECOVERY_STEPS };
+        let steps = if pass.is_empty() { all_steps } else { RECOVERY_STEPS };
         pass.push((Method::Recovery { may_crash }, steps));
     }
     Ok(pass)
 }
 
 /// Returns false for a lack of progress if the adapter has never written a line that would show
-/// any.
+/// any. The library may then be making progress that Quorate cannot see.
 fn is_measurable(asked: &Experiment, stuck: &Evidence) -> bool {
-    let shows_progress = |runner: NetworkRunner<'_>| {
+    if stuck.counterexamples().all(|(required, _)| required.name != Facts::PROGRESS) {
+        return true;
+    }
+    NetworkRunner::new(asked).is_ok_and(|runner| {
         runner.instance.config.get::<Config>().session.coverage(u32::MAX).shows_progress()
-    };
-    stuck.counterexamples().all(|(required, _)| required.name != Facts::PROGRESS)
-        || NetworkRunner::new(asked).is_ok_and(shows_progress)
+    })
 }
 
 /// Searches a library in passes of growing work. A step that is new to the adapter takes hundreds
@@ -366,73 +444,125 @@ fn is_measurable(asked: &Experiment, stuck: &Evidence) -> bool {
 ///
 /// A group that is stuck must not hide a wrong answer, so safety still gets the usual passes then.
 pub(super) fn in_passes(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    let is_endless = asked.deadline().is_some() && asked.question.search.guided.is_none();
-    let (shard, mut kinds) =
-        (asked.question.sweep.shard.unwrap_or(Shard::WHOLE), first_pass(asked)?);
+    let fills_budget = asked.deadline().is_some() && !matches!(asked.task, Task::Guided(_));
+    let mut kinds = first_pass(asked)?;
     // One job is too large a part of the work, so each shard has all jobs, with seeds of its own.
-    let (mut random, mut all) = (Random::new(asked.seed() ^ (shard.number - 1) << 32), Vec::new());
-    let (mut pass, mut stuck) = (0, None);
-    while !kinds.is_empty() && (pass < USUAL_PASSES || is_endless && stuck.is_none()) {
-        let jobs = Vec::from_iter(kinds.iter().map(|&(method, steps)| {
-            let steps = steps * GROWTH[pass.min(GROWTH.len() - 1)];
-            let work = Work(asked.share_of(ADAPTER_STEP.times(steps).0)).divided_by(shard.count);
-            let (target, vacuous) = (Target::Question, Vec::new());
-            let search = GuidedSearch { method, random: random.clone(), target, vacuous };
-            random.bits();
-            Job { experiment: asked.clone(), engine: Engine::Guided(search), work: Some(work) }
-        }));
+    let mut random = Random::new(asked.seed() ^ (shard_of(asked).number - 1) << 32);
+
+    let mut results = Vec::new();
+    let mut stuck = None;
+    let mut passes = 0;
+    while !kinds.is_empty() && (passes < USUAL_PASSES || fills_budget && stuck.is_none()) {
+        let jobs = jobs_of_pass(asked, &kinds, passes, &mut random);
         let job = &|index| jobs[index as usize].clone();
         let batch = Batch { purpose: "guided", experiment: asked, count: jobs.len() as u64, job };
-        all.extend(scheduler.run_batch(|_| Ok(true), &batch)?);
-        let is_stuck =
-            |last: &mut Evidence| last.counterexamples().any(|(it, _)| it.class.is_liveness());
-        if let Some(found) = all.pop_if(is_stuck) {
-            stuck = Some(found).filter(|found| is_measurable(asked, found));
+        results.extend(scheduler.run_batch(|_| Ok(true), &batch)?);
+
+        // A batch ends with its violation. If that is of liveness, it is set aside with its job.
+        let violates_liveness = |last: &mut Evidence| {
+            last.counterexamples().any(|(required, _)| required.class.is_liveness())
+        };
+        if let Some(found) = results.pop_if(violates_liveness) {
+            stuck = is_measurable(asked, &found).then_some(found);
             kinds.pop();
         }
-        let has_ended = |last: &Evidence| last.stopped.is_some() || last.is_violated();
-        if all.last().is_some_and(has_ended) || scheduler.ledger.is_interrupted() {
+
+        let has_ended =
+            results.last().is_some_and(|last| last.stopped.is_some() || last.is_violated());
+        if has_ended || scheduler.ledger.is_interrupted() {
             break;
         }
-        pass += 1;
+        passes += 1;
     }
+
     // Once every method has had its turn, the end of the budget is the planned end.
-    let mut evidence = combined(asked, all);
-    evidence.stopped.take_if(|why| is_endless && pass > 0 && *why == Stop::TIME);
+    let mut evidence = combined(asked, &results);
+    if fills_budget && passes > 0 && evidence.stopped == Some(Stop::TIME) {
+        evidence.stopped = None;
+    }
+    // The adapter's coverage later withdraws this for each requirement that was not tested.
     if !evidence.is_violated() {
         let required = asked.requirements()?.required.into_iter();
         evidence.findings = required.map(|required| (required, Finding::Sampled)).collect();
     }
-    [evidence].into_iter().chain(stuck).for_each(|evidence| scheduler.accept(evidence));
+
+    scheduler.accept(evidence);
+    if let Some(stuck) = stuck {
+        scheduler.accept(stuck);
+    }
     Ok(())
 }
 
-/// Removes the note that counts variations. A verdict has only that of the last guided searches.
-fn without_count(mut evidence: Evidence) -> Evidence {
-    evidence.notes.retain(|note| !matches!(note, Note::Variations { .. }));
+/// Returns one job of each kind for the pass with this number, counted from 0.
+fn jobs_of_pass(
+    asked: &Experiment,
+    kinds: &[(Method, u64)],
+    pass: usize,
+    random: &mut Random,
+) -> Vec<Job> {
+    let growth = GROWTH[pass.min(GROWTH.len() - 1)];
+
+    let mut jobs = Vec::new();
+    for &(method, steps) in kinds {
+        let usual = ADAPTER_STEP.times(steps * growth);
+        let work = Work(asked.share_of(usual.0)).divided_by(shard_of(asked).count);
+        let target = Target::Question;
+        let search = GuidedSearch { method, random: random.clone(), target, vacuous: Vec::new() };
+        jobs.push(Job {
+            experiment: asked.clone(),
+            engine: Engine::Guided(search),
+            work: Some(work),
+        });
+        // Advancing the generator gives the next job another seed.
+        random.bits();
+    }
+    jobs
+}
+
+/// Returns the evidence of the job that has a violation, or else what all jobs together have
+/// sampled. Only the last of the `results` can have a violation, because that ends a batch.
+fn combined(asked: &Experiment, results: &[Evidence]) -> Evidence {
+    if let Some(last) = results.last()
+        && last.is_violated()
+    {
+        return last.clone();
+    }
+
+    let mut evidence = Evidence::new(asked);
+    for result in results {
+        assert!(!result.is_violated(), "a violation ends its batch");
+        evidence.statistics.add(&result.statistics);
+        evidence.findings.extend(result.findings.iter().cloned());
+        evidence.stopped = evidence.stopped.or(result.stopped);
+    }
+
+    let coverage = Vec::from_iter(results.iter().filter_map(|result| result.covered.as_ref()));
+    if !coverage.is_empty() {
+        evidence.covered = Some(coverage.into_iter().collect());
+    }
     evidence
 }
 
-/// Returns the evidence of the job that has a violation, or else what all jobs have covered.
-fn combined(asked: &Experiment, mut all: Vec<Evidence>) -> Evidence {
-    if let Some(violation) = all.pop_if(|last| last.is_violated()) {
-        return violation;
+/// Returns the note that says which variations some jobs have tried, if they have tried any.
+fn note_on_variations(asked: &Experiment, results: &[Evidence]) -> Option<Note> {
+    let mut variations = BTreeSet::new();
+    let mut keys = BTreeSet::new();
+    for result in results {
+        let question = &result.experiment.question;
+        if *question != asked.question {
+            variations.insert(question.to_string());
+        }
+        for key in question.subject.set.keys() {
+            if !asked.question.subject.set.contains_key(key) {
+                keys.insert(key.clone());
+            }
+        }
     }
-    let (mut evidence, mut questions, mut keys) =
-        (Evidence::new(asked), BTreeSet::new(), BTreeSet::new());
-    for Evidence { experiment, findings, stopped, statistics, .. } in &all {
-        evidence.statistics.add(statistics);
-        evidence.findings.extend(findings.iter().cloned());
-        evidence.stopped = evidence.stopped.or(*stopped);
-        let question = &experiment.question;
-        questions.extend((*question != asked.question).then(|| question.to_string()));
-        let is_varied = |key: &&String| !asked.question.subject.set.contains_key(*key);
-        keys.extend(question.subject.set.keys().filter(is_varied).cloned());
+    if variations.is_empty() {
+        return None;
     }
-    let covered = all.iter().filter_map(|job| job.covered.as_ref());
-    evidence.covered = covered.clone().next().map(|_| covered.collect());
-    let (n, f) = all.iter().map(|job| (job.experiment.group.n, job.experiment.group.f)).unzip();
-    let count = questions.len();
-    evidence.notes.extend((count > 0).then_some(Note::Variations { count, n, f, keys }));
-    evidence
+
+    let groups = results.iter().map(|result| result.experiment.group);
+    let (n, f) = groups.map(|group| (group.n, group.f)).unzip();
+    Some(Note::Variations { count: variations.len(), n, f, keys })
 }

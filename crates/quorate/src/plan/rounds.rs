@@ -1,4 +1,7 @@
-//! The strategy for a protocol in synchronous rounds.
+//! The stages for a protocol in synchronous rounds.
+//!
+//! Rounds are finite, so one search covers every run of a group. What remains to plan is which
+//! other groups to search if the question names none, because not every bug shows in the smallest.
 
 use quorate_kernel::{Faults, Group};
 
@@ -8,52 +11,53 @@ use super::{follow_up, guided};
 use crate::engine::{Engine, RoundsRunner, tight_groups};
 use crate::error::Result;
 use crate::experiment::Experiment;
-use crate::question::{Max, Question};
+use crate::question::Question;
+use crate::scope::Limit;
 use crate::work::Work;
 
 /// The work of the random runs of each group that tolerates one fault more.
 const LARGER_GROUP_WORK: Work = Work::seconds(0.1);
 
-/// Searches the group, and its neighbours if it is open: not every error shows in the smallest.
+/// Searches the group of the question, and its neighbours if the question has variations.
 pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     let Group { n, f } = asked.group;
     let runner = RoundsRunner::new(asked)?;
     runner.check_searchable()?;
+
     if !asked.has_variations {
-        // Against several traitors in a large group, the search may never come to an end.
+        // Against several traitors in a large group the search may never end, so random runs get
+        // the first chance to find a counterexample.
         if asked.faults == Faults::Byzantine && f > 1 && n > SEARCHED_UNASKED {
             guided::sample(scheduler, asked)?;
         }
         return search_if_clean(scheduler, "search", asked);
     }
+
+    // 1. The usual group. The protocol declares in which groups a search would take too long.
     if asked.descriptor.slow_groups.contains(&(n, f)) {
         guided::sample(scheduler, asked)?;
     } else {
         search_if_clean(scheduler, "search", asked)?;
     }
-    let near = [(n, 0), (n + 1, f), (n, f + 1), (n + 1, f + 1)].map(|(n, f)| Group { n, f });
-    let near = Vec::from_iter(near.into_iter().filter(|group| is_other_group(asked, *group)));
-    let others = near.iter().map(|group| asked.question.clone().group(*group));
-    for question in others.chain(claims_with_a_parameter(asked, &near)) {
+
+    // 2. The neighbouring groups, where a threshold that is off by one shows.
+    let mut neighbours = Vec::new();
+    for (n, f) in [(n, 0), (n + 1, f), (n, f + 1), (n + 1, f + 1)] {
+        if is_other_group(asked, Group { n, f }) {
+            neighbours.push(Group { n, f });
+        }
+    }
+    let in_neighbours = neighbours.iter().map(|group| asked.question.clone().group(*group));
+    for question in in_neighbours.chain(claims_with_a_parameter(asked, &neighbours)) {
         search_if_clean(scheduler, "other group", &asked.with(question)?)?;
     }
+
+    // 3. The other values of the parameters.
     follow_up::variations(scheduler, asked)?;
-    // If one fault more needs a larger group, that gets random runs.
-    if near.iter().all(|group| group.f <= f) && !runner.lists_many_lies() {
-        let larger = tight_groups(asked)
-            .into_iter()
-            .filter(|group| group.f > f && is_other_group(asked, *group))
-            .filter_map(|group| asked.with(asked.question.clone().group(group)).ok());
-        for experiment in larger {
-            if scheduler.ledger.is_clean() && RoundsRunner::new(&experiment).is_ok() {
-                scheduler.run(
-                    "larger group",
-                    &experiment,
-                    Engine::Sample,
-                    Some(LARGER_GROUP_WORK),
-                )?;
-            }
-        }
+
+    // 4. If no neighbour tolerates one fault more, the groups that do are too large to search.
+    if neighbours.iter().all(|group| group.f <= f) && !runner.lists_many_lies() {
+        sample_larger_groups(scheduler, asked)?;
     }
     Ok(())
 }
@@ -69,27 +73,52 @@ fn search_if_clean(
     Ok(())
 }
 
+/// Makes a few random runs of the smallest groups that tolerate more faults than the usual group.
+fn sample_larger_groups(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    for group in tight_groups(asked) {
+        if group.f <= asked.group.f || !is_other_group(asked, group) {
+            continue;
+        }
+
+        // The user has not asked for this group, so it is no error if the protocol refuses it.
+        let Ok(larger) = asked.with(asked.question.clone().group(group)) else { continue };
+        if scheduler.ledger.is_clean() && RoundsRunner::new(&larger).is_ok() {
+            scheduler.run("larger group", &larger, Engine::Sample, Some(LARGER_GROUP_WORK))?;
+        }
+    }
+    Ok(())
+}
+
 /// Returns true for another group that the question and the protocol allow, and that is not slow.
 fn is_other_group(asked: &Experiment, group: Group) -> bool {
-    let crashes_max = asked.question.bounds.max_crashes.and_then(Max::count);
+    // In rounds, f is the bound on crashes.
+    let crashes_max = asked.scope.limits.count(Limit::Crashes);
     let is_slow = asked.descriptor.slow_groups.iter().any(|&(n, f)| group.n >= n && group.f >= f);
     group != asked.group
         && group.f < group.n
-        && crashes_max.is_none_or(|max| group.f <= max.into())
+        && crashes_max.is_none_or(|most| group.f <= most)
         && (asked.descriptor.bound.admits)(group)
         && !is_slow
 }
 
-/// Returns a question for each claim that needs a parameter, in the last group that it covers.
+/// Returns a question for each claim that holds only with some value of a parameter, in the last of
+/// the `groups` that the claim covers. No other job would test such a claim.
 fn claims_with_a_parameter(asked: &Experiment, groups: &[Group]) -> Vec<Question> {
     let subject = &asked.question.subject;
-    let questions = asked.descriptor.claims.iter().filter_map(|claim| {
-        let (key, value) = claim.only.filter(|(key, _)| !subject.set.contains_key(*key))?;
-        let group = groups.iter().rfind(|group| (claim.within.admits)(**group))?;
-        let question = asked.question.clone().group(*group).set(key, value);
+
+    let mut questions = Vec::new();
+    for claim in asked.descriptor.claims.iter() {
+        let Some((key, value)) = claim.only else { continue };
         let is_required = subject.require.is_empty()
             || subject.require.iter().any(|name| name == claim.requirement);
-        is_required.then(|| question.require(claim.requirement))
-    });
-    questions.collect()
+        if !is_required || subject.set.contains_key(key) {
+            continue;
+        }
+
+        if let Some(group) = groups.iter().rfind(|group| (claim.within.admits)(**group)) {
+            let question = asked.question.clone().group(*group).set(key, value);
+            questions.push(question.require(claim.requirement));
+        }
+    }
+    questions
 }

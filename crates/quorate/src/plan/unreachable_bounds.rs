@@ -10,27 +10,30 @@ use quorate_kernel::Faults;
 use crate::error::{Result, refuse};
 use crate::experiment::Experiment;
 use crate::question::{Adversary, Max};
+use crate::scope::{InfiniteRuns, Limit};
+use crate::task::Task;
 
 /// # Errors
 /// If a bound or an option asks for crashes, lies or timeouts that the model does not have.
 pub(super) fn check(asked: &Experiment) -> Result<()> {
-    let (bounds, search) = (&asked.question.bounds, &asked.question.search);
+    let limits = &asked.scope.limits;
     check_crashes(asked)?;
 
     // The word `any` only lifts the search's own bound, and names no number of lies.
-    let has_traitors = asked.faults == Faults::Byzantine;
-    if !has_traitors && matches!(bounds.max_lies, Some(Max::Count(1..))) {
-        refuse!("max-lies" => "no process lies in this model: leave out `max-lies`, or add \
-            `faults = byzantine`");
-    }
-    if !has_traitors && search.adversary == Some(Adversary::Messages) {
-        refuse!("adversary" => "no process lies in this model: leave out `adversary`, or add \
-            `faults = byzantine`");
+    if asked.faults != Faults::Byzantine {
+        if limits.count(Limit::Lies).is_some_and(|lies| lies > 0) {
+            refuse!("max-lies" => "no process lies in this model: leave out `max-lies`, or add \
+                `faults = byzantine`");
+        }
+        if asked.question.search.adversary == Some(Adversary::Messages) {
+            refuse!("adversary" => "no process lies in this model: leave out `adversary`, or add \
+                `faults = byzantine`");
+        }
     }
 
     let about_timers = [
-        ("max-timeouts", bounds.max_timeouts > Some(Max::Count(0))),
-        ("timer-ratio", bounds.timer_ratio.is_some()),
+        ("max-timeouts", limits.named(Limit::Timeouts) > Some(Max::Count(0))),
+        ("timer-ratio", asked.scope.infinite_runs.timer_ratio != InfiniteRuns::USUAL.timer_ratio),
     ];
     for (key, is_given) in about_timers {
         if is_given && asked.network.is_none() {
@@ -41,9 +44,10 @@ pub(super) fn check(asked: &Experiment) -> Result<()> {
     Ok(())
 }
 
+/// Refuses more crashes than f and the restarts allow, and says which of the two to raise.
 fn check_crashes(asked: &Experiment) -> Result<()> {
-    let bounds = &asked.question.bounds;
-    let Some(wanted) = bounds.max_crashes else { return Ok(()) };
+    let limits = &asked.scope.limits;
+    let Some(wanted) = limits.named(Limit::Crashes) else { return Ok(()) };
 
     // At most f processes stay down, so each further crash needs a restart.
     let (faulty, restarts) = match asked.model() {
@@ -51,23 +55,24 @@ fn check_crashes(asked: &Experiment) -> Result<()> {
         // A search refuses every crash beside a traitor, and says why.
         Some(model) if model.faults == Faults::Byzantine => return Ok(()),
         Some(model) if !model.restarts => (model.faulty_max, Max::Count(0)),
+        Some(model) if asked.task == Task::AllBallots => {
+            (model.faulty_max, limits.get(Limit::Restarts))
+        }
         Some(model) => {
-            let usual = match asked.question.has_any_rounds() {
-                true => Max::Any,
-                false => Max::Count(SearchScope::for_model(model, false).restarts),
-            };
-            (model.faulty_max, bounds.max_restarts.unwrap_or(usual))
+            let usual = Max::Count(SearchScope::for_model(model, false).restarts.into());
+            (model.faulty_max, limits.named(Limit::Restarts).unwrap_or(usual))
         }
     };
     let Max::Count(restarts) = restarts else { return Ok(()) };
-    let most = faulty + u16::from(restarts);
+    let most = faulty + restarts;
 
     let crashes = match wanted {
-        Max::Count(count) if u16::from(count) > most => u16::from(count),
+        Max::Count(count) if count > most => count,
         // On a network, `any` lifts the search's own bound. Rounds have none that it could lift.
         Max::Any if asked.network.is_none() && most + 1 < asked.group.n => asked.group.n - 1,
         _ => return Ok(()),
     };
+
     let needed_f = crashes - most + asked.group.f;
     let remedy = if faulty == 0 && asked.group.f > 0 {
         "add `faults = crash`".to_owned()

@@ -74,7 +74,7 @@ impl Limit {
             Self::Losses => counted("lost message", "lost messages"),
             Self::Timeouts => counted("timeout", "timeouts"),
             Self::Rounds => format!("round {most}"),
-            Self::Entries => counted("log entry", "log entries"),
+            Self::Entries => counted("entry", "entries") + " in a log",
             Self::Retries => counted("client retry", "client retries") + " after a crash",
             Self::Tosses => format!("toss {most} of the coin"),
         }

@@ -2,6 +2,7 @@
 
 use quorate::Result;
 use quorate::prelude::*;
+use quorate::verdict::{Gap, Limit, Unbounded};
 
 /// Checks a protocol for any number of rounds, with options that each have a value.
 fn check(line: &str) -> Result<Verdict> {
@@ -21,19 +22,23 @@ fn paxos_is_proved_with_its_reason() -> Result<()> {
     assert_proved_for_all(&verdict, "ballots");
     assert_eq!(verdict.extent.lemmas.len(), 1, "{verdict}");
     assert!(verdict.extent.bounds.is_empty() && !verdict.extent.is_within_bounds, "{verdict}");
-    assert!(["inputs", "restarts"].iter().all(|any| verdict.extent.unbounded.contains(any)));
+    assert!(
+        [Unbounded::Inputs, Unbounded::Restarts]
+            .iter()
+            .all(|any| verdict.extent.unbounded.contains(any))
+    );
     Ok(())
 }
 
 #[test]
 fn a_proof_of_a_log_states_its_entries_and_what_it_leaves_out() -> Result<()> {
     let (options, bound) = quorate_seeds::size(
-        ("--inputs 0,-,- --max-entries 1", "1 entry in a log"),
-        ("--inputs 0,1,- --max-entries 2", "2 entries in a log"),
+        ("--inputs 0,-,- --max-entries 1", Gap::Limit(Limit::Entries, 1)),
+        ("--inputs 0,1,- --max-entries 2", Gap::Limit(Limit::Entries, 2)),
     );
     let verdict = check(&format!("raft-core {options}"))?;
     assert_proved_for_all(&verdict, "terms");
-    assert!(verdict.extent.bounds.contains(&bound.into()), "{verdict}");
+    assert!(verdict.extent.bounds.iter().any(|found| found.gap == bound), "{verdict}");
     // Elections are rare among the outputs of a large search, and were once taken for untested.
     assert!(verdict.names(Outcome::Proved).contains(&"election-safety"), "{verdict}");
     assert!(!verdict.names(Outcome::Proved).contains(&"log-matching"), "{verdict}");
@@ -53,7 +58,8 @@ fn a_parameter_that_the_proof_has_chosen_is_stated() -> Result<()> {
     let verdict = check("chandra-toueg --inputs 0,1,1")?;
     assert_proved_for_all(&verdict, "rounds");
     assert!(verdict.extent.is_within_bounds, "{verdict}");
-    assert!(verdict.extent.restrictions.contains(&"detector=any".into()), "{verdict}");
+    let setting = Gap::Setting("detector".into(), "any".into());
+    assert!(verdict.extent.restrictions.iter().any(|found| found.gap == setting), "{verdict}");
     Ok(())
 }
 

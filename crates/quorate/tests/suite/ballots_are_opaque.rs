@@ -150,7 +150,7 @@ fn check(trick: u64, timeouts: u8) -> Result<Verdict> {
 fn all_ballots_have_one_hash_in_a_handler() -> Result<()> {
     let verdict = check(HASH, 4)?;
     verdict.assert_proved();
-    assert!(verdict.extent.unbounded.contains(&"ballots"), "{verdict}");
+    assert!(verdict.extent.covers_all_ballots(), "{verdict}");
     Ok(())
 }
 

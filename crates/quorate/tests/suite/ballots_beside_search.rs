@@ -8,6 +8,7 @@ use quorate::Result;
 use quorate::ballot_certificate::CertificateFile;
 use quorate::prelude::*;
 use quorate::verdict::Note;
+use quorate::verdict::Unbounded;
 use serde_json::{Value as Json, json};
 
 /// A way in which a variation differs from plain Paxos.
@@ -297,8 +298,7 @@ fn attempt_with_timeouts(changes: u64, test: &str, timeouts: u8) -> Result<Attem
 
 impl Attempt {
     fn is_proved(&self) -> bool {
-        self.verdict.outcome == Outcome::Proved
-            && self.verdict.extent.unbounded.contains(&"ballots")
+        self.verdict.outcome == Outcome::Proved && self.verdict.extent.covers_all_ballots()
     }
 
     fn obstacle(&self) -> Option<&str> {
@@ -352,7 +352,7 @@ fn compare_generated(part: usize) -> Result<()> {
         let context = format!("changes {changes:b}: {}", attempt.verdict);
         assert!(attempt.obstacle().is_none_or(|why| !why.contains("random run")), "{context}");
         if attempt.is_proved() {
-            assert!(attempt.verdict.extent.unbounded.contains(&"timeouts"), "{context}");
+            assert!(attempt.verdict.extent.unbounded.contains(&Unbounded::Timeouts), "{context}");
             let bounded = question(changes).rounds(2).max_timeouts(Max::Any).max_restarts(Max::Any);
             let bounded = protocol::<Synod>().check(&bounded)?;
             assert!(bounded.outcome == Outcome::Proved, "{context}\n{bounded}");

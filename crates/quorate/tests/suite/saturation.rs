@@ -4,6 +4,7 @@ use quorate::Result;
 use quorate::kernel::{Bits, Renamed, Signed};
 use quorate::prelude::*;
 use quorate::verdict::Note;
+use quorate::verdict::{Gap, Limit, Unbounded};
 
 /// Checks a protocol of the catalogue, with options that each have a value.
 fn check(line: &str) -> Result<Verdict> {
@@ -40,10 +41,13 @@ fn any_restarts_are_stated_with_the_bounds_that_they_need() -> Result<()> {
     let verdict = check(line)?;
     verdict.assert_proved();
     assert!(
-        ["timeouts", "restarts"].iter().all(|any| verdict.extent.unbounded.contains(any)),
+        [Unbounded::Timeouts, Unbounded::Restarts]
+            .iter()
+            .all(|any| verdict.extent.unbounded.contains(any)),
         "{verdict}"
     );
-    assert_eq!(verdict.extent.bounds, ["round 2", "1 repeat of a half-stored request"]);
+    let gaps = Vec::from_iter(verdict.extent.bounds.iter().map(|bound| bound.gap.clone()));
+    assert_eq!(gaps, [Gap::Limit(Limit::Rounds, 2), Gap::Limit(Limit::Retries, 1)]);
     assert_eq!(
         quorate::check(quorate_built_in::catalogue(), &verdict.again())?.headline(),
         verdict.headline()

@@ -1,6 +1,7 @@
 //! One named test for each transcript, and for each protocol, erratum, chapter and command.
 
 mod catalogue;
+mod options;
 #[expect(dead_code, reason = "several suites share these helpers")]
 #[path = "../suite/program.rs"]
 mod program;
@@ -30,8 +31,9 @@ fn main() -> ExitCode {
         Some("users-program") => regressions::main_without_built_in(),
         Some("trycmd") => transcript::compare(),
         _ => {
-            let trials = transcript::trials().into_iter().chain(catalogue::trials());
-            libtest_mimic::run(&Arguments::from_args(), trials.collect()).exit_code()
+            let trials = [transcript::trials(), catalogue::trials(), options::trials()];
+            libtest_mimic::run(&Arguments::from_args(), trials.into_iter().flatten().collect())
+                .exit_code()
         }
     }
 }

@@ -1,0 +1,101 @@
+"""Options that select no runs must not change a verdict (decision 0075)."""
+
+import json
+import shlex
+
+import pytest
+from conftest import ROOT, cases, quorate
+
+import quorate as q
+from quorate._loading import load
+
+CASES = ROOT / "python" / "tests" / "cases"
+
+
+def check(*arguments):
+    """Returns the exit code, the JSON verdict (None after a refusal) and the error text."""
+    done = quorate(*arguments, "--format", "json", cwd=CASES)
+    return done.returncode, json.loads(done.stdout) if done.stdout else None, done.stderr
+
+
+def decision(verdict):
+    """Returns what a reader decides by."""
+    needed = [rule["assumes"] for rule in verdict["only_if"]]
+    return verdict["verdict"], verdict["within_bounds"], needed
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        "--checkpoint {saved}",
+        "--checkpoint {saved} --max-timeouts 2",
+        "--timing partial --timer-ratio 2",
+        "--timer-ratio 3",
+        "--max-flips 1 --require no-exception",
+    ],
+)
+def test_the_short_timer_still_fires_first(options, tmp_path):
+    """Each of these options once dropped the durations, so that 100 ms ended before 10 ms."""
+    arguments = options.format(saved=tmp_path / "saved").split()
+    code, verdict, error = check("check", "options/two_timers.py", *arguments)
+    assert (code, verdict and verdict["verdict"]) == (0, "proved"), error
+
+
+@pytest.mark.parametrize("bounds", [[], ["--max-timeouts", "2"]])
+def test_a_checkpoint_does_not_hide_a_needed_assumption(bounds, tmp_path):
+    """With a checkpoint, the assumptions were once not tested, which gave a plain "proved"."""
+    _, verdict, _ = check("check", "options/self_message.py", *bounds, "--checkpoint", tmp_path / "x")
+    assert decision(verdict) == ("proved", False, ["messages to oneself arrive at once"])
+
+
+@pytest.mark.parametrize(
+    ("options", "key"),
+    [
+        ("--timing synchronous --checkpoint {saved}", "--checkpoint"),
+        ("--timing partial --timer-ratio 3", "--timer-ratio"),
+    ],
+)
+def test_an_option_that_the_search_cannot_honour_is_refused(options, key, tmp_path):
+    arguments = options.format(saved=tmp_path / "saved").split()
+    code, _, error = check("check", "options/two_timers.py", *arguments)
+    assert code == 2
+    assert key in error
+
+
+def test_gaps_and_assumptions_are_data():
+    counter = load(str(CASES / "options" / "self_message.py"), None)
+    needed = [item["name"] for item in q.check(counter).assumptions if item["needed"]]
+    assert needed == ["immediate-self-messages"]
+
+    renewer = load(str(CASES / "options" / "two_timers.py"), None)
+    [gap] = q.check(renewer, max_timeouts=1).gaps
+    assert (gap["dimension"], gap["limit"], gap["chosen"]) == ("max-timeouts", 1, False)
+
+
+#: Each design with its bug, and repaired.
+DESIGNS = [
+    f"designs/{file.name}:{name}"
+    for file in sorted(CASES.glob("designs/*.py"))
+    for name in ["Broken", "Repaired"]
+]
+QUICK = ["options/two_timers.py", "options/self_message.py", "designs/tombstones.py:Broken"]
+
+
+@pytest.mark.parametrize(
+    "target", cases(sorted({*QUICK, *DESIGNS}), slow=sorted({*DESIGNS} - {*QUICK}))
+)
+def test_every_spelling_has_the_same_verdict(target, tmp_path):
+    _, plain, error = check("check", target)
+    assert plain is not None, error
+
+    spellings = [
+        ["check", target, "--checkpoint", tmp_path / "saved", "--memory", "8G"],
+        ["check", target, "--timer-ratio", "2", "--fairness", "weak", "--seed", "1"],
+        shlex.split(plain["reproduce"])[1:],
+    ]
+    for arguments in spellings:
+        code, verdict, error = check(*arguments)
+        if verdict is None:
+            assert code == 2 and "--checkpoint" in error, error
+        else:
+            assert decision(verdict) == decision(plain), arguments
