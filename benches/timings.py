@@ -16,7 +16,7 @@ import sys
 import matplotlib.pyplot as plt
 
 NETWORK = "--inputs 0,1,- --timing asynchronous --max-crashes 1"
-RAFT = f"{NETWORK} --links reliable --fifo --rounds 2 --max-timeouts 1 --requests-first"
+RAFT = f"{NETWORK} --links reliable --fifo --rounds 2 --max-timeouts 1 --assume requests-first"
 
 QUESTIONS = {
     "FloodSet, n = 8, five crashes": "check flood-set -n 8 -f 5",

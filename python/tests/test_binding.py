@@ -384,5 +384,5 @@ def test_another_setting_is_not_called_proved_if_it_needs_a_further_rule(write):
         """
     )
     answer = quorate("check", file, "-v")
-    assert "Another setting is proved only if no message is repeated" in answer.stdout
+    assert "Another setting is proved only if no message is duplicated" in answer.stdout
     assert "--set mode=add" in answer.stdout

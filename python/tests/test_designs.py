@@ -17,7 +17,7 @@ HOMEWORK = sorted(f"{file.parent.name}/{file.stem}" for file in CASES.glob("home
 #: The arguments of `check`, its exit code, and a pattern for what it prints.
 ANSWERS = [
     ("own_message.py:Counter", 0, r"^proved only if messages to oneself arrive at once"),
-    ("own_message.py:Counter --queue-self-messages", 10, r"^violated: no-lost-update"),
+    ("own_message.py:Counter --allow queue-self-messages", 10, r"^violated: no-lost-update"),
     ("own_message_at_boot.py -n 2 --max-crashes 1 --max-restarts 1", 0, r"^proved"),
     ("heartbeat_deadlock.py:Locks -n 2", 12, r"^violated: no-deadlock"),
     ("heartbeat_deadlock.py:WithHeartbeat -n 2", 12, r"^violated: no-deadlock"),
@@ -26,8 +26,8 @@ ANSWERS = [
     ("vacuous.py:NeverAnswers", 20, r"^not-tested: linearizability.*no run has a response"),
     ("vacuous.py:NoMark", 20, r"^not-tested: .*never ran.* ask \(vacuous.py:\d+, .*@q.action"),
     ("alternation.py", 0, r"^proved only if every process makes its request"),
-    ("alternation.py --optional-requests", 12, r"^violated"),
-    ("choose_live.py:Server -n 1 -q", 0, r"^proved with probability 1.*--adversarial-coins"),
+    ("alternation.py --allow optional-requests", 12, r"^violated"),
+    ("choose_live.py:Server -n 1 -q", 0, r"^proved with probability 1.*--allow adversarial-coins"),
     ("least_delay.py -n 2 --delay 8ms..10ms", 0, r"^proved.*takes between 8 ms and 10 ms"),
     ("least_delay.py -n 2", 10, r"^violated"),
     ("request_time.py -n 1 --request p0@20ms=0", 2, r"lets each request come at any time"),
@@ -41,7 +41,7 @@ ANSWERS = [
     (
         "../designs/tombstones.py:Repaired",
         0,
-        r"^proved only if no message is repeated.*for any .*restarts",
+        r"^proved only if no message is duplicated.*for any .*restarts",
     ),
 ]
 SLOW_ANSWERS = ["resend.py:Tcp -n 2"]

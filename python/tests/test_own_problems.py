@@ -11,7 +11,7 @@ import quorate as q
 CASES = [
     ("check omega.py:Right -n 2 -f 0 --max-timeouts 1", 0, "eventual-leadership"),
     ("check two_timers.py -n 1", 0, "proved: no-exception"),
-    ("check two_timers.py -n 1 --untimed", 10, "violated: no-exception"),
+    ("check two_timers.py -n 1 --allow untimed", 10, "violated: no-exception"),
     ("check one_input_each.py", 0, "proved: no-debt"),
     ("check one_input_each.py --set each=2", 10, "violated: no-debt"),
     ("check misspelt_invariant.py", 3, "Did you mean invariant_mutex?"),
@@ -21,7 +21,7 @@ CASES = [
     ("check redlock.py:Forgets", 0, "--max-restarts 1"),
     ("check ricart.py:BothDefer", 12, "violated: no-deadlock"),
     ("check ricart.py:NoClockMerge", 10, "violated: mutex"),
-    ("check ricart.py:Right -n 3", 0, "proved only if no message is repeated: mutex"),
+    ("check ricart.py:Right -n 3", 0, "proved only if no message is duplicated: mutex"),
 ]
 SLOW_CASES = ["check one_input_each.py"]
 

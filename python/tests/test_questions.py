@@ -13,7 +13,7 @@ LEAST = load(str(CASES / "least.py"), None)
 
 @pytest.mark.parametrize(("file", "n"), [("one_token.py", 2), ("counts_answers.py", 3)])
 def test_links_repeat_a_message_only_if_they_may(file, n):
-    result = quorate("check", file, "-n", n, "-f", 0, "--no-duplicates", cwd=CASES)
+    result = quorate("check", file, "-n", n, "-f", 0, "--assume", "no-duplicates", cwd=CASES)
     assert result.stdout.startswith("proved") and "no duplicates" in result.stdout, result
     cls = load(str(CASES / file), None)
     assert q.check(cls, n, 0).violated == ["no-exception"]

@@ -51,7 +51,7 @@ const FEW_CALLS: &str = "3";
 
 /// The keys that are refused for a library, because they need to look into states or messages, or
 /// to know the problem.
-const REFUSED: [&str; 16] = [
+const REFUSED: [&str; 15] = [
     "names",
     "values",
     "mutant",
@@ -62,7 +62,6 @@ const REFUSED: [&str; 16] = [
     "max-lies",
     "timer-ratio",
     "checkpoint",
-    "resume",
     "hosts",
     "flip",
     "plot",

@@ -36,7 +36,7 @@ pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
 /// If the question is invalid.
 pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
     let answer = || {
-        let (asked, note) = with_example(Experiment::new(catalogue, question)?)?;
+        let (asked, note) = with_example(Experiment::new(catalogue, &question.resuming())?)?;
         let mut ledger = gather(&asked)?;
         ledger.evidence.iter_mut().take(1).for_each(|first| first.notes.extend(note.clone()));
         ledger.verdict()

@@ -174,7 +174,7 @@ pub(crate) enum Gap {
     Untimely,
     #[display(
         "a run was found in which bits flip in one copy of a repeated message, and the simulator \
-            cannot confirm it: try --no-duplicates"
+            cannot confirm it: try --assume no-duplicates"
     )]
     FlippedCopy,
     #[display("the saturated search has a violation that may need worse links than these")]

@@ -22,12 +22,14 @@ pub trait Keyword: Copy + PartialEq + 'static {
     /// # Errors
     /// If it is none of the words. The error lists them, and suggests the closest.
     fn from_word(given: &str) -> Result<Self, String> {
-        let known = Self::WORDS.iter().find(|(_, word)| *word == given);
-        known.map(|(variant, _)| *variant).ok_or_else(|| {
-            let words = Vec::from_iter(Self::WORDS.iter().map(|(_, word)| *word));
-            let (all, near) = (words.join(", "), hint(given, words));
-            format!("there is no {} {given:?}; there are {all}{near}", Self::NOUN)
-        })
+        if let Some((variant, _)) = Self::WORDS.iter().find(|(_, word)| *word == given) {
+            return Ok(*variant);
+        }
+
+        let words = Vec::from_iter(Self::WORDS.iter().map(|(_, word)| *word));
+        let choices = words.join(", ");
+        let closest = hint(given, words);
+        Err(format!("there is no {} {given:?}; there are {choices}{closest}", Self::NOUN))
     }
 }
 

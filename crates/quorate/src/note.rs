@@ -1,5 +1,12 @@
-//! What there is to know beside the outcome.
-// The sentence of a variant explains it.
+//! Notes: the facts about a verdict that its outcomes do not state.
+//!
+//! A note has up to two parts. Its *statement* is what the note displays as, and is true wherever
+//! the verdict is shown. Its [advice](Note::advice) says what to type next, so a front end without
+//! a command line, such as the lab, leaves it out.
+//!
+//! A clean verdict has room for only a few notes. [`Note::weight`] says which of them come first.
+
+// The statement of a variant explains it.
 #![allow(missing_docs)]
 
 use std::collections::BTreeSet;
@@ -11,98 +18,87 @@ use quorate_fuzzer::{PREFIX_EVENTS, RECOVERY_DURATIONS, RECOVERY_TIMEOUTS};
 use quorate_kernel::{Assumption, Faults, Group, Timing};
 use quorate_threshold::theorem::Sizes;
 use quorate_trace::Trace;
-use quorate_trace::text::{grouped, ms_text, plural};
+use quorate_trace::text::{grouped, ms_text};
 
 use crate::experiment::{Experiment, NEVER};
 use crate::phrase::{assumed, count, each};
 use crate::question::{Keyword, Question, SEARCHED_MAX};
 use crate::script::{Message, Strategy};
 
-/// A fact about a verdict. It displays as a sentence for people; code matches on the variant.
+/// The most groups that a note lists.
+const GROUPS_SHOWN: usize = 4;
+/// The most kinds of messages, timers or tasks of a library that a note lists.
+const KINDS_SHOWN: usize = 12;
+/// The most kinds of facts of a library that a note lists.
+const FACTS_SHOWN: usize = 8;
+
+/// A fact about a verdict. Code matches on the variant. For people, it displays as its statement,
+/// and [`with_advice`](Self::with_advice) adds what to do about it.
 #[derive(Clone, Debug, Display)]
 #[non_exhaustive]
 pub enum Note {
-    // These notes are about a library.
+    // These notes are about a library behind an adapter.
     #[display("Seen in {} of the library: {}.", count(_0.steps, "distinct step"), seen(_0))]
     Coverage(Coverage),
-    #[display("Never seen: {}.", _0.join("; "))]
+    #[display("Never seen in any run: {}.", _0.join("; "))]
     Unexercised(Vec<String>),
-    #[display("After its faults, the group recovered in {} with all nodes up, and in {} with some \
-        down{}. It had {RECOVERY_TIMEOUTS} timeouts for each node, and {RECOVERY_DURATIONS} times \
-        its longest timer.{}",
-        count(runs[0], "run"), grouped(runs[1].into()),
-        if *knows_members { "" } else { ", for which the adapter must say `members`" },
-        match unfinished {
-            0 => String::new(),
-            _ => format!(" In {} it was stuck only with some seeds, or took too many steps to \
-                tell.",
-                count(*unfinished, "run")),
-        })]
+    #[display("{}", recoveries(*runs, *unfinished, *knows_members))]
     Recovered { runs: [u64; 2], unfinished: u64, knows_members: bool },
-    #[display("{}", match &repeats[..] {
-        [] => "After the faults have ended, the group comes to a standstill.".into(),
-        all => format!("After the faults have ended, this repeats for {}:\n    {}",
-            count(*timeouts, "timeout"), all.join("\n    ")),
-    })]
+    #[display("{}", standstill(*timeouts, repeats))]
     Stuck { timeouts: u64, repeats: Vec<String> },
     #[display(
-        "Assumed: a message that makes a node send or store restarts its only timer. If it \
-        does not, let the adapter answer hello with `durations exact`."
+        "Assumed: if a message makes a node send or store something, the node restarts its only \
+        timer. If that is wrong, let the adapter answer hello with `durations exact`."
     )]
     RestartedTimers,
-    #[display("Each run ends {} after its last call, or after {} events. To look further, take \
-        `run` with `until`.", ms_text(*_0), grouped(PREFIX_EVENTS.into()))]
+    #[display("Each run ends {} after its last call, or after {} events.", ms_text(*_0),
+        grouped(PREFIX_EVENTS.into()))]
     RunLength(u64),
-    #[display(
-        "Not judged: progress and converges. Only a check without bounds and without `timing` \
-        tests whether a group gets stuck."
-    )]
+    #[display("Liveness (progress, converges) was not checked, so the cluster may get stuck.")]
     LivenessLeftOut,
-    #[display("A traitor is two copies of one member, whose facts are ignored. It sends nothing \
-        that a right node would not.{}",
-        if *are_too_many { " No protocol tolerates a third of traitors here." } else { "" })]
+    #[display("A Byzantine node is modelled as two copies of a correct one, so it can equivocate \
+        but not forge.{}",
+        if *are_too_many { " No protocol tolerates a third of Byzantine nodes here." } else { "" })]
     LibraryTwins { are_too_many: bool },
-    #[display("Assumed: the adapter is deterministic{} ({} audited), and a step is on the disk \
-        before its messages leave.",
-        if *has_states { " and its `state` omits nothing" } else { "" },
-        count(*steps, "step"))]
+    #[display("Assumed: the adapter is deterministic{} (tested on {}), and a node writes to its \
+        disk before it sends the messages of that step.",
+        if *has_states { " and its `state` omits nothing" } else { "" }, count(*steps, "step"))]
     Audited { steps: u64, has_states: bool },
-    #[display("A proof needs a line `state` in each answer. Without it, a search seldom ends.")]
+    #[display(
+        "For a proof, the adapter must put a line `state` in each answer, so that the search can \
+        recognise states."
+    )]
     UnnamedStates,
-    #[display("The run was repeated on fresh nodes, by its history alone.")]
+    #[display("The counterexample was confirmed by running it again on fresh nodes.")]
     Confirmed,
     #[display("The adapter says that the library assumes better links than these.")]
     WorseLinks,
-    #[display("The library panicked in {}, which stopped that node (for a run: --require \
-        no-panic). The first panic: {first}", count(*steps, "distinct step"))]
+    #[display("The library panicked in {}, which stopped that node. The first panic: {first}",
+        count(*steps, "distinct step"))]
     Panics { steps: u64, first: String },
     #[display(
-        "The search was made again, with a panic stopping only its node. It found no wrong answer."
+        "A second search treated each panic as a crash of that node. It found no wrong answer."
     )]
     NothingBeyondPanic,
     #[display(
         "The values of `now` were only compared with each other. To test that the library notices \
-        which nodes are up, say `now alive p0 p2`."
+        which nodes are up, let the adapter say `now alive p0 p2`."
     )]
     NoViews,
-    #[display("The library answers otherwise than in the trace. Of its {}, {}. That is one run: to \
-        look for others, check again.",
-        count(*events as u64, "event"), match &skipped[..] {
-            [] => "none was impossible".into(),
-            all => format!("these could not happen: {}",
-                each(all, ", ", |at| (at + 1).to_string())),
-        })]
+    #[display("The library behaves differently than in the trace. Of the trace's {}, {}. This is \
+        only one run, so check again to look for others.",
+        count(*events as u64, "event"), skipped_events(skipped))]
     Followed { events: usize, skipped: Vec<usize> },
 
     // These notes are about the question.
-    #[display("The error: it {_0}.")]
+    #[display("The bug: it {_0}.")]
     Mutant(String),
     #[display("{name} needs {bound}{}.", each(fewest, "",
         |n| format!(": with f = {f}, that is {n} processes")))]
     OutsideBound { name: &'static str, bound: &'static str, f: u16, fewest: Option<u16> },
-    #[display("The faults that {name} is made for: {}.", tolerated.name())]
+    #[display("{name} is designed for milder faults than these: {}.", tolerated.name())]
     WorseFaults { name: &'static str, tolerated: Faults },
-    #[display("The timing that {name} is made for: {}.", assumed.name())]
+    #[display("{name} is designed for stricter timing than this: {}.", assumed.name())]
     WeakerTiming { name: &'static str, assumed: Timing },
     #[display("A scripted delay, partition, pause or clock breaks the bounds of synchrony.")]
     BreaksSynchrony,
@@ -112,27 +108,22 @@ pub enum Note {
     NoProposer,
     #[display("Links between correct processes are cut for ever, so no progress is promised.")]
     LastingPartition,
-    #[display("Beside a traitor, a crash counts as a traitor that falls silent: {_0}.")]
+    #[display("In a run with traitors, a crash counts as a traitor that falls silent: {_0}.")]
     SilentTraitors(String),
-    #[display("This holds if no process fails. To let one crash, add -f 1.")]
+    #[display("This holds if no process fails.")]
     NothingFails,
-    #[display(
-        "Liveness is judged only where the network settles (GST). Otherwise it need not \
-        hold: ask with --timing asynchronous and --require."
-    )]
+    #[display("Liveness was checked only in runs where the network eventually becomes timely.")]
     NeedsGst,
-    #[display("Not judged, since not promised here: {}. To judge: --require {}.", _0.join(", "),
-        _0.join(","))]
+    #[display("Not checked, because not promised in this model: {}.", _0.join(", "))]
     LeftOut(Vec<&'static str>),
-    #[display(
-        "No option says what happens, so this example was shown: {_0}. Any option of your own \
-        replaces all of these."
-    )]
+    #[display("{name} can {} if a process {}.",
+        if *requirement == "termination" { "block".into() } else {
+            format!("violate {requirement}") },
+        if *faults == Faults::Crash { "crashes" } else { "is faulty" })]
+    KnownLimit { name: &'static str, requirement: &'static str, faults: Faults },
+    #[display("No events were given, so this is the protocol's example.")]
     Example(Box<Question>),
-    #[display(
-        "The engines were built without optimisation, and are about ten times slower. Put \
-        `opt-level = 3` below `[profile.dev.package.\"*\"]` in your Cargo.toml."
-    )]
+    #[display("This build is unoptimised, and about ten times slower.")]
     Unoptimised,
 
     // These notes are about one run.
@@ -146,8 +137,7 @@ pub enum Note {
     LateMessages(u64),
     #[display("The run was cut off after {}: it may never end.", count(*_0, "event"))]
     Truncated(u64),
-    #[display("The run had not ended by {}, and is judged as if it never would. If the protocol \
-        needs longer, raise Protocol::recovery_ticks.", ms_text(*_0))]
+    #[display("The run had not ended by {}, and is judged as if it never would.", ms_text(*_0))]
     GivenUp(u64),
     #[display("The run stopped at {}. Pending liveness requirements were not judged.",
         ms_text(*_0))]
@@ -159,8 +149,7 @@ pub enum Note {
         earlier.", ms_text(*done), ms_text(*first))]
     FaultTooLate { done: u64, first: u64 },
     #[display("All requests were done by {}. To show who serves requests after the last failure, \
-        {who} gets a request for {value} at {} (--request chooses another request).",
-            ms_text(*done), ms_text(*at))]
+        {who} gets a request for {value} at {}.", ms_text(*done), ms_text(*at))]
     LateRequest { done: u64, who: String, value: String, at: u64 },
     #[display("Nobody leads at the end: {who} led term {term} and crashed at {}.", ms_text(*at))]
     Leaderless { who: String, term: String, at: u64 },
@@ -170,7 +159,7 @@ pub enum Note {
     Flip { survival: Survival, requirements: Vec<&'static str> },
     #[display("No bit flipped: the process had crashed, or had no bit to flip in that round.")]
     NoFlip,
-    #[display("The worst that {_0} can do was searched for, and this is it.")]
+    #[display("The lies of {_0} in this run were found by a search for the most harmful ones.")]
     WorstFound(String),
     #[display("No lie of {_0} that breaks a requirement was found in time.")]
     WorstNotFound(String),
@@ -189,23 +178,21 @@ pub enum Note {
     // These notes are about an exhaustive search.
     #[display("This is a shortest run within the bounds: {}.", count(*_0 as u64, "step"))]
     Shortest(usize),
-    #[display(
-        "The run has {}, and needs each. There may be a shorter one.",
-        count(*_0 as u64, "step")
-    )]
+    #[display("The run has {}, none of which can be left out. There may be a shorter one.",
+        count(*_0 as u64, "step"))]
     Minimal(usize),
     #[display("The run has {}. There may be a shorter one.", count(*_0 as u64, "step"))]
     Unminimised(usize),
     #[display(
-        "A process has too many states between two messages for the saturated search. If it counts \
-        restarts or timeouts, give a number in place of any."
+        "A process has too many states between two messages, perhaps because it counts its \
+        restarts or timeouts. If so, bound those with a number in place of any."
     )]
     EndlessClosure,
-    #[display("After {}, a cycle of {} can repeat for ever{}. Every message that must arrive does, \
-        and every running timer fires.", count(*prefix as u64, "step"), count(*steps as u64,
-            "step"),
-        each((*shift > 0).then_some(shift), "",
-            |step| format!(", with rounds higher by {step} each time")))]
+    #[display("After {}, a cycle of {} can repeat for ever{}. The cycle is fair: every message \
+        that must arrive does, and every running timer fires.",
+        count(*prefix as u64, "step"), count(*steps as u64, "step"),
+        if *shift > 0 { format!(", with rounds higher by {shift} each time") } else {
+            String::new() })]
     Cycle { prefix: usize, steps: usize, shift: u32 },
     #[display("With {}, the last decision comes in round {round} at the latest (promised: \
         {promised}).", count(*failures, "failure"))]
@@ -215,66 +202,62 @@ pub enum Note {
     #[display("No {} happened in any run, so nothing is proved.", _0.join(" and no "))]
     AbsentFaults(Vec<&'static str>),
     #[display(
-        "The protocol declares no lies. Traitors sent {sent}. For a proof, list all lies in \
-            `{function}`."
+        "The protocol declares no lies, so traitors sent {sent}. For a proof, list all lies in \
+        `{function}`."
     )]
     UndeclaredLies { sent: &'static str, function: &'static str },
     #[display(
-        "After GST a search fires a timer only when no message is in flight. Let the protocol \
-        pause before it asks again, or take --timing asynchronous or `quorate sweep`."
+        "A timer never fired, because messages were always in flight: once the network is timely, \
+        the search delivers all messages first. Let the protocol pause before it sends again."
     )]
     BlockedTimers,
-    #[display("No run reached the bound of --rounds. It applies to the result of Protocol::round.")]
+    #[display("No run reached the bound on rounds, which limits the result of Protocol::round.")]
     RoundsUnreached,
     #[display(
-        "Twins send only messages that a correct process could send. Another lie may still \
-        break a requirement: `--adversary messages` tries them all."
+        "Twins send only messages that a correct process could send, so some lies are missing."
     )]
     Twins,
     #[display(
         "The multicasts of different senders do not affect each other, so each sender was \
-        searched alone. --no-reduction searches them together."
+        searched alone."
     )]
     PerSender,
     #[display(
         "The observations contain timestamps. A search models their order, but not durations."
     )]
     Timestamps,
-    #[display("The simulator agrees: no violation in {} within these bounds.", count(*_0,
-        "random run"))]
+    #[display("The simulator agrees: no violation in {} within these bounds.",
+        count(*_0, "random run"))]
     SimulatorAgrees(u64),
     #[display("A random run has a violation that the search missed: {_0}.")]
     Missed(&'static str),
     #[display("The search was resumed from {}. The time is that of this part alone.", _0.display())]
     Resumed(PathBuf),
-    #[display("The search is saved in {}. To continue it: {}", _0.display(), _1.command())]
+    #[display("The search is saved in {}.", _0.display())]
     Saved(PathBuf, Box<Question>),
     #[display("The search could not be saved in {}: {_1}.", _0.display())]
     SaveFailed(PathBuf, std::io::ErrorKind),
     #[display("The search {_1}, so it was not saved in {}.", _0.display())]
     Unsaved(PathBuf, &'static str),
     #[display(
-        "No initial state was found from which both decisions are possible for so long. Give \
-        other inputs, or a larger f: a silent process, or the order of timers, must be able to \
-        change the decision."
+        "No initial state was found from which both decisions stay possible for that many steps. \
+        Give other inputs, or a larger f: a silent process, or the order of timers, must be able \
+        to change the decision."
     )]
     NotBivalent,
     #[display(
         "The run was kept undecided for {steps} steps. No pending event waited for more than \
-            {wait} of them."
+        {wait} of them."
     )]
     Bivalent { steps: usize, wait: usize },
-    #[display("From the {} of the run: {}.", if *after > 0 { "end" } else { "beginning" },
-        each(results, ", or ", |result| format!("{} in {} steps", result.0, result.1)))]
+    #[display("From the {} of the run, the processes can still reach: {}.",
+        if *after > 0 { "end" } else { "beginning" },
+        each(results, ", or ", |(result, steps)| format!("{result} in {steps} steps")))]
     Reachable { after: usize, results: Vec<(String, usize)> },
-
-    #[display(
-        "Messages and clocks can be of any speed here, so the times give only the order. To let \
-         durations count, add --timing synchronous."
-    )]
+    #[display("Messages and clocks can be of any speed here, so the times give only the order.")]
     Untimely,
     #[display(
-        "{_0} never was what the condition names. Among what it was: {}",
+        "{_0} never had the value that the condition names. Some values that it had: {}",
         each(_1, "; ", String::clone)
     )]
     NeverMatched(&'static str, BTreeSet<String>),
@@ -285,34 +268,37 @@ pub enum Note {
         itself, so their order is not known. Write \"and\" in place of \"then\"."
     )]
     SameStep(&'static str),
-    #[display("Before GST a clock can have any speed, so a timer set then may fire early.")]
-    EarlyTimers,
-
     #[display(
-        "The requests come in the order given. Without synchrony their times bind no search, so \
-        the run has others."
+        "Until the network becomes timely (GST), a clock can have any speed, so a timer may fire \
+        early."
+    )]
+    EarlyTimers,
+    #[display(
+        "The requests come in the order given, but at other times, because only a synchronous \
+        search keeps to given times."
     )]
     RetimedRequests,
 
     // These notes answer follow-up questions.
-    #[display("reached: {}, {how}. To see the run: --require '{name}'", &name[NEVER.len()..])]
+    #[display("reached: {}, {how}.", &name[NEVER.len()..])]
     Reached { name: &'static str, how: String, trace: Option<Box<Trace>> },
-    #[display("{}: {}. What holds may hold only because of that.",
+    #[display("{}: {}. The requirements may hold only because this never happens.",
         if *is_proved { "no run reaches" } else { "not reached" }, &name[NEVER.len()..])]
     Unreached { name: &'static str, is_proved: bool },
-
-    #[display("A request can wait for ever: {_0}. If that is a deadlock, say with is_final where a \
-        run may end. To see it: {}", _1.command())]
+    #[display(
+        "A request can wait for ever: {_0}. If that is a deadlock, define is_final to say \
+        which end states are acceptable."
+    )]
     Unserved(String, Box<Question>),
-    #[display("{} To have that proved, say with is_final where a run may end.",
-        if *_0 { "No deadlock was found." } else { "Freedom from deadlock was not checked." })]
+    #[display("{} Define is_final to say which end states are acceptable.",
+        if *_0 { "No deadlock was found, but that is no proof." } else {
+            "Deadlocks were not checked." })]
     NoFinalStates(bool),
-    #[display("Some of what never ran does run within wider bounds, which need more work: {}",
-        _0.command())]
+    #[display("Some code was not exercised only because of the bounds.")]
     IdleCode(Box<Question>),
     #[display("Also proved: {_0}")]
     VariationProved(Box<Question>),
-    #[display("Another setting is proved only if {}: {}", assumed(*_0), _1.command())]
+    #[display("Another setting is proved only if {}.", assumed(*_0))]
     VariationProvedOnlyIf(Assumption, Box<Question>),
 
     // These notes are about random runs.
@@ -323,25 +309,24 @@ pub enum Note {
     RunsMade { done: u64, all: u64 },
     #[display("Liveness was not judged in {} that had to be cut off.", count(*_0, "run"))]
     Unsettled(u64),
-    #[display("Seeds {} to {} are missing: run part {} again, with the same --results FILE.",
-        seeds.start, seeds.end - 1, each(parts, ", ", |part| format!("{part}/{shards}")))]
+    #[display("Seeds {} to {} are missing.", seeds.start, seeds.end - 1)]
     SeedsMissing { seeds: std::ops::Range<u64>, parts: Vec<u64>, shards: u64 },
     #[display("{} and {} have the same seeds: they count once.", _0.display(), _1.display())]
     SameSeeds(PathBuf, PathBuf),
     #[display("The protocol terminates only with probability 1. Share of the random runs in which \
-        all had decided, by round: {}.",
+        all processes had decided, by round: {}.",
         each(_0, ", ", |(round, share)| format!("{round}: {share:.1} %")))]
     DecidedByRound(Vec<(u64, f64)>),
-    #[display("The random runs include {} of the question, with n = {}, f = {}{}{}.",
-        plural(*count as u128, "variation"), span(n), span(f),
-        if keys.is_empty() { "" } else { ", and other values of " }, each(keys, ", ",
-            String::clone))]
+    #[display("The random runs also covered {}, with n = {}, f = {}{}{}.",
+        self::count(*count as u64, "other configuration"), span(n), span(f),
+        if keys.is_empty() { "" } else { ", and other values of " },
+        each(keys, ", ", String::clone))]
     Variations { count: usize, n: BTreeSet<u16>, f: BTreeSet<u16>, keys: BTreeSet<String> },
-    #[display("The run is of a variation of the question: {_0}.")]
+    #[display("The counterexample was found in another configuration: {_0}.")]
     Variation(Box<Question>),
     #[display(
-        "The scheduler sees each common coin once a process has asked for it. In every round \
-        of the cycle it has an answer to either result. The run shows one sequence of coins."
+        "The scheduler learns the result of a common coin as soon as one process asks for it, and \
+        can prevent a decision with either result. The run shows one sequence of coins."
     )]
     CoinGame,
 
@@ -350,35 +335,31 @@ pub enum Note {
     NoBallotProof(&'static str, String),
     #[display("The proof could not be widened: {_0}.")]
     NoWiderProof(String),
-    #[display("Not judged, since no proof for all {_0} covers it: {}. To judge it within bounds, \
-        leave out --rounds.", _1.join(", "))]
+    #[display("Not checked, because no proof for all {_0} covers it: {}.", _1.join(", "))]
     BeyondBallots(&'static str, Vec<&'static str>),
     #[display(
         "The protocol states a lemma that the proof does not need, and cannot confirm: {_0}."
     )]
     FalseLemma(&'static str),
-    #[display("The proof has {} of states between two ballots. {} with up to {} stayed \
-        within them.",
+    #[display("The proof describes the states between two ballots by {}. As a test, {} with up to \
+        {} stayed within them.",
         count(*cuts, "set"), count(*runs, "random run"), count(*ballots as u64, "ballot"))]
     BallotsTested { cuts: u64, runs: u64, ballots: usize },
 
     // These notes are about a proof for every n and f.
-    #[display("It is also proved for {sizes}{}: {}", except_for(except), question.command())]
+    #[display("It is also proved for {sizes}{}.", except_for(except))]
     AlsoProved { sizes: Sizes, except: Vec<&'static str>, question: Box<Question> },
-    #[display("Another size may break: there is no proof for {_0}. See {}", _1.command())]
+    #[display("Another size may break: there is no proof for {_0}.")]
     OtherSizeMayBreak(Sizes, Box<Question>),
     #[display(
-        "{_0} formulas of the form (an + bf + c)/d were tried. A process needs at least that many \
-            votes."
+        "{_0} thresholds of the form (an + bf + c)/d were tried, each as the least number of votes."
     )]
     Formulas(usize),
     #[display(
-        "This is no proof of the protocol, whose ballots are unbounded. Check one size with -n \
-            and -f."
+        "Only the quorums are proved, and not the protocol, because its ballots are unbounded."
     )]
     OnlyQuorums,
-    #[display("A separate verifier has checked the {} of this proof.", count(*_0 as u64,
-        "refutation"))]
+    #[display("A separate verifier has checked the {} of this proof.", count(*_0 as u64, "case"))]
     Verified(usize),
     #[display(
         "No bound n >= af + b with small a and b is proved, so the protocol's own was tried."
@@ -389,14 +370,14 @@ pub enum Note {
     #[display("With one process fewer, n = {} and f = {}, {name} is violated: {because}.",
         group.n, group.f)]
     Tight { group: Group, name: &'static str, because: String },
-    #[display("The proof fails just outside this bound, but no run was found there.")]
+    #[display("The proof fails just outside this bound, but no counterexample was found there.")]
     NotShownTight,
-    #[display("Neither a proof nor a run was found for {}.", groups(_0))]
+    #[display("Neither a proof nor a counterexample was found for {}.", groups(_0))]
     OpenSizes(Vec<Group>),
     #[display("This is the smallest size that breaks{}.", each(_0, "",
         |sizes| format!(": it is proved for {sizes}")))]
     SmallestSize(Option<Sizes>),
-    #[display("A proof that fails is no violation: the method is not complete.")]
+    #[display("The protocol may still be correct, because this method cannot prove everything.")]
     Incomplete,
     #[display("Not written, since there is no proof: {}.", _0.display())]
     NoCertificate(PathBuf),
@@ -415,7 +396,124 @@ pub enum Survival {
     Nowhere,
 }
 
+/// How much a note matters to the reader of a clean verdict.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Weight {
+    /// The note could change the reader's decision. If the verdict has no room for it, the last
+    /// line mentions it with this phrase.
+    Caveat(&'static str),
+    /// The note is useful, and is shown if there is room.
+    Remark,
+    /// The note is shown only on request.
+    Background,
+}
+
 impl Note {
+    /// Returns what a user of the command line can do about the note, if anything.
+    pub fn advice(&self) -> Option<String> {
+        Some(match self {
+            Self::RunLength(_) => "To look further, use `quorate run` with --until.".into(),
+            Self::LivenessLeftOut => "To check it, give no bounds and no --timing.".into(),
+            Self::Panics { .. } => "(To see a run, add --require no-panic.)".into(),
+            Self::NothingFails => "To let one crash, add -f 1.".into(),
+            Self::NeedsGst => {
+                "For other runs, add --timing asynchronous and name it with --require.".into()
+            }
+            Self::LeftOut(names) => format!("To check anyway, add --require {}.", names.join(",")),
+            Self::KnownLimit { requirement, .. } => {
+                format!("To see how, add --require {requirement}.")
+            }
+            Self::Example(example) => {
+                format!("Any option of your own replaces all of its options: {example}")
+            }
+            Self::Unoptimised => {
+                "Put `opt-level = 3` below `[profile.dev.package.\"*\"]` in your Cargo.toml.".into()
+            }
+            Self::GivenUp(_) => {
+                "If the protocol needs longer, raise Protocol::recovery_ticks.".into()
+            }
+            Self::LateRequest { .. } => "To choose another request, add --request.".into(),
+            Self::BlockedTimers => "Or use --timing asynchronous, or `quorate sweep`.".into(),
+            Self::Twins => "To try them all, use --adversary messages.".into(),
+            Self::PerSender => "To search them together, add --no-reduction.".into(),
+            Self::Saved(_, again) => format!("To continue it: {}", again.command()),
+            Self::Untimely => "To let durations count, add --timing synchronous.".into(),
+            Self::Reached { name, .. } => format!("To see the run: --require '{name}'"),
+            Self::IdleCode(wider) => {
+                format!("This slower check covers more of it: {}", wider.command())
+            }
+            Self::SeedsMissing { parts, shards, .. } => {
+                let parts = each(parts, ", ", |part| format!("{part}/{shards}"));
+                format!("Run shard {parts} again, with the same --results FILE.")
+            }
+            Self::BeyondBallots(..) => "To check it within bounds, leave out --rounds.".into(),
+            Self::OnlyQuorums => "To check the protocol for one size, use -n and -f.".into(),
+            Self::Unserved(_, question)
+            | Self::VariationProvedOnlyIf(_, question)
+            | Self::AlsoProved { question, .. }
+            | Self::OtherSizeMayBreak(_, question) => format!("See: {}", question.command()),
+            _ => return None,
+        })
+    }
+
+    /// Returns the statement and the advice as one text.
+    pub fn with_advice(&self) -> String {
+        match self.advice() {
+            Some(advice) => format!("{self} {advice}"),
+            None => self.to_string(),
+        }
+    }
+
+    /// Returns how much the note matters beside a clean verdict.
+    pub fn weight(&self) -> Weight {
+        Weight::Caveat(match self {
+            Self::Unexercised(_) | Self::NoViews => "features not exercised",
+            Self::RunLength(_) => "runs of limited length",
+            Self::LivenessLeftOut => "liveness not checked",
+            Self::LibraryTwins { .. } | Self::Twins | Self::UndeclaredLies { .. } => {
+                "only some lies tried"
+            }
+            Self::RestartedTimers => "an assumption on timers",
+            Self::Audited { .. } => "assumptions on the adapter",
+            Self::Panics { .. } => "panics",
+            Self::OutsideBound { .. } | Self::WorseFaults { .. } | Self::WorseLinks => {
+                "a model that the protocol is not designed for"
+            }
+            Self::NothingFails | Self::AbsentFaults(_) => "no faults tried",
+            Self::KnownLimit { .. } => "a known limit",
+            Self::LeftOut(_) | Self::BeyondBallots(..) => "requirements not checked",
+            Self::LateMessages(_) => "late messages",
+            Self::BlockedTimers => "timers that never fired",
+            Self::Timestamps => "durations not modelled",
+            Self::Missed(_) => "a violation in a random run",
+            Self::NeverMatched(..) | Self::Ambiguous(..) | Self::SameStep(_) => {
+                "a doubtful condition"
+            }
+            Self::Unreached { .. } => "a state never reached",
+            Self::Unserved(..) => "a request that can wait for ever",
+            Self::NoFinalStates(_) => "deadlocks not ruled out",
+            Self::VariationProvedOnlyIf(..) => "another setting that can fail",
+            Self::RunsMade { .. } | Self::SeedsMissing { .. } | Self::SameSeeds(..) => {
+                "missing runs"
+            }
+            Self::Unsettled(_) => "runs cut off",
+            Self::FalseLemma(_) => "an unconfirmed lemma",
+            Self::OtherSizeMayBreak(..) => "other sizes that may fail",
+            Self::OnlyQuorums => "only the quorums proved",
+            Self::SaveFailed(..) | Self::NoCertificate(_) => "a file not written",
+
+            Self::Coverage(_)
+            | Self::Recovered { .. }
+            | Self::NeedsGst
+            | Self::AlsoSearched(_)
+            | Self::Slowest { .. }
+            | Self::IdleCode(_)
+            | Self::DecidedByRound(_) => return Weight::Background,
+            _ if self.is_detail() => return Weight::Background,
+            _ => return Weight::Remark,
+        })
+    }
+
     /// Returns true if the note tells how the engines worked, and not what the answer means.
     pub fn is_detail(&self) -> bool {
         matches!(
@@ -432,7 +530,8 @@ impl Note {
         )
     }
 
-    /// Returns true if the note says why the protocol may break, and so belongs beside the outcome.
+    /// Returns true if the note says why the protocol may break. Such a note is printed directly
+    /// below the outcome, and the others follow the picture of the run.
     pub fn is_cause(&self) -> bool {
         matches!(
             self,
@@ -464,61 +563,132 @@ impl Note {
         )
     }
 
+    /// Returns the note for a protocol that does not list the lies of its traitors, so that the
+    /// engines had to invent some.
     pub(crate) fn undeclared_lies(experiment: &Experiment) -> Self {
-        let sent = match experiment.descriptor.signed {
-            true => "only what they could sign as honest processes",
-            false => "what honest processes send in a sample of runs, with any value",
+        let descriptor = &experiment.descriptor;
+        let sent = if descriptor.signed {
+            "only what they could sign as honest processes"
+        } else {
+            "what honest processes send in a sample of runs, with any value"
         };
-        Self::UndeclaredLies {
-            sent,
-            function: if experiment.descriptor.in_rounds {
-                "Rounds::lies"
-            } else {
-                "Protocol::lies"
-            },
-        }
+        let function = if descriptor.in_rounds { "Rounds::lies" } else { "Protocol::lies" };
+        Self::UndeclaredLies { sent, function }
     }
 }
 
+/// Returns the end of a claim that does not cover the requirements `names`, which may be none.
 pub(crate) fn except_for(names: &[&str]) -> String {
     if names.is_empty() { String::new() } else { format!(", except for {}", names.join(", ")) }
 }
 
+/// Says in how many runs a library made progress again after its faults had ended.
+fn recoveries([all_up, some_down]: [u64; 2], unfinished: u64, knows_members: bool) -> String {
+    let mut text = format!(
+        "After its faults, the cluster recovered in {} with all nodes up, and in {} with some down",
+        count(all_up, "run"),
+        grouped(some_down.into())
+    );
+    if !knows_members {
+        text += ", for which the adapter must say `members`";
+    }
+    text += &format!(
+        ". It had {RECOVERY_TIMEOUTS} timeouts for each node to do so, and {RECOVERY_DURATIONS} \
+         times its longest timer."
+    );
+    if unfinished > 0 {
+        text += &format!(
+            " In {} it was stuck only with some seeds, or took too many steps to tell.",
+            count(unfinished, "run")
+        );
+    }
+    text
+}
+
+/// Says what a library does when it is stuck: nothing, or the same steps again and again.
+fn standstill(timeouts: u64, repeated_steps: &[String]) -> String {
+    if repeated_steps.is_empty() {
+        return "After the faults have ended, the cluster comes to a standstill.".into();
+    }
+    format!(
+        "After the faults have ended, this repeats for {}:\n    {}",
+        count(timeouts, "timeout"),
+        repeated_steps.join("\n    ")
+    )
+}
+
+/// Names the events of a trace that could not happen. The listing of a run counts them from 1.
+fn skipped_events(indices: &[usize]) -> String {
+    if indices.is_empty() {
+        return "none was impossible".into();
+    }
+    format!("these could not happen: {}", each(indices, ", ", |index| (index + 1).to_string()))
+}
+
+/// Lists what the runs of a library have exercised, so that a reader can see what is missing.
 fn seen(coverage: &Coverage) -> String {
     let Coverage { last_round, keys, last_index, member_sets, changing_facts, .. } = coverage;
-    let kinds = |label: &str, all: &BTreeSet<String>| {
-        let more = if all.len() > 12 { ", …" } else { "" };
-        let first = each(all.iter().take(12), ", ", String::clone);
-        (!all.is_empty()).then(|| format!("{label}: {first}{more}"))
-    };
-    let facts = each(keys.iter().take(8), "; ", |(kind, keys)| match &**kind {
-        "leader" => format!("leaders elected in {}", count(*keys, "round")),
-        "log" => format!("up to {} committed", count(*keys, "command")),
-        _ => format!("{} `{kind}`", count(*keys, "key")),
-    });
-    let parts = [
-        (*last_round > 0).then(|| format!("rounds up to {last_round}")),
-        Some(if keys.is_empty() { "no line `agree`".into() } else { facts }),
-        (*last_index > 0 && !keys.contains_key("log"))
-            .then(|| format!("logs applied up to index {last_index}")),
-        (*member_sets > 1).then(|| format!("{member_sets} sets of members")),
-        (*changing_facts > 0)
-            .then(|| format!("{} of `now`", count(*changing_facts as u64, "value"))),
-        coverage.reads.1.then(|| "reads answered".into()),
-        coverage.has_unsynced.then(|| "data that is not synced".into()),
-        kinds("messages", &coverage.messages),
-        kinds("timers", &coverage.timers),
-        kinds("tasks", &coverage.tasks),
-        coverage.panics.is_none().then(|| "no panic".into()),
-    ];
-    each(parts.into_iter().flatten(), "; ", |part| part)
+    let mut parts = Vec::new();
+
+    if *last_round > 0 {
+        parts.push(format!("rounds up to {last_round}"));
+    }
+    if keys.is_empty() {
+        parts.push("no line `agree`".into());
+    }
+    for (kind, number) in keys.iter().take(FACTS_SHOWN) {
+        parts.push(match &**kind {
+            "leader" => format!("leaders elected in {}", count(*number, "round")),
+            "log" => format!("up to {} committed", count(*number, "command")),
+            _ => format!("{} `{kind}`", count(*number, "key")),
+        });
+    }
+    if *last_index > 0 && !keys.contains_key("log") {
+        parts.push(format!("logs applied up to index {last_index}"));
+    }
+    if *member_sets > 1 {
+        parts.push(format!("{member_sets} sets of members"));
+    }
+    if *changing_facts > 0 {
+        parts.push(format!("{} of `now`", count(*changing_facts as u64, "value")));
+    }
+    if coverage.reads.1 {
+        parts.push("reads answered".into());
+    }
+    if coverage.has_unsynced {
+        parts.push("data that is not synced".into());
+    }
+
+    let Coverage { messages, timers, tasks, .. } = coverage;
+    for (label, kinds) in [("messages", messages), ("timers", timers), ("tasks", tasks)] {
+        if !kinds.is_empty() {
+            let shown = each(kinds.iter().take(KINDS_SHOWN), ", ", String::clone);
+            let more = if kinds.len() > KINDS_SHOWN { ", …" } else { "" };
+            parts.push(format!("{label}: {shown}{more}"));
+        }
+    }
+
+    if coverage.panics.is_none() {
+        parts.push("no panic".into());
+    }
+    parts.join("; ")
 }
 
-fn groups(all: &[Group]) -> String {
-    let more = if all.len() > 4 { format!("; and {} more", all.len() - 4) } else { String::new() };
-    each(all.iter().take(4), "; ", |group| format!("n = {}, f = {}", group.n, group.f)) + &more
+/// Lists the first few of some group sizes, and counts the rest.
+fn groups(sizes: &[Group]) -> String {
+    let shown = sizes.iter().take(GROUPS_SHOWN);
+    let mut text = each(shown, "; ", |group| format!("n = {}, f = {}", group.n, group.f));
+    if sizes.len() > GROUPS_SHOWN {
+        text += &format!("; and {} more", sizes.len() - GROUPS_SHOWN);
+    }
+    text
 }
 
-fn span(all: &BTreeSet<u16>) -> String {
-    each(BTreeSet::from_iter(all.first().into_iter().chain(all.last())), " to ", u16::to_string)
+/// Writes a set of numbers as its range, such as `3 to 5`.
+fn span(numbers: &BTreeSet<u16>) -> String {
+    match (numbers.first(), numbers.last()) {
+        (Some(least), Some(greatest)) if least < greatest => format!("{least} to {greatest}"),
+        (Some(only), _) => only.to_string(),
+        (None, _) => String::new(),
+    }
 }

@@ -1,13 +1,40 @@
-//! Helpers for the phrases of notes and verdicts.
+//! Helpers for the phrases of notes and verdicts: counts, lists, assumptions, and the reasons why a
+//! protocol cannot be proved for all ballots.
+
+use std::fmt::Display;
 
 use quorate_checker::network::{Obstacle, Reason};
 use quorate_kernel::{Assumption, substitute_names};
 use quorate_simulator::semantics::Names;
-use quorate_trace::text::{hanging, plural, wrapped};
+use quorate_trace::text::{grouped, hanging, wrapped};
 
-/// Returns a number with its noun, in the singular or the plural.
-pub(crate) fn count(count: impl Into<u128>, noun: &str) -> String {
-    plural(count.into(), noun).replace("crashs", "crashes").replace("entrys", "entries")
+/// Returns a number with its noun, which is given in the singular: `1 crash`, `2,000 crashes`.
+pub(crate) fn count(number: impl Into<u128>, noun: &str) -> String {
+    let number = number.into();
+    let noun = match noun {
+        _ if number == 1 => noun.to_owned(),
+        "crash" => "crashes".to_owned(),
+        "entry" => "entries".to_owned(),
+        _ => format!("{noun}s"),
+    };
+    format!("{} {noun}", grouped(number))
+}
+
+/// Joins as many `items` as fit into `room` characters, and counts the rest: `a, b and 3 more`.
+///
+/// The first item is always kept, so the text is longer than `room` if that item is.
+pub fn abridged(items: &[impl Display], separator: &str, room: usize) -> String {
+    let mut kept = items.len();
+    loop {
+        let mut text = each(&items[..kept], separator, ToString::to_string);
+        if kept < items.len() {
+            text += &format!(" and {} more", items.len() - kept);
+        }
+        if kept <= 1 || text.chars().count() <= room {
+            return text;
+        }
+        kept -= 1;
+    }
 }
 
 /// Joins the texts of some items.
@@ -25,7 +52,7 @@ pub(crate) fn assumed(assumption: Assumption) -> &'static str {
         Assumption::ImmediateSelfMessages => "messages to oneself arrive at once",
         Assumption::AllRequests => "every process makes its request",
         Assumption::RandomChoices => "choices are random",
-        Assumption::NoDuplicates => "no message is repeated",
+        Assumption::NoDuplicates => "no message is duplicated",
         Assumption::Fifo => "links keep the order",
         Assumption::NoRestarts => "no process restarts",
         Assumption::NoPauses => "no process pauses",
@@ -42,6 +69,7 @@ pub(crate) fn describe_obstacle(names: &Names, obstacle: &Obstacle) -> String {
     let named = |text: &str| substitute_names(text, &|value| names.of(value));
     let mut lines = vec![format!("{} {fault}.", names.process(*process))];
 
+    // These conditions are broken by a state, so there is no step to blame.
     let is_about_state = matches!(
         reason,
         Reason::LacksState | Reason::BeginsWithSeveralBallots | Reason::KeepsManyBallots
@@ -53,8 +81,9 @@ pub(crate) fn describe_obstacle(names: &Names, obstacle: &Obstacle) -> String {
     if !state.is_empty() {
         lines.push(hanging("  state  ", &named(state)));
     }
-    for (at, line) in code.iter().enumerate() {
-        lines.push(format!("  {:7}{}", if at == 0 { "code" } else { "" }, named(line)));
+    for (index, line) in code.iter().enumerate() {
+        let label = if index == 0 { "code" } else { "" };
+        lines.push(format!("  {label:7}{}", named(line)));
     }
 
     let mut advice = repair.to_owned();
@@ -112,7 +141,10 @@ fn fault_and_repair(reason: Reason) -> (&'static str, &'static str) {
         Reason::BeginsWithSeveralBallots => {
             ("begins with several ballots", "Let it begin with one ballot, or with none.")
         }
-        Reason::TossesCommonCoin => ("tosses a common coin", "Try --all-sizes."),
+        Reason::TossesCommonCoin => (
+            "tosses a common coin",
+            "A protocol that only counts messages can be proved for all sizes instead.",
+        ),
         Reason::LacksState => (
             "has a state in a random run that the proof lacks",
             "This is a bug in Quorate, unless a handler uses the module `engine` or the term of an \

@@ -1,9 +1,14 @@
 //! Tells a handler how far the engines are, and stops a search that takes too much memory.
+//!
+//! An engine only updates shared counters, and checks shared flags that ask it to stop. A second
+//! thread reads the counters, calls the handler, and sets the flags. So reporting costs the engines
+//! nothing. An engine that is stopped says so in its result, which then proves nothing.
 
+use std::cell::RefCell;
 use std::ops::ControlFlow;
 use std::sync::OnceLock;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::mpsc::RecvTimeoutError;
+use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
 use quorate_checker::SearchProgress;
@@ -12,24 +17,30 @@ use quorate_simulator::SweepProgress;
 use quorate_trace::text::grouped;
 
 use crate::experiment::Experiment;
-use crate::phrase::assumed;
+use crate::phrase::{assumed, count};
+use crate::question::Max;
+
+/// The time between two looks at the memory. A search can allocate a lot in a tenth of a second.
+const TICK: Duration = Duration::from_millis(10);
+/// The number of ticks between two calls of the handler.
+const TICKS_PER_REPORT: u64 = 10;
 
 /// How far the work on a question is.
 #[derive(Clone, Debug, derive_more::Display)]
 #[allow(missing_docs)]
 pub enum Progress {
-    /// A search has visited so many states. In rounds, `depth` and `frontier` are 0.
-    #[display("searching: {} states, depth {depth}, frontier {}", grouped((*states).into()),
-        grouped((*frontier).into()))]
-    Search { states: u64, depth: u64, frontier: u64 },
+    /// An exhaustive search has visited so many states. `subject` says what is searched, as in
+    /// `paxos (n = 3, f = 1) up to 1 crash`. In rounds, `depth` and `frontier` are 0.
+    #[display("searching {subject}: {}", count(*states, "state"))]
+    Search { subject: String, states: u64, depth: u64, frontier: u64 },
     /// So many runs or guided searches are done.
     #[display("simulating: {} of {}", grouped((*done).into()), grouped((*all).into()))]
     Simulation { done: u64, all: u64 },
     /// The verdict so far has changed, and more work follows. The text is its first line.
     #[display("so far: {_0}")]
     Verdict(String),
-    /// The protocol is proved, and is now tried without this rule of the model.
-    #[display("doubting that {}", assumed(*_0))]
+    /// The protocol is proved, and is now tried without this assumption of the model.
+    #[display("testing whether the proof needs that {}", assumed(*_0))]
     Doubt(Assumption),
     /// This host, counted from 1, waits for the others. The wait is reported once.
     #[display("host {host} of {hosts}: waiting for the others")]
@@ -42,6 +53,12 @@ pub type ProgressHandler = fn(Progress) -> ControlFlow<()>;
 
 static HANDLER: OnceLock<ProgressHandler> = OnceLock::new();
 
+thread_local! {
+    /// The subject of the current search in WebAssembly. That has no second thread, so the search
+    /// reports itself, through a plain function that cannot capture the subject.
+    static WASM_SUBJECT: RefCell<String> = const { RefCell::new(String::new()) };
+}
+
 /// Sends the progress of all questions of this process to `handler`. Only the first call counts.
 pub fn set_progress_handler(handler: ProgressHandler) {
     HANDLER.get_or_init(|| handler);
@@ -52,53 +69,100 @@ pub(crate) fn report(progress: Progress) -> bool {
     HANDLER.get().is_some_and(|handler| handler(progress).is_break())
 }
 
-/// Does `work` while another thread calls `poll` with the number of hundredths of a second so far.
+/// Does `work`, while another thread calls `poll` at each tick with the number of that tick.
 fn watched<T>(poll: impl Fn(u64) + Sync, work: impl FnOnce() -> T) -> T {
+    let poll = &poll;
     std::thread::scope(|scope| {
-        let ((_alive, ended), poll) = (std::sync::mpsc::channel::<()>(), &poll);
-        let is_running = move |_: &u64| {
-            ended.recv_timeout(Duration::from_millis(10)) == Err(RecvTimeoutError::Timeout)
+        // The sender is dropped when the work returns or panics, which ends the loop at once.
+        let (_sender, receiver) = channel::<()>();
+        let watch = move || {
+            let mut tick = 0;
+            while receiver.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
+                poll(tick);
+                tick += 1;
+            }
         };
-        // WebAssembly has no threads.
-        let _ = std::thread::Builder::new()
-            .spawn_scoped(scope, move || (0..).take_while(is_running).for_each(poll));
+
+        // WebAssembly has no threads, and does the work unwatched.
+        let _ = std::thread::Builder::new().spawn_scoped(scope, watch);
         work()
     })
 }
 
-/// Does a search within the memory of its question.
+/// Says what a search covers, as in `raft (n = 3, f = 1) up to 1 crash, 2 timeouts`.
+fn describe(experiment: &Experiment) -> String {
+    let bounds = &experiment.question.bounds;
+    let mut limits = Vec::new();
+    for (bound, noun) in [
+        (bounds.max_crashes, "crash"),
+        (bounds.max_restarts, "restart"),
+        (bounds.max_timeouts, "timeout"),
+    ] {
+        if let Some(Max::Count(most)) = bound {
+            limits.push(count(most, noun));
+        }
+    }
+
+    let group = experiment.group;
+    let mut text = format!("{} (n = {}, f = {})", experiment.descriptor.name, group.n, group.f);
+    if experiment.question.has_any_rounds() {
+        text += &format!(" for all {}", experiment.descriptor.ballots);
+    }
+    if !limits.is_empty() {
+        text += &format!(" up to {}", limits.join(", "));
+    }
+    text
+}
+
+/// Tells the handler the counters of a search, and halts the search if the handler says so.
+fn report_search(subject: &str, progress: &SearchProgress) {
+    let [states, depth, frontier] = [&progress.states, &progress.depth, &progress.frontier]
+        .map(|counter| counter.load(Relaxed));
+    if report(Progress::Search { subject: subject.into(), states, depth, frontier }) {
+        progress.halt.store(true, Relaxed);
+    }
+}
+
+/// Does a search, reports its progress, and stops it if it exceeds the memory of its question.
 pub(crate) fn searching<T>(
     experiment: &Experiment,
     search: impl FnOnce(&SearchProgress) -> T,
 ) -> T {
-    fn tell(progress: &SearchProgress) {
-        let [states, depth, frontier] = [&progress.states, &progress.depth, &progress.frontier]
-            .map(|count| count.load(Relaxed));
-        progress.halt.fetch_or(report(Progress::Search { states, depth, frontier }), Relaxed);
-    }
+    let subject = describe(experiment);
     let progress = SearchProgress::default();
     if cfg!(target_family = "wasm") {
-        let _ = progress.on_poll.set(tell);
+        WASM_SUBJECT.set(subject.clone());
+        let _ = progress.on_poll.set(|progress| {
+            WASM_SUBJECT.with_borrow(|subject| report_search(subject, progress));
+        });
     }
-    let poll = |tick: u64| {
-        progress.memory_full.fetch_or(experiment.is_memory_full(), Relaxed);
-        if tick.is_multiple_of(10) {
-            tell(&progress);
+
+    let check_memory = || {
+        if experiment.is_memory_full() {
+            progress.memory_full.store(true, Relaxed);
         }
     };
     // A short search may end before the other thread has looked at the memory.
-    poll(1);
+    check_memory();
+
+    let poll = |tick: u64| {
+        check_memory();
+        if tick.is_multiple_of(TICKS_PER_REPORT) {
+            report_search(&subject, &progress);
+        }
+    };
     watched(poll, || search(&progress))
 }
 
-/// Does `all` runs or guided searches, which count themselves in `progress`.
-pub(crate) fn simulating<T>(progress: &SweepProgress, all: u64, work: impl FnOnce() -> T) -> T {
+/// Does `total` runs or guided searches, which count themselves in `progress`.
+pub(crate) fn simulating<T>(progress: &SweepProgress, total: u64, work: impl FnOnce() -> T) -> T {
     let poll = |tick: u64| {
         let done = progress.runs.load(Relaxed);
-        progress.stop.fetch_or(
-            tick.is_multiple_of(10) && report(Progress::Simulation { done, all }),
-            Relaxed,
-        );
+        if tick.is_multiple_of(TICKS_PER_REPORT)
+            && report(Progress::Simulation { done, all: total })
+        {
+            progress.stop.store(true, Relaxed);
+        }
     };
     watched(poll, work)
 }

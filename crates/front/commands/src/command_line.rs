@@ -33,7 +33,7 @@ pub(crate) enum Command {
     Check(AskArgs),
     /// Simulate many random runs, and minimise one that fails
     Sweep(AskArgs),
-    /// Show published errors in protocols, and their repairs
+    /// Show published bugs in protocols, and their repairs
     Errata(course::errata::ErrataArgs),
     /// Repeat a saved run step by step
     Replay(ReplayArgs),

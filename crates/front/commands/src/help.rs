@@ -108,7 +108,7 @@ const EXAMPLES: &[CommandExamples] = &[
     (
         "errata",
         [
-            ("All errors", "quorate errata"),
+            ("All published bugs", "quorate errata"),
             ("One of them: its story and its shortest run", "quorate errata raft-one-server"),
         ],
     ),
@@ -171,22 +171,25 @@ pub(crate) fn command(catalogue: &Catalogue) -> Command {
             || command == "harden" && HARDEN_SHORT_HELP_OPTIONS.contains(&option)
     };
     let mut all = with_examples(Cli::command(), EXAMPLES, is_common);
-    // Hide options that a command rejects. They are still parsed, so that the error can be
+    // Hide options that belong to other commands. They are still parsed, so that an error can be
     // specific.
     for method in [Method::Run, Method::Check, Method::Sweep] {
-        let is_refused = |key: &Key| {
+        let is_hidden = |key: &Key| {
             let is_event =
                 key.section == Section::Script && !matches!(key.name, "traitor" | "request");
             let is_of_one_run =
                 matches!(key.name, "lie" | "twin" | "coin" | "cycle" | "crash-loss");
+            // Mainly `sweep` has the first two, and `prove asynchrony` the third. The help of
+            // `--all-sizes` and of `--guided` names the cases in which a check takes them.
+            let is_of_other_command = matches!(key.name, "plot" | "shard" | "undecided");
             !key.applies_to(method)
-                || is_event && method == Method::Check
+                || (is_event || is_of_other_command) && method == Method::Check
                 || is_of_one_run && method == Method::Sweep
         };
         let hide = |arg: Arg| {
             // `Key::find` would look for a similar key for every other option, at each start.
             let key = KEYS.iter().find(|key| arg.get_id() == key.name);
-            if key.is_some_and(is_refused) { arg.hide(true) } else { arg }
+            if key.is_some_and(is_hidden) { arg.hide(true) } else { arg }
         };
         all = all.mut_subcommand(method.word(), |command| command.mut_args(hide));
     }

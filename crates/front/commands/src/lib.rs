@@ -17,6 +17,7 @@ mod harden;
 mod help;
 mod interpreter;
 mod new;
+mod other_files;
 mod program;
 mod progress;
 mod prove;

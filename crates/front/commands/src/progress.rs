@@ -1,4 +1,7 @@
 //! Shows on standard error how far a slow question is, and lets Ctrl-C stop it.
+//!
+//! A terminal gets a progress bar with the verdict so far above it. Both are erased at the end, so
+//! that only the answer stays on the screen. A pipe gets one line for each change of that verdict.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::ops::ControlFlow;
@@ -25,6 +28,11 @@ const REPEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// The environment variable that turns all progress off if it is `off`.
 const VARIABLE: &str = "QUORATE_PROGRESS";
 
+/// The two looks of the progress bar. The prefix is the verdict so far, with its line break.
+const BAR: &str =
+    "{prefix}testing random and guided runs {bar:30} {human_pos} of {human_len}, {eta} left";
+const TEXT: &str = "{prefix}{msg} [{elapsed}]";
+
 /// Whether a signal has asked the question to end.
 static IS_STOPPED: AtomicBool = AtomicBool::new(false);
 static SCREEN: Mutex<Screen> = Mutex::new(Screen::EMPTY);
@@ -46,15 +54,22 @@ impl Screen {
     const EMPTY: Self = Self { bar: None, verdict: String::new(), is_verdict_shown: true };
 
     fn show_verdict(&mut self) {
-        if let (Some(bar), false) = (&self.bar, self.is_verdict_shown) {
-            bar.suspend(|| _ = writeln!(std::io::stderr(), "{}", self.verdict));
-            self.is_verdict_shown = true;
+        let Some(bar) = &self.bar else { return };
+        if self.is_verdict_shown {
+            return;
         }
+
+        if bar.is_hidden() {
+            let _ = writeln!(std::io::stderr(), "{}", self.verdict);
+        } else {
+            bar.set_prefix(format!("{}\n", self.verdict));
+        }
+        self.is_verdict_shown = true;
     }
 }
 
-/// Does work that asks questions. If that is slow, and unless the user wants it `quiet`, each
-/// change of the verdict is one line on standard error, and a terminal also gets a progress bar.
+/// Does work that asks questions. If that is slow, and unless the user wants it `quiet`, its
+/// progress is shown meanwhile.
 pub(crate) fn shown<T>(quiet: bool, work: impl FnOnce() -> T) -> T {
     quorate::set_progress_handler(show);
     let is_off = quiet || std::env::var_os(VARIABLE).is_some_and(|value| value == "off");
@@ -64,7 +79,7 @@ pub(crate) fn shown<T>(quiet: bool, work: impl FnOnce() -> T) -> T {
             if ended.recv_timeout(SILENCE) == Err(RecvTimeoutError::Timeout) && !is_off {
                 let (mut screen, is_terminal) = (screen(), std::io::stderr().is_terminal());
                 screen.bar = Some(if is_terminal {
-                    ProgressBar::no_length()
+                    ProgressBar::no_length().with_style(style(TEXT))
                 } else {
                     ProgressBar::hidden()
                 });
@@ -78,9 +93,12 @@ pub(crate) fn shown<T>(quiet: bool, work: impl FnOnce() -> T) -> T {
     done
 }
 
+fn style(template: &str) -> ProgressStyle {
+    ProgressStyle::with_template(template).expect("the template is valid")
+}
+
 fn show(progress: Progress) -> ControlFlow<()> {
     let mut screen = screen();
-    let style = |template| ProgressStyle::with_template(template).expect("the template is valid");
     match (&progress, &screen.bar) {
         (Progress::Waiting { .. }, _) => _ = writeln!(std::io::stderr(), "{progress}"),
         (Progress::Verdict(_), _) => {
@@ -90,12 +108,12 @@ fn show(progress: Progress) -> ControlFlow<()> {
             screen.show_verdict();
         }
         (&Progress::Simulation { done, all }, Some(bar)) => {
-            bar.set_style(style("{bar:30} {human_pos} of {human_len}, {eta} left"));
+            bar.set_style(style(BAR));
             bar.set_length(all);
             bar.set_position(done);
         }
         (_, Some(bar)) => {
-            bar.set_style(style("{msg} [{elapsed}]"));
+            bar.set_style(style(TEXT));
             bar.set_message(progress.to_string());
         }
         (_, None) => {}

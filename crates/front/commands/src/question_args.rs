@@ -1,33 +1,22 @@
-//! The options of `run`, `check` and `sweep`. Each is a key of a question.
+//! The options of `run`, `check` and `sweep`. Each is a key of a question, or a group of flags.
 
+use std::io::Write;
+
+use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
-use quorate::question::{Arity, KEYS, Key, Section};
+use quorate::question::{Arity, FLAG_GROUPS, FlagGroup, HAS_HOSTS, KEYS, Key, Section};
 use quorate::{Catalogue, Method, Question};
 use quorate_course::chapter::Chapter;
 use quorate_course::vocabulary;
 use serde_json::Value as Json;
-use std::io::Write;
 
 use crate::completion::ShellCompletionParser;
 use crate::failure::Failure;
-
-/// Options that stand for a key with a value.
-const SHORTHANDS: [(&str, &str, &str); 5] = [
-    ("async", "timing", "asynchronous"),
-    ("asynchronous", "timing", "asynchronous"),
-    ("sync", "timing", "synchronous"),
-    ("synchronous", "timing", "synchronous"),
-    ("byzantine", "faults", "byzantine"),
-];
+use crate::other_files::refuse_other_file;
 
 /// Options that compare the search with a slower form of itself, which only tests need.
 const HIDDEN: [&str; 3] = ["wide-fingerprints", "no-reduction", "no-symmetry"];
-
-/// The option `--hosts` needs a C compiler and a library for networks, which few users want.
-const HOW_TO_GET_HOSTS: &str = "The usual installation lacks this option. To get it, run in \
-    Quorate's repository: cargo install --locked --path crates/front/cli --features hosts. \
-    For a program of your own, add features = [\"hosts\"] to its dependency quorate.";
 
 /// The name and the keys of a question, as they were given.
 #[derive(Clone, Debug, Default)]
@@ -47,7 +36,7 @@ impl QuestionArgs {
         if self.words.is_empty() {
             return Ok(Question::default().method(method).read(self.entries.clone())?);
         }
-        crate::synonyms::refuse_other_file(catalogue, &self.words[0])?;
+        refuse_other_file(catalogue, &self.words[0])?;
         let (question, chapter) =
             vocabulary::question(catalogue, method, &self.words, self.entries.clone())?;
         if let Some(Chapter { number, title, .. }) = chapter {
@@ -67,19 +56,31 @@ pub(crate) fn with_keys(question: Question, keys: Json) -> Result<Question, Fail
     Ok(question.read(keys.into_iter().filter(|(_, value)| !value.is_null()))?)
 }
 
+/// Returns the keys that have an option of their own.
 fn keys() -> impl Iterator<Item = &'static Key> {
-    KEYS.iter().filter(|key| key.name != "title")
+    KEYS.iter().filter(|key| key.name != "title" && key.group().is_none())
+}
+
+/// Returns the option of a group of flags, whose help has a line for each flag.
+fn group_option(group: &'static FlagGroup) -> Arg {
+    let flags = KEYS.iter().filter(|key| group.flags.contains(&key.name));
+    let values = flags.map(|key| PossibleValue::new(key.name).help(key.help.trim()));
+    Arg::new(group.name)
+        .long(group.name)
+        .help(group.help)
+        .help_heading("Model")
+        .value_name("NAME,...")
+        .value_delimiter(',')
+        .value_parser(PossibleValuesParser::new(values))
+        .action(ArgAction::Append)
 }
 
 fn option(key: &'static Key) -> Arg {
-    let help = Key::as_options(key.help);
-    let paragraphs = help
-        .split("\n\n")
-        .map(|paragraph| paragraph.split_whitespace().collect::<Vec<_>>().join(" "));
-    let mut paragraphs: Vec<String> = paragraphs.collect();
-    if key.name == "hosts" {
-        paragraphs.push(HOW_TO_GET_HOSTS.into());
-    }
+    let unwrapped = |paragraph: &str| Vec::from_iter(paragraph.split_whitespace()).join(" ");
+    let paragraphs = Vec::from_iter(key.help.split("\n\n").map(unwrapped));
+
+    // A build without hosts still parses that option, so that its error can say how to get it.
+    let is_hidden = HIDDEN.contains(&key.name) || (key.name == "hosts" && !HAS_HOSTS);
 
     let heading = match key.section {
         _ if key.name == "traitor" => "Model",
@@ -94,7 +95,7 @@ fn option(key: &'static Key) -> Arg {
         .help(&paragraphs[0])
         .long_help(paragraphs.join("\n\n"))
         .help_heading(heading)
-        .hide(HIDDEN.contains(&key.name));
+        .hide(is_hidden);
     let arg = match key.name.parse::<char>() {
         Ok(letter) => arg.short(letter),
         Err(_) if key.name == "protocol" => arg.required_unless_present("node").num_args(1..),
@@ -119,15 +120,7 @@ fn option(key: &'static Key) -> Arg {
 
 impl Args for QuestionArgs {
     fn augment_args(command: Command) -> Command {
-        let shorthands = SHORTHANDS.map(|(name, key, value)| {
-            let rivals = SHORTHANDS
-                .iter()
-                .filter(|shorthand| shorthand.1 == key && shorthand.2 != value)
-                .map(|shorthand| shorthand.0);
-            let arg = Arg::new(name).long(name).action(ArgAction::SetTrue).help_heading("Model");
-            arg.conflicts_with_all(rivals.chain([key])).help(format!("The same as --{key} {value}"))
-        });
-        command.args(keys().map(option)).args(shorthands)
+        command.args(keys().map(option)).args(FLAG_GROUPS.iter().map(group_option))
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -149,18 +142,20 @@ impl FromArgMatches for QuestionArgs {
                 ),
             }
         }
-        entries.extend(
-            SHORTHANDS
-                .iter()
-                .filter(|shorthand| is_given(shorthand.0))
-                .map(|&(_, key, value)| (0, key, value.into())),
-        );
+        for group in &FLAG_GROUPS {
+            let given = Vec::from_iter(values(group.name));
+            let flags = group.flags.iter().filter(|flag| given.iter().any(|name| name == *flag));
+            entries.extend(flags.map(|flag| (0, *flag, true.into())));
+        }
+
+        // Events keep the order in which they were typed.
         entries.sort_by_key(|(at, ..)| *at);
         let entries = entries.into_iter().map(|(_, key, value)| (key.into(), value)).collect();
         Ok(Self { words: values("protocol").collect(), entries })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        Self::from_arg_matches(matches).map(|new| *self = new)
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
     }
 }

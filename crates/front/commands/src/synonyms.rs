@@ -4,18 +4,17 @@
 //! one meaning is replaced. For any other, the error names the commands that may be meant.
 
 use std::ffi::OsString;
-use std::path::Path;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Command};
 use quorate::Catalogue;
-use quorate_course::vocabulary::Name;
 use quorate_terminal::executables::name;
 use quorate_terminal::text::quoted;
 use quorate_trace::text::closest_match;
 
 use self::Meaning::{Advice, Same};
 use crate::failure::Failure;
+use crate::other_files::{commands_for, is_history, refuse_other_file};
 
 /// What a guessed word stands for.
 enum Meaning {
@@ -30,9 +29,6 @@ const PICTURES: &str = "A run is written with --svg FILE, --html FILE or --trace
 const ALL_COMMANDS: &str = "`quorate --help` lists the commands by what you have come for";
 
 const FILTER: &str = "`quorate advise -n 4 -f 1 --faults byzantine` lists protocols for one model";
-
-/// The libraries that README names, which a reader may take for built-in protocols.
-const LIBRARIES: [&str; 6] = ["etcd", "etcd-raft", "raft-rs", "omnipaxos", "pysyncobj", "cowsql"];
 
 /// The guessed commands and options, separated by spaces, with their meaning.
 const GUESSES: &[(&str, Meaning)] = &[
@@ -90,6 +86,22 @@ const GUESSES: &[(&str, Meaning)] = &[
         ),
     ),
     ("--json", Same("--format json")),
+    ("--async --asynchronous", Same("--timing asynchronous")),
+    ("--sync --synchronous", Same("--timing synchronous")),
+    ("--byzantine", Same("--faults byzantine")),
+    ("--no-duplicates", Same("--assume no-duplicates")),
+    ("--requests-first", Same("--assume requests-first")),
+    ("--crash-stop", Same("--assume crash-stop")),
+    ("--reorder", Same("--allow reorder")),
+    ("--optional-requests", Same("--allow optional-requests")),
+    ("--queue-self-messages", Same("--allow queue-self-messages")),
+    ("--lossy-disks", Same("--allow lossy-disks")),
+    ("--adversarial-coins", Same("--allow adversarial-coins")),
+    ("--untimed", Same("--allow untimed")),
+    (
+        "--resume --continue",
+        Advice("Use --checkpoint FILE alone: if the file exists, the search continues from it."),
+    ),
     (
         "--nodes --processes --procs --replicas --servers --generals --acceptors --size --n -N",
         Same("-n"),
@@ -342,60 +354,6 @@ fn exit_with_tip(mut error: clap::Error, word: &str, tip: &str) -> ! {
         error.remove(ContextKind::Usage);
     }
     error.exit()
-}
-
-fn is_history(file: &str) -> bool {
-    file.ends_with(".jsonl") || file.ends_with(".edn")
-}
-
-/// Refuses a file that a question cannot be about, a file whose `.py` was left out, and the name
-/// of a library.
-///
-/// # Errors
-/// If the word is one of those. The error names the commands that take the file.
-pub(crate) fn refuse_other_file(catalogue: &Catalogue, word: &str) -> Result<(), Failure> {
-    if [".tla", ".cfg", ".pml", ".qnt", ".als"].iter().any(|ending| word.ends_with(ending)) {
-        return Err(Failure::usage(format!(
-            "{word} is for another model checker. Quorate checks designs in Python, and its book \
-             has a page for users of TLA+. Try\n  quorate new --design my_design.py"
-        )));
-    }
-    if LIBRARIES.contains(&&*word.to_lowercase()) && !Path::new(&format!("{word}.py")).is_file() {
-        return Err(Failure::usage(format!(
-            "{word} is not built in. A library is checked through an adapter, such as those in \
-             examples/libraries, and a running system by its history. Try\n  quorate new --adapter \
-             node.py\n  quorate judge HISTORY"
-        )));
-    }
-    if word == "-" {
-        return Err(Failure::usage(
-            "this command does not read standard input. Try\n  quorate check PROTOCOL\n  quorate judge HISTORY",
-        ));
-    }
-    let python = format!("{word}.py");
-    let is_unknown = catalogue.find(word).is_none() && commands_for(catalogue, word).is_none();
-    let (file, what) = if is_history(word) {
-        (word, "is no protocol")
-    } else if is_unknown && Path::new(&python).is_file() {
-        (&*python, "is not built in")
-    } else {
-        return Ok(());
-    };
-    let commands = commands_for(catalogue, file).unwrap_or_default();
-    Err(Failure::usage(format!("{word} {what}. Try{commands}")))
-}
-
-/// Returns the commands that take a name or a file, each on a line of its own.
-fn commands_for(catalogue: &Catalogue, word: &str) -> Option<String> {
-    let commands = match word.rsplit_once('.').map(|(_, ending)| ending) {
-        Some("py" | "toml") => vec![format!("check {}", quoted(word))],
-        Some("jsonl" | "edn") => {
-            ["judge", "replay"].map(|own| format!("{own} {}", quoted(word))).into()
-        }
-        _ => Name::new(catalogue, word).commands(),
-    };
-    let lines = commands.iter().map(|command| format!("\n  quorate {command}"));
-    (!commands.is_empty()).then(|| lines.collect())
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! Such a question may come from a stranger, so it can name no file and no command.
 
-use quorate::question::{Arity, Key, Keyword};
+use quorate::question::{Arity, FLAG_GROUPS, Key, Keyword};
 use quorate::{Error, Method, Question, Result};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
@@ -75,6 +75,12 @@ fn options(words: Vec<String>) -> Result<Vec<(String, Json)>> {
             }
             _ => ("protocol", Some(&*word)),
         };
+        if let Some(group) = FLAG_GROUPS.iter().find(|group| group.name == name) {
+            let list = attached.map(String::from).or_else(|| words.next()).unwrap_or_default();
+            entries.extend(group.read(&list)?.into_iter().map(|flag| (flag.into(), true.into())));
+            continue;
+        }
+
         let key = Key::find(name)?;
         let value = match attached {
             None if key.arity == Arity::Flag => Some(Json::Bool(true)),

@@ -109,25 +109,22 @@ pub(super) fn ledger(verdict: &Verdict) -> String {
             None => lines.push((job, 1, job.work.as_seconds())),
         }
     }
-    let asked = verdict.asked.question.words();
+    let asked = verdict.asked.question.arguments();
     let line = |&(job, count, work): &(&JobRecord, usize, f64)| {
         let engine =
             if count > 1 { format!("{count} × {}", job.engine) } else { job.engine.clone() };
-        let other = job.question.as_ref().filter(|_| count == 1).map(|other| other.words());
-        let own = other.map(|words| format!("\n{:17}{}", "", options_beyond(&words, &asked)));
-        let (purpose, outcome, own) = (job.purpose, job.outcome, own.unwrap_or_default());
-        format!("  {purpose:<14} {engine:<30} {work:>6.2}  {outcome}{}\n", own.trim_end())
+        let mut line = format!("  {:<14} {engine:<30} {work:>6.2}  {}\n", job.purpose, job.outcome);
+        if let (Some(question), 1) = (&job.question, count) {
+            let mut added = question.arguments();
+            added.retain(|argument| !asked.contains(argument));
+            if !added.is_empty() {
+                line += &format!("{:17}{}\n", "", added.concat().join(" "));
+            }
+        }
+        line
     };
     let head = "Jobs, with their work in seconds of a usual core (counted, not timed):\n";
     lines.first().map(|_| head.to_owned()).into_iter().chain(lines.iter().map(line)).collect()
-}
-
-/// Returns the options among `words`, with their values, that `asked` does not have.
-fn options_beyond(words: &[String], asked: &[String]) -> String {
-    let is_value = |word: &String| !word.starts_with("--") && !["-n", "-f"].contains(&&**word);
-    let options = |words| <[String]>::chunk_by(words, |_, next| is_value(next));
-    let new = options(words).filter(|option| options(asked).all(|known| known != *option));
-    new.map(|option| option.join(" ")).collect::<Vec<_>>().join(" ")
 }
 
 /// Says how the states of a search on a network were stored.

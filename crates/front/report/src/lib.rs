@@ -1,7 +1,11 @@
 //! Shows a verdict: the answer, what it covers, one picture, and how to repeat it.
+//!
+//! A clean verdict about many runs is short, unless the user asks for more. Any other verdict has
+//! all its lines and notes, because the reader must then find out what has happened.
 
 mod details;
 pub mod failure;
+mod short;
 mod sizes_plot;
 mod sweep;
 pub mod trace_files;
@@ -10,22 +14,28 @@ use std::collections::BTreeMap;
 
 use quorate::capabilities::Origin;
 use quorate::question::{Expect, Keyword as _};
-use quorate::verdict::{Line, Note};
+use quorate::verdict::{Line, Note, Topic};
 use quorate::{Fault, Method, Outcome, ProcessSummary, Question, Run, Verdict};
 use quorate_diagram::{ShownPredicate, TextOptions};
 use quorate_kernel::{Process, RequirementClass};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::output::{OutputArgs, OutputFormat, colour, coloured, print};
 use quorate_terminal::text::hanging;
+use quorate_trace::{EventKind, Trace};
 use serde_json::{Value as Json, json};
 
 use crate::failure::Failure;
+use crate::short::{LINES_MAX, ShortVerdict};
 use crate::trace_files::write_outputs;
 
 /// The longest command of a run that is printed without `-v`, in bytes.
 const COMMAND_MAX: usize = 160;
 /// The most processes that get a line of their own.
 const PROCESSES_MAX: usize = 24;
+
+/// The length from which a state may be missing in the line `shown`. The monitor that writes that
+/// line allows 120 characters, but also counts the invisible marks around values.
+const STATE_LINE_MAX: usize = 100;
 
 /// The most events that are shown without `-v` of a library's run that violates nothing.
 const LISTED_MAX: usize = 30;
@@ -76,16 +86,22 @@ impl<'v> Answer<'v> {
             print(&format!("{json}\n"))?;
             return Ok(exit_code(self.verdict));
         }
-        let mut text = self.text(output, colour());
+
         let wants_run = output.svg.is_some() || output.html.is_some() || output.trace.is_some();
+        let mut on_files = Vec::new();
         if !output.quiet && !wrote.is_empty() {
-            text += &format!("wrote {}\n", wrote.join(", "));
+            on_files.push(format!("wrote {}", wrote.join(", ")));
         }
         if !output.quiet && wants_run && self.verdict.run.is_none() {
-            text += "wrote no file of a run: no run that breaks a requirement was found\n";
+            on_files.push("wrote no file of a run, because no counterexample was found".into());
         }
         if wants_run && wrote.is_empty() && self.verdict.run.is_some() {
-            text += "wrote no file of the run: it is too long\n";
+            on_files.push("wrote no file of the run, because it is too long".into());
+        }
+
+        let mut text = self.text_within(output, colour(), LINES_MAX - on_files.len());
+        for line in on_files {
+            text += &format!("{line}\n");
         }
         print(&text)?;
         Ok(exit_code(self.verdict))
@@ -97,79 +113,82 @@ impl<'v> Answer<'v> {
         json["command"] = json!(self.command);
         json["reproduce"] = json!(self.reproduce);
         json["notes"] =
-            self.verdict.notes.iter().map(Note::to_string).chain(self.notes.clone()).collect();
+            self.verdict.notes.iter().map(Note::with_advice).chain(self.notes.clone()).collect();
         json
     }
 
     /// Returns the answer as the text that is printed.
     pub fn text(&self, output: &OutputArgs, colour: bool) -> String {
-        let (verdict, statistics, is_verbose) =
-            (self.verdict, &self.verdict.statistics, output.verbose);
-        let title = &verdict.asked.question.labels.title;
-        let mut head = vec![
-            coloured(verdict.leading_outcome().word(), verdict.leading_outcome(), colour)
-                + &verdict.headline(),
-        ];
-        head.extend(title.iter().map(|title| format!("  {title}")));
-        let lines = verdict.lines().into_iter().filter(|line| line.is_essential || !output.quiet);
-        let mut conditions = verdict.extent.only_if.iter();
-        for mut line in lines {
-            if let Some(condition) = line.label.is_empty().then(|| conditions.next()).flatten() {
-                line.text = self.spell.unwrap_or(Question::command)(&condition.question);
-            }
-            head.push(wrapped_line(&line));
-        }
+        self.text_within(output, colour, LINES_MAX)
+    }
+
+    /// Returns the text of the answer, which has at most `lines_max` lines if it is a short one.
+    fn text_within(&self, output: &OutputArgs, colour: bool, lines_max: usize) -> String {
+        let verdict = self.verdict;
+        let outcome = verdict.leading_outcome();
+        let mut head = vec![coloured(outcome.word(), outcome, colour) + &verdict.headline()];
         let mut paragraphs = Vec::new();
-        if !output.quiet {
-            let notes = verdict.notes.iter().filter(|note| is_verbose || !note.is_detail());
-            let (causes, notes): (Vec<_>, Vec<_>) = notes.partition(|note| note.is_cause());
-            head.extend(causes.iter().map(|cause| format!("  {cause}")));
-            let notes: Vec<String> =
-                notes.iter().map(|note| note.to_string()).chain(self.notes.clone()).collect();
-            let options = TextOptions { colour, framed: false, ..TextOptions::default() };
-            paragraphs.extend(picture(verdict, &options, is_verbose));
-            paragraphs.extend(steps(verdict, options.width));
-            paragraphs.extend(reached(verdict, &options, is_verbose));
-            paragraphs.extend(
-                verdict
-                    .run
-                    .iter()
-                    .filter(|_| verdict.asked.question.method == Method::Run)
-                    .filter(|_| !is_of_library(verdict))
-                    .map(|run| processes(run)),
-            );
-            paragraphs.extend(is_verbose.then(|| details::requirements(verdict, colour)));
-            let sweep = statistics
-                .sweep
-                .iter()
-                .filter(|_| is_verbose || verdict.outcome != Outcome::Violated);
-            // A library never finishes, so its runs have no duration.
-            let kept = if is_of_library(verdict) { 1 } else { usize::MAX };
-            paragraphs.extend(
-                sweep.flat_map(|swept| sweep::paragraphs(swept, &options, is_verbose)).take(kept),
-            );
-            paragraphs.extend(
-                statistics
-                    .all_sizes
-                    .iter()
-                    .map(|proved| details::proof(&proved.lemmas, is_verbose)),
-            );
-            paragraphs.extend(statistics.probabilities.iter().map(details::probabilities));
-            paragraphs.extend(is_verbose.then(|| details::work(verdict)));
-            paragraphs.extend(is_verbose.then(|| details::ledger(verdict)));
-            paragraphs.push(notes.join("\n"));
-            paragraphs.extend((!verdict.is_clean()).then(|| self.commands(is_verbose)));
-        } else if verdict.outcome == Outcome::Inconclusive {
-            let is_reason = |note: &&Note| matches!(note, Note::NoBallotProof(..));
-            paragraphs.extend(verdict.notes.iter().filter(is_reason).map(Note::to_string));
+
+        if self.is_short() && !output.verbose {
+            let short = ShortVerdict {
+                verdict,
+                further_notes: &self.notes,
+                spell: self.spell.unwrap_or(Question::command),
+                verbose_switch: if self.spell.is_some() { "verbose=True" } else { "-v" },
+            };
+            let room = lines_max - head.len();
+            head.extend(if output.quiet { short.quiet_lines(room) } else { short.lines(room) });
+        } else if output.quiet {
+            head.extend(self.lines(|line| line.is_essential));
+            for note in &verdict.notes {
+                // Without this note, nothing would say why the verdict is inconclusive.
+                if verdict.outcome == Outcome::Inconclusive
+                    && matches!(note, Note::NoBallotProof(..))
+                {
+                    paragraphs.push(note.with_advice());
+                }
+            }
+        } else {
+            head.extend(self.lines(|_| true));
+            let notes = verdict.notes.iter().filter(|note| output.verbose || !note.is_detail());
+            let (causes, remarks): (Vec<_>, Vec<_>) = notes.partition(|note| note.is_cause());
+            head.extend(causes.iter().map(|cause| format!("  {}", cause.with_advice())));
+
+            paragraphs = pictures_and_tables(verdict, colour, output.verbose);
+            let remarks = remarks.into_iter().map(Note::with_advice).chain(self.notes.clone());
+            paragraphs.push(Vec::from_iter(remarks).join("\n"));
+            if !verdict.is_clean() {
+                paragraphs.push(self.commands(output.verbose));
+            }
         }
+
         paragraphs.insert(0, head.join("\n"));
-        let paragraphs: Vec<&str> = paragraphs
-            .iter()
-            .map(|text| text.trim_matches('\n'))
-            .filter(|text| !text.is_empty())
-            .collect();
-        paragraphs.join("\n\n") + "\n"
+        let trimmed = paragraphs.iter().map(|text| text.trim_matches('\n'));
+        Vec::from_iter(trimmed.filter(|text| !text.is_empty())).join("\n\n") + "\n"
+    }
+
+    /// Returns true for a clean verdict, unless the user has asked for a run or a table. That is
+    /// the answer then, and no detail.
+    fn is_short(&self) -> bool {
+        let verdict = self.verdict;
+        let question = &verdict.asked.question;
+        let asks_for_run = question.method == Method::Run
+            || question.search.undecided.is_some()
+            || only_asks_what_is_reachable(verdict);
+        verdict.is_clean() && !asks_for_run && verdict.statistics.probabilities.is_none()
+    }
+
+    /// Returns the title of the scenario and the lines of the verdict that are wanted, in full.
+    fn lines(&self, is_wanted: fn(&Line) -> bool) -> Vec<String> {
+        let title = &self.verdict.asked.question.labels.title;
+        let mut lines = Vec::from_iter(title.iter().map(|title| format!("  {title}")));
+        for mut line in self.verdict.lines().into_iter().filter(is_wanted) {
+            if let (Topic::Counterexample(index), Some(spell)) = (line.topic, self.spell) {
+                line.text = spell(&self.verdict.extent.only_if[index].question);
+            }
+            lines.push(wrapped_line(&line));
+        }
+        lines
     }
 
     /// Says how to get at the run, and ends with the line that reproduces the verdict.
@@ -177,9 +196,11 @@ impl<'v> Answer<'v> {
         let run = self.verdict.violation().and_then(|_| self.verdict.found_run());
         let first = match run.as_ref().map(self.spell.unwrap_or(Question::command)) {
             Some(_) if is_of_library(self.verdict) => {
- "try a repair: add --trace run.jsonl, then quorate replay run.jsonl --node COMMAND\n".into()
-}
-Some(command) if is_verbose || command.len() <= COMMAND_MAX => {
+                "try a repair: add --trace run.jsonl, then quorate replay run.jsonl --node \
+                 COMMAND\n"
+                    .into()
+            }
+            Some(command) if is_verbose || command.len() <= COMMAND_MAX => {
                 format!("this run:  {command}\n")
             }
             Some(_) if self.spell.is_none() => {
@@ -192,11 +213,60 @@ Some(command) if is_verbose || command.len() <= COMMAND_MAX => {
     }
 }
 
+/// Returns the paragraphs between the lines of a verdict and its notes.
+fn pictures_and_tables(verdict: &Verdict, colour: bool, is_verbose: bool) -> Vec<String> {
+    let options = TextOptions { colour, framed: false, ..TextOptions::default() };
+    let statistics = &verdict.statistics;
+    let mut paragraphs = Vec::new();
+
+    paragraphs.extend(picture(verdict, &options, is_verbose));
+    paragraphs.extend(steps(verdict, options.width));
+    if is_verbose || only_asks_what_is_reachable(verdict) {
+        paragraphs.extend(reached(verdict, &options));
+    }
+    if let Some(run) = &verdict.run
+        && verdict.asked.question.method == Method::Run
+        && !is_of_library(verdict)
+    {
+        paragraphs.push(processes(run));
+    }
+    if is_verbose {
+        paragraphs.push(details::requirements(verdict, colour));
+    }
+
+    if let Some(swept) = &statistics.sweep
+        && (is_verbose || verdict.outcome != Outcome::Violated)
+    {
+        // A library never finishes, so its runs have no duration, and only the counts are shown.
+        let kept = if is_of_library(verdict) { 1 } else { usize::MAX };
+        paragraphs.extend(sweep::paragraphs(swept, &options, is_verbose).into_iter().take(kept));
+    }
+    if let Some(proof) = &statistics.all_sizes {
+        paragraphs.push(details::proof(&proof.lemmas, is_verbose));
+    }
+    if let Some(probabilities) = &statistics.probabilities {
+        paragraphs.push(details::probabilities(probabilities));
+    }
+
+    if is_verbose {
+        paragraphs.push(details::work(verdict));
+        paragraphs.push(details::ledger(verdict));
+    }
+    paragraphs
+}
+
+/// Returns true if a protocol requires nothing but that some state can be reached, and it can. The
+/// only requirement that is judged is then that no handler fails.
+fn only_asks_what_is_reachable(verdict: &Verdict) -> bool {
+    let is_reached = |note: &Note| matches!(note, Note::Reached { .. });
+    verdict.requirements.len() == 1 && verdict.notes.iter().any(is_reached)
+}
+
 /// Returns a line of a verdict with its indent. Long text is wrapped, but a command is not.
 pub fn wrapped_line(line: &Line) -> String {
-    match line.label {
-        "" => format!("  {line}"),
-        label => hanging(&format!("  {label:<10}  "), &line.text).trim_end().into(),
+    match line.topic {
+        Topic::Counterexample(_) => format!("  {line}"),
+        _ => hanging(&format!("  {:<10}  ", line.label), &line.text).trim_end().into(),
     }
 }
 
@@ -248,10 +318,10 @@ pub fn picture(verdict: &Verdict, options: &TextOptions, is_whole: bool) -> Opti
     }
 }
 
-/// Draws the runs that reach what the protocol says can happen, unless they only guard a proof.
-fn reached(verdict: &Verdict, options: &TextOptions, is_verbose: bool) -> Vec<String> {
+/// Draws the runs that reach what the protocol says can happen.
+fn reached(verdict: &Verdict, options: &TextOptions) -> Vec<String> {
     let drawn = verdict.notes.iter().filter_map(|note| match note {
-        Note::Reached { name, trace, .. } if is_verbose || verdict.requirements.len() == 1 => {
+        Note::Reached { name, trace, .. } => {
             Some(quorate_diagram::counterexample(trace.as_ref()?, name, options))
         }
         _ => None,
@@ -260,8 +330,8 @@ fn reached(verdict: &Verdict, options: &TextOptions, is_verbose: bool) -> Vec<St
 }
 
 /// Lists the code and the changes of each step of a counterexample, for a protocol on a network
-/// that has a problem or code of its own. The values that a violated predicate reads follow, unless
-/// the line `shown` has them.
+/// that has a problem or code of its own. The values that a violated predicate reads follow if the
+/// line `shown` may lack them, as it does for liveness and for long states.
 pub fn steps(verdict: &Verdict, width: usize) -> Option<String> {
     let (trace, asked) = (verdict.trace()?, &verdict.asked);
     let (time, name) = (trace.header.time.as_ref()?, verdict.violation()?.required.name);
@@ -279,8 +349,8 @@ pub fn steps(verdict: &Verdict, width: usize) -> Option<String> {
         }
         _ => format!("At the end, {name} reads:"),
     };
-    let is_wanted = judged.class.is_some_and(RequirementClass::is_liveness)
-        || judged.because.contains("(see -v)");
+    let is_wanted =
+        judged.class.is_some_and(RequirementClass::is_liveness) || has_long_state(trace);
     let property = asked.properties.iter().find(|property| property.name == name && is_wanted);
     let predicate = property.and_then(|property| property.reads()).map(|reads| ShownPredicate {
         caption: &caption,
@@ -288,6 +358,15 @@ pub fn steps(verdict: &Verdict, width: usize) -> Option<String> {
         processes: if reads.other_processes { &[] } else { &judged.witnesses },
     });
     Some(quorate_diagram::code_listing(trace, predicate, width))
+}
+
+/// Returns true if the state of some process in a run is too long for one line.
+fn has_long_state(trace: &Trace) -> bool {
+    trace.events.iter().any(|event| {
+        let EventKind::State { fields, .. } = &event.kind else { return false };
+        let length = |(name, value): &(String, String)| format!("{name} = {value}, ").len();
+        fields.iter().map(length).sum::<usize>() > STATE_LINE_MAX
+    })
 }
 
 /// Returns the plot that `--plot` asks for, as SVG.

@@ -13,22 +13,42 @@ struct Measure<'s> {
     name: &'static str,
     title: &'static str,
     unit: &'static str,
+    /// The singular of the unit, unless that is an abbreviation.
+    singular: Option<&'static str>,
     histogram: &'s Histogram,
     /// The histogram's units in one of `unit`.
     scale: f64,
 }
 
 fn measures(SweepStatistics { tally, .. }: &SweepStatistics) -> impl Iterator<Item = Measure<'_>> {
-    let count = |name, title, histogram| Measure { name, title, unit: name, histogram, scale: 1.0 };
-    let rounds = count("rounds", "duration until the last correct process finished", &tally.rounds);
-    let messages = count("messages", "traffic between different processes", &tally.messages);
-    let ticks = count("latency (ms)", "time until the last correct process finished", &tally.ticks);
-    let latency = Measure { unit: "ms", scale: TICKS_PER_MS as f64, ..ticks };
-    [rounds, messages, latency].into_iter().skip(usize::from(tally.rounds.max() == 0))
+    let count = |name, singular, title, histogram| Measure {
+        name,
+        title,
+        unit: name,
+        singular: Some(singular),
+        histogram,
+        scale: 1.0,
+    };
+    let rounds =
+        count("rounds", "round", "duration until the last correct process finished", &tally.rounds);
+    let messages =
+        count("messages", "message", "traffic between different processes", &tally.messages);
+    let latency = Measure {
+        name: "latency (ms)",
+        title: "time until the last correct process finished",
+        unit: "ms",
+        singular: None,
+        histogram: &tally.ticks,
+        scale: TICKS_PER_MS as f64,
+    };
+
+    let has_rounds = tally.rounds.max() > 0;
+    let shown = if has_rounds { vec![rounds, messages, latency] } else { vec![messages, latency] };
+    shown.into_iter()
 }
 
 pub(super) fn distributions(sweep: &SweepStatistics) -> Vec<EmpiricalDistribution> {
-    let distribution = |Measure { name, title, unit, histogram, scale }| {
+    let distribution = |Measure { name, title, unit, histogram, scale, .. }| {
         let counts = histogram.counts().map(|(number, count)| (number as f64 / scale, count));
         let unfinished = if name == "messages" { 0 } else { sweep.tally.undone };
         let distribution = EmpiricalDistribution::new(title, unit, counts, unfinished);
@@ -43,6 +63,22 @@ pub(super) fn distributions(sweep: &SweepStatistics) -> Vec<EmpiricalDistributio
         )
     };
     measures(sweep).map(distribution).collect()
+}
+
+/// Returns the typical and the worst cost of a run in one line.
+pub(super) fn in_brief(sweep: &SweepStatistics) -> String {
+    let quantities = |statistic: fn(&Histogram) -> u64| {
+        let quantity = |Measure { unit, singular, histogram, scale, .. }| {
+            let number = (statistic(histogram) as f64 / scale).round() as u128;
+            match singular {
+                Some(noun) => plural(number, noun),
+                None => format!("{} {unit}", grouped(number)),
+            }
+        };
+        Vec::from_iter(measures(sweep).map(quantity)).join(", ")
+    };
+    let median = quantities(|histogram| histogram.percentile(50));
+    format!("median {median}; at most {}", quantities(Histogram::max))
 }
 
 /// Returns the counts, the percentiles, and the first histogram or all of them.

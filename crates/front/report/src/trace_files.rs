@@ -18,10 +18,10 @@ use crate::{is_of_library, plot};
 /// # Errors
 /// If a file cannot be written or is named twice, or a name of a process is invalid.
 pub fn check_files(question: &Question, output: &OutputArgs) -> Result<(), Failure> {
-    let Files { checkpoint, resume, hosts, certificate, smtlib, plot, results, merge } =
+    let Files { checkpoint, resume: _, hosts, certificate, smtlib, plot, results, merge } =
         &question.files;
     let scenario = question.origin.iter().map(|origin| Path::new(&origin.name));
-    let read = hosts.iter().chain(merge).chain(resume.iter().filter(|_| resume != checkpoint));
+    let read = hosts.iter().chain(merge);
     let mut taken: Vec<&Path> = read.map(PathBuf::as_path).chain(scenario).collect();
     for path in [checkpoint, certificate, smtlib, plot, results].into_iter().flatten() {
         check_output(path, &taken)?;

@@ -41,16 +41,14 @@ fn resume_error(path: &Path, refusal: &CheckpointError) -> Error {
     Error::File(match refusal {
         CheckpointError::Unreadable(kind) => return Error::reading(path)((*kind).into()),
         CheckpointError::Corrupt => format!(
-            "{file} is not a search that `checkpoint` saved, or it is damaged: leave out \
-             `resume` to start again"
+            "{file} is not a saved search, or it is damaged: delete it, or name another file"
         ),
         CheckpointError::OtherVersion(version) => format!(
-            "{file} was written by quorate {version}, and this is {}: leave out `resume` to \
-             start again",
+            "{file} was written by quorate {version}, and this is {}: delete it to start again",
             env!("CARGO_PKG_VERSION")
         ),
         CheckpointError::OtherQuestion(question) => format!(
-            "{file} belongs to another command, `{}`: run that, or leave out `resume`",
+            "{file} belongs to another command, `{}`: run that, or name another file",
             question.lines().next().unwrap_or_default()
         ),
     })
@@ -61,13 +59,12 @@ pub(super) fn check_accepted(files: &Files, found: &SearchFindings) -> Result<()
     match (&files.hosts, &files.resume) {
         _ if !found.checkpoint_rejected => Ok(()),
         (None, Some(path)) => Err(Error::File(format!(
-            "{} does not fit this program, whose protocol behaves differently: leave out `resume` \
-             to start again",
+            "{} does not fit this program, whose protocol behaves differently: delete it to \
+             start again",
             path.display()
         ))),
         _ => Err(Error::File(
-            "the checkpoints of the hosts do not fit together: leave out `resume` on all of them"
-                .into(),
+            "the checkpoints of the hosts do not fit together: delete them on all hosts".into(),
         )),
     }
 }
@@ -78,7 +75,7 @@ pub(super) fn notes(experiment: &Experiment, found: &SearchFindings) -> impl Ite
     let saved = files.checkpoint.clone().map(|path| match found.checkpoint_status {
         Some(CheckpointWriteResult::Written) => {
             let mut again = experiment.explicit();
-            again.files = Files { resume: Some(path.clone()), ..files.clone() };
+            again.files = files.clone();
             let is_full = found.stopped == Some(StopReason::Memory);
             again.budget.memory =
                 is_full.then(|| Bytes(budget.memory_bytes().saturating_mul(2))).or(budget.memory);

@@ -72,7 +72,6 @@ impl RoundsRunner<'_> {
             ),
             ("hosts", files.hosts.is_some(), "are searched on one host"),
             ("checkpoint", files.checkpoint.is_some(), "cannot be saved and resumed"),
-            ("resume", files.resume.is_some(), "cannot be saved and resumed"),
             (
                 "max-crashes",
                 max_crashes

@@ -609,7 +609,7 @@ fn check_keys(question: &Question) -> Result<()> {
         "with `crash-stop` no process restarts: leave out that or `max-restarts`"
     } else if is_special && (files.is_shared() || bounds.max_losses.is_some()) {
         "`undecided` and `probabilities` do not count losses, and cannot be saved or shared: leave \
-         out `max-losses`, `checkpoint`, `resume` and `hosts`"
+         out `max-losses`, `checkpoint` and `hosts`"
     } else if search.undecided.and(bounds.max_timeouts).is_some() {
         "an undecided run is fair, so all of its timers fire: leave out `max-timeouts`"
     } else if is_special && bounds.has_any_restarts() {
@@ -624,7 +624,7 @@ fn check_keys(question: &Question) -> Result<()> {
         "a proof for all sizes covers all rounds: leave out `rounds`"
     } else if has_any_rounds && (is_special || search.guided.is_some() || files.is_shared()) {
         "`rounds = any` is a search of its own: leave out `guided`, `undecided`, `probabilities`, \
-         `checkpoint`, `resume` and `hosts`"
+         `checkpoint` and `hosts`"
     } else if bounds.max_entries.is_some() && !has_any_rounds {
         "only a proof for any number of rounds bounds the entries of a log: add `rounds = any`"
     } else if files.certificate.is_some() && !is_of_sizes && !has_any_rounds {

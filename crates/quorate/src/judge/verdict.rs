@@ -74,7 +74,7 @@ impl Display for Verdict {
         writeln!(out, "{}{}", self.leading_outcome().word(), self.headline())?;
         let lines = self.lines().into_iter().map(|line| line.to_string());
         lines
-            .chain(self.notes.iter().map(Note::to_string))
+            .chain(self.notes.iter().map(Note::with_advice))
             .try_for_each(|line| writeln!(out, "  {line}"))?;
         // Writing the script runs handlers. If one panics while the message of another panic is
         // formatted, the process aborts.

@@ -1,4 +1,8 @@
 //! The keys of a question. Options, scenarios, Python's keywords and JSON are all read by them.
+//!
+//! A *key* is the name of one field of a question, such as `max-crashes`, or of one kind of scripted
+//! event, such as `crash`. An *entry* is a key with its value as JSON. Every front end turns its
+//! input into entries, so that all of them accept the same things and give the same errors.
 
 use std::fmt;
 use std::fmt::Display;
@@ -8,14 +12,13 @@ use quorate_kernel::Process;
 use quorate_trace::text::{hint, quoted, split_outside};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use super::values::Arity;
 use crate::error::{Error, Result, refuse};
 use crate::keyword::Keyword;
 use crate::question::{LIBRARY_PREFIX, Method, Question};
 use crate::script::{Event, KINDS, Script, read_event, read_id};
-use serde_json::json;
 
 /// The part of a question to which a key belongs. Each has the name of its type.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -40,8 +43,7 @@ pub struct Key {
     pub name: &'static str,
     /// The word that stands for the key's value in the help.
     pub placeholder: &'static str,
-    /// The key's description: a summary, and perhaps more paragraphs after empty lines. It names
-    /// other keys in backticks.
+    /// The key's description: a summary, and perhaps more paragraphs after empty lines.
     pub help: &'static str,
     /// The part of the question that the key sets.
     pub section: Section,
@@ -51,6 +53,59 @@ pub struct Key {
     pub choices: fn() -> Vec<&'static str>,
     pub(super) read: fn(&mut Question, &str, &str) -> Result<(), String>,
     pub(super) write: fn(&Question) -> Option<Json>,
+}
+
+/// An option of the command line that takes the names of flags, as in `--assume crash-stop`.
+///
+/// The model has many rarely used flags. Each stays a key of its own, but they share two options.
+#[derive(Debug)]
+pub struct FlagGroup {
+    /// The name of the option.
+    pub name: &'static str,
+    /// The summary of the option's help.
+    pub help: &'static str,
+    /// The keys of its flags.
+    pub flags: &'static [&'static str],
+}
+
+/// The flags that remove runs from the model, and those that add runs.
+pub static FLAG_GROUPS: [FlagGroup; 2] = [
+    FlagGroup {
+        name: "assume",
+        help: "Add an assumption, so that fewer runs are checked",
+        flags: &["no-duplicates", "requests-first", "crash-stop"],
+    },
+    FlagGroup {
+        name: "allow",
+        help: "Drop an assumption, so that more runs are checked",
+        flags: &[
+            "reorder",
+            "optional-requests",
+            "queue-self-messages",
+            "lossy-disks",
+            "adversarial-coins",
+            "untimed",
+        ],
+    },
+];
+
+impl FlagGroup {
+    /// Returns the keys that a list such as `crash-stop,no-duplicates` names.
+    ///
+    /// # Errors
+    /// If a name is not of this group. The error lists those that are.
+    pub fn read(&self, list: &str) -> Result<Vec<&'static str>> {
+        let mut keys = Vec::new();
+        for given in list.split(',').map(str::trim) {
+            let Some(flag) = self.flags.iter().find(|flag| **flag == given) else {
+                let known = self.flags.join(", ");
+                let closest = hint(given, self.flags.iter().copied());
+                refuse!("{} takes {known}, and not {given:?}{closest}", self.name);
+            };
+            keys.push(*flag);
+        }
+        Ok(keys)
+    }
 }
 
 /// All keys, in the order in which a question is written.
@@ -112,9 +167,24 @@ impl Key {
         }
     }
 
-    /// Returns the key's name as an option, such as `-n` or `--inputs`.
-    pub fn option(&self) -> String {
-        format!("{}{}", if self.name.len() == 1 { "-" } else { "--" }, self.name)
+    /// Returns false for the keys of resources, files and labels, which say nothing about runs.
+    fn selects_runs(&self) -> bool {
+        !matches!(self.section, Section::Budget | Section::Files | Section::Labels)
+    }
+
+    /// Returns the option that the key shares with other flags, if it has none of its own.
+    pub fn group(&self) -> Option<&'static FlagGroup> {
+        FLAG_GROUPS.iter().find(|group| group.flags.contains(&self.name))
+    }
+
+    /// Returns the words that give the key on a command line, before its value: `-n`, `--inputs`,
+    /// or `--assume` and `crash-stop`.
+    pub fn option(&self) -> Vec<String> {
+        match self.group() {
+            Some(group) => vec![format!("--{}", group.name), self.name.into()],
+            None if self.name.len() == 1 => vec![format!("-{}", self.name)],
+            None => vec![format!("--{}", self.name)],
+        }
     }
 
     /// Writes the keys that a text names in backticks as options of the program. So
@@ -123,7 +193,7 @@ impl Key {
         let option = |code: &str| {
             let (name, value) = code.split_once(" = ").unwrap_or((code, ""));
             let option = match KEYS.iter().find(|key| key.name == name) {
-                Some(key) => key.option(),
+                Some(key) => key.option().join(" "),
                 None if name == "node" => "--node".into(),
                 None if name == "method" => return format!("`quorate {value}`"),
                 None => return format!("`{code}`"),
@@ -152,8 +222,8 @@ impl Key {
             (Arity::List, Json::Array(items)) => {
                 // A comma within brackets or quotes, as in a condition, does not end an item.
                 let is_one_item = |item: &String| split_outside(item, ",").len() == 1;
-                let items = each(items).filter(|all| all.iter().all(is_one_item))?;
-                Some(vec![items.join(",")])
+                let texts = each(items)?;
+                texts.iter().all(is_one_item).then(|| vec![texts.join(",")])
             }
             (Arity::Many, Json::Array(items)) => each(items),
             (_, Json::Object(map)) if self.name == "set" => {
@@ -164,7 +234,8 @@ impl Key {
     }
 }
 
-/// Returns the rank of a key. A key on which others depend comes before them.
+/// Returns the rank of a key in the order of reading. The names and the commander come first,
+/// because other values name processes by them. The links come before the flags that `tcp` sets.
 pub(super) fn precedence(key: &str) -> usize {
     ["names", "commander", "links"].iter().position(|first| *first == key).unwrap_or(usize::MAX)
 }
@@ -181,10 +252,13 @@ impl Question {
     pub fn read(mut self, entries: impl IntoIterator<Item = (String, Json)>) -> Result<Self> {
         let mut entries: Vec<_> = entries.into_iter().collect();
         entries.sort_by_key(|(key, _)| precedence(key));
-        entries.iter().try_for_each(|(key, value)| self.read_entry(key, value))?;
+        for (key, value) in &entries {
+            self.read_entry(key, value)?;
+        }
         Ok(self)
     }
 
+    /// Reads one entry, whose name is a key or one of the three that [`read`](Self::read) lists.
     pub(super) fn read_entry(&mut self, name: &str, value: &Json) -> Result<()> {
         match (name, value) {
             ("method", Json::String(word)) => {
@@ -197,13 +271,16 @@ impl Question {
                     _ => Script::deserialize(value).map_err(|error| error.to_string()),
                 };
                 self.script.extend(script.map_err(Error::question)?.events);
-                self.origin.iter_mut().for_each(|origin| origin.is_changed = true);
+                if let Some(origin) = &mut self.origin {
+                    origin.is_changed = true;
+                }
             }
             _ => self.read_key(Key::find(name)?, value)?,
         }
         Ok(())
     }
 
+    /// Sets the field of a key, or adds its events to the script.
     fn read_key(&mut self, key: &'static Key, value: &Json) -> Result<()> {
         let Some(texts) = key.texts(value) else {
             let shape = match key.arity {
@@ -213,10 +290,13 @@ impl Question {
             };
             refuse!(key.name => "{} takes {shape}, and not {value}", key.name);
         };
-        // Other links replace all that tcp stands for.
+
+        // Other links replace all that tcp stands for, such as the links of a scenario.
         if key.name == "links" && self.model == self.clone().tcp().model {
-            (self.model.fifo, self.model.no_duplicates) = (false, false);
+            self.model.fifo = false;
+            self.model.no_duplicates = false;
         }
+
         for text in texts {
             match (key.name, &*text) {
                 ("links", "tcp") => *self = std::mem::take(self).tcp(),
@@ -232,9 +312,11 @@ impl Question {
                     .map_err(|why| Error::key(key.name, format!("{}: {why}", key.name)))?,
             }
         }
+
+        // The value no longer comes from the scenario, so no error may blame a line of that.
         if let Some(origin) = &mut self.origin {
             origin.places.remove(key.name);
-            origin.is_changed |= key.section < Section::Budget;
+            origin.is_changed |= key.selects_runs();
         }
         Ok(())
     }
@@ -251,8 +333,11 @@ impl Question {
             self.labels.names = (1..=commander.max(9)).map(|number| format!("L{number}")).collect();
             self.labels.names.insert(commander, "C".into());
         }
-        let named = self.labels.names.iter().position(|known| known == name);
-        named.map_or_else(|| read_id(name), |id| Ok(id as u16))
+
+        match self.labels.names.iter().position(|known| known == name) {
+            Some(id) => Ok(id as u16),
+            None => read_id(name),
+        }
     }
 
     /// Returns the keys that are set, with their values. The script is not among them.
@@ -262,30 +347,48 @@ impl Question {
 
     /// Returns the first key or kind of event that selects runs and is not one of `allowed`.
     pub fn key_other_than(&self, allowed: &[&str]) -> Option<&'static str> {
-        let keys = self.entries().filter(|(key, _)| key.section < Section::Budget);
+        let keys = self.entries().filter(|(key, _)| key.selects_runs());
         let mut names = keys.map(|(key, _)| key.name).chain(self.script.iter().map(Event::kind));
         names.find(|name| *name != "protocol" && !allowed.contains(name))
     }
 
     /// Returns the question's protocol and options as a user types them, without quotes.
     pub fn words(&self) -> Vec<String> {
-        let mut words = Vec::from_iter(self.subject.protocol.clone());
-        if let Some(command) = &self.node {
-            words.retain(|name| !name.starts_with(LIBRARY_PREFIX));
-            words.extend(["--node".into(), command.clone()]);
-        }
-        for (key, value) in
-            self.entries().filter(|(key, _)| !matches!(key.name, "protocol" | "title"))
+        self.arguments().concat()
+    }
+
+    /// Returns the [`words`](Self::words) in groups: the protocol, and each option with its value.
+    pub fn arguments(&self) -> Vec<Vec<String>> {
+        let mut arguments = Vec::new();
+
+        // The name of a library comes from its adapter, so the user does not type it.
+        if let Some(protocol) = &self.subject.protocol
+            && !(self.node.is_some() && protocol.starts_with(LIBRARY_PREFIX))
         {
+            arguments.push(vec![protocol.clone()]);
+        }
+        if let Some(command) = &self.node {
+            arguments.push(vec!["--node".into(), command.clone()]);
+        }
+
+        for (key, value) in self.entries() {
+            // These two keys have no option.
+            if matches!(key.name, "protocol" | "title") {
+                continue;
+            }
             for text in key.texts(&value).unwrap_or_default() {
-                words.push(key.option());
-                words.extend((key.arity != Arity::Flag).then_some(text));
+                let mut words = key.option();
+                if key.arity != Arity::Flag {
+                    words.push(text);
+                }
+                arguments.push(words);
             }
         }
-        words.extend(
-            self.script.iter().flat_map(|event| [format!("--{}", event.kind()), event.to_string()]),
-        );
-        words
+
+        for event in self.script.iter() {
+            arguments.push(vec![format!("--{}", event.kind()), event.to_string()]);
+        }
+        arguments
     }
 
     /// Returns the command with which a user can ask this question.
@@ -303,9 +406,12 @@ impl Display for Question {
 
 impl Serialize for Question {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let script = (!self.script.events.is_empty()).then(|| ("script", json!(self.script)));
-        let entries = self.entries().map(|(key, value)| (key.name, value)).chain(script);
-        to.collect_map(entries.chain([("method", self.method.word().into())]))
+        let mut entries = Vec::from_iter(self.entries().map(|(key, value)| (key.name, value)));
+        if !self.script.events.is_empty() {
+            entries.push(("script", json!(self.script)));
+        }
+        entries.push(("method", self.method.word().into()));
+        to.collect_map(entries)
     }
 }
 
@@ -314,7 +420,11 @@ impl<'d> Deserialize<'d> for Question {
     fn deserialize<D: Deserializer<'d>>(from: D) -> Result<Self, D::Error> {
         let mut entries = serde_json::Map::deserialize(from)?;
         let scenario = entries.get("protocol").and_then(Json::as_str).and_then(Self::scenario);
-        entries.retain(|key, _| key != "protocol" || scenario.is_none());
+        if scenario.is_some() {
+            entries.remove("protocol");
+        }
+
+        // The method is set first, so that it removes keys of the scenario and none that are given.
         let method = entries.get("method").and_then(|word| Method::from_word(word.as_str()?).ok());
         scenario
             .unwrap_or_default()

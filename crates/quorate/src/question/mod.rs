@@ -1,7 +1,11 @@
 //! What is asked: a protocol, a group, a model, bounds, a script and a budget.
 //!
-//! Each field is declared once. That gives its option, its key in a scenario and in JSON, and its
-//! help, which is its comment.
+//! A question holds only what the user has said. A field that is `None` or false was left open, and
+//! gets its default later, from the protocol's description.
+//!
+//! Each field is declared once, in `sections!`. That gives its *key*, which is its name in a
+//! scenario, in JSON and in Python, its option of the command line, and its help, which is its
+//! comment. The help is shown in all these places, so it names no option by its hyphens.
 
 mod keys;
 mod scenario;
@@ -15,13 +19,15 @@ use std::time::Duration;
 use quorate_kernel::{Faults, Group, Links, Process, Timing};
 use quorate_simulator::semantics::BitFlipProtection;
 
-pub use self::keys::{KEYS, Key, Section};
+pub use self::keys::{FLAG_GROUPS, FlagGroup, KEYS, Key, Section};
 pub use self::scenario::{Origin, SCENARIOS};
 use self::values::Field;
 pub use self::values::{Adversary, Arity, Bytes, Expect, Fairness, Max, Method, Shard, Values};
 pub use crate::keyword::Keyword;
 use crate::script::Script;
 
+/// Whether this build can share a search among machines, which needs the feature `hosts`.
+pub const HAS_HOSTS: bool = cfg!(feature = "hosts");
 /// The name of a library begins with this, so it is never taken for a protocol of the catalogue.
 pub(crate) const LIBRARY_PREFIX: &str = "library ";
 /// The largest number of processes of which every run is searched.
@@ -77,16 +83,20 @@ pub struct Question {
     pub node: Option<String>,
 }
 
-/// Declares the parts of a question, and a [`Key`] for each of their fields.
+/// Declares the parts of a question, and a [`Key`] for each of their fields. A field after
+/// `derived` has no key, so no user can set it.
 macro_rules! sections {
     ($($(#[$about:meta])+ $part:ident: $name:ident {
         $($(#[doc = $help:literal])+ $field:ident: $kind:ty = $placeholder:literal,)+
-    })+) => {
+    } $(derived { $(#[$derived_about:meta])+ $derived:ident: $derived_kind:ty, })?)+) => {
         $(
             $(#[$about])+
             #[derive(Clone, PartialEq, Eq, Debug, Default)]
             #[allow(rustdoc::broken_intra_doc_links)]
-            pub struct $name { $($(#[doc = $help])+ pub $field: $kind,)+ }
+            pub struct $name {
+                $($(#[doc = $help])+ pub $field: $kind,)+
+                $($(#[$derived_about])+ pub $derived: $derived_kind,)?
+            }
         )+
 
         fn fields() -> Vec<Key> {
@@ -107,9 +117,9 @@ macro_rules! sections {
 sections! {
     /// The size of the group.
     group: Size {
-        /// Number of processes [default: the fewest for f]
+        /// Number of processes [default: the fewest that tolerate f faults]
         n: Option<u16> = "N",
-        /// Faults tolerated [default: the most for n]
+        /// Number of processes that may fail [default: the most that n tolerates]
         f: Option<u16> = "F",
     }
 
@@ -119,30 +129,30 @@ sections! {
         ///
         /// `quorate list` prints the names of the protocols.
         protocol: Option<String> = "PROTOCOL|FILE",
-        /// How many values, or their names [default: 2]
+        /// Number of different input values, or their names [default: 2]
         values: Option<Values> = "K|NAME,...",
         /// Set a parameter of the protocol
         ///
         /// `quorate explain PROTOCOL` lists them.
         set: BTreeMap<String, String> = "KEY=VALUE",
-        /// Take the protocol with a known error
+        /// Plant a known bug in the protocol
         ///
         /// `quorate explain PROTOCOL` lists them.
         mutant: Option<String> = "NAME",
         /// The commander, the first king or the first leader [default: p0]
         commander: Option<Process> = "P",
-        /// Take the variant that signs its messages
+        /// Use the variant of the protocol that signs its messages
         signed: bool = "",
-        /// Rounds or ballots [default: the protocol's own]
+        /// Number of rounds, ballots or terms [default: the protocol's own]
         ///
-        /// With any, a check proves safety for all of them, or names the handler that stands in the
-        /// way. The protocol must keep them in the types `Ballot` or `Epoch`.
+        /// With any, a check proves safety for every number of them, or names the handler that
+        /// prevents the proof. The protocol must keep them in the types `Ballot` or `Epoch`.
         rounds: Option<Max<u16>> = "R|any",
         /// The value that each process proposes: 0,1,1,0
         ///
-        /// For generals: the order of the commander alone. On a network, - proposes nothing.
+        /// For generals, give only the commander's order. On a network, - means no proposal.
         inputs: Vec<String> = "V,V,...",
-        /// Requirements to check [default: all claimed ones]
+        /// Requirements (properties) to check [default: all that the protocol promises]
         ///
         /// To ask whether something can happen, require that it never does: 'never rule 3', or
         /// 'never accepted has 0 then accepted has 1'. A part is `rule ID`, `FIELD = DATA`,
@@ -156,32 +166,35 @@ sections! {
 
     /// What may fail. Every field binds every engine.
     model: Model {
-        /// How processes fail
+        /// How faulty processes behave [default: what the protocol is designed for]
         faults: Option<Faults> = "KIND",
-        /// Delays
+        /// How long messages can take [default: what the protocol is designed for]
+        ///
+        /// If synchronous, delays have a known bound. If asynchronous, they have none. With partial
+        /// synchrony, the bound holds only from some unknown time on, which is called GST.
         timing: Option<Timing> = "KIND",
-        /// Links
+        /// Whether the network can lose messages
         ///
         /// Strong links deliver every message. Reliable links may lose a message if an endpoint
         /// crashes. Lossy (fair-loss) links lose and duplicate messages, but deliver one that is
-        /// retransmitted for ever. With tcp they are lossy, keep the order and never duplicate, as
-        /// connections that break and are made again.
+        /// retransmitted for ever. With tcp, they keep the order and never duplicate, but may lose
+        /// messages, like connections that break and reconnect.
         links: Option<Links> = "KIND",
         /// Deliver the messages of each link in the order of sending
         fifo: bool = "",
-        /// Let links reorder messages, even if the protocol assumes that they do not
+        /// Links may reorder messages, even if the protocol assumes that they do not
         reorder: bool = "",
-        /// Deliver each message at most once over lossy links [default: any number of times]
+        /// Lossy links deliver each message at most once
         no_duplicates: bool = "",
-        /// Make the requests of time 0 before any message is delivered [default: at any time]
+        /// The first requests are made before any message is delivered
         requests_first: bool = "",
-        /// Let any processes but one make no request [default: all make theirs in the end]
+        /// A process may never make its request, as long as some process does
         optional_requests: bool = "",
-        /// Let a message of a process to itself travel like any other [default: it arrives at once]
+        /// A message to oneself is delayed like any other, and does not arrive at once
         queue_self_messages: bool = "",
-        /// Let no process restart, even if the protocol can recover
+        /// No process restarts, even if the protocol can recover
         crash_stop: bool = "",
-        /// Let a crash lose records that the disk had already acknowledged
+        /// A crash may lose writes that the disk had already acknowledged
         lossy_disks: bool = "",
         /// Largest number of bits that flip in a run, in states, messages and stored records
         max_flips: Option<Max<u16>> = "K|any",
@@ -197,33 +210,31 @@ sections! {
     /// The bounds of a check. If one is given, the others take their defaults, and the verdict
     /// states them all. If none is, the question is about every run.
     bounds: Bounds {
-        /// Largest number of timeouts before GST
+        /// Largest number of timeouts in a run, before the network becomes timely (GST)
         ///
-        /// The default is 2 beside `max-crashes` or `max-restarts`, and else the protocol's own. It
-        /// is raised while the search stays small. With any, `rounds` is at most 2 unless it is
-        /// given.
+        /// The default is 2 if crashes or restarts are bounded, and else the protocol's own. It is
+        /// raised while the search stays small. With any, the rounds default to at most 2.
         max_timeouts: Option<Max<u8>> = "K|any",
-        /// Largest number of crashes [default: f; one more if processes restart, and at least
-        /// `max-restarts`]
+        /// Largest number of crashes in a run [default: f, or f + 1 if processes restart]
         ///
-        /// It adds no crashes to the model: each one beyond `f` needs a restart.
+        /// The default is at least the number of restarts. At most f processes are down for good, so
+        /// each further crash needs a restart.
         max_crashes: Option<Max<u8>> = "K|any",
-        /// Largest number of restarts [default: 1 if processes restart, else 0]
+        /// Largest number of restarts in a run [default: 1 if processes restart, else 0]
         ///
-        /// With any, so are the crashes, and `rounds` is at most 2, unless those are given. For
-        /// safety that is often faster than a number.
+        /// With any, the crashes default to any too, and the rounds to at most 2. For safety, that is
+        /// often faster than a number.
         max_restarts: Option<Max<u8>> = "K|any",
         /// Largest number of messages from Byzantine processes [default: no limit]
         max_lies: Option<Max<u16>> = "K|any",
-        /// Largest number of messages that links lose; they duplicate none [default: no limit]
+        /// Largest number of lost messages in a run [default: no limit]
         ///
-        /// It implies `links = lossy`. Messages to and from a process that crashes do not count.
+        /// It implies lossy links without duplicates. Messages to and from a process that crashes do
+        /// not count.
         max_losses: Option<Max<u8>> = "K|any",
-        /// With `rounds = any`: largest number of entries in a log [default: raised from 1]
+        /// Largest number of log entries in a proof for any rounds [default: raised from 1]
         max_entries: Option<u16> = "K",
-        /// After GST: how often other timers may fire before a pending one must [default: 2]
-        ///
-        /// Between 1 and 15.
+        /// How often other timers may overtake a running timer after GST, 1 to 15 [default: 2]
         timer_ratio: Option<u8> = "K",
     }
 
@@ -231,23 +242,24 @@ sections! {
     search: Search {
         /// Prove it for every n and f, or find a size that breaks
         ///
-        /// For protocols whose handlers only count messages. With `n` or `f`, only the other
-        /// varies. With `set = THRESHOLD=?`, list the formulas for that threshold that are proved.
+        /// The protocol's handlers may only count messages. If n or f is given, only the other
+        /// varies. If a threshold is set to ?, the answer lists the formulas for it that are proved.
+        /// The option `plot` draws the result for each small n and f.
         all_sizes: bool = "",
-        /// Find the weakest bound n >= af + b that is proved, and a run just below it
+        /// Find the weakest bound n >= af + b that is proved, and a counterexample below it
         weakest_bound: bool = "",
-        /// Make only random and guided searches, with this share of the usual work
+        /// Only hunt for bugs, in random and guided runs, with this share of the usual work
         ///
-        /// It is for groups that are too large to search, and proves nothing. Unlike with `budget`,
-        /// the answer does not depend on the machine.
+        /// Use it if there are too many states for a proof. Unlike with a time budget, the answer
+        /// does not depend on the machine. The option `shard` splits the work among machines.
         guided: Option<u16> = "PERCENT",
         /// Compare states by 128-bit fingerprints [default: 64 bits]
         wide_fingerprints: bool = "",
         /// Explore every order of deliveries, even where they commute
         no_reduction: bool = "",
-        /// Let the adversary choose the results of coin flips in infinite runs [default: random]
+        /// Coin flips may be unlucky for ever, so that probability 1 is not enough
         adversarial_coins: bool = "",
-        /// Let any running timer fire, whatever its duration [default: only in the catalogue]
+        /// Any running timer may fire, whatever its duration, as in the built-in protocols
         untimed: bool = "",
         /// Disable symmetry reduction over processes and values
         no_symmetry: bool = "",
@@ -263,8 +275,8 @@ sections! {
         probabilities: Option<u16> = "R",
         /// How Byzantine processes are modelled [default: messages]
         ///
-        /// With messages, one sends anything that the receiver can distinguish. With twins, it is
-        /// two correct copies with one identity, each with its own input.
+        /// With messages, a Byzantine process may send anything. With twins, it is two correct
+        /// copies with one identity and different inputs, which is faster but misses some lies.
         adversary: Option<Adversary> = "KIND",
         /// Which infinite runs can violate liveness [default: weak]
         ///
@@ -299,29 +311,30 @@ sections! {
 
     /// The files that the engines read and write. A scenario cannot name them.
     files: Files {
-        /// Save an unfinished search to this file, also after Ctrl-C
+        /// Save an unfinished search to this file; if it exists, continue from it
         ///
-        /// For message-passing protocols. Without explicit bounds, the search uses the widest
-        /// default bounds.
+        /// The search is also saved after Ctrl-C. It must be of a message-passing protocol. Without
+        /// explicit bounds, it uses the widest default bounds.
         checkpoint: Option<PathBuf> = "FILE",
-        /// Continue the search that `checkpoint` saved to this file
-        resume: Option<PathBuf> = "FILE",
         /// Distribute the search over several machines: a file with one ADDRESS:PORT per line
         ///
         /// Start the same command once for each line. A process takes the first address on which it
-        /// can listen. Each has its own checkpoint, FILE.1, FILE.2 and so on, and `memory` is for
-        /// one process. Hosts trust each other: use a private network.
+        /// can listen. Each has its own checkpoint, FILE.1, FILE.2 and so on, and its own limit
+        /// on memory. Hosts trust each other: use a private network.
         hosts: Option<PathBuf> = "FILE",
-        /// With `all-sizes` or `rounds = any`: write a certificate for `quorate prove verify`
+        /// Write a proof for all sizes or any rounds to this file, for `quorate prove verify`
         certificate: Option<PathBuf> = "FILE",
-        /// With `all-sizes`: write the queries of the proof as SMT-LIB, for z3 or cvc5
+        /// Write the queries of a proof for all sizes as SMT-LIB, for z3 or cvc5
         smtlib: Option<PathBuf> = "FILE",
-        /// Plot as SVG: the distributions of a sweep, or with `all-sizes` n against f
+        /// Plot as SVG: the distributions of a sweep, or n against f in a proof for all sizes
         plot: Option<PathBuf> = "FILE",
         /// Save the statistics to this file; if it exists, resume from it
         results: Option<PathBuf> = "FILE",
         /// Merge the saved statistics of several shards, without executing runs
         merge: Vec<PathBuf> = "FILE",
+    } derived {
+        /// The checkpoint, if it existed when the question was asked. The search continues from it.
+        resume: Option<PathBuf>,
     }
 
     /// What changes only how the answer is shown.
@@ -376,16 +389,21 @@ impl Question {
     #[must_use]
     pub fn method(mut self, method: Method) -> Self {
         if method != Method::Check {
+            // A bound on losses implies links of this kind, which must outlast the bound.
             if self.bounds.max_losses.is_some() {
                 self.model.links.get_or_insert(Links::Lossy);
                 self.model.no_duplicates = true;
             }
             self.bounds = Bounds::default();
-            self.subject.rounds.take_if(|last| *last == Max::Any);
+            if self.has_any_rounds() {
+                self.subject.rounds = None;
+            }
             self.search = Search::default();
         }
+
         if method != Method::Sweep {
-            let shard = self.sweep.shard.filter(|_| self.search.guided.is_some());
+            // Besides a sweep, only a guided search has shards.
+            let shard = if self.search.guided.is_some() { self.sweep.shard } else { None };
             self.sweep = Sweep { shard, ..Sweep::default() };
         }
         Self { method, ..self }
@@ -424,7 +442,7 @@ impl Question {
         self
     }
 
-    /// Asks about links that keep the order, may lose and never repeat: TCP with reconnections.
+    /// Asks about links that keep the order, may lose and never duplicate: TCP with reconnections.
     #[must_use]
     pub fn tcp(self) -> Self {
         let model = Model { fifo: true, no_duplicates: true, ..self.model };
@@ -441,8 +459,22 @@ impl Question {
     /// Returns the question without its budget, files and labels, which select no runs.
     #[must_use]
     pub fn bare(&self) -> Self {
-        let (budget, files, labels) = (Budget::default(), Files::default(), Labels::default());
-        Self { budget, files, labels, origin: None, ..self.clone() }
+        Self {
+            budget: Budget::default(),
+            files: Files::default(),
+            labels: Labels::default(),
+            origin: None,
+            ..self.clone()
+        }
+    }
+
+    /// Returns the question that continues from its checkpoint, if that exists.
+    ///
+    /// This is decided once, before any work, because the search itself creates the file.
+    pub(crate) fn resuming(&self) -> Self {
+        let mut question = self.clone();
+        question.files.resume = self.files.existing_checkpoint();
+        question
     }
 
     /// Returns true if the question asks for a proof for all sizes, or for the weakest bound.
@@ -491,7 +523,26 @@ impl Bounds {
 impl Files {
     /// Returns true if a search is saved or resumed.
     pub(crate) fn has_checkpoint(&self) -> bool {
-        self.checkpoint.is_some() || self.resume.is_some()
+        self.checkpoint.is_some()
+    }
+
+    /// Returns the checkpoint if an earlier search has written it.
+    fn existing_checkpoint(&self) -> Option<PathBuf> {
+        let path = self.checkpoint.clone()?;
+        let exists = match &self.hosts {
+            None => path.exists(),
+            // Host K writes FILE.K, and does not know its number before it has connected. A list of
+            // hosts that cannot be read is reported when the hosts connect.
+            Some(hosts) => {
+                let most_hosts = std::fs::read_to_string(hosts).ok()?.lines().count();
+                (1..=most_hosts).any(|host| {
+                    let mut name = path.clone().into_os_string();
+                    name.push(format!(".{host}"));
+                    PathBuf::from(name).exists()
+                })
+            }
+        };
+        exists.then_some(path)
     }
 
     /// Returns true if a search is shared with another process, earlier, later or on another host.

@@ -1,4 +1,8 @@
 //! Scenarios: questions as TOML files.
+//!
+//! A scenario has the same keys as the command line has options, as in `protocol = "om"` and
+//! `n = 4`. It may come from a stranger, so it cannot name a file to read or write. Every error in
+//! it is reported with its line and column.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -31,11 +35,15 @@ pub struct Origin {
 impl Origin {
     /// Turns an error of the question into one of the file, if only the file can be its cause.
     pub(crate) fn locate(&self, error: Error) -> Error {
-        let (Error::Question { key, .. }, false) = (&error, self.is_changed) else {
+        let Error::Question { key, .. } = &error else { return error };
+        if self.is_changed {
             return error;
+        }
+
+        let place = match key.and_then(|key| self.places.get(key)) {
+            Some((line, column)) => format!(":{line}:{column}"),
+            None => String::new(),
         };
-        let place = key.and_then(|key| self.places.get(key));
-        let place = place.map(|(line, column)| format!(":{line}:{column}")).unwrap_or_default();
         Error::Scenario { place: format!("{}{place}", self.name), source: Box::new(error) }
     }
 }
@@ -49,9 +57,15 @@ fn place(text: &str, offset: usize) -> (usize, usize) {
 
 /// Returns what a key takes in a file, if that is not text. Only options write everything as text.
 fn shape(key: &Key, question: &Question) -> Option<&'static str> {
-    let is_number =
-        key.name != "memory" && (key.write)(question).is_some_and(|value| value.is_number());
-    is_number.then_some("a number").or((key.arity == Arity::Many).then_some("a list"))
+    // An amount of memory is written as a number, but may be given as a text such as "4G".
+    let is_number = (key.write)(question).is_some_and(|value| value.is_number());
+    if is_number && key.name != "memory" {
+        Some("a number")
+    } else if key.arity == Arity::Many {
+        Some("a list")
+    } else {
+        None
+    }
 }
 
 impl Question {
@@ -77,17 +91,18 @@ impl Question {
             let scenario = if has_scenarios { Self::scenario(name) } else { None };
             return Ok(scenario.unwrap_or_else(|| Self::default().protocol(name)));
         };
+
         let text = std::fs::read_to_string(name).map_err(|error| {
-            let stem = stem
-                .rsplit('/')
-                .next()
-                .filter(|stem| catalogue.has_built_in() && Self::scenario(stem).is_some());
-            let Some(stem) = stem else { return Error::reading(name)(error) };
+            let stem = stem.rsplit('/').next().unwrap_or(stem);
+            if !catalogue.has_built_in() || Self::scenario(stem).is_none() {
+                return Error::reading(name)(error);
+            }
             Error::File(format!(
                 "{name} cannot be read: {error}; a scenario of this name is built in: take {stem} \
                  alone"
             ))
         })?;
+
         let question = Self::from_toml(name, &text)?;
         match question.subject.protocol {
             Some(_) => Ok(question),
@@ -104,47 +119,55 @@ impl Question {
     pub fn from_toml(name: &str, text: &str) -> Result<Self> {
         let wrong = |offset: usize, what: &str| {
             let (line, column) = place(text, offset);
-            let (source, indent) =
-                (text.lines().nth(line - 1).unwrap_or_default(), " ".repeat(column - 1));
+            let source = text.lines().nth(line - 1).unwrap_or_default();
+            let indent = " ".repeat(column - 1);
             Error::File(format!("{name}:{line}:{column}: {what}\n  {source}\n  {indent}^"))
         };
+
+        // Events keep the order of the file, but keys on which others depend are read first.
         let table: BTreeMap<Spanned<String>, Json> = toml::from_str(text)
             .map_err(|error| wrong(error.span().map_or(0, |span| span.start), error.message()))?;
         let mut entries: Vec<_> = table.into_iter().collect();
         entries.sort_by_key(|(key, _)| (precedence(key.get_ref()), key.span().start));
-        let (mut question, mut places) = (Self::default(), BTreeMap::new());
+
+        let mut question = Self::default();
+        let mut places = BTreeMap::new();
         for (key, value) in entries {
             // An error points at the value, unless the key is unknown.
-            let (span, known) = (key.span(), Key::find(key.get_ref()).ok());
-            let rest = text[span.end..].trim_start_matches([' ', '=', '.']);
-            let (offset, key) =
-                (known.map_or(span.start, |_| text.len() - rest.len()), key.into_inner());
+            let span = key.span();
+            let key = key.into_inner();
+            let known = Key::find(&key).ok();
+            let offset = match known {
+                Some(_) => text.len() - text[span.end..].trim_start_matches([' ', '=', '.']).len(),
+                None => span.start,
+            };
+
             question.read_entry(&key, &value).map_err(|error| wrong(offset, &error.to_string()))?;
-            if let Some(shape) =
-                known.filter(|_| value.is_string()).and_then(|key| shape(key, &question))
+            if value.is_string()
+                && let Some(shape) = known.and_then(|known| shape(known, &question))
             {
-                return Err(wrong(
-                    offset,
-                    &format!("{key} takes {shape}, and not the text {value}"),
-                ));
+                let what = format!("{key} takes {shape}, and not the text {value}");
+                return Err(wrong(offset, &what));
             }
             if question.files != Files::default() || key == "method" {
-                return Err(wrong(
-                    offset,
-                    "a scenario names no files and no method: its command does",
-                ));
+                let what = "a scenario names no files and no method: its command does";
+                return Err(wrong(offset, what));
             }
-            let inner = value
-                .as_object()
-                .filter(|_| key == "search")
-                .map(|table| table.keys().cloned().collect());
-            for key in inner.unwrap_or_else(|| vec![key]) {
-                let name = Key::find(&key).map_or(&*key, |known| known.name);
+
+            // TOML itself refuses a key that is given twice, but not once by its alias, and not
+            // once in the table `search`.
+            let given_keys = match &value {
+                Json::Object(table) if key == "search" => table.keys().cloned().collect(),
+                _ => vec![key],
+            };
+            for given in given_keys {
+                let name = Key::find(&given).map_or(&*given, |known| known.name);
                 if places.insert(name.to_owned(), place(text, offset)).is_some() {
                     return Err(wrong(offset, &format!("{name} is given twice")));
                 }
             }
         }
+
         Ok(Self {
             origin: Some(Origin { name: name.into(), places, is_changed: false }),
             ..question
@@ -155,7 +178,9 @@ impl Question {
     pub fn to_toml(&self) -> String {
         let mut entries: Vec<_> =
             self.entries().filter(|(key, _)| key.section != Section::Files).collect();
+        // The title and the protocol come first, since a reader looks for those.
         entries.sort_by_key(|(key, _)| (key.name != "title", key.name != "protocol"));
+
         let mut out = String::new();
         for (key, value) in entries {
             let value = toml::Value::try_from(&value).unwrap_or_else(|_| value.to_string().into());

@@ -1,4 +1,7 @@
 //! The types of a question's fields, and how each is read and written.
+//!
+//! A field is read from the text that a user has typed, and written as JSON. Reading what was
+//! written gives the same value again, which is what makes a `reproduce:` line work.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -9,11 +12,10 @@ use std::time::Duration;
 use quorate_kernel::{Faults, Links, Process, Timing};
 use quorate_simulator::semantics::BitFlipProtection;
 use quorate_trace::text::{read_bytes, read_time, split_outside};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use crate::keyword::{Keyword, read_number};
 use crate::script::{Strategy, read_id};
-use serde_json::json;
 
 /// How many values a key takes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -66,6 +68,7 @@ optional! {
     // The numbers of TOML and JavaScript have fewer than 64 bits.
     u64: |text| read_number(text, u64::MAX),
         |number| if *number < 1 << 53 { json!(number) } else { json!(number.to_string()) };
+    // The engines take the largest `u8` to mean "any", so it is no valid count.
     Max<u8>: |text| Max::read(text, u8::MAX - 1),
         |max| max.count().map_or(json!("any"), Json::from);
     Max<u16>: |text| Max::read(text, u16::MAX),
@@ -152,8 +155,10 @@ impl Field for Option<Values> {
     const ARITY: Arity = Arity::List;
 
     fn read(&mut self, text: &str) -> Result<(), String> {
-        let count = text.trim().parse();
-        *self = Some(count.map_or_else(|_| Values::Names(read_list(text)), Values::Count));
+        *self = Some(match text.trim().parse() {
+            Ok(count) => Values::Count(count),
+            Err(_) => Values::Names(read_list(text)),
+        });
         Ok(())
     }
 
@@ -238,6 +243,7 @@ impl<K: Keyword> Field for Option<K> {
     }
 }
 
+/// Implements [`Keyword`] for enums, from a noun and a word for each variant.
 macro_rules! keywords {
     ($($kind:ty, $noun:literal: $($variant:ident $word:literal),+;)*) => { $(
         impl Keyword for $kind {

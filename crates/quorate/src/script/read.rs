@@ -77,7 +77,7 @@ pub(crate) const KINDS: &[(&str, &str, &str)] = &[
         "Drop a message at its receiver (receive omission): p3@2:p1\n\n\
          With p3@2:p1, p3 does not receive the message of p1 in round 2. In a timed run, 'p1>p3#2' \
          drops message 2 from p1 to p3, counting from 0; =3ms says when.\n\n\
-         In rounds with `links = lossy`, the link loses the message, and no process is faulty.",
+         In rounds with lossy links, the link loses the message, and no process is faulty.",
     ),
     (
         "request",
@@ -105,7 +105,7 @@ pub(crate) const KINDS: &[(&str, &str, &str)] = &[
     (
         "timeout",
         "P#K=TIME",
-        "Set the length of timer K of a process: 'p1#2=5ms', or =never. `budget` limits a search",
+        "Set the length of timer K of a process: 'p1#2=5ms', or =never. A budget limits a search",
     ),
     ("delay", "TIME[..TIME]", "Delay of messages: 5ms, or 1ms..10ms"),
     ("delay-bound", "TIME", "Bound on delays that timers rely on [default: the largest delay]"),

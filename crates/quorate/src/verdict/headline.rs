@@ -1,27 +1,42 @@
-//! The first line of a verdict. It is short, and the lines that follow say the rest.
+//! The first line of a verdict, which has at most 100 characters.
+//!
+//! After the word of the outcome, it has three parts. In `proved within bounds: agreement (paxos,
+//! n = 3, f = 1)`, the *qualifier* is ` within bounds`, the *claim* is `: agreement`, and the
+//! *subject* is the text in parentheses. Each part has several forms, from the most detailed to the
+//! shortest, and the line takes the most detailed ones that fit. The lines that follow say the
+//! rest.
 
 use quorate_trace::Outcome;
 
 use crate::note::except_for;
 use crate::phrase::{assumed, count, each};
-use crate::verdict::{AllSizes, Note, Report, Statistics};
+use crate::verdict::{AllSizes, Note, Report};
 
 /// The most characters of the first line.
 const WIDTH: usize = 100;
 
+/// A first line without the word of its outcome.
+pub(super) struct Headline {
+    text: String,
+    /// Whether the line had room for the most detailed form of the claim.
+    pub(super) has_whole_claim: bool,
+}
+
 /// Returns a text with at most `room` characters. Dots stand for what is left out of its middle.
 fn shortened(text: &str, room: usize) -> String {
-    let all = Vec::from_iter(text.chars());
-    if all.len() <= room {
+    let characters = Vec::from_iter(text.chars());
+    if characters.len() <= room {
         return text.into();
     }
-    let (start, end) = (&all[..(room - 3) / 2], &all[all.len() - (room - 2) / 2..]);
+
+    let start = &characters[..(room - 3) / 2];
+    let end = &characters[characters.len() - (room - 2) / 2..];
     format!("{}...{}", String::from_iter(start), String::from_iter(end))
 }
 
 impl Report {
     /// Returns the outcome whose word begins the first line. A proof within bounds is said first,
-    /// even if other requirements are only sampled.
+    /// even if other requirements were only tested in random runs.
     pub fn leading_outcome(&self) -> Outcome {
         let is_partly_proved = self.proof.is_some() && self.outcome == Outcome::NoViolation;
         if is_partly_proved { Outcome::Proved } else { self.outcome }
@@ -31,192 +46,234 @@ impl Report {
     /// requirements, and in parentheses the protocol and the group. With that word it has at most
     /// 100 characters.
     pub fn headline(&self) -> String {
-        self.fitted().0
+        self.fitted().text
     }
 
-    /// Returns the most detailed headline that fits, and whether it has the whole claim.
-    pub(super) fn fitted(&self) -> (String, bool) {
+    /// Returns true unless the first line only counts the requirements, or names sizes instead.
+    pub fn headline_names_requirements(&self) -> bool {
+        self.fitted().has_whole_claim && self.statistics.all_sizes.is_none()
+    }
+
+    /// Returns the most detailed headline that fits.
+    ///
+    /// The loops say what is given up first: the second assumption of an "only if", then the names
+    /// in the claim, then the rest of the qualifier, and last the long form of the subject.
+    pub(super) fn fitted(&self) -> Headline {
         let room = WIDTH - self.leading_outcome().word().len();
-        let (claims, conditions, subjects) = (self.claims(), self.conditions(), self.subjects());
-        let fits = |text: &String| text.chars().count() <= room;
-        // The reader needs the first condition of a proof more than the names of its requirements.
+        let qualifiers = self.qualifiers();
+        let subjects = self.subjects();
+
+        // The reader needs the first assumption of a proof more than the names of its requirements.
         // Without any claim, the next line names the requirements.
-        let claims = Vec::from_iter(
-            claims.into_iter().chain((!self.extent.only_if.is_empty()).then(String::new)),
-        );
+        let mut claims = self.claims();
+        if !self.extent.only_if.is_empty() {
+            claims.push(String::new());
+        }
+
         for subject in &subjects {
-            for conditions in conditions.chunks(2) {
-                for (at, claim) in claims.iter().enumerate() {
-                    let mut all =
-                        conditions.iter().map(|first| format!("{first}{claim} {subject}"));
-                    if let Some(text) = all.find(fits) {
-                        return (text, at == 0);
+            // The two forms of a pair differ only in whether they name every assumption.
+            for pair in qualifiers.chunks(2) {
+                for (index, claim) in claims.iter().enumerate() {
+                    for qualifier in pair {
+                        let text = format!("{qualifier}{claim} {subject}");
+                        if text.chars().count() <= room {
+                            return Headline { text, has_whole_claim: index == 0 };
+                        }
                     }
                 }
             }
         }
-        let [condition, claim, subject] =
-            [conditions, claims, subjects].map(|mut all| all.pop().unwrap_or_default());
-        let subject = shortened(
-            &subject,
-            (room / 2).max(room.saturating_sub(condition.len() + claim.len() + 1)),
-        );
-        (
-            format!(
-                "{} {subject}",
-                shortened(&(condition + &claim), room - subject.chars().count() - 1)
-            ),
-            false,
-        )
+
+        // Some name is very long. The subject gets at least half of the line, and both halves lose
+        // their middle if they must.
+        let [qualifier, claim, subject] =
+            [qualifiers, claims, subjects].map(|mut forms| forms.pop().unwrap_or_default());
+        let start = qualifier + &claim;
+        let subject = shortened(&subject, (room / 2).max(room.saturating_sub(start.len() + 1)));
+        let start = shortened(&start, room - subject.chars().count() - 1);
+        Headline { text: format!("{start} {subject}"), has_whole_claim: false }
     }
 
-    /// Returns the words that limit a proof, from the most detailed to the shortest.
-    fn conditions(&self) -> Vec<String> {
-        let (extent, is_proved) = (&self.extent, self.leading_outcome() == Outcome::Proved);
-        let ballots = self.asked.descriptor.ballots;
-        let for_all = format!(" for all {ballots}");
-        let rules =
+    /// Returns the forms of the words that say how far a proof goes. If the proof needs an
+    /// assumption that nobody has declared, every form has "only if".
+    fn qualifiers(&self) -> Vec<String> {
+        let extent = &self.extent;
+        let is_proved = self.leading_outcome() == Outcome::Proved;
+        let is_bounded = is_proved && extent.is_within_bounds;
+        let needed =
             Vec::from_iter(extent.only_if.iter().map(|condition| assumed(condition.assumption)));
 
-        // A known counterexample matters more than a bound, so the bound then follows the rule.
-        let is_bounded = extent.is_within_bounds && is_proved;
-        let end = if is_bounded { ", within bounds" } else { "" };
-        let limits = [
-            (extent.unbounded.contains(&ballots), for_all.as_str()),
-            (is_bounded && rules.is_empty(), " within bounds"),
-            (extent.is_probabilistic, " with probability 1"),
-        ];
-        let start =
-            each(limits.iter().filter(|(is_so, _)| *is_so && is_proved), ",", |(_, text)| {
-                (*text).to_owned()
-            });
+        let mut parts = Vec::new();
+        let ballots = self.asked.descriptor.ballots;
+        if is_proved && extent.unbounded.contains(&ballots) {
+            parts.push(format!(" for all {ballots}"));
+        }
+        if is_bounded && needed.is_empty() {
+            parts.push(" within bounds".into());
+        }
+        if is_proved && extent.is_probabilistic {
+            parts.push(" with probability 1".into());
+        }
 
-        let (named, abridged, counted) = match rules[..] {
-            [] => return vec![start],
-            [rule] => (rule.to_owned(), rule.to_owned(), "a rule holds".to_owned()),
+        let (named, abridged, counted) = match needed[..] {
+            [] => return vec![parts.join(",")],
+            [only] => (only.to_owned(), only.to_owned(), "a rule holds".to_owned()),
             [first, ..] => (
-                rules.join(" and "),
+                needed.join(" and "),
                 format!("{first}, and more"),
-                format!("{} rules hold", rules.len()),
+                format!("{} rules hold", needed.len()),
             ),
         };
-        // The line `only up to` has the bounds too, so they give way to the name of the rule.
-        let only_if = format!("{start}{} only if", if start.is_empty() { "" } else { "," });
+        parts.push(" only if".into());
+        let start = parts.join(",");
+
+        // A known counterexample matters more than a bound. So the bound follows the assumption,
+        // and gives way to its name, since the line `only up to` has the bounds too.
+        let end = if is_bounded { ", within bounds" } else { "" };
         vec![
-            format!("{only_if} {named}{end}"),
-            format!("{only_if} {abridged}{end}"),
-            format!("{only_if} {named}"),
-            format!("{only_if} {abridged}"),
-            format!("{only_if} {counted}{end}"),
+            format!("{start} {named}{end}"),
+            format!("{start} {abridged}{end}"),
+            format!("{start} {named}"),
+            format!("{start} {abridged}"),
+            format!("{start} {counted}{end}"),
         ]
     }
 
-    /// Returns the protocol and the group in parentheses, in a long and a short form.
+    /// Returns the protocol and the group in parentheses, in a long and a short form. If a clean
+    /// check has not done all its work, both say so, because the rest might have found a bug.
     fn subjects(&self) -> Vec<String> {
         let subject = self.subject();
-        let has_size = self.statistics.all_sizes.is_none() || self.shown.is_some();
-        let size = if has_size {
+        let size = if self.statistics.all_sizes.is_none() || self.shown.is_some() {
             format!(", n = {}, f = {}", subject.group.n, subject.group.f)
         } else {
             String::new()
         };
-        let is_short = self.cut_short.is_some() && self.is_clean();
+
         // The line has no room for the folders of a Python file.
-        let name = subject.descriptor.name;
-        let name = name.rsplit('/').next().filter(|file| file.contains(".py")).unwrap_or(name);
-        let forms = [(" with the error ", ", but the plan was cut short"), (" ", ", cut short")];
-        let text = |(before, short): (&str, &str)| {
-            let mutant = each(&subject.mutant, "", |mutant| format!("{before}{}", mutant.id));
-            format!("({name}{mutant}{size}){}", if is_short { short } else { "" })
+        let name = match subject.descriptor.name.rsplit_once('/') {
+            Some((_, file)) if file.contains(".py") => file,
+            _ => subject.descriptor.name,
         };
-        forms.map(text).into()
+
+        let is_cut_short = self.cut_short.is_some() && self.is_clean();
+        let mut forms = Vec::new();
+        for (before_mutant, warning) in
+            [(" with the bug ", ", but the check was cut short"), (" ", ", cut short")]
+        {
+            let mutant = each(&subject.mutant, "", |bug| format!("{before_mutant}{}", bug.id));
+            let warning = if is_cut_short { warning } else { "" };
+            forms.push(format!("({name}{mutant}{size}){warning}"));
+        }
+        forms
     }
 
     /// Returns what the outcome is said of, in full and then in shorter forms.
     pub(super) fn claims(&self) -> Vec<String> {
-        let Statistics { search, all_sizes, runs, long_runs, .. } = &self.statistics;
-        let claim = match (self.violation(), all_sizes, self.leading_outcome()) {
-            (Some(broken), ..)
-                if self.is_promised(&broken.required) || broken.required.asks_if_reachable =>
-            {
-                format!(": {}", broken.required.name)
+        if let Some(broken) = self.violation() {
+            let name = broken.required.name;
+            if self.is_promised(&broken.required) || broken.required.asks_if_reachable {
+                return vec![format!(": {name}")];
             }
-            (Some(broken), ..) => {
-                let name = broken.required.name;
-                return vec![
-                    format!(" (not promised here): {name}"),
-                    format!(" (unpromised): {name}"),
-                ];
+            return vec![format!(" (not promised here): {name}"), format!(" (unpromised): {name}")];
+        }
+        if let Some(all_sizes) = &self.statistics.all_sizes {
+            return vec![self.claim_of_sizes(all_sizes)];
+        }
+
+        match self.leading_outcome() {
+            outcome @ (Outcome::Proved | Outcome::NotTested) => {
+                let names = self.names(outcome);
+                let total = count(self.requirements.len() as u64, "requirement");
+                let counted = if names.len() < self.requirements.len() {
+                    format!(": {} of {total}", names.len())
+                } else {
+                    format!(": {total}")
+                };
+                vec![format!(": {}", names.join(", ")), counted]
             }
-            (_, Some(all_sizes), _) => self.claim_of_sizes(all_sizes),
-            (.., outcome @ (Outcome::Proved | Outcome::NotTested)) => {
-                let (names, all) = (self.names(outcome), self.requirements.len());
-                let whole = format!(": {}", names.join(", "));
-                if names.len() < all {
-                    return vec![
-                        whole,
-                        format!(": {} of {}", names.len(), count(all as u64, "requirement")),
-                    ];
-                }
-                // If the names do not fit, the next line has all of them.
-                return vec![whole, format!(": {}", count(all as u64, "requirement"))];
-            }
-            (.., Outcome::Holds) => format!(
-                ": this run{}",
-                each(&self.notes, "", |note| match note {
-                    Note::Followed { events, skipped } if !skipped.is_empty() =>
-                        format!(", without {} of the trace's {events} events", skipped.len()),
-                    _ => String::new(),
-                })
-            ),
-            (.., Outcome::NoViolation)
-                if self.asked.capabilities.has_opaque_states() && *long_runs > 0 =>
-            {
-                " in a guided search (not a proof)".into()
-            }
-            (.., Outcome::NoViolation) => {
-                match search.as_ref().map(|search| (search.runs, count(search.states, "state"))) {
-                    Some((None, states)) if *runs > 0 => {
-                        format!(" in {states} and {}", count(*runs, "run"))
-                    }
-                    Some((None, states)) => format!(" in {states}"),
-                    search => format!(
-                        " in {} (not a proof)",
-                        count(search.and_then(|counts| counts.0).unwrap_or((*runs).into()), "run")
-                    ),
-                }
-            }
-            _ => String::new(),
-        };
-        vec![claim]
+            Outcome::Holds => vec![self.claim_of_run()],
+            Outcome::NoViolation => vec![self.claim_of_samples()],
+            Outcome::Violated | Outcome::Inconclusive => vec![String::new()],
+        }
     }
 
-    fn claim_of_sizes(&self, all: &AllSizes) -> String {
-        let (sizes, except, is_proved) =
-            (all.sizes, except_for(&all.uncovered), self.outcome == Outcome::Proved);
-        let start = if is_proved { "" } else { ": proved" };
-        match (&all.threshold, all.proved) {
-            (Some((key, _)), None) => format!(": no formula for {key} is proved for {sizes}"),
-            (Some((key, formulas)), _) => {
-                format!("{start} for {sizes}{except} with {key} = {}", formulas.join(" or "))
-            }
-            (_, None) if self.cut_short.is_some() => ": the budget is spent".into(),
-            (_, None)
-                if self
-                    .requirements
-                    .iter()
-                    .all(|judgment| all.uncovered.contains(&judgment.required.name)) =>
+    /// Returns the claim of a single run. A replay that had to skip events says so, since its
+    /// verdict is then about another run than the saved one.
+    fn claim_of_run(&self) -> String {
+        for note in &self.notes {
+            if let Note::Followed { events, skipped } = note
+                && !skipped.is_empty()
             {
-                format!(": no proof for all sizes can cover {}", all.uncovered.join(", "))
+                return format!(
+                    ": this run, without {} of the trace's {events} events",
+                    skipped.len()
+                );
             }
-            (_, None) => format!(": no proof for {sizes}"),
-            (_, Some(proved)) if proved != sizes => format!(": proved only for {proved}"),
-            _ if !all.is_of_quorums => format!("{start} for {sizes}{except}"),
-            _ if is_proved => format!(
-                " for {sizes}, of the quorums alone: {}",
-                self.names(Outcome::Proved).join(", ")
-            ),
-            _ => format!(": the quorums are proved for {sizes}, and that is all"),
+        }
+        ": this run".into()
+    }
+
+    /// Returns the claim of a verdict without a violation and without a proof: the work done.
+    fn claim_of_samples(&self) -> String {
+        let statistics = &self.statistics;
+        if self.asked.capabilities.has_opaque_states() && statistics.long_runs > 0 {
+            return " in a guided search (not a proof)".into();
+        }
+
+        // A search on a network counts states, and one in synchronous rounds counts runs.
+        let runs = match &statistics.search {
+            None => statistics.runs.into(),
+            Some(search) => match search.runs {
+                Some(runs) => runs,
+                None if statistics.runs == 0 => {
+                    return format!(" in {}", count(search.states, "state"));
+                }
+                None => {
+                    let states = count(search.states, "state");
+                    return format!(" in {states} and {}", count(statistics.runs, "run"));
+                }
+            },
+        };
+        format!(" in {} (not a proof)", count(runs, "run"))
+    }
+
+    /// Returns the claim of a proof for all sizes. If the outcome is inconclusive, it says which
+    /// part is proved, or why none is.
+    fn claim_of_sizes(&self, proof: &AllSizes) -> String {
+        let sizes = proof.sizes;
+        let except = except_for(&proof.uncovered);
+        let is_proved = self.outcome == Outcome::Proved;
+        let start = if is_proved { "" } else { ": proved" };
+
+        // The question has left a threshold open, and asks which formulas for it are safe.
+        if let Some((key, formulas)) = &proof.threshold {
+            if proof.proved.is_none() {
+                return format!(": no formula for {key} is proved for {sizes}");
+            }
+            return format!("{start} for {sizes}{except} with {key} = {}", formulas.join(" or "));
+        }
+
+        let Some(proved) = proof.proved else {
+            if self.cut_short.is_some() {
+                return ": the budget is spent".into();
+            }
+            let mut names = self.requirements.iter().map(|judgment| judgment.required.name);
+            if names.all(|name| proof.uncovered.contains(&name)) {
+                let uncovered = proof.uncovered.join(", ");
+                return format!(": no proof for all sizes can cover {uncovered}");
+            }
+            return format!(": no proof for {sizes}");
+        };
+
+        if proved != sizes {
+            format!(": proved only for {proved}")
+        } else if !proof.is_of_quorums {
+            format!("{start} for {sizes}{except}")
+        } else if is_proved {
+            let names = self.names(Outcome::Proved).join(", ");
+            format!(" for {sizes}, of the quorums alone: {names}")
+        } else {
+            format!(": the quorums are proved for {sizes}, and that is all")
         }
     }
 }

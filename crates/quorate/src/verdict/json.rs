@@ -57,7 +57,7 @@ impl Report {
             "rules": Json::from_iter(rules),
             "slowest": Json::from_iter(slowest),
 
-            "notes": Json::from_iter(self.notes.iter().map(Note::to_string)),
+            "notes": Json::from_iter(self.notes.iter().map(Note::with_advice)),
             "seed": self.asked.seed(),
             "reproduce": self.reproduce(),
             "run": self.found_run().map(|question| question.command()),

@@ -1,4 +1,12 @@
 //! What a verdict says, and its forms as text and as JSON.
+//!
+//! The judge decides the outcomes, and puts them into a [`Report`]. This module adds what a reader
+//! needs beside them: the statistics, the notes, and the commands that give the verdict again.
+//! Nothing here changes an outcome.
+//!
+//! A report knows two experiments. `asked` is that of the user's question. The *subject* is the one
+//! that the first line names. They differ if the counterexample that is *shown* was found in another
+//! configuration, for example with more processes.
 
 mod extent;
 mod headline;
@@ -8,7 +16,7 @@ mod summary;
 use std::sync::Arc;
 
 use quorate_catalogue::capabilities::Origin;
-use quorate_kernel::{Group, Problem as _, Process, Timing};
+use quorate_kernel::{Claim, Group, Problem as _, Process, Timing};
 use quorate_problems::Consensus;
 use quorate_simulator::RunPlan;
 use quorate_simulator::semantics::SystemModel;
@@ -16,11 +24,12 @@ use quorate_trace::{Outcome, Trace};
 
 pub use self::extent::Extent;
 pub use self::json::runs_json;
-pub use self::summary::Line;
+pub use self::summary::{Line, Topic};
 pub use crate::evidence::Condition;
 use crate::evidence::{Evidence, Scope, Stop};
 use crate::experiment::{Ambiguity, Experiment, Required};
-pub use crate::note::{Note, Survival};
+pub use crate::note::{Note, Survival, Weight};
+pub use crate::phrase::abridged;
 use crate::question::{Bounds, Method, Question, SWEEP_RUNS, Sweep};
 use crate::run::{Run, Witness};
 pub use crate::statistics::{
@@ -110,13 +119,18 @@ impl Report {
     /// Returns what the verdict's first line names: the experiment of the violation, or else the
     /// asked one.
     pub fn subject(&self) -> &Experiment {
-        self.shown.and(self.run.as_ref()).map_or(&self.asked, |run| &run.experiment)
+        match &self.run {
+            Some(run) if self.shown.is_some() => &run.experiment,
+            _ => &self.asked,
+        }
     }
 
     /// Returns the command that gives this verdict again.
     pub fn reproduce(&self) -> String {
         // A replayed run has the command that made it.
-        if let Some(trace) = self.trace().filter(|trace| !trace.header.reproduce.is_empty()) {
+        if let Some(trace) = self.trace()
+            && !trace.header.reproduce.is_empty()
+        {
             return trace.header.reproduce.clone();
         }
         self.again().command()
@@ -124,88 +138,178 @@ impl Report {
 
     /// Returns the question that gives this verdict again, unless it is that of a replay.
     pub fn again(&self) -> Question {
-        let (asked, mut again) = (
-            &self.asked.question,
-            Question { bounds: self.bounds.clone(), ..self.asked.explicit() },
-        );
-        if let Some(origin) = asked.origin.as_ref().filter(|origin| !origin.is_changed) {
-            again = Question::default().method(asked.method).protocol(&origin.name);
-            again.node.clone_from(&asked.node);
-        }
-        // The budget decides how much the guided searches do.
-        again.budget.budget = asked
-            .budget
-            .budget
-            .filter(|_| asked.method == Method::Check && !self.asked.is_bounded());
-        if let Some(seed) = self.statistics.sweep.as_ref().and_then(|sweep| sweep.first_failure) {
+        let asked = &self.asked.question;
+        let mut again = match &asked.origin {
+            // The name of a scenario is shorter than its options.
+            Some(origin) if !origin.is_changed => Question {
+                node: asked.node.clone(),
+                ..Question::default().method(asked.method).protocol(&origin.name)
+            },
+            _ => Question { bounds: self.bounds.clone(), ..self.asked.explicit() },
+        };
+
+        // In a check without bounds, the budget decides how much the guided searches do.
+        let needs_budget = asked.method == Method::Check && !self.asked.is_bounded();
+        again.budget.budget = if needs_budget { asked.budget.budget } else { None };
+
+        // A sweep must be long enough to reach the seed that failed.
+        if let Some(seed) = self.first_failing_seed() {
             let needed = seed.wrapping_sub(self.asked.seed()).saturating_add(1);
-            again.sweep.runs = again.sweep.runs.or((needed > SWEEP_RUNS).then_some(needed));
+            if again.sweep.runs.is_none() && needed > SWEEP_RUNS {
+                again.sweep.runs = Some(needed);
+            }
         }
         again
     }
 
-    /// Returns the shortest question that gives the run which a check or a sweep has found.
-    pub fn found_run(&self) -> Option<Question> {
-        let run = self.run.as_ref().filter(|_| self.asked.question.method != Method::Run)?;
-        let Some(seed) = self.statistics.sweep.as_ref().and_then(|sweep| sweep.first_failure)
-        else {
-            return run.trace.as_ref().and_then(|_| run.question().ok());
-        };
-        let sweep =
-            Sweep { no_minimise: self.asked.question.sweep.no_minimise, ..Sweep::default() };
-        Some(Question { sweep, ..self.asked.explicit() }.seed(seed).runs(1))
+    fn first_failing_seed(&self) -> Option<u64> {
+        self.statistics.sweep.as_ref()?.first_failure
     }
 
-    /// Adds the statistics and the notes. Of the searches, only the `main` one is described.
+    /// Returns the shortest question that gives the run which a check or a sweep has found.
+    pub fn found_run(&self) -> Option<Question> {
+        if self.asked.question.method == Method::Run {
+            return None;
+        }
+        let run = self.run.as_ref()?;
+
+        // A sweep of one seed is shorter to write than the script of its run.
+        if let Some(seed) = self.first_failing_seed() {
+            let no_minimise = self.asked.question.sweep.no_minimise;
+            let sweep = Sweep { no_minimise, ..Sweep::default() };
+            return Some(Question { sweep, ..self.asked.explicit() }.seed(seed).runs(1));
+        }
+
+        // A run that is too long to have a trace cannot be written as a script either.
+        run.trace.as_ref()?;
+        run.question().ok()
+    }
+
+    /// Adds the statistics and the notes of all `evidence`, which is what the jobs have found.
+    ///
+    /// `main` is the job that the verdict rests on: the one with the counterexample or the proof.
+    /// `left_out` are the requirements that the protocol promises only in other models.
     pub(crate) fn annotate(
         &mut self,
         evidence: &[Evidence],
         main: Option<&Evidence>,
         left_out: Vec<&'static str>,
     ) {
-        let is_main = |one: &Evidence| main.is_some_and(|main| std::ptr::eq(main, one));
-        if let Some(main) = main.filter(|_| self.asked.is_bounded() && !self.bounds.has_any()) {
+        // A question that gives some bounds has the defaults of its search for the others.
+        if let Some(main) = main
+            && self.asked.is_bounded()
+            && !self.bounds.has_any()
+        {
             self.bounds.clone_from(&main.experiment.question.bounds);
         }
+
         self.notes = self.premises();
-        self.notes.extend(self.run.iter().flat_map(|run| run.notes.clone()));
-        for one in evidence
-            .iter()
-            .filter(|one| is_main(one) || self.shown.is_none() && one.statistics.search.is_none())
-        {
-            self.statistics.add(&one.statistics);
-            let is_apt = |note: &&Note| {
-                self.outcome != Outcome::Inconclusive || !matches!(note, Note::AlsoProved { .. })
-            };
-            self.notes.extend(one.notes.iter().filter(is_apt).cloned());
+        if let Some(run) = &self.run {
+            self.notes.extend(run.notes.iter().cloned());
+        }
+
+        // Searches overlap, so adding up their states would overstate the work. Only the main one
+        // is described, and without a counterexample also the jobs that are no searches.
+        for job in evidence {
+            let is_main = main.is_some_and(|main| std::ptr::eq(main, job));
+            if is_main || (self.shown.is_none() && job.statistics.search.is_none()) {
+                self.add_job(job);
+            }
         }
         self.statistics.seconds = self.asked.resources.started.elapsed().as_secs_f64();
-        let finished = evidence
-            .iter()
-            .filter(|one| matches!(one.scope, Scope::Rounds(_)) && one.stopped.is_none());
-        let mut others = Vec::new();
-        for group in
-            finished.map(|one| one.experiment.group).filter(|group| *group != self.asked.group)
-        {
-            others.extend((!others.contains(&group)).then_some(group));
-        }
+
         if self.shown.is_none() {
-            self.notes.extend((!others.is_empty()).then_some(Note::AlsoSearched(others)));
-            self.notes.extend((!left_out.is_empty()).then_some(Note::LeftOut(left_out)));
+            let other_groups = self.other_groups_searched(evidence);
+            if !other_groups.is_empty() {
+                self.notes.push(Note::AlsoSearched(other_groups));
+            }
+            self.add_known_limits();
+            if !left_out.is_empty() {
+                self.notes.push(Note::LeftOut(left_out));
+            }
         }
-        for condition in &self.asked.conditions {
-            let unmatched = condition.unmatched();
-            self.notes.extend(unmatched.map(|(field, others)| Note::NeverMatched(field, others)));
-            let is_violated = self.names(Outcome::Violated).contains(&condition.name);
-            self.notes.extend(match condition.ambiguous.get().cloned() {
-                Some(Ambiguity::Content(field, content)) => Some(Note::Ambiguous(field, content)),
-                Some(Ambiguity::Order(clause)) if !is_violated => Some(Note::SameStep(clause)),
-                _ => None,
-            });
-        }
+        self.add_notes_on_conditions();
+
+        // A saved trace carries the command, so that its replay can print it.
         let reproduce = self.reproduce();
         if let Some(trace) = self.run.as_mut().and_then(|run| Arc::make_mut(run).trace.as_mut()) {
             trace.header.reproduce = reproduce;
+        }
+    }
+
+    fn add_job(&mut self, job: &Evidence) {
+        self.statistics.add(&job.statistics);
+        for note in &job.notes {
+            // "It is also proved" makes no sense if nothing else is.
+            let presumes_proof = matches!(note, Note::AlsoProved { .. });
+            if !presumes_proof || self.outcome != Outcome::Inconclusive {
+                self.notes.push(note.clone());
+            }
+        }
+    }
+
+    /// Returns the groups besides the asked one for which a search in rounds has finished.
+    fn other_groups_searched(&self, evidence: &[Evidence]) -> Vec<Group> {
+        let mut groups = Vec::new();
+        for job in evidence {
+            let group = job.experiment.group;
+            let has_finished = matches!(job.scope, Scope::Rounds(_)) && job.stopped.is_none();
+            if has_finished && group != self.asked.group && !groups.contains(&group) {
+                groups.push(group);
+            }
+        }
+        groups
+    }
+
+    /// Warns of the requirements that were not checked because the protocol is known to violate
+    /// them with this many faults. For example, two-phase commit can block.
+    ///
+    /// The protocol's claims say so: a claim has a bound on n and f, and lists sizes outside that
+    /// bound at which the test suite finds a counterexample.
+    fn add_known_limits(&mut self) {
+        let asked = &self.asked;
+        let question = &asked.question;
+        if question.method == Method::Run || !question.subject.require.is_empty() {
+            return;
+        }
+
+        let settings = asked.settings();
+        let applies =
+            |claim: &&Claim| claim.faults == asked.faults && claim.applies_with(&settings);
+        let claims = Vec::from_iter(asked.descriptor.claims.iter().filter(applies));
+        for claim in &claims {
+            let requirement = claim.requirement;
+            let is_checked =
+                self.requirements.iter().any(|judgment| judgment.required.name == requirement);
+            let is_promised = claims.iter().any(|promise| {
+                promise.requirement == requirement && (promise.within.admits)(asked.group)
+            });
+            let breaks_with_one_fault = claim.breaks.iter().any(|&(_, f)| f == 1);
+            if asked.group.f > 0 && breaks_with_one_fault && !is_checked && !is_promised {
+                let name = asked.descriptor.name;
+                self.notes.push(Note::KnownLimit { name, requirement, faults: asked.faults });
+            }
+        }
+    }
+
+    /// Warns of conditions, such as `never accepted has 0`, that may not mean what their author
+    /// thinks. Such a condition holds for the wrong reason.
+    fn add_notes_on_conditions(&mut self) {
+        let violated = self.violated();
+        for condition in &self.asked.conditions {
+            let unmatched = condition.unmatched();
+            self.notes.extend(unmatched.map(|(field, values)| Note::NeverMatched(field, values)));
+
+            match condition.ambiguous.get().cloned() {
+                Some(Ambiguity::Content(field, content)) => {
+                    self.notes.push(Note::Ambiguous(field, content));
+                }
+                // If a run violates the condition, the order within other steps does not matter.
+                Some(Ambiguity::Order(clause)) if !violated.contains(&condition.name) => {
+                    self.notes.push(Note::SameStep(clause));
+                }
+                _ => {}
+            }
         }
     }
 
@@ -217,89 +321,151 @@ impl Report {
     }
 
     /// Returns each correct process of a run on a network, and whether it gets an input.
-    fn correct_processes(&self) -> impl Iterator<Item = (Process, bool)> {
-        let planned = self.run.iter().filter_map(|run| Some((run, run.plan.as_ref()?)));
-        planned.flat_map(|(run, plan)| {
-            let all = run.experiment.group.processes();
-            all.filter(|who| run.processes[who.index()].fault.is_none())
-                .map(|who| (who, plan.requests.iter().any(|request| request.process == who)))
-        })
+    fn correct_processes(&self) -> Vec<(Process, bool)> {
+        let Some(run) = &self.run else { return Vec::new() };
+        let Some(plan) = &run.plan else { return Vec::new() };
+
+        let is_correct = |process: &Process| run.processes[process.index()].fault.is_none();
+        let has_input = |process| plan.requests.iter().any(|request| request.process == process);
+        let correct = run.experiment.group.processes().filter(is_correct);
+        correct.map(|process| (process, has_input(process))).collect()
     }
 
     /// Returns true for a run of consensus in which no correct process gets an input.
     fn has_no_proposer(&self) -> bool {
-        let mut correct = self.correct_processes().peekable();
+        let correct = self.correct_processes();
         self.asked.descriptor.problem == Consensus::NAME
-            && correct.peek().is_some()
-            && correct.all(|(_, has_input)| !has_input)
+            && !correct.is_empty()
+            && correct.iter().all(|(_, has_input)| !has_input)
     }
 
     /// Returns true for a run in which a link between two correct processes is cut for ever.
     fn has_lasting_partition(&self) -> bool {
-        let correct = Vec::from_iter(self.correct_processes().map(|(who, _)| who));
-        let mut cuts = self.run.iter().flat_map(|run| &run.plan).flat_map(RunPlan::lasting_cuts);
-        cuts.any(|(from, to)| {
-            let mut senders = correct.iter().filter(|who| from.contains(**who));
-            senders.any(|one| correct.iter().any(|other| other != one && to.contains(*other)))
-        })
+        let correct = self.correct_processes();
+        let plans = self.run.iter().flat_map(|run| &run.plan);
+        for (senders, receivers) in plans.flat_map(RunPlan::lasting_cuts) {
+            for &(sender, _) in &correct {
+                let is_cut_off = |&(receiver, _): &(Process, bool)| {
+                    receiver != sender && receivers.contains(receiver)
+                };
+                if senders.contains(sender) && correct.iter().any(is_cut_off) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
     /// Returns true if the protocol promises a requirement for the run that is shown.
+    ///
+    /// A script can leave the model in which the promise is made: by breaking synchrony, or, for
+    /// liveness, by giving no input or by a partition that never heals.
     pub fn is_promised(&self, required: &Required) -> bool {
-        required.promised
-            && (!self.is_untimely() || self.asked.promises_without_synchrony(required.name))
-            && !(required.class.is_liveness()
-                && (self.has_no_proposer() || self.has_lasting_partition()))
+        if self.is_untimely() && !self.asked.promises_without_synchrony(required.name) {
+            return false;
+        }
+        let cannot_progress = || self.has_no_proposer() || self.has_lasting_partition();
+        required.promised && !(required.class.is_liveness() && cannot_progress())
     }
 
     /// Returns the notes without which the outcome would be misunderstood.
     fn premises(&self) -> Vec<Note> {
-        let (subject, Question { method, group: given, .. }) =
-            (self.subject(), &self.asked.question);
-        let (own, group, is_of_many) = (&subject.descriptor, subject.group, *method != Method::Run);
-        let (name, bound) = (own.name, own.bound.text);
-        let fewest = (group.n..=group.n.saturating_mul(16))
-            .find(|&n| (own.bound.admits)(Group { n, ..group }));
-        let is_one_size = self.shown.is_some() || !self.asked.question.is_about_all_sizes();
-        let is_live = |judgment: &Judgment| {
-            judgment.required.class.is_liveness() && judgment.outcome != Outcome::NotTested
-        };
-        let is_unmet =
-            |judgment: &Judgment| is_live(judgment) && judgment.outcome != Outcome::Holds;
-        let is_clean = self.is_clean() && is_of_many && is_one_size;
-        let is_stuck = self.violation().is_some_and(is_live) && own.problem == Consensus::NAME;
-        let is_cut = self.has_lasting_partition() && self.requirements.iter().any(is_unmet);
-        let idle = self.correct_processes().filter(|(_, has_input)| is_stuck && !has_input);
-        let (idle, silent) = (Vec::from_iter(idle.map(|(who, _)| who)), subject.silent_traitors());
-        let has_other_faults = |model: &SystemModel| model.restarts || model.roles.have_faults();
-        let is_faultless = group.f == 0 && !subject.model().is_some_and(has_other_faults);
-        let notes = [
-            (subject.assumptions().timing != subject.timing() || self.is_untimely())
-                .then_some(Note::BreaksSynchrony),
-            (!silent.is_empty()).then(|| Note::SilentTraitors(subject.names.list(silent.iter()))),
-            is_cut.then_some(Note::LastingPartition),
-            (!idle.is_empty() && !is_cut).then(|| match self.has_no_proposer() {
-                true => Note::NoProposer,
-                false => Note::NoInput(subject.names.list(idle)),
-            }),
-            subject.mutant.as_ref().map(|mutant| Note::Mutant(mutant.text.to_string())),
-            (is_one_size && subject.is_outside_bound()).then_some(match fewest == Some(group.n) {
-                true => Note::WorseFaults { name, tolerated: own.faults },
-                false => Note::OutsideBound { name, bound, f: group.f, fewest },
-            }),
-            (self.asked.timing() > own.timing && self.shown.is_some())
-                .then_some(Note::WeakerTiming { name, assumed: own.timing }),
-            (is_clean && is_faultless && given.f.is_none() && group.n > 1)
-                .then_some(Note::NothingFails),
-            (is_clean
-                && subject.timing() == Timing::Partial
-                && self.requirements.iter().any(is_live))
-            .then_some(Note::NeedsGst),
-            (subject.capabilities.origin != Origin::Catalogue
-                && is_of_many
-                && !quorate_fuzzer::is_optimised())
-            .then_some(Note::Unoptimised),
-        ];
-        notes.into_iter().flatten().collect()
+        let subject = self.subject();
+        let descriptor = &subject.descriptor;
+        let question = &self.asked.question;
+        let mut notes = self.notes_on_script();
+
+        // Why the protocol may break: it has a bug, or is used outside its model.
+        if let Some(mutant) = &subject.mutant {
+            notes.push(Note::Mutant(mutant.text.to_string()));
+        }
+        let is_about_one_size = self.shown.is_some() || !question.is_about_all_sizes();
+        if is_about_one_size && subject.is_outside_bound() {
+            notes.push(outside_bound(subject));
+        }
+        if self.shown.is_some() && self.asked.timing() > descriptor.timing {
+            notes.push(Note::WeakerTiming { name: descriptor.name, assumed: descriptor.timing });
+        }
+
+        // Why a clean verdict may say less than it seems to.
+        let is_about_many_runs = question.method != Method::Run;
+        if self.is_clean() && is_about_many_runs && is_about_one_size {
+            let has_other_faults =
+                |model: &SystemModel| model.restarts || model.roles.have_faults();
+            let is_faultless =
+                subject.group.f == 0 && !subject.model().is_some_and(has_other_faults);
+            if is_faultless && question.group.f.is_none() && subject.group.n > 1 {
+                notes.push(Note::NothingFails);
+            }
+            if subject.timing() == Timing::Partial
+                && self.requirements.iter().any(Judgment::is_tested_liveness)
+            {
+                notes.push(Note::NeedsGst);
+            }
+        }
+
+        let is_users_protocol = subject.capabilities.origin != Origin::Catalogue;
+        if is_users_protocol && is_about_many_runs && !quorate_fuzzer::is_optimised() {
+            notes.push(Note::Unoptimised);
+        }
+        notes
     }
+
+    /// Returns the notes on events that take the run out of the protocol's model, so that the
+    /// protocol is not to blame for what follows.
+    fn notes_on_script(&self) -> Vec<Note> {
+        let subject = self.subject();
+        let mut notes = Vec::new();
+
+        if subject.assumptions().timing != subject.timing() || self.is_untimely() {
+            notes.push(Note::BreaksSynchrony);
+        }
+        let silent = subject.silent_traitors();
+        if !silent.is_empty() {
+            notes.push(Note::SilentTraitors(subject.names.list(silent.iter())));
+        }
+
+        // A lasting partition is reason enough for a lack of progress, whatever the inputs are.
+        let is_unmet = |judgment: &Judgment| {
+            judgment.is_tested_liveness() && judgment.outcome != Outcome::Holds
+        };
+        if self.has_lasting_partition() && self.requirements.iter().any(is_unmet) {
+            notes.push(Note::LastingPartition);
+            return notes;
+        }
+
+        let is_undecided = subject.descriptor.problem == Consensus::NAME
+            && self.violation().is_some_and(Judgment::is_tested_liveness);
+        if is_undecided {
+            let mut without_input = self.correct_processes();
+            without_input.retain(|(_, has_input)| !has_input);
+            if self.has_no_proposer() {
+                notes.push(Note::NoProposer);
+            } else if !without_input.is_empty() {
+                let processes = without_input.into_iter().map(|(process, _)| process);
+                notes.push(Note::NoInput(subject.names.list(processes)));
+            }
+        }
+        notes
+    }
+}
+
+impl Judgment {
+    fn is_tested_liveness(&self) -> bool {
+        self.required.class.is_liveness() && self.outcome != Outcome::NotTested
+    }
+}
+
+/// Says why an experiment is outside the resilience bound of its protocol, such as n > 3f.
+fn outside_bound(subject: &Experiment) -> Note {
+    let descriptor = &subject.descriptor;
+    let group = subject.group;
+    let mut sizes = group.n..=group.n.saturating_mul(16);
+    let fewest = sizes.find(|&n| (descriptor.bound.admits)(Group { n, ..group }));
+
+    // If there are enough processes, the kind of faults must be the reason.
+    if fewest == Some(group.n) {
+        return Note::WorseFaults { name: descriptor.name, tolerated: descriptor.faults };
+    }
+    Note::OutsideBound { name: descriptor.name, bound: descriptor.bound.text, f: group.f, fewest }
 }

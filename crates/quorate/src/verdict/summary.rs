@@ -1,68 +1,155 @@
-//! The lines of a verdict after the first. Each answers one question of a sceptical reader.
+//! The lines of a verdict after the first. Each answers one question of a sceptical reader, such as
+//! "in which model?" or "up to which bounds?".
+//!
+//! This file only puts into words what the judge has decided, and decides nothing itself. It writes
+//! every line in full, and in a form that fits one row of a terminal. A front end chooses among
+//! them by their [`Topic`].
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{Faults, Links, RequirementClass, Timing};
+use quorate_kernel::{Faults, Inputs, Links, RequirementClass, Timing};
 use quorate_simulator::semantics::FaultModel;
 use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 
-use crate::experiment::Required;
-use crate::phrase::{assumed, count, each};
-use crate::question::{Max, Method, Question};
-use crate::verdict::{Extent, Judgment, Note, Report};
+use crate::phrase::{abridged, assumed, count, each};
+use crate::question::{Max, Method};
+use crate::verdict::{Judgment, Note, Report};
 
 /// The most requirements that hold for which the answer also gives their definitions.
 const DEFINED_MAX: usize = 3;
+
+/// The characters that a row of 100 leaves for the text, beside its indent and its label.
+const ROOM: usize = 86;
+
+/// What a line of a verdict is about.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Topic {
+    /// The claim of the first line, which had no room for all of it.
+    Claim,
+    /// Why the work has ended early.
+    CutShort,
+    /// The definition of the requirement that is violated.
+    Broken,
+    /// What violates that requirement in the counterexample.
+    Witness,
+    /// The faults of the counterexample.
+    Faults,
+    /// The requirements that have this outcome, and what it rests on.
+    Requirements(Outcome),
+    /// A lemma that explains a proof.
+    Lemma,
+    /// The faults, timing, links and parameters.
+    Model,
+    /// What the proofs cover without a bound.
+    Unbounded,
+    /// The bounds that have ended some run.
+    Bounds,
+    /// The inputs or other beginnings to which the runs are restricted.
+    Restrictions,
+    /// An assumption without which a counterexample is known.
+    OnlyIf,
+    /// The command that shows the counterexample of this item of [`Extent::only_if`](super::Extent).
+    Counterexample(usize),
+    /// The assumptions that the proofs may or may not need.
+    Assumptions,
+    /// The rules and the code that no run has exercised.
+    Uncovered,
+    /// An invariant that reads only fields which never change.
+    Unchanged,
+    /// The definition of a requirement that holds.
+    Definition,
+}
 
 /// A line of a verdict after the first. It displays with its label in a column.
 #[derive(Clone, PartialEq, Eq, Debug, derive_more::Display)]
 #[display("{label:<10}  {text}")]
 #[non_exhaustive]
 pub struct Line {
-    /// A word or two that say what the line is about, such as `only up to`. A line without a label
-    /// has a command that belongs to the line before it.
+    /// What the line is about.
+    pub topic: Topic,
+    /// The topic in a word or two, such as `only up to`. A command has no label.
     pub label: &'static str,
     /// The rest of the line.
     pub text: String,
+    /// The text for a short verdict. A list is cut to fit one row, and then ends in `and 3 more`.
+    pub brief: String,
     /// Whether the first line could mislead without this one.
     pub is_essential: bool,
 }
 
-/// Returns the line with these items, if there are any.
-fn listed(
-    label: &'static str,
-    items: &[impl ToString],
-    separator: &str,
-) -> Option<(&'static str, String)> {
-    (!items.is_empty()).then(|| (label, each(items, separator, ToString::to_string)))
+impl Line {
+    /// Creates an essential line whose text has no shorter form.
+    fn new(topic: Topic, label: &'static str, text: impl Into<String>) -> Self {
+        let text = text.into();
+        Self { topic, label, brief: text.clone(), text, is_essential: true }
+    }
+
+    /// Creates an essential line that lists some items, unless there are none.
+    fn list(
+        topic: Topic,
+        label: &'static str,
+        items: &[impl Display],
+        separator: &str,
+    ) -> Option<Self> {
+        if items.is_empty() {
+            return None;
+        }
+        let line = Self::new(topic, label, each(items, separator, ToString::to_string));
+        Some(Self { brief: abridged(items, separator, ROOM), ..line })
+    }
+
+    fn essential_if(self, is_essential: bool) -> Self {
+        Self { is_essential, ..self }
+    }
+}
+
+/// Requirements that share a line, because they have the same outcome for the same reason.
+struct SameOutcome<'r> {
+    outcome: Outcome,
+    /// What the outcome rests on, such as `in all 20 states`. It may be empty.
+    remark: &'r str,
+    names: Vec<&'static str>,
 }
 
 impl Report {
-    /// Returns the name of the faults in the verdict, without the faults that the
-    /// bounds leave out.
+    /// Returns the name of the faults that the verdict is about, such as `crash-recovery`.
+    ///
+    /// A kind of fault whose bound is 0 happens in no run, so naming it would claim too much.
     pub(super) fn faults(&self) -> String {
         let Some(mut model) = self.subject().model().cloned() else {
-            return FaultModel { losses_max: 0, ..self.subject().fault_model() }
-                .fault_kinds()
-                .to_string();
+            // In synchronous rounds, losses are named with the links.
+            let without_losses = FaultModel { losses_max: 0, ..self.subject().fault_model() };
+            return without_losses.fault_kinds().to_string();
         };
-        let proof = self.proof.as_ref();
-        model.restarts &= proof.map_or(&self.bounds, |proof| &proof.question.bounds).max_restarts
-            != Some(Max::Count(0));
-        let has_no_crash =
-            model.faults == Faults::Crash && self.bounds.max_crashes == Some(Max::Count(0));
-        if has_no_crash || model.faulty_max == 0 && !model.restarts {
-            (model.faults, model.lossy_disks) = (Faults::None, false);
+
+        let none = Some(Max::Count(0));
+        let searched = self.proof.as_ref().map_or(&self.bounds, |proof| &proof.question.bounds);
+        if searched.max_restarts == none {
+            model.restarts = false;
         }
-        let is_silent =
-            model.faults == Faults::Byzantine && self.bounds.max_lies == Some(Max::Count(0));
+
+        let has_no_crash = model.faults == Faults::Crash && self.bounds.max_crashes == none;
+        if has_no_crash || (model.faulty_max == 0 && !model.restarts) {
+            model.faults = Faults::None;
+            model.lossy_disks = false;
+        }
+
+        // A traitor that may not lie can only fall silent.
         let kinds = model.fault_kinds();
-        if is_silent { format!("fail-silent{}", kinds.suffixes()) } else { kinds.to_string() }
+        if model.faults == Faults::Byzantine && self.bounds.max_lies == Some(Max::Count(0)) {
+            return format!("fail-silent{}", kinds.suffixes());
+        }
+        kinds.to_string()
     }
 
-    /// Returns the timing in the verdict. A finite asynchronous run is also one before
-    /// GST.
+    /// Returns the timing that the verdict is about.
+    ///
+    /// That is the timing that was asked, even if an asynchronous search has found the run: every
+    /// finite asynchronous run is also a run of partial synchrony before the network is timely.
+    /// Only a run of another configuration than the asked one has a timing of its own.
     pub(super) fn timing(&self) -> Timing {
         let is_variation = self.notes.iter().any(|note| matches!(note, Note::Variation(_)));
         if is_variation { self.subject().timing() } else { self.asked.timing() }
@@ -70,230 +157,357 @@ impl Report {
 
     /// Returns the model of the verdict in phrases: faults, timing, links, inputs and parameters.
     pub fn model(&self) -> Vec<String> {
-        let (subject, all_sizes) =
-            (self.subject(), self.statistics.all_sizes.as_ref().filter(|_| self.shown.is_none()));
-        let is_lossy = subject.assumptions().links == Links::Lossy;
-        let has_restarts = subject.model().is_some_and(|model| model.restarts);
-        let mut model = vec![match &*self.faults() {
-            "none" if subject.faults == Faults::None && has_restarts => {
-                "no permanent faults".into()
-            }
-            "none" => if is_lossy { "no faulty process" } else { "no faults" }.into(),
-            faults => format!("{} faults", faults.trim_start_matches("none+")),
-        }];
-        if all_sizes.is_some_and(|all| all.is_of_quorums) {
-            return model;
+        let is_about_one_run =
+            self.shown.is_some() || self.subject().question.method == Method::Run;
+        self.model_phrases(!is_about_one_run)
+    }
+
+    /// Returns the phrases of the model. `with_defaults` adds who has inputs, and the parameters
+    /// that nobody has set.
+    fn model_phrases(&self, with_defaults: bool) -> Vec<String> {
+        let subject = self.subject();
+        let mut phrases = vec![self.faults_phrase()];
+
+        // That two quorums intersect depends on nothing but the faults.
+        if self.shown.is_none()
+            && self.statistics.all_sizes.as_ref().is_some_and(|proof| proof.is_of_quorums)
+        {
+            return phrases;
         }
-        model.extend(subject.descriptor.signed.then(|| "signed messages".into()));
-        let rounds = self.run.as_ref().filter(|_| all_sizes.is_none());
-        let rounds = rounds
-            .map(|run| run.trace.as_ref().map_or(run.cost.rounds, |trace| trace.header.rounds));
-        model.push(match (&subject.network, self.timing()) {
-            (None, _) => rounds.map_or("synchronous rounds".into(), |last| count(last, "round")),
-            (_, Timing::Partial) => "partial synchrony".into(),
-            (_, timing) => timing.name().into(),
-        });
+
+        if subject.descriptor.signed {
+            phrases.push("signed messages".into());
+        }
+        phrases.push(self.timing_phrase());
+
         // A proof within bounds may set parameters that the question leaves open.
         let mut stated = subject.clone();
-        self.proof
-            .iter()
-            .for_each(|proof| stated.question.subject.set.clone_from(&proof.question.subject.set));
-        model.extend(
-            stated.premises(self.shown.is_some() || subject.question.method == Method::Run),
-        );
-        let faults = subject.model().map_or(&[][..], |model| model.roles.others());
-        model.extend(subject.descriptor.roles.iter().zip(faults).filter_map(|(role, faults)| {
-            let (name, count, f) = (role.name, role.count, faults.f);
-            Some(match (count, f, faults.restarts) {
-                (1, 0, false) => return None,
+        if let Some(proof) = &self.proof {
+            stated.question.subject.set.clone_from(&proof.question.subject.set);
+        }
+        phrases.extend(stated.premises(!with_defaults));
+
+        // Each role but the main one has its own size and faults.
+        let faults_of_roles = subject.model().map_or(&[][..], |model| model.roles.others());
+        for (role, faults) in subject.descriptor.roles.iter().zip(faults_of_roles) {
+            let name = role.name;
+            phrases.push(match (role.count, faults.f, faults.restarts) {
+                (1, 0, false) => continue,
                 (1, 0, true) => format!("{} may restart", role.singular),
                 (1, _, false) => format!("{} may crash", role.singular),
                 (1, _, true) => format!("{} may crash or restart", role.singular),
-                (_, 0, false) => format!("{name} = {count}"),
-                (_, 0, true) => format!("{name} = {count} (may restart)"),
-                (_, _, false) => format!("{name} = {count} (f = {f})"),
-                (_, _, true) => format!("{name} = {count} (f = {f}, may restart)"),
-            })
-        }));
-        model
+                (size, 0, false) => format!("{name} = {size}"),
+                (size, 0, true) => format!("{name} = {size} (may restart)"),
+                (size, f, false) => format!("{name} = {size} (f = {f})"),
+                (size, f, true) => format!("{name} = {size} (f = {f}, may restart)"),
+            });
+        }
+        phrases
+    }
+
+    /// Names the faults of the processes. "No faults" is said only if nothing at all can go wrong.
+    fn faults_phrase(&self) -> String {
+        let faults = self.faults();
+        if faults != Faults::None.name() {
+            return format!("{} faults", faults.trim_start_matches("none+"));
+        }
+
+        let subject = self.subject();
+        if subject.faults == Faults::None && subject.model().is_some_and(|model| model.restarts) {
+            "no permanent faults".into()
+        } else if subject.assumptions().links == Links::Lossy {
+            "no faulty process".into()
+        } else {
+            "no faults".into()
+        }
+    }
+
+    /// Names the timing of a network, or the number of synchronous rounds.
+    fn timing_phrase(&self) -> String {
+        if self.subject().network.is_some() {
+            return match self.timing() {
+                Timing::Partial => "partial synchrony".into(),
+                timing => timing.name().into(),
+            };
+        }
+
+        // In a verdict on all sizes, the number of rounds depends on f.
+        let is_about_all_sizes = self.statistics.all_sizes.is_some() && self.shown.is_none();
+        match &self.run {
+            Some(run) if !is_about_all_sizes => {
+                let last = run.trace.as_ref().map_or(run.cost.rounds, |trace| trace.header.rounds);
+                count(last, "round")
+            }
+            _ => "synchronous rounds".into(),
+        }
+    }
+
+    /// Returns the line on the model. Its brief form lacks the defaults of the protocol, but keeps
+    /// the number of values, because that limits what was checked.
+    fn model_line(&self) -> Line {
+        let asked = self.subject();
+        let mut phrases = self.model_phrases(false);
+        let has_open_inputs = asked.inputs.is_none()
+            && !asked.has_requests()
+            && asked.input_kinds().contains(&Inputs::Values);
+        if has_open_inputs {
+            phrases.push(count(asked.domain.size, "value"));
+        }
+
+        let line = Line::new(Topic::Model, "model", self.model().join(", "));
+        Line { brief: phrases.join(", "), ..line }
     }
 
     /// Returns the lines that follow the first, in the order in which they are shown.
+    ///
+    /// The outcome that the first line names comes first, then the model and the limits of that
+    /// outcome, and then the other outcomes.
     pub fn lines(&self) -> Vec<Line> {
         use Outcome::{Holds, Inconclusive, NoViolation, NotTested, Proved, Violated};
-        let Extent { bounds, restrictions, assumes, idle_rules, never_ran, unchanged, .. } =
-            &self.extent;
-        let line = |is_essential| move |(label, text)| Line { label, text, is_essential };
-        let is_shown = self.shown.is_some();
-        let mut all = Vec::from_iter(self.explanation().into_iter().map(line(true)));
-        let first: &[Outcome] = if is_shown {
-            &[]
-        } else if self.outcome == NotTested {
-            &[NotTested, Proved]
-        } else {
-            &[Proved]
-        };
-        let Question { method, subject, .. } = &self.asked.question;
-        // Who has named a requirement must learn that it was not tested.
-        let is_wanted =
-            self.outcome == NotTested || *method != Method::Run && !subject.require.is_empty();
-        let outcome =
-            |(label, text)| Line { label, text, is_essential: is_wanted && label == "not tested" };
-        all.extend(self.outcomes(first).into_iter().map(outcome));
-        all.extend(
-            self.extent.lemmas.iter().map(|text| ("because", (*text).into())).map(line(false)),
-        );
-        all.extend(listed("model", &self.model(), ", ").map(line(true)));
+
         // A violation ends the work, so beside it only what is settled is worth a line.
-        let last = if is_shown {
-            &[Violated, Holds, Proved][..]
+        let (leading, remaining): (&[Outcome], &[Outcome]) = if self.shown.is_some() {
+            (&[], &[Violated, Holds, Proved])
+        } else if self.outcome == NotTested {
+            (&[NotTested, Proved], &[Holds, NoViolation, Inconclusive])
         } else {
-            &[Holds, NoViolation, NotTested, Inconclusive]
+            (&[Proved], &[Holds, NoViolation, NotTested, Inconclusive])
         };
-        let last =
-            self.outcomes(&Vec::from_iter(last.iter().copied().filter(|one| !first.contains(one))));
-        let (before, after) = if is_shown || self.leading_outcome() != Proved {
-            (last, Vec::new())
-        } else {
-            (Vec::new(), last)
-        };
-        all.extend(before.into_iter().map(outcome));
-        all.extend(listed("for any", &self.unbounded(), ", ").map(line(false)));
-        let limits = [listed("only up to", bounds, ", "), listed("only for", restrictions, ", ")];
-        all.extend(limits.into_iter().flatten().map(line(true)));
-        for condition in &self.extent.only_if {
-            let text = format!(
-                "{}. Otherwise {} is violated:",
-                assumed(condition.assumption),
-                condition.requirement
-            );
-            all.extend([("only if", text), ("", condition.question.command())].map(line(true)));
+
+        let mut lines = self.explanation();
+        lines.extend(self.outcome_lines(leading));
+        for lemma in &self.extent.lemmas {
+            lines.push(Line::new(Topic::Lemma, "because", *lemma).essential_if(false));
         }
-        all.extend(listed("assumes", assumes, "; ").map(line(true)));
-        all.extend(after.into_iter().map(outcome));
-        let is_cause = self.outcome == NotTested;
-        let noun = if idle_rules.len() == 1 { "the rule" } else { "the rules" };
-        let rules = (!idle_rules.is_empty()).then(|| format!("{noun} {}", idle_rules.join(", ")));
-        let never_ran = Vec::from_iter(rules.iter().chain(never_ran));
-        all.extend(listed("never ran", &never_ran, "; ").map(line(is_cause)));
-        let constant = |(name, fields): &(&str, Vec<String>)| {
-            ("unchanged", format!("{}, which is all that {name} reads", fields.join(" and ")))
-        };
-        all.extend(unchanged.iter().map(constant).map(line(true)));
-        all.extend(self.definitions().into_iter().map(line(false)));
-        all
+        lines.push(self.model_line());
+
+        // The limits of a proof must follow it directly, or they would seem to be those of the
+        // requirements that were only tested.
+        if self.shown.is_none() && self.leading_outcome() == Proved {
+            lines.extend(self.limit_lines());
+            lines.extend(self.outcome_lines(remaining));
+        } else {
+            lines.extend(self.outcome_lines(remaining));
+            lines.extend(self.limit_lines());
+        }
+
+        lines.extend(self.coverage_lines());
+        lines.extend(self.definitions());
+        lines
     }
 
-    /// Returns what the proofs cover without a bound. Inputs are taken from a few values only.
-    fn unbounded(&self) -> Vec<String> {
-        let inputs = || format!("inputs of {}", count(self.asked.domain.size, "value"));
-        let nouns = self.extent.unbounded.iter();
-        nouns.map(|&noun| if noun == "inputs" { inputs() } else { noun.into() }).collect()
+    /// Returns the lines on how far the verdict goes: bounds, restrictions and assumptions.
+    fn limit_lines(&self) -> Vec<Line> {
+        let extent = &self.extent;
+        let mut lines = Vec::new();
+
+        let unbounded = Line::list(Topic::Unbounded, "for any", &extent.unbounded, ", ");
+        lines.extend(unbounded.map(|line| line.essential_if(false)));
+        lines.extend(Line::list(Topic::Bounds, "only up to", &extent.bounds, ", "));
+        lines.extend(Line::list(Topic::Restrictions, "only for", &extent.restrictions, ", "));
+
+        for (index, condition) in extent.only_if.iter().enumerate() {
+            let assumption = assumed(condition.assumption);
+            let text = format!("{assumption}. Otherwise {} is violated", condition.requirement);
+            let line = Line::new(Topic::OnlyIf, "only if", format!("{text}:"));
+            lines.push(Line { brief: format!("{text}."), ..line });
+            lines.push(Line::new(Topic::Counterexample(index), "", condition.question.command()));
+        }
+
+        lines.extend(Line::list(Topic::Assumptions, "assumes", &extent.assumes, "; "));
+        lines
     }
 
-    /// Returns what is broken and how, or why the work has ended.
-    fn explanation(&self) -> Vec<(&'static str, String)> {
-        let is_counted = self.statistics.all_sizes.is_none() && self.shown.is_none();
-        let whole = (!self.fitted().1 && !is_counted).then(|| self.claims().swap_remove(0));
-        let whole =
-            whole.map(|claim| ("in full", format!("{}{claim}", self.leading_outcome().word())));
+    /// Returns the lines on what no run has exercised. A requirement may hold only because of that.
+    fn coverage_lines(&self) -> Vec<Line> {
+        let extent = &self.extent;
+        let mut uncovered = Vec::new();
+        match &extent.idle_rules[..] {
+            [] => {}
+            [rule] => uncovered.push(format!("the rule {rule}")),
+            rules => uncovered.push(format!("the rules {}", rules.join(", "))),
+        }
+        uncovered.extend(extent.never_ran.iter().cloned());
+
+        let mut lines = Vec::new();
+        if let Some(line) = Line::list(Topic::Uncovered, "uncovered", &uncovered, "; ") {
+            // Code that was not exercised is the usual reason why a requirement was not tested.
+            lines.push(line.essential_if(self.outcome == Outcome::NotTested));
+        }
+        for (invariant, fields) in &extent.unchanged {
+            let text = format!("{}, which is all that {invariant} reads", fields.join(" and "));
+            lines.push(Line::new(Topic::Unchanged, "unchanged", text));
+        }
+        lines
+    }
+
+    /// Returns what the first line had no room for, and then what is broken and how, or why the
+    /// work has ended.
+    fn explanation(&self) -> Vec<Line> {
+        let mut lines = Vec::new();
+
+        // Any other claim that is too long is a list of requirements, which have their own line.
+        let has_own_wording = self.statistics.all_sizes.is_some() || self.shown.is_some();
+        if has_own_wording && !self.fitted().has_whole_claim {
+            let text = format!("{}{}", self.leading_outcome().word(), self.claims()[0]);
+            lines.push(Line::new(Topic::Claim, "in full", text));
+        }
+
         let Some(Judgment { required, witness, .. }) = self.violation() else {
-            return whole
-                .into_iter()
-                .chain(self.cut_short.map(|stop| ("cut short", stop.to_string())))
-                .collect();
+            if let Some(stop) = self.cut_short {
+                lines.push(Line::new(Topic::CutShort, "cut short", stop.to_string()));
+            }
+            return lines;
         };
-        let because = witness
-            .iter()
-            .filter(|witness| !witness.because.is_empty())
-            .map(|witness| ("shown", witness.because.clone()));
-        let faults = self
-            .trace()
-            .filter(|_| self.asked.question.method != Method::Run)
-            .map(|trace| ("faults", faults(trace)));
-        let broken = match required.asks_if_reachable {
-            true => ("reached", "this can happen".into()),
-            false => ("broken", required.text.into()),
-        };
-        whole.into_iter().chain([broken]).chain(because).chain(faults).collect()
+
+        if required.asks_if_reachable {
+            lines.push(Line::new(Topic::Witness, "reached", "this can happen"));
+        } else {
+            lines.push(Line::new(Topic::Broken, "broken", required.text));
+        }
+        if let Some(witness) = witness
+            && !witness.because.is_empty()
+        {
+            lines.push(Line::new(Topic::Witness, "shown", &witness.because));
+        }
+
+        // The faults of a single run were given by the user, who needs no list of them.
+        if let Some(trace) = self.trace()
+            && self.asked.question.method != Method::Run
+        {
+            lines.push(Line::new(Topic::Faults, "faults", faults_of_run(trace)));
+        }
+        lines
     }
 
-    /// Returns the requirements with these outcomes, and what each outcome rests on. Requirements
-    /// for which that is the same share a line.
-    fn outcomes(&self, wanted: &[Outcome]) -> Vec<(&'static str, String)> {
+    /// Groups the requirements with the `wanted` outcomes. The violation that is shown is left out,
+    /// because the first line names it.
+    fn grouped_requirements(&self, wanted: &[Outcome]) -> Vec<SameOutcome<'_>> {
         let shown = self.violation().map(|judgment| judgment.required.name);
-        let mut groups: Vec<(Outcome, &str, Vec<&str>)> = Vec::new();
+        let mut groups: Vec<SameOutcome<'_>> = Vec::new();
         for &outcome in wanted {
-            let all = self.requirements.iter();
-            for one in all.filter(|one| one.outcome == outcome && Some(one.required.name) != shown)
-            {
-                let is_told = shown.is_none()
-                    && !(outcome == Outcome::Inconclusive && self.cut_short.is_some());
-                let remark = if is_told { &one.remark } else { "" };
-                match groups.iter_mut().find(|group| (group.0, group.1) == (outcome, remark)) {
-                    Some((.., names)) => names.push(one.required.name),
-                    None => groups.push((outcome, remark, vec![one.required.name])),
+            // Beside a violation the reasons do not matter, and the line `cut short` already says
+            // why requirements are open.
+            let is_explained = outcome == Outcome::Inconclusive && self.cut_short.is_some();
+            let needs_remark = shown.is_none() && !is_explained;
+
+            for judgment in &self.requirements {
+                let name = judgment.required.name;
+                if judgment.outcome != outcome || Some(name) == shown {
+                    continue;
+                }
+                let remark = if needs_remark { judgment.remark.as_str() } else { "" };
+                let is_same = |group: &&mut SameOutcome<'_>| {
+                    group.outcome == outcome && group.remark == remark
+                };
+                match groups.iter_mut().find(is_same) {
+                    Some(group) => group.names.push(name),
+                    None => groups.push(SameOutcome { outcome, remark, names: vec![name] }),
                 }
             }
         }
-        let are_in_headline = |outcome| {
-            self.leading_outcome() == outcome
-                && self.fitted().1
-                && self.statistics.all_sizes.is_none()
-                && groups.iter().filter(|group| group.0 == outcome).count() == 1
-        };
-        let line = |(outcome, remark, names): &(Outcome, &str, Vec<&str>)| {
+        groups
+    }
+
+    /// Returns a line for each group of requirements with one of the `wanted` outcomes.
+    fn outcome_lines(&self, wanted: &[Outcome]) -> Vec<Line> {
+        let groups = self.grouped_requirements(wanted);
+        let headline_lists_names = self.headline_names_requirements();
+
+        // A user who has named a requirement must learn that it was not tested, even with -q.
+        let question = &self.asked.question;
+        let are_named = question.method != Method::Run && !question.subject.require.is_empty();
+        let must_tell_untested = self.outcome == Outcome::NotTested || are_named;
+
+        let mut lines = Vec::new();
+        for SameOutcome { outcome, remark, names } in &groups {
             let label = match outcome {
-                Outcome::NoViolation if self.statistics.runs > 0 => "sampled",
+                Outcome::NoViolation if self.statistics.runs > 0 => "tested",
                 Outcome::NoViolation => "not proved",
                 Outcome::NotTested => "not tested",
                 Outcome::Inconclusive => "open",
-                other => other.word(),
+                _ => outcome.word(),
             };
-            let names = names.join(", ");
-            (
-                label,
-                match outcome {
-                    _ if remark.is_empty() => names,
-                    Outcome::Proved | Outcome::NotTested if are_in_headline(*outcome) => {
-                        (*remark).into()
-                    }
-                    Outcome::NoViolation => format!("{names}: no violation {remark}"),
-                    _ => format!("{names}: {remark}"),
-                },
-            )
-        };
-        groups.iter().map(line).collect()
+            let reason = match outcome {
+                _ if remark.is_empty() => String::new(),
+                Outcome::NoViolation => format!(": no violation {remark}"),
+                _ => format!(": {remark}"),
+            };
+            let are_in_headline = headline_lists_names
+                && matches!(outcome, Outcome::Proved | Outcome::NotTested)
+                && *outcome == self.leading_outcome()
+                && groups.iter().filter(|group| group.outcome == *outcome).count() == 1;
+
+            let topic = Topic::Requirements(*outcome);
+            let line = if are_in_headline && !remark.is_empty() {
+                Line::new(topic, label, *remark)
+            } else {
+                let line = Line::new(topic, label, names.join(", ") + &reason);
+                Line { brief: brief_requirements(names, &reason), ..line }
+            };
+            lines.push(line.essential_if(must_tell_untested && *outcome == Outcome::NotTested));
+        }
+        lines
     }
 
-    /// Returns the definitions of the requirements, if they are few and none is violated. That of
-    /// a deadlock is given among many too, since its name promises more than a proof covers.
-    fn definitions(&self) -> Vec<(&'static str, String)> {
-        let is_wanted = self.is_clean() && self.asked.question.method == Method::Check;
-        let is_deadlock = |required: &Required| required.class == RequirementClass::Deadlock;
-        let is_judged = |judgment: &&Judgment| {
-            is_wanted
-                && (self.requirements.len() <= DEFINED_MAX || is_deadlock(&judgment.required))
-                && (judgment.outcome != Outcome::NotTested
-                    || !self.asked.capabilities.has_opaque_states())
+    /// Returns one line on all requirements in which no violation was found, but which are not
+    /// proved. It is for a short verdict, which has no room to say what each of them rests on.
+    pub fn unproved_line(&self) -> Option<Line> {
+        let mut lines = self.outcome_lines(&[Outcome::NoViolation]);
+        let first = lines.first()?;
+        if lines.len() == 1 {
+            return lines.pop();
+        }
+
+        // The liveness of a library is tested in fewer runs than its safety, so no count is given.
+        let reason = match self.statistics.runs {
+            0 => ": no violation within the bounds",
+            _ => ": no violation found, but not proved",
         };
-        let all = self
-            .requirements
-            .iter()
-            .filter(is_judged)
-            .filter(|one| !is_no_panic(one.required.name));
-        all.map(|Judgment { required, .. }| {
-            let gap =
-                if is_deadlock(required) { "; a run that never ends is not judged" } else { "" };
-            ("means", format!("{}: {}{gap}", required.name, required.text))
-        })
-        .collect()
+        let names = self.names(Outcome::NoViolation);
+        let line = Line::new(first.topic, first.label, names.join(", ") + reason);
+        Some(Line { brief: brief_requirements(&names, reason), is_essential: false, ..line })
+    }
+
+    /// Returns the definitions of the requirements of a clean check, if they are few. That of a
+    /// deadlock is given among many too, since its name promises more than a proof covers.
+    fn definitions(&self) -> Vec<Line> {
+        if !self.is_clean() || self.asked.question.method != Method::Check {
+            return Vec::new();
+        }
+
+        let mut lines = Vec::new();
+        for Judgment { required, outcome, .. } in &self.requirements {
+            let is_deadlock = required.class == RequirementClass::Deadlock;
+            if self.requirements.len() > DEFINED_MAX && !is_deadlock {
+                continue;
+            }
+
+            // Every library gets the same requirements, of which some do not apply to it.
+            let does_not_apply =
+                *outcome == Outcome::NotTested && self.asked.capabilities.has_opaque_states();
+            if does_not_apply || is_no_panic(required.name) {
+                continue;
+            }
+
+            let limit = if is_deadlock { "; a run that never ends is not judged" } else { "" };
+            let text = format!("{}: {}{limit}", required.name, required.text);
+            lines.push(Line::new(Topic::Definition, "means", text).essential_if(false));
+        }
+        lines
     }
 }
 
+/// Fits the names of some requirements and the `reason` of their outcome into one row. The reason
+/// is left out if it leaves no room even for the first name.
+fn brief_requirements(names: &[&str], reason: &str) -> String {
+    let with_reason = abridged(names, ", ", ROOM.saturating_sub(reason.chars().count())) + reason;
+    if with_reason.chars().count() <= ROOM { with_reason } else { abridged(names, ", ", ROOM) }
+}
+
 /// Counts the faults of a run by kind, as in `1 crash, 2 lies`.
-fn faults(trace: &Trace) -> String {
-    let (mut counts, time) = (BTreeMap::<_, u64>::new(), trace.header.time.as_ref());
+fn faults_of_run(trace: &Trace) -> String {
+    let mut counts = BTreeMap::<_, u64>::new();
     for event in &trace.events {
         let noun = match &event.kind {
             EventKind::Crash { .. } => "crash",
@@ -317,10 +531,15 @@ fn faults(trace: &Trace) -> String {
         };
         *counts.entry(noun).or_default() += 1;
     }
-    match (counts.is_empty(), trace.header.faulty.len()) {
-        (true, 0) if time.is_some() => "none, only the order and the delays of events".into(),
-        (true, 0) => "none".into(),
-        (true, faulty) => format!("{faulty} of {} processes faulty", trace.header.n),
-        _ => each(counts, ", ", |(noun, number)| count(number, noun)),
+
+    let header = &trace.header;
+    if !counts.is_empty() {
+        each(counts, ", ", |(noun, number)| count(number, noun))
+    } else if !header.faulty.is_empty() {
+        format!("{} of {} processes faulty", header.faulty.len(), header.n)
+    } else if header.time.is_some() {
+        "none, only the order and the delays of events".into()
+    } else {
+        "none".into()
     }
 }

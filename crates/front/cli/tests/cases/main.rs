@@ -6,6 +6,7 @@ mod catalogue;
 mod program;
 mod regressions;
 mod schema;
+mod short_verdicts;
 mod transcript;
 
 use std::process::ExitCode;
@@ -31,6 +32,7 @@ fn main() -> ExitCode {
         Some("trycmd") => transcript::compare(),
         _ => {
             let trials = transcript::trials().into_iter().chain(catalogue::trials());
+            let trials = trials.chain(short_verdicts::trials());
             libtest_mimic::run(&Arguments::from_args(), trials.collect()).exit_code()
         }
     }

@@ -320,7 +320,7 @@ fn what_a_library_cannot_honour_is_refused() {
         "--max-flips 1",
         "--values 3",
         "--all-sizes",
-        "--lossy-disks",
+        "--allow lossy-disks",
         "--require termination",
         "--set calls=get",
         "--set other=1",

@@ -4,7 +4,7 @@ use crate::program::{ProgramOutput, quorate, run_printed, temp_folder};
 
 /// The command line of a Paxos search of 133,291 states, of which a few thousand fit in 1 MB.
 const PAXOS_CHECK: &str = "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
-                        --max-timeouts 0 --max-crashes 1 --requests-first --threads 1";
+                        --max-timeouts 0 --max-crashes 1 --assume requests-first --threads 1";
 
 /// Returns the fields of a JSON verdict that must be the same whether or not the search was
 /// interrupted and resumed.
@@ -65,10 +65,11 @@ fn resumed_search_matches_an_uninterrupted_one() {
 #[test]
 fn signal_checkpoints_the_search() {
     use std::process::{Command, Stdio};
-    let path = temp_folder("kept-signal").join("paxos.kept").display().to_string();
+    let folder = temp_folder("kept-signal");
     let question =
         "check paxos -n 3 --set start=all --timing asynchronous --max-timeouts 2 --max-crashes 2";
     for (signal, bit) in [("INT", 1), ("TERM", 14)] {
+        let path = folder.join(signal).display().to_string();
         let child = Command::new(env!("CARGO_BIN_EXE_quorate"))
             .args(crate::program::split(question))
             .args(["--checkpoint", &path, "--format", "json", "--threads", "1", "--budget", "1h"])

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
-use quorate::verdict::Line;
+use quorate::verdict::{Line, Topic};
 use quorate::{Catalogue, Outcome, Verdict};
 use quorate_course::errata::{Comparison, Erratum, errata};
 use quorate_diagram::TextOptions;
@@ -99,7 +99,8 @@ fn text(erratum: &Erratum, both: &Comparison, output: &OutputArgs) -> String {
     let Erratum { title, year, published, flaw, repair, found, note, .. } = erratum;
     let [mut out, repaired] = [&both.published, &both.repaired].map(|verdict| {
         let word = coloured(verdict.leading_outcome().word(), verdict.leading_outcome(), colour());
-        let is_detail = |line: &Line| !output.verbose && matches!(line.label, "broken" | "faults");
+        let is_detail =
+            |line: &Line| !output.verbose && matches!(line.topic, Topic::Broken | Topic::Faults);
         let lines =
             verdict.lines().into_iter().filter(|line| line.is_essential && !is_detail(line));
         lines.fold(word + &verdict.headline() + "\n", |text, line| {
