@@ -118,7 +118,7 @@ def test_an_obstacle_at_a_longer_log_is_stated_beside_the_narrow_proof(paxos):
         ("self.promised = ballot\n", "self.promised, self.log = ballot, (0, *self.log)[:2]\n"),
         more="\n    log = q.durable(())\n",
     )
-    verdict = check(file, inputs="0,-", max_timeouts=1, max_restarts=0)
+    verdict = check(file, inputs="0,-", max_timeouts=1, max_restarts=0, verbose=True)
     assert "The proof could not be widened" in str(verdict)
 
 
@@ -211,7 +211,7 @@ LEMMAS = '''
 
 
 def test_only_a_true_lemma_is_given_as_the_reason(paxos):
-    verdict = check(paxos(more=LEMMAS))
+    verdict = check(paxos(more=LEMMAS), verbose=True)
     assert verdict.proved
     assert verdict.lemmas == ["a vote is no later than the promise"]
     assert "nobody votes" in str(verdict)

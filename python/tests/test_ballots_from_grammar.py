@@ -22,7 +22,7 @@ def answer(seed, folder):
     """Returns what the check says of a generated protocol. Fails if a proof of it is wrong."""
     file, certificate = folder / f"generated_{seed}.py", folder / f"generated_{seed}.json"
     file.write_text(source(seed))
-    verdict = q.check(load(str(file), None), certificate=certificate, **OPTIONS)
+    verdict = q.check(load(str(file), None), certificate=certificate, verbose=True, **OPTIONS)
     context = f"seed {seed}:\n{source(seed)}\n{verdict}"
     assert "that the proof lacks" not in str(verdict), context
 

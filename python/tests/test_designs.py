@@ -28,18 +28,18 @@ ANSWERS = [
     ("alternation.py", 0, r"^proved only if every process makes its request"),
     ("alternation.py --allow optional-requests", 12, r"^violated"),
     ("choose_live.py:Server -n 1 -q", 0, r"^proved with probability 1.*--allow adversarial-coins"),
-    ("least_delay.py -n 2 --delay 8ms..10ms", 0, r"^proved.*takes between 8 ms and 10 ms"),
+    ("least_delay.py -n 2 --delay 8ms..10ms -v", 0, r"^proved.*takes between 8 ms and 10 ms"),
     ("least_delay.py -n 2", 10, r"^violated"),
     ("request_time.py -n 1 --request p0@20ms=0", 2, r"lets each request come at any time"),
     ("equal_results.py -n 1", 0, r"^proved: linearizability"),
     ("output_lost.py -n 2", 0, r"^proved: no-creation"),
-    ("resend.py:Resend -n 2", 0, r"^proved: done.*sent again and again arrives"),
+    ("resend.py:Resend -n 2 -v", 0, r"^proved: done.*sent again and again arrives"),
     ("resend.py:Resend -n 2 --fairness strong", 0, r"^proved: done"),
     ("resend.py:Tcp -n 2", 0, r"^proved: done"),
     ("resend.py:Sync -n 2", 0, r"^proved: done"),
     ("resend.py:Partial -n 2", 0, r"^proved"),
     (
-        "../designs/tombstones.py:Repaired",
+        "../designs/tombstones.py:Repaired -v",
         0,
         r"^proved only if no message is duplicated.*for any .*restarts",
     ),
@@ -52,6 +52,8 @@ def test_a_case_gets_its_right_answer(arguments, code, pattern):
     done = quorate("check", *shlex.split(arguments), cwd=CASES / "model")
     assert re.search(pattern, " ".join((done.stdout + done.stderr).split())), done
     assert done.returncode == code
+    if done.stdout.startswith("proved") and "-v" not in arguments.split():
+        assert len(done.stdout.splitlines()) <= 6, done.stdout
 
 
 @pytest.mark.parametrize("name", cases(DESIGNS, slow=[it for it in DESIGNS if it != "tombstones"]))

@@ -9,7 +9,7 @@ from conftest import ROOT, quorate, rows
 import quorate as q
 
 CASES = [
-    ("check omega.py:Right -n 2 -f 0 --max-timeouts 1", 0, "eventual-leadership"),
+    ("check omega.py:Right -n 2 -f 0 --max-timeouts 1 -v", 0, "eventual-leadership"),
     ("check two_timers.py -n 1", 0, "proved: no-exception"),
     ("check two_timers.py -n 1 --allow untimed", 10, "violated: no-exception"),
     ("check one_input_each.py", 0, "proved: no-debt"),
@@ -87,7 +87,7 @@ def test_a_proof_of_no_deadlock_says_that_it_leaves_out_endless_runs(others):
             return not self.waits
 
     invariants = {f"invariant_{at}": lambda self: self.hits < 2 for at in range(others)}
-    verdict = q.check(type("Rally", (Rally,), invariants), n=2)
+    verdict = q.check(type("Rally", (Rally,), invariants), n=2, verbose=True)
     assert verdict.proved
     assert "a run that never ends is not judged" in " ".join(str(verdict).split())
 

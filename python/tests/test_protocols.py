@@ -154,7 +154,7 @@ def test_a_traitor_finds_the_one_harmful_message_of_a_type(annotation, poison):
             return ["harmless"]
 
     assert q.check(Fragile, n=3, f=1).violated == ["termination"]
-    narrowed = q.check(Narrowed, n=3, f=1)
+    narrowed = q.check(Narrowed, n=3, f=1, verbose=True)
     assert narrowed.proved and "only what lies() returns" in str(narrowed)
 
 
@@ -187,7 +187,7 @@ def test_a_bug_at_any_position_of_the_messages_survives_symmetry_reduction(posit
 def test_the_processes_that_are_never_king_are_found_to_be_interchangeable():
     king = solution("phase-king/right/sorted-votes")
     reduced, whole = (q.check(king, n=6, f=1, no_symmetry=it) for it in (False, True))
-    assert reduced.proved and "assumed" not in str(reduced)
+    assert reduced.proved and not reduced.assumes
     assert reduced.json["work"]["runs"] == whole.json["work"]["runs"]
     assert reduced.states * 4 < whole.states
 

@@ -502,7 +502,7 @@ def test_the_picture_has_the_steps_of_all_processes_that_a_predicate_reads():
         def invariant_alone(self, processes):
             return sum(p.is_on for p in processes) < 2
 
-    assert "Left out" not in repr(q.check(Apart))
+    assert "Left out" not in repr(q.check(Apart, verbose=True))
 
 
 def test_a_counterexample_to_liveness_has_the_loop_and_what_stays_false():

@@ -223,7 +223,7 @@ export class Algorithm {
       ...others
         .reverse()
         .map((it) => entry(it.text ? `Instead: ${it.text}` : "Switch it off", [], () => change(it.id))),
-      entry("Can it fire at all?", [], () => this.#reach(`rule ${id}`)),
+      entry("Can it fire at all?", [], () => this.#reach(`rule ${id}`, true)),
     );
   }
 
@@ -246,9 +246,10 @@ export class Algorithm {
         what.figure.kind === "field" &&
         `${what.figure.label}`.startsWith("Leader"),
     );
+    const rules = algorithm.rules.map(([id]) => `rule ${id}`);
     const conditions = [
-      ...[...new Set(fields)].flatMap((field) => timeline.values.map((it) => `${field} has ${it}`)),
-      ...algorithm.rules.map(([id]) => `rule ${id}`),
+      ...[...new Set(fields)].flatMap((field) => timeline.values.map((value) => `${field} has ${value}`)),
+      ...rules,
     ];
     /** @type {[string, string][]} */
     const parts = conditions.map((it) => [it, it]);
@@ -262,21 +263,21 @@ export class Algorithm {
     const form = entry(
       "Is there a run in which",
       [who, part("first"), optional("and later there", part("then")), optional("and at any process", part("also"))],
-      (count, first, then, also) =>
-        this.#reach(`${count}${first}${then ? ` then ${then}` : ""}${also ? ` and ${also}` : ""}`),
+      (count, first, then, also) => {
+        const namesRule = [first, then, also].some((chosen) => rules.includes(chosen));
+        return this.#reach(`${count}${first}${then ? ` then ${then}` : ""}${also ? ` and ${also}` : ""}`, namesRule);
+      },
     );
     form.toggleAttribute("open");
     openMenu(press, "Can this happen?", form);
   }
 
-  /** @param {string} condition */
-  #reach(condition) {
+  /** @param {string} condition @param {boolean} namesRule */
+  #reach(condition, namesRule) {
     for (const it of this.#guesses) it.checked = false;
     const posed = this.challenge?.check;
     // The bounds of a page suit its own kind of question, and may keep a rule from firing.
-    this.#search(posed && asksWhetherItCan(posed) && !condition.includes("rule ") ? posed : undefined, [
-      `never ${condition}`,
-    ]);
+    this.#search(posed && asksWhetherItCan(posed) && !namesRule ? posed : undefined, [`never ${condition}`]);
   }
 
   /** Asks a posed question with the present rules, or else lets the program choose one. @param {Q.Question} [posed] */

@@ -41,7 +41,7 @@ function verdict(frame, width, { taught, isTold }) {
     const more = known(others);
     const also = more.length > 0 ? ` Also violated: ${more.join(", ")}.` : "";
     const words = frame.isReached
-      ? `It has happened: ${first.name.slice("never ".length).replace(/^(\d+): /, "at $1 processes, ")}.`
+      ? `It has happened: ${first.event}.`
       : `✗ ${first.name} is violated: ${first.because}.${also}`;
     const box = paragraph(frame.named(words), width - 28, frame.isReached ? "bold" : "ground bold");
     return framed({ ...box, width: width - 24 }, frame.isReached ? "lit reached" : "bad violation", 12, 4);

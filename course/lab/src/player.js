@@ -213,7 +213,7 @@ export class Player extends EventTarget {
         `f is now ${f}, and was ${first.f}. Rounds and thresholds can change with it.`,
       replaced.length > 0 &&
         `Your change takes the place of the ${replaced.length > 1 ? `${replaced.length} earlier faults` : `earlier fault (${replaced[0]})`}.`,
-      run.asked.question.script?.some(isSilent) && "Beside a traitor, a crash counts as a traitor that falls silent.",
+      run.asked.question.script?.some(isSilent) && "With a traitor, a crash counts as a traitor that falls silent.",
     ].filter(Boolean);
   }
 

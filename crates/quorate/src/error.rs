@@ -5,16 +5,18 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::text::Text;
+
 /// The result type of the library's functions.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The end of the error of work that has outlasted its budget.
-pub(crate) const TIME_IS_UP: &str = "the time was up (raise it with `budget`)";
+pub(crate) const TIME_IS_UP: &str = "the time was up (raise it with --budget)";
 
 /// The reason why a question gets no verdict. Its text says what to do.
 ///
-/// The text names the [keys](crate::question::KEYS) of a question in backticks, as in
-/// `` `max-crashes` `` or `` `faults = crash` ``. Each key is a field of the question.
+/// It displays the [keys](crate::question::KEYS) of a question in backticks, as in
+/// `` `max-crashes` `` or `` `faults = crash` ``. [`Error::text`] has them as data.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
     /// The question names something unknown, or contradicts itself.
@@ -23,7 +25,7 @@ pub enum Error {
         /// The key that is at fault, if it is a single one.
         key: Option<&'static str>,
         /// What is wrong, and what would be right.
-        text: String,
+        text: Text,
     },
     /// A file cannot be read.
     #[error("{} cannot be read: {source}", path.display())]
@@ -79,20 +81,38 @@ impl Error {
         move |source| Self::Write { path: path.as_ref().into(), source: Arc::new(source) }
     }
 
-    /// Creates the error of an invalid question.
+    /// Returns the message in parts, so that a front end can spell the keys that it names.
+    pub fn text(&self) -> Text {
+        match self {
+            Self::Question { text, .. } => text.clone(),
+            Self::Scenario { place, source } => {
+                Text::from(format!("{place}: ")).append(source.text())
+            }
+            _ => self.to_string().into(),
+        }
+    }
+
+    /// Creates the error of an invalid question, whose text names no key.
     pub fn question(text: impl Display) -> Self {
-        Self::Question { key: None, text: text.to_string() }
+        Self::Question { key: None, text: text.to_string().into() }
     }
 
     /// Creates the error of an invalid value of `key`.
     pub fn key(key: &'static str, text: impl Display) -> Self {
-        Self::Question { key: Some(key), text: text.to_string() }
+        Self::Question { key: Some(key), text: text.to_string().into() }
     }
 }
 
-/// Returns [`Error::Question`] from the calling function. A key may precede the format string.
+/// Returns [`Error::Question`] from the calling function.
+///
+/// The arguments are those of `text!`, so keys in backticks become data. Before them, `KEY =>` may
+/// name the key that is at fault, by which the error of a scenario finds its line.
 macro_rules! refuse {
-    ($key:expr => $($text:tt)+) => { return Err($crate::Error::key($key, format!($($text)+))) };
-    ($($text:tt)+) => { return Err($crate::Error::question(format!($($text)+))) };
+    ($key:expr => $($text:tt)+) => {
+        return Err($crate::Error::Question { key: Some($key), text: $crate::text::text!($($text)+) })
+    };
+    ($($text:tt)+) => {
+        return Err($crate::Error::Question { key: None, text: $crate::text::text!($($text)+) })
+    };
 }
 pub(crate) use refuse;

@@ -77,6 +77,7 @@ mod run;
 pub mod script;
 mod statistics;
 mod subject;
+mod text;
 pub mod verdict;
 mod work;
 
@@ -136,3 +137,4 @@ pub use quorate_trace::Outcome;
 pub use run::{Fault, ProcessSummary, Run, Witness};
 pub use script::Script;
 pub use subject::{Subject, protocol, protocol_as, rounds, rounds_as};
+pub use text::{Part, Text};

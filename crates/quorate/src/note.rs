@@ -108,7 +108,7 @@ pub enum Note {
     NoProposer,
     #[display("Links between correct processes are cut for ever, so no progress is promised.")]
     LastingPartition,
-    #[display("In a run with traitors, a crash counts as a traitor that falls silent: {_0}.")]
+    #[display("With a traitor, a crash counts as a traitor that falls silent: {_0}.")]
     SilentTraitors(String),
     #[display("This holds if no process fails.")]
     NothingFails,
@@ -322,7 +322,7 @@ pub enum Note {
         if keys.is_empty() { "" } else { ", and other values of " },
         each(keys, ", ", String::clone))]
     Variations { count: usize, n: BTreeSet<u16>, f: BTreeSet<u16>, keys: BTreeSet<String> },
-    #[display("The counterexample was found in another configuration: {_0}.")]
+    #[display("The counterexample was found in another configuration than the one asked for.")]
     Variation(Box<Question>),
     #[display(
         "The scheduler learns the result of a common coin as soon as one process asks for it, and \
@@ -446,6 +446,7 @@ impl Note {
                 let parts = each(parts, ", ", |part| format!("{part}/{shards}"));
                 format!("Run shard {parts} again, with the same --results FILE.")
             }
+            Self::Variation(question) => format!("Its options: {question}"),
             Self::BeyondBallots(..) => "To check it within bounds, leave out --rounds.".into(),
             Self::OnlyQuorums => "To check the protocol for one size, use -n and -f.".into(),
             Self::Unserved(_, question)

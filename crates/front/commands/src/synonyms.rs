@@ -320,17 +320,26 @@ pub(crate) fn parse(
                 return Err(Failure::usage(format!("{start} Try{choices}")));
             }
             None => {
+                // An unknown option may be what a synonym stands for, which the user never typed.
                 let is_cause =
-                    |(_, real): &&(String, String)| real.split(' ').any(|own| own == word);
-                if let Some((guess, _)) = replaced.iter().find(is_cause) {
-                    let text = format!("this command has no option {guess}: -h lists its options");
-                    return Err(Failure::usage(text));
+                    |(_, real): &&(String, String)| real.split(' ').any(|part| part == word);
+                let guess = replaced.iter().find(is_cause).map(|(guess, _)| guess);
+                let is_list = at > 1 && args[1] == "list";
+                if let Some(guess) = guess {
+                    let tip = if is_list { FILTER } else { "-h lists its options" };
+                    return Err(Failure::usage(format!(
+                        "this command has no option {guess}: {tip}"
+                    )));
                 }
-                let tip = match (at, takes_protocol && word.starts_with('-')) {
-                    (1, _) => ALL_COMMANDS,
-                    _ if args[1] == "list" => FILTER,
-                    (_, true) => "`quorate explain PROTOCOL` lists the parameters that --set takes",
-                    (_, false) => "",
+
+                let tip = if at == 1 {
+                    ALL_COMMANDS
+                } else if is_list {
+                    FILTER
+                } else if takes_protocol && word.starts_with('-') {
+                    "`quorate explain PROTOCOL` lists the parameters that --set takes"
+                } else {
+                    ""
                 };
                 exit_with_tip(error, &word, tip)
             }

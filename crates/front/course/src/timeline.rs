@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use quorate::experiment::NEVER;
 use quorate::script::{Message, Which};
 use quorate_trace::drawing::{Figure, Label};
 use quorate_trace::{Event, EventKind, Fault, Outcome, RequirementVerdict, Trace};
@@ -130,10 +131,23 @@ pub(crate) struct Requirement {
     verdict: String,
     /// Whether the requirement asks if something can happen, so that a violation is no error.
     asks_if_reachable: bool,
+    /// What such a requirement asks about, in words.
+    event: Option<String>,
     because: String,
     witnesses: Vec<u16>,
     /// Why the protocol does not promise the requirement in this run, if it does not.
     excuse: Option<String>,
+}
+
+/// Says what a condition asks about. The user's `never 2: rule 3` is `at 2 processes, rule 3`.
+fn event_in_words(condition: &str) -> String {
+    let event = condition.strip_prefix(NEVER).unwrap_or(condition);
+    match event.split_once(": ") {
+        Some((count, rest)) if count.parse::<u16>().is_ok() => {
+            format!("at {count} processes, {rest}")
+        }
+        _ => event.into(),
+    }
 }
 
 impl Timeline {
@@ -153,6 +167,7 @@ impl Timeline {
                 .collect()
         };
         let requirements = footer.requirements.iter().cloned().map(|required| Requirement {
+            event: required.asks_if_reachable.then(|| event_in_words(&required.name)),
             name: required.name,
             verdict: required.verdict.word().into(),
             asks_if_reachable: required.asks_if_reachable,

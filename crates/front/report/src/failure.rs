@@ -1,7 +1,6 @@
 //! The error that ends a command.
 
 use quorate::Error;
-use quorate::question::Key;
 use quorate_terminal::command_error::{CommandError, exit};
 
 /// What is wrong and how to repair it, with the exit code for that.
@@ -43,6 +42,6 @@ impl From<Error> for Failure {
             Error::Unfinished(_) => exit::INCONCLUSIVE,
             Error::Defect(_) => exit::INTERNAL,
         };
-        Self(CommandError { code, text: Key::as_options(&error.to_string()) })
+        Self(CommandError { code, text: error.text().for_command_line() })
     }
 }

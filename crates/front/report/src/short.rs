@@ -32,6 +32,8 @@ enum Rank {
     Caveat,
     /// What is proved or measured, if the first line does not say it.
     Result,
+    /// The requirements that were left out.
+    Unasked,
     /// An assumption that the proof may or may not need.
     Assumption,
     /// Anything else, which only fills lines that are left.
@@ -98,7 +100,8 @@ impl ShortVerdict<'_> {
             }
         }
 
-        let has_lemmas = self.verdict.statistics.all_sizes.iter().any(|all| !all.lemmas.is_empty());
+        let has_lemmas =
+            self.verdict.statistics.all_sizes.iter().any(|proof| !proof.lemmas.is_empty());
         let what = if has_lemmas { "the proof" } else { "details" };
         let mut closing = format!("Add {} for {what}", self.verbose_switch);
         if !mentions.is_empty() {
@@ -241,7 +244,10 @@ impl ShortVerdict<'_> {
             let whole = with_advice(&statement, note.advice());
             match note.weight() {
                 Weight::Caveat(mention) => {
-                    rows.push(Row::new(Rank::Caveat, whole, statement).mentioned_as(mention));
+                    // What was proved matters more than what nobody has promised or asked for.
+                    let is_unasked = matches!(note, Note::LeftOut(_) | Note::BeyondBallots(..));
+                    let rank = if is_unasked { Rank::Unasked } else { Rank::Caveat };
+                    rows.push(Row::new(rank, whole, statement).mentioned_as(mention));
                 }
                 Weight::Remark => rows.push(Row::fixed(Rank::Extra, whole)),
                 Weight::Background => {}

@@ -15,6 +15,7 @@ use crate::evidence::{Evidence, Finding, Gap, Scope};
 use crate::experiment::{Experiment, Required};
 use crate::question::Size;
 use crate::statistics::{AllSizes, Statistics};
+use crate::text::text;
 
 /// The keys that a proof for all sizes honours.
 const HONOURED: &[&str] = &[
@@ -54,17 +55,18 @@ pub(crate) fn extract(
 ) -> Result<Automaton> {
     let name = experiment.descriptor.name;
     let Some(code) = &experiment.code.symbolic else {
-        let remedy = match experiment.capabilities.origin != Origin::Catalogue {
-            true => {
+        let remedy = if experiment.capabilities.origin == Origin::Catalogue {
+            text!("check one size with `n` and `f`")
+        } else {
+            text!(
                 "write it with ThresholdRounds or ThresholdHandlers, and in Rust call \
                 with_automaton on it (see docs/all-sizes.md)"
-            }
-            false => "check one size with `n` and `f`",
+            )
         };
-        return Err(Error::question(format!(
+        refuse!(
             "{name} cannot be proved for all sizes: its handlers see the names of processes or \
-             keep numbers in their state, and do not only count messages; {remedy}"
-        )));
+             keep numbers in their state, and do not only count messages; {remedy:text}"
+        );
     };
     let (setup, has_traitors) = (experiment.setup(), faults == FaultKind::Byzantine);
     let (mutation, values) = (experiment.mutation(), &experiment.names.values[..]);
@@ -203,19 +205,15 @@ fn sizes(experiment: &Experiment) -> Result<Sizes> {
         return Ok(Sizes::exactly(given_n, given_f));
     }
     let bound = experiment.descriptor.bound;
-    let mut sizes = linear_sizes(bound).ok_or_else(|| {
-        Error::question(format!(
-            "the bound {bound:?} is not of the form an >= bf + c: give both `n` and `f`"
-        ))
-    })?;
+    let Some(mut sizes) = linear_sizes(bound) else {
+        refuse!("the bound {bound:?} is not of the form an >= bf + c: give both `n` and `f`");
+    };
     sizes.n = n.map(|_| [given_n; 2]);
     sizes.f = f.map(|_| [given_f; 2]).or(sizes.f);
-    match sizes.n.is_none() || sizes.contains(given_n, 0) {
-        true => Ok(sizes),
-        false => {
-            Err(Error::question(format!("no f fits n = {given_n} and {bound:?}: give `f` too")))
-        }
+    if sizes.n.is_some() && !sizes.contains(given_n, 0) {
+        refuse!("no f fits n = {given_n} and {bound:?}: give `f` too");
     }
+    Ok(sizes)
 }
 
 /// Finds the linear form of a bound, which is known only as a predicate.

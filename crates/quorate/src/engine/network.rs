@@ -25,6 +25,7 @@ use crate::note::Note;
 use crate::question::Method;
 use crate::run::{ProcessSummary, Run, Status, Witness, fault_of};
 use crate::script::{Event, Moment, Strategy};
+use crate::text::text;
 
 /// The fewest events before a run is given up, if the protocol declares no time to recover.
 const EVENTS_MIN: u64 = 5_000;
@@ -85,15 +86,15 @@ impl<'e> NetworkRunner<'e> {
         let (experiment, mut inputs) = (self.experiment, self.experiment.run_inputs());
         for &(_, who, value) in &self.network.requests {
             let why = if experiment.descriptor.in_rounds {
-                "begins with all its inputs: give them with `inputs`".into()
+                text!("begins with all its inputs: give them with `inputs`")
             } else if !experiment.proposes(who) {
-                format!("takes an input only at {}", experiment.distinguished)
+                text!("takes an input only at {}", experiment.distinguished)
             } else if inputs[who.index()].replace(value).is_some() && self.decides_once() {
-                format!("decides once, and {who} has two proposals: give one, and - in `inputs`")
+                text!("decides once, and {who} has two proposals: give one, and - in `inputs`")
             } else {
                 continue;
             };
-            refuse!("request" => "{} {why}", experiment.descriptor.name);
+            refuse!("request" => "{} {why:text}", experiment.descriptor.name);
         }
         Ok(())
     }

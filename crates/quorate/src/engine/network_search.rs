@@ -466,9 +466,7 @@ impl NetworkRunner<'_> {
                 )
             });
             evidence.statistics.probabilities =
-                Some(odds.map_err(|why| {
-                    Error::key("probabilities", format!("`probabilities`: {why}"))
-                })?);
+                Some(odds.map_err(|why| Error::key("probabilities", why))?);
         }
         Ok(evidence)
     }

@@ -172,7 +172,7 @@ impl<'e> RoundsRunner<'e> {
             } else {
                 Error::Question {
                     key: given.question.script.iter().next_back().map(|event| event.kind()),
-                    text: why,
+                    text: why.into(),
                 }
             }
         })

@@ -77,12 +77,12 @@ impl RoundsRunner<'_> {
                 max_crashes
                     .and_then(Max::count)
                     .is_some_and(|max| u16::from(max) < self.model.faulty_max),
-                "bound the crashes by `f` alone",
+                "bound the crashes by f alone",
             ),
             (
                 "max-lies",
                 max_lies.and_then(Max::count).is_some() && self.model.faults == Faults::Byzantine,
-                "bound the traitors by `f`, and not their lies",
+                "bound the traitors by f, and not their lies",
             ),
             ("max-restarts", max_restarts > Some(Max::Count(0)), "have no restarts"),
         ];

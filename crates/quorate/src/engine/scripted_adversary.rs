@@ -139,7 +139,7 @@ impl RoundAdversary<AnyRounds> for ScriptedAdversary<'_> {
             && !question.script.iter().any(is_searched)
         {
             return Err(format!(
-                "the time was up in round {round} of {last} (raise it with `budget`)"
+                "the time was up in round {round} of {last} (raise it with --budget)"
             ));
         }
         let (silent, mut lied) = (self.experiment.silent_traitors(), self.silenced_links(round));

@@ -38,6 +38,7 @@ use crate::question::Keyword as _;
 use crate::question::{Adversary, Bounds, Max, Method, Model, Question};
 use crate::resources::Resources;
 use crate::script::{Event, Moment, Script, Strategy};
+use crate::text::text;
 
 /// The key of the parameter that drops the rule [`NoRepeatedRequests`] if it is 1. Only a protocol
 /// whose handlers wait can tell that a request is unfinished, so only such a protocol has it.
@@ -595,48 +596,56 @@ fn check_keys(question: &Question) -> Result<()> {
     let is_special = search.undecided.or(search.probabilities).is_some();
     let (has_any_rounds, is_of_sizes) = (question.has_any_rounds(), question.is_about_all_sizes());
     let contradiction = if sweep.runs == Some(0) {
-        "a sweep needs at least one run"
+        text!("a sweep needs at least one run")
     } else if *method == Method::Check && sweep.shard.is_some() && search.guided.is_none() {
-        "only a guided search or a sweep has shards: add `guided = 100`, or leave out `shard`"
+        text!(
+            "only a guided search or a sweep has shards: add `guided = 100`, or leave out `shard`"
+        )
     } else if bounds.max_losses.is_some() && model.links.is_some_and(|links| links != Links::Lossy)
     {
-        "only lossy links lose messages: leave out `links` or `max-losses`"
+        text!("only lossy links lose messages: leave out `links` or `max-losses`")
     } else if model.fifo && model.reorder {
-        "links keep the order or they do not: leave out `fifo` or `reorder`"
+        text!("links keep the order or they do not: leave out `fifo` or `reorder`")
     } else if model.optional_requests && !subject.inputs.is_empty() {
-        "`inputs` says which processes make a request: leave out that or `optional-requests`"
+        text!("`inputs` says which processes make a request: leave out that or `optional-requests`")
     } else if model.crash_stop && bounds.max_restarts > Some(Max::Count(0)) {
-        "with `crash-stop` no process restarts: leave out that or `max-restarts`"
+        text!("with `crash-stop` no process restarts: leave out that or `max-restarts`")
     } else if is_special && (files.is_shared() || bounds.max_losses.is_some()) {
-        "`undecided` and `probabilities` do not count losses, and cannot be saved or shared: leave \
+        text!(
+            "`undecided` and `probabilities` do not count losses, and cannot be saved or shared: leave \
          out `max-losses`, `checkpoint` and `hosts`"
+        )
     } else if search.undecided.and(bounds.max_timeouts).is_some() {
-        "an undecided run is fair, so all of its timers fire: leave out `max-timeouts`"
+        text!("an undecided run is fair, so all of its timers fire: leave out `max-timeouts`")
     } else if is_special && bounds.has_any_restarts() {
-        "`undecided` and `probabilities` count restarts: give a number with `max-restarts`"
+        text!("`undecided` and `probabilities` count restarts: give a number with `max-restarts`")
     } else if search.undecided.and(search.probabilities).is_some() {
-        "`undecided` and `probabilities` are two questions: leave out one"
+        text!("`undecided` and `probabilities` are two questions: leave out one")
     } else if !files.merge.is_empty() && (sweep.shard.is_some() || files.results.is_some()) {
-        "`merge` makes no runs: leave out `shard` and `results`"
+        text!("`merge` makes no runs: leave out `shard` and `results`")
     } else if has_any_rounds && *method != Method::Check {
-        "only a check covers any number of rounds: give a number with `rounds`"
+        text!("only a check covers any number of rounds: give a number with `rounds`")
     } else if has_any_rounds && is_of_sizes {
-        "a proof for all sizes covers all rounds: leave out `rounds`"
+        text!("a proof for all sizes covers all rounds: leave out `rounds`")
     } else if has_any_rounds && (is_special || search.guided.is_some() || files.is_shared()) {
-        "`rounds = any` is a search of its own: leave out `guided`, `undecided`, `probabilities`, \
+        text!(
+            "`rounds = any` is a search of its own: leave out `guided`, `undecided`, `probabilities`, \
          `checkpoint` and `hosts`"
+        )
     } else if bounds.max_entries.is_some() && !has_any_rounds {
-        "only a proof for any number of rounds bounds the entries of a log: add `rounds = any`"
+        text!(
+            "only a proof for any number of rounds bounds the entries of a log: add `rounds = any`"
+        )
     } else if files.certificate.is_some() && !is_of_sizes && !has_any_rounds {
-        "`certificate` is about a proof without bounds: add `all-sizes` or `rounds = any`"
+        text!("`certificate` is about a proof without bounds: add `all-sizes` or `rounds = any`")
     } else if (files.smtlib.is_some() || files.plot.is_some() && *method == Method::Check)
         && !is_of_sizes
     {
-        "`smtlib` and `plot` are about a proof for all sizes: add `all-sizes`"
+        text!("`smtlib` and `plot` are about a proof for all sizes: add `all-sizes`")
     } else {
         return Ok(());
     };
-    Err(Error::question(contradiction))
+    refuse!("{contradiction:text}")
 }
 
 /// Refuses events that can happen in no run of this group.

@@ -94,13 +94,13 @@ impl Network {
                 "crashes a process, and its role never fails: give that role an f"
             }
             Event::Restart { .. } if !experiment.question.script.iter().any(stops) => {
-                "restarts a process that is up: say with `crash` when it crashes"
+                "restarts a process that is up: add the crash that comes before"
             }
             _ if duplicates(event) && !(is_lossy && self.model.duplicates) => {
                 "duplicates a message, and these links duplicate none"
             }
             Event::Input { .. } if experiment.question.model.requests_first => {
-                "gives a request its time, and so does `requests-first`"
+                "gives a request its time, but all requests are assumed to come first"
             }
             Event::Deliver { message, delays }
                 if message.from == message.to

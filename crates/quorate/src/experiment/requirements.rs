@@ -11,6 +11,7 @@ use quorate_trace::text::hint;
 use crate::error::{Error, Result, refuse};
 use crate::experiment::{Experiment, Network};
 use crate::question::Method;
+use crate::text::text;
 
 /// The largest number of requirements besides `no-panic`. The engines keep sets of them in 64 bits.
 const REQUIREMENTS_MAX: usize = 62;
@@ -120,9 +121,9 @@ impl Experiment {
             let (name, failure) = (self.descriptor.name, (self.code.no_panic)().name);
             let remedy = left_out
                 .first()
-                .map_or("give it an invariant".into(), |first| format!("add `require = {first}`"));
+                .map_or(text!("give it an invariant"), |first| text!("add `require = {first}`"));
             refuse!(
-                "nothing is required of {name} here: {remedy}, or ask for `require = {failure}`"
+                "nothing is required of {name} here: {remedy:text}, or ask for `require = {failure}`"
             );
         }
         if count > REQUIREMENTS_MAX {

@@ -10,6 +10,7 @@ use quorate_kernel::Faults;
 use crate::error::{Result, refuse};
 use crate::experiment::Experiment;
 use crate::question::{Adversary, Max};
+use crate::text::text;
 
 /// # Errors
 /// If a bound or an option asks for crashes, lies or timeouts that the model does not have.
@@ -70,16 +71,16 @@ fn check_crashes(asked: &Experiment) -> Result<()> {
     };
     let needed_f = crashes - most + asked.group.f;
     let remedy = if faulty == 0 && asked.group.f > 0 {
-        "add `faults = crash`".to_owned()
+        text!("add `faults = crash`")
     } else if restarts > 0 {
-        format!("take `max-restarts = {}` or `f = {needed_f}`", crashes - faulty)
+        text!("take `max-restarts = {}` or `f = {needed_f}`", crashes - faulty)
     } else {
-        format!("take `f = {needed_f}`")
+        text!("take `f = {needed_f}`")
     };
     let limit = match restarts {
         0 => format!("at most {faulty} can crash in this model"),
         _ => format!("at most {faulty} can stay down in this model, and {restarts} can restart"),
     };
     refuse!("max-crashes" => "`max-crashes` does not add crashes, and {limit}: for {crashes}, \
-        {remedy}")
+        {remedy:text}")
 }

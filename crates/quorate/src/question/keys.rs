@@ -19,6 +19,7 @@ use crate::error::{Error, Result, refuse};
 use crate::keyword::Keyword;
 use crate::question::{LIBRARY_PREFIX, Method, Question};
 use crate::script::{Event, KINDS, Script, read_event, read_id};
+use crate::text::{Part, Text};
 
 /// The part of a question to which a key belongs. Each has the name of its type.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -187,28 +188,6 @@ impl Key {
         }
     }
 
-    /// Writes the keys that a text names in backticks as options of the program. So
-    /// `` `faults = crash` `` becomes `--faults crash`, and `` `method = run` `` its command.
-    pub fn as_options(text: &str) -> String {
-        let option = |code: &str| {
-            let (name, value) = code.split_once(" = ").unwrap_or((code, ""));
-            let option = match KEYS.iter().find(|key| key.name == name) {
-                Some(key) => key.option().join(" "),
-                None if name == "node" => "--node".into(),
-                None if name == "method" => return format!("`quorate {value}`"),
-                None => return format!("`{code}`"),
-            };
-            format!("{option} {value}").trim_end().into()
-        };
-        let (mut out, mut rest) = (String::new(), text);
-        while let Some((before, after)) = rest.split_once('`')
-            && let Some((code, after)) = after.split_once('`')
-        {
-            (out, rest) = (out + before + &option(code), after);
-        }
-        out + rest
-    }
-
     /// Returns the texts that a value stands for, or `None` if it has the wrong shape.
     fn texts(&self, value: &Json) -> Option<Vec<String>> {
         let scalar = |value: &Json| match value {
@@ -232,6 +211,28 @@ impl Key {
             _ => Some(vec![scalar(value)?]),
         }
     }
+}
+
+impl Text {
+    /// Spells the text for the command line, where the key `faults = crash` is `--faults crash`.
+    pub fn for_command_line(&self) -> String {
+        self.parts().iter().map(for_command_line).collect()
+    }
+}
+
+/// Spells one part of a text for the command line. A name that is no key keeps its backticks.
+fn for_command_line(part: &Part) -> String {
+    let Part::Name { name, value } = part else { return part.to_string() };
+
+    let mut words = match (KEYS.iter().find(|key| key.name == name), name.as_str(), value) {
+        (Some(key), ..) => key.option(),
+        // These two fields of a question are no keys.
+        (None, "node", _) => vec!["--node".into()],
+        (None, "method", Some(command)) => return format!("`quorate {command}`"),
+        _ => return part.to_string(),
+    };
+    words.extend(value.clone());
+    words.join(" ")
 }
 
 /// Returns the rank of a key in the order of reading. The names and the commander come first,

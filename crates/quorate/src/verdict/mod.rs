@@ -272,6 +272,10 @@ impl Report {
         if question.method == Method::Run || !question.subject.require.is_empty() {
             return;
         }
+        // Another note says that the group is too small, which is no limit of the protocol.
+        if !question.is_about_all_sizes() && asked.is_outside_bound() {
+            return;
+        }
 
         let settings = asked.settings();
         let applies =

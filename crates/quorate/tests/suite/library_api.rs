@@ -3,7 +3,7 @@
 
 use quorate::Error;
 use quorate::prelude::*;
-use quorate::question::{KEYS, Key};
+use quorate::question::KEYS;
 
 #[test]
 fn a_scenario_is_read_as_a_question() -> quorate::Result<()> {
@@ -16,7 +16,9 @@ fn a_scenario_is_read_as_a_question() -> quorate::Result<()> {
 fn errors_have_kinds() {
     let unknown =
         quorate::check(quorate_built_in::catalogue(), &Question::default().protocol("paxoss"));
-    assert!(matches!(unknown, Err(Error::Question { text, .. }) if text.contains("paxos")));
+    assert!(
+        matches!(unknown, Err(Error::Question { text, .. }) if text.to_string().contains("paxos"))
+    );
     let option = Question::default().read([("valeus".into(), 3.into())]);
     assert!(matches!(option, Err(Error::Question { .. })), "{option:?}");
     let requirement = protocol::<TimeoutCounter>().check(&Question::default().require("agrement"));
@@ -275,7 +277,9 @@ fn an_invariant_that_panics_is_not_proved() -> quorate::Result<()> {
 #[test]
 fn a_question_about_another_protocol_is_refused() {
     let result = protocol::<TimeoutCounter>().check(&Question::new(3, 1).protocol("paxos"));
-    assert!(matches!(result, Err(Error::Question { text, .. }) if text.contains("paxos")));
+    assert!(
+        matches!(result, Err(Error::Question { text, .. }) if text.to_string().contains("paxos"))
+    );
 }
 
 #[test]
@@ -327,15 +331,17 @@ fn errors_and_fields_name_keys_and_no_options() {
     ];
     for keys in refusals {
         let question = keys.replace("; ", "\n").parse().expect(keys);
-        let text =
-            quorate::check(quorate_built_in::catalogue(), &question).expect_err(keys).to_string();
-        assert!(!text.contains("--") && Key::as_options(&text).contains(" --"), "{text}");
+        let text = quorate::check(quorate_built_in::catalogue(), &question).expect_err(keys).text();
+        assert!(!text.to_string().contains("--"), "{text}");
+        assert!(text.for_command_line().contains(" --"), "{text}");
     }
     for key in KEYS.iter() {
         assert!(!key.help.contains("--"), "{}: {}", key.name, key.help);
     }
-    assert_eq!(
-        Key::as_options("take `faults = crash`, `n` or `method = run`, and not `other` or `"),
-        "take --faults crash, -n or `quorate run`, and not `other` or `"
-    );
+
+    // What a user has typed is never taken for a key.
+    let question = Question::default().protocol("`faults = crash`");
+    let error =
+        quorate::check(quorate_built_in::catalogue(), &question).expect_err("it is unknown");
+    assert!(error.text().for_command_line().contains("`faults = crash`"), "{error}");
 }

@@ -74,7 +74,7 @@ fn a_wrong_description_is_refused_before_any_handler_runs() {
     ] {
         let answer = quorate::protocol_as::<Sleeper>(description).check(&Question::default());
         assert!(
-            matches!(&answer, Err(Error::Question { text, .. }) if text.contains(why)),
+            matches!(&answer, Err(Error::Question { text, .. }) if text.to_string().contains(why)),
             "{answer:?}"
         );
     }

@@ -20,6 +20,14 @@ fn assert_begins(output: &ProgramOutput, code: i32, start: &str) {
     assert!(output.code == code && output.out.starts_with(start), "{output:#?}");
 }
 
+#[test]
+#[ignore = "needs python3"]
+fn a_clean_verdict_is_short_and_names_the_assumptions_on_the_adapter() {
+    let clean = ask("check --guided 1", "members");
+    assert_begins(&clean, 0, "no-violation");
+    assert!(clean.out.lines().count() <= 6 && clean.out.contains("the adapter"), "{clean:#?}");
+}
+
 #[track_caller]
 fn assert_fails(output: &ProgramOutput, code: i32, part: &str) {
     assert_rejected(output, code, part);
@@ -190,7 +198,7 @@ fn a_call_names_a_member_and_a_node_joins_later() {
     for check in CHECKS {
         let found = ask(&format!("{check} --set joiners=1"), "members");
         assert!(found.code == 10 && found.out.contains("call remove:p1"), "{found:#?}");
-        let clean = ask(check, "members");
+        let clean = ask(&format!("{check} -v"), "members");
         assert!(clean.code == 0 && clean.out.contains("effect of the call add."), "{clean:#?}");
     }
 }
@@ -218,8 +226,8 @@ fn a_group_that_is_stuck_is_saved_and_tried_on_a_repair() {
         assert_begins(&ask(&format!("run {scenario}"), repair), 0, "holds");
         assert_begins(&ask(&format!("replay {trace}"), story), 0, &start);
         assert_begins(&ask(&format!("replay {trace}"), repair), 0, "holds");
-        let repaired = ask(check, repair);
-        assert!(repaired.code == 0 && repaired.out.contains("group recovered"), "{repaired:#?}");
+        let repaired = ask(&format!("{check} -v"), repair);
+        assert!(repaired.code == 0 && repaired.out.contains("cluster recovered"), "{repaired:#?}");
     }
 }
 
@@ -272,7 +280,7 @@ fn a_group_may_have_one_node() {
 fn exact_durations_count_under_synchrony() {
     assert_begins(&ask(CHECKS[0], "watchdog"), 10, "violated: agreement");
     let timely = format!("{} --timing synchronous --faults none --links reliable", CHECKS[0]);
-    let clean = ask(&timely, "watchdog");
+    let clean = ask(&format!("{timely} -v"), "watchdog");
     assert_begins(&clean, 0, "no-violation");
     assert!(clean.out.contains("Each run ends 400 ms after"), "{clean:#?}");
     // The runs are long enough for the timers of all nodes, and the one that is shown keeps to
@@ -286,7 +294,7 @@ fn exact_durations_count_under_synchrony() {
 #[ignore = "needs python3"]
 fn twins_break_a_broadcast_only_beyond_its_bound() {
     let trace = temp_folder("adapter-twins").join("run.jsonl").display().to_string();
-    let within = ask("check --faults byzantine --guided 3", "echoes");
+    let within = ask("check --faults byzantine --guided 3 -v", "echoes");
     assert_begins(&within, 0, "no-violation");
     assert!(
         within.out.contains("n = 4, f = 1") && within.out.contains("two copies"),

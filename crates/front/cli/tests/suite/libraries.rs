@@ -120,8 +120,8 @@ fn a_view_that_is_first_stated_after_the_boot_is_judged() {
 fn assert_no_alarm(adapters: [&str; 2], short_share: u64) {
     let (share, seed) = (quorate_seeds::size(short_share, 40), quorate_seeds::seed(1));
     for adapter in adapters {
-        let output = ask(&format!("check --guided {share} --seed {seed}"), adapter);
-        assert_answer(&output, 0, "no-violation", "group recovered");
+        let output = ask(&format!("check --guided {share} --seed {seed} -v"), adapter);
+        assert_answer(&output, 0, "no-violation", "cluster recovered");
     }
 }
 
@@ -135,7 +135,7 @@ fn right_logs_raise_no_alarm() {
 #[test]
 #[ignore = "needs python3"]
 fn a_log_without_indexes_is_told_that_old_commands_are_not_followed() {
-    let output = ask("check --guided 2 --require progress", "small_log unindexed");
+    let output = ask("check --guided 2 --require progress -v", "small_log unindexed");
     assert_answer(&output, 0, "no-violation", "a line `reach`");
 }
 

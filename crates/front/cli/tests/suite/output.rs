@@ -70,6 +70,15 @@ fn quiet_is_short_and_verbose_is_long() {
 }
 
 #[test]
+fn check_shows_at_most_fifty_options() {
+    let help = quorate("check --help").out;
+    let is_option = |line: &&str| line.starts_with("  -") || line.starts_with("      --");
+    // The tests are built with the feature `hosts`, which the usual program lacks.
+    let options = help.lines().filter(is_option).filter(|line| !line.contains("--hosts"));
+    assert!(options.count() <= 50, "{help}");
+}
+
+#[test]
 fn the_tour_the_duel_and_a_proof_are_short() {
     for (line, most) in [("", 39), ("run paxos-duel", 79), ("prove rounds -n 3 -f 1", 30)] {
         let out = quorate(line).out;

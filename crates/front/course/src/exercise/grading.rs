@@ -69,8 +69,7 @@ impl Task {
     /// The answer is run only after it is compared, so that it cannot start a run of any size.
     pub(super) fn check_run(&self, catalogue: &Catalogue, answer: &Question) -> Result<Grade> {
         let base = Recorded::new(catalogue, &self.run)?.question;
-        let allowed =
-            Vec::from_iter(self.options.iter().map(|option| format!("--{option}"))).join(", ");
+        let allowed = self.options.join(", ");
         let mut added = answer.script.events.clone();
         let has_base = base.script.iter().all(|event| {
             added.iter().position(|other| other == event).map(|at| added.remove(at)).is_some()
@@ -80,9 +79,12 @@ impl Task {
         let most = self.changes.unwrap_or(usize::MAX);
         let changed = base.script(answer.script.clone());
         let refusal = if let Some(event) = forbidden {
-            format!("--{} may not be used here, only {allowed}", event.kind())
+            format!("the event {} may not be used here, only {allowed}", event.kind())
         } else if !has_base || setting(catalogue, answer)? != setting(catalogue, &changed)? {
-            format!("only {allowed} may be added to: {}", input::brief(&self.run).command())
+            format!(
+                "only events of the kind {allowed} may be added to: {}",
+                input::brief(&self.run).command()
+            )
         } else if added.len() > most {
             format!("this takes {}, and {most} may be made", plural(added.len() as u128, "change"))
         } else {

@@ -3,7 +3,6 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use quorate::question::Key;
 use quorate::{Catalogue, Error, Result};
 use serde::Serialize;
 
@@ -52,7 +51,7 @@ pub fn grade(catalogue: &Catalogue, assignment: &str, files: &[String]) -> Resul
             let student = field(link, "student");
             let Grade { solved, text } =
                 check_link(catalogue, assignment, link, student.as_deref())
-                    .unwrap_or_else(|error| Grade::new(false, Key::as_options(&error.to_string())));
+                    .unwrap_or_else(|error| Grade::new(false, error.text().for_command_line()));
             let (student, text) = (one_line(student.as_deref().unwrap_or("-")), one_line(&text));
             rows.push(Row { file: file.into(), student, points: most * u32::from(solved), text });
         }

@@ -91,7 +91,7 @@ fn answer_may_add_only_permitted_options() {
         ("", "ic2 holds"),
         ("--lie p2@2:p1=retreat --lie p2@1:p1=", "2 changes"),
         ("--crash p0@2", "may not be used here"),
-        ("--commander p1 --lie p2@2:p0=retreat", "only --lie may be added"),
+        ("--commander p1 --lie p2@2:p0=retreat", "only events of the kind lie may be added"),
     ] {
         let outcome = submit(&format!("{given} {more}"));
         assert!(!outcome.solved && outcome.text.contains(why), "{more}: {}", outcome.text);

@@ -12,19 +12,17 @@ mod search;
 mod tests;
 #[cfg(all(test, feature = "lab"))]
 mod typescript;
-mod wording;
 
 use std::collections::BTreeMap;
 
 use quorate::question::{Keyword, Max};
 use quorate::script::{Event, Lie, Message, Script};
-use quorate::verdict::{Extent, Note};
+use quorate::verdict::{Extent, Note, Topic};
 use quorate::{Catalogue, Error, Experiment, Method, Outcome, Question, Result, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use self::wording::{without_advice, without_options};
-use crate::exercise::{Exercise, Grade};
+use crate::exercise::Exercise;
 use crate::scene::Recorded;
 use crate::timeline::Timeline;
 use crate::vocabulary::with_values;
@@ -158,16 +156,8 @@ pub fn prepare() {
 pub fn call(catalogue: &Catalogue, request: &str) -> Json {
     let call =
         serde_json::from_str(request).and_then(serde_json::from_value).map_err(Error::question);
-    let shown = match call {
-        // What a user has typed is quoted as it is.
-        Ok(Call::Read(_)) | Err(_) => str::to_owned,
-        Ok(Call::Change(_)) => without_advice,
-        Ok(_) => without_options,
-    };
-    call.and_then(|call| reply(catalogue, call)).unwrap_or_else(|error| {
-        let text = Some(shown(&error.to_string())).filter(|text| !text.is_empty());
-        json!({"error": text.as_deref().unwrap_or("the model of this run does not allow it")})
-    })
+    let answer = call.and_then(|call| reply(catalogue, call));
+    answer.unwrap_or_else(|error| json!({"error": error.to_string()}))
 }
 
 fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
@@ -203,15 +193,12 @@ fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
         }
         Call::Pose(exercise) => json!(exercise.open()?.pose(catalogue, &exercise.name)?),
         Call::Grade(exercise, answer) => {
-            let grade = exercise.open()?.task.check(catalogue, &answer)?;
-            // A refusal lists the kinds of events that the task allows, which the page names so.
-            json!(Grade { text: grade.text.replace("--", ""), ..grade })
+            json!(exercise.open()?.task.check(catalogue, &answer)?)
         }
         Call::Solve(exercise) => {
             let solution = exercise.open()?.task.solve(catalogue)?;
             let runs = solution.runs.iter().map(|run| Run::new(catalogue, run));
-            let text = without_advice(&solution.headline);
-            json!(Solution { runs: runs.collect::<Result<_>>()?, text })
+            json!(Solution { runs: runs.collect::<Result<_>>()?, text: solution.headline })
         }
     })
 }
@@ -225,15 +212,7 @@ impl Assignment {
 
 impl Answer {
     fn new(catalogue: &Catalogue, verdict: &Verdict) -> Result<Self> {
-        // A line without a label has a command.
-        let lines = verdict.lines().into_iter().filter(|line| !line.label.is_empty());
-        let mut details =
-            Vec::from_iter(lines.map(|line| format!("{}: {}", line.label, line.text)));
-        // Who is caught, and who leads, is said of one run. Its picture shows that.
-        let is_told = |note: &&Note| {
-            !note.is_detail() && !matches!(note, Note::Caught { .. } | Note::Leaderless { .. })
-        };
-        details.extend(verdict.notes.iter().filter(is_told).map(Note::to_string));
+        let mut details = details(verdict);
         let run = Recorded::of(verdict)
             .and_then(|found| found.map(|run| Run::new(catalogue, &run)).transpose());
         // A search has its verdict even if its run cannot be drawn.
@@ -248,11 +227,38 @@ impl Answer {
         Ok(Self {
             outcome: verdict.leading_outcome().word(),
             headline: headline(verdict, run.as_ref()),
-            details: without_advice(&details.join("\n")).lines().map(String::from).collect(),
+            details,
             is_limited: !(bounds.is_empty() && restrictions.is_empty() && only_if.is_empty()),
             run,
         })
     }
+}
+
+/// Returns the lines and the notes of a verdict. The page has no command line, so it gets neither
+/// commands nor advice on options.
+fn details(verdict: &Verdict) -> Vec<String> {
+    let mut details = Vec::new();
+    for line in verdict.lines() {
+        let text = match (line.topic, verdict.cut_short) {
+            (Topic::Counterexample(_), _) => continue,
+            (Topic::CutShort, Some(stop)) => stop.without_advice(),
+            // The whole text would announce the command.
+            (Topic::OnlyIf, _) => &line.brief,
+            _ => &line.text,
+        };
+        details.push(format!("{}: {text}", line.label));
+    }
+
+    for note in &verdict.notes {
+        // Who is caught, and who leads, is said of one run. Its picture shows that.
+        let is_drawn = matches!(note, Note::Caught { .. } | Note::Leaderless { .. });
+        // A student can change neither the handlers nor the budget to get a wider proof.
+        let is_for_author = matches!(note, Note::NoBallotProof(..) | Note::NoWiderProof(_));
+        if !note.is_detail() && !is_drawn && !is_for_author {
+            details.push(note.to_string());
+        }
+    }
+    details
 }
 
 /// Returns what follows the outcome in the first line. The page folds the details of a violation
