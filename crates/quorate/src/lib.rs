@@ -80,6 +80,7 @@ pub mod script;
 mod statistics;
 mod subject;
 mod task;
+mod text;
 pub mod verdict;
 mod work;
 
@@ -140,3 +141,4 @@ pub use run::{Fault, ProcessSummary, Run, Witness};
 pub use script::Script;
 pub use subject::{Subject, protocol, protocol_as, rounds, rounds_as};
 pub use task::Task;
+pub use text::{Part, Text};

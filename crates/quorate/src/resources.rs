@@ -120,12 +120,6 @@ impl Resources {
 impl Sharing {
     /// Returns the key of the question that asks for the sharing, for an error to name.
     pub(crate) fn key(&self) -> &'static str {
-        if self.hosts.is_some() {
-            "hosts"
-        } else if self.checkpoint.is_some() {
-            "checkpoint"
-        } else {
-            "resume"
-        }
+        if self.hosts.is_some() { "hosts" } else { "checkpoint" }
     }
 }

@@ -43,16 +43,14 @@ fn resume_error(path: &Path, refusal: &CheckpointError) -> Error {
     Error::File(match refusal {
         CheckpointError::Unreadable(kind) => return Error::reading(path)((*kind).into()),
         CheckpointError::Corrupt => format!(
-            "{file} is not a search that `checkpoint` saved, or it is damaged: leave out \
-             `resume` to start again"
+            "{file} is not a saved search, or it is damaged: delete it, or name another file"
         ),
         CheckpointError::OtherVersion(version) => format!(
-            "{file} was written by quorate {version}, and this is {}: leave out `resume` to \
-             start again",
+            "{file} was written by quorate {version}, and this is {}: delete it to start again",
             env!("CARGO_PKG_VERSION")
         ),
         CheckpointError::OtherQuestion(question) => format!(
-            "{file} belongs to another command, `{}`: run that, or leave out `resume`",
+            "{file} belongs to another command, `{}`: run that, or name another file",
             question.lines().next().unwrap_or_default()
         ),
     })
@@ -65,13 +63,12 @@ pub(super) fn check_accepted(sharing: &Sharing, found: &SearchFindings) -> Resul
     }
     match (&sharing.hosts, &sharing.resume) {
         (None, Some(path)) => Err(Error::File(format!(
-            "{} does not fit this program, whose protocol behaves differently: leave out `resume` \
-             to start again",
+            "{} does not fit this program, whose protocol behaves differently: delete it to \
+             start again",
             path.display()
         ))),
         _ => Err(Error::File(
-            "the checkpoints of the hosts do not fit together: leave out `resume` on all of them"
-                .into(),
+            "the checkpoints of the hosts do not fit together: delete them on all hosts".into(),
         )),
     }
 }

@@ -78,10 +78,10 @@ impl RoundsRunner<'_> {
 
         // The plan has refused timers and crashes beyond f, and the model has the losses.
         if limits.count(Limit::Crashes).is_some_and(|most| most < self.model.faulty_max) {
-            return refuse_key("max-crashes", "bound the crashes by `f` alone");
+            return refuse_key("max-crashes", "bound the crashes by f alone");
         }
         if limits.count(Limit::Lies).is_some() && self.model.faults == Faults::Byzantine {
-            return refuse_key("max-lies", "bound the traitors by `f`, and not their lies");
+            return refuse_key("max-lies", "bound the traitors by f, and not their lies");
         }
         if limits.named(Limit::Restarts) > Some(Max::Count(0)) {
             return refuse_key("max-restarts", "have no restarts");

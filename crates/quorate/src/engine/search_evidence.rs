@@ -98,7 +98,7 @@ impl NetworkRunner<'_> {
                 let instance = self.instance.as_dyn();
                 checker::decision_probabilities(&instance, options, last_round.into(), progress)
             });
-            let refused = |why| Error::key("probabilities", format!("`probabilities`: {why}"));
+            let refused = |why| Error::key("probabilities", why);
             evidence.statistics.probabilities = Some(probabilities.map_err(refused)?);
         }
         Ok(evidence)

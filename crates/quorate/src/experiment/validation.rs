@@ -93,7 +93,7 @@ fn check_model(question: &Question) -> Result<()> {
 
 fn is_shared(question: &Question) -> bool {
     let files = &question.files;
-    files.checkpoint.is_some() || files.resume.is_some() || files.hosts.is_some()
+    files.checkpoint.is_some() || files.hosts.is_some()
 }
 
 /// Checks the options beside `undecided` and `probabilities`. Both tasks hold the whole graph of
@@ -107,7 +107,7 @@ fn check_state_graph_tasks(question: &Question) -> Result<()> {
     if is_shared(question) || bounds.max_losses.is_some() {
         refuse!(
             "`undecided` and `probabilities` do not count losses, and cannot be saved or shared: \
-             leave out `max-losses`, `checkpoint`, `resume` and `hosts`"
+             leave out `max-losses`, `checkpoint` and `hosts`"
         );
     }
     if search.undecided.is_some() && bounds.max_timeouts.is_some() {
@@ -141,7 +141,7 @@ fn check_unbounded_proofs(question: &Question) -> Result<()> {
         if names_other_task.is_some() || is_shared(question) {
             refuse!(
                 "`rounds = any` is a search of its own: leave out `guided`, `undecided`, \
-                 `probabilities`, `checkpoint`, `resume` and `hosts`"
+                 `probabilities`, `checkpoint` and `hosts`"
             );
         }
     } else if bounds.max_entries.is_some() {

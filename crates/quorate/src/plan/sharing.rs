@@ -91,7 +91,6 @@ pub(super) fn notes(ledger: &Ledger, verdict: &Verdict) -> Vec<Note> {
 fn continuation(asked: &Experiment, sharing: &Sharing, reason: Option<StopReason>) -> Question {
     let mut question = asked.explicit();
     question.files.checkpoint.clone_from(&sharing.checkpoint);
-    question.files.resume.clone_from(&sharing.checkpoint);
     question.files.hosts.clone_from(&sharing.hosts);
 
     question.budget.memory = asked.question.budget.memory;

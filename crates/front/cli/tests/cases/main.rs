@@ -7,6 +7,7 @@ mod options;
 mod program;
 mod regressions;
 mod schema;
+mod short_verdicts;
 mod transcript;
 
 use std::process::ExitCode;
@@ -31,9 +32,15 @@ fn main() -> ExitCode {
         Some("users-program") => regressions::main_without_built_in(),
         Some("trycmd") => transcript::compare(),
         _ => {
+<<<<<<< HEAD
             let trials = [transcript::trials(), catalogue::trials(), options::trials()];
             libtest_mimic::run(&Arguments::from_args(), trials.into_iter().flatten().collect())
                 .exit_code()
+=======
+            let trials = transcript::trials().into_iter().chain(catalogue::trials());
+            let trials = trials.chain(short_verdicts::trials());
+            libtest_mimic::run(&Arguments::from_args(), trials.collect()).exit_code()
+>>>>>>> words
         }
     }
 }
