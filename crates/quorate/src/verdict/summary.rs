@@ -15,7 +15,7 @@ use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 
 use crate::phrase::{abridged, assumed, count, each};
 use crate::question::{Max, Method};
-use crate::verdict::{Judgment, Note, Report};
+use crate::verdict::{Judgment, Report};
 
 /// The most requirements that hold for which the answer also gives their definitions.
 const DEFINED_MAX: usize = 3;

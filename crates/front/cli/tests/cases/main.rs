@@ -32,15 +32,11 @@ fn main() -> ExitCode {
         Some("users-program") => regressions::main_without_built_in(),
         Some("trycmd") => transcript::compare(),
         _ => {
-<<<<<<< HEAD
-            let trials = [transcript::trials(), catalogue::trials(), options::trials()];
-            libtest_mimic::run(&Arguments::from_args(), trials.into_iter().flatten().collect())
-                .exit_code()
-=======
-            let trials = transcript::trials().into_iter().chain(catalogue::trials());
-            let trials = trials.chain(short_verdicts::trials());
-            libtest_mimic::run(&Arguments::from_args(), trials.collect()).exit_code()
->>>>>>> words
+            let mut trials = transcript::trials();
+            trials.extend(catalogue::trials());
+            trials.extend(options::trials());
+            trials.extend(short_verdicts::trials());
+            libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
         }
     }
 }
