@@ -109,7 +109,10 @@ impl Error {
 /// name the key that is at fault, by which the error of a scenario finds its line.
 macro_rules! refuse {
     ($key:expr => $($text:tt)+) => {
-        return Err($crate::Error::Question { key: Some($key), text: $crate::text::text!($($text)+) })
+        return Err($crate::Error::Question {
+            key: Some($key),
+            text: $crate::text::text!($($text)+),
+        })
     };
     ($($text:tt)+) => {
         return Err($crate::Error::Question { key: None, text: $crate::text::text!($($text)+) })

@@ -180,8 +180,8 @@ impl ShortVerdict<'_> {
         Row::new(Rank::Limit, whole, brief).mentioned_as("a known counterexample")
     }
 
-    /// Returns one row for all requirements with this outcome. In `lines`, they have a line for each
-    /// reason.
+    /// Returns one row for all requirements with this outcome. In `lines`, they have a line for
+    /// each reason.
     fn requirements_row(&self, outcome: Outcome, lines: &[Line]) -> Row {
         let verdict = self.verdict;
         let names = verdict.names(outcome);
@@ -326,7 +326,8 @@ fn labelled(label: &str, text: &str) -> Vec<String> {
     wrapped(&format!("  {label:<10}  "), TEXT_INDENT, text)
 }
 
-/// Breaks a text into lines between its words. `start` begins the first line, and `indent` the rest.
+/// Breaks a text into lines between its words. `start` begins the first line, and `indent` the
+/// rest.
 fn wrapped(start: &str, indent: &str, text: &str) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_whitespace() {

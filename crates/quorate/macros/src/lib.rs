@@ -57,7 +57,8 @@ pub fn text(input: TokenStream) -> TokenStream {
     output
 }
 
-/// Returns `format_args!("piece", ...)` with as many of the next `arguments` as the piece has holes.
+/// Returns `format_args!("piece", ...)` with as many of the next `arguments` as the piece has
+/// holes.
 fn format_call<'t>(
     piece: &str,
     span: Span,

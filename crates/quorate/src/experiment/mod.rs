@@ -612,8 +612,8 @@ fn check_keys(question: &Question) -> Result<()> {
         text!("with `crash-stop` no process restarts: leave out that or `max-restarts`")
     } else if is_special && (files.is_shared() || bounds.max_losses.is_some()) {
         text!(
-            "`undecided` and `probabilities` do not count losses, and cannot be saved or shared: leave \
-         out `max-losses`, `checkpoint` and `hosts`"
+            "`undecided` and `probabilities` do not count losses, and cannot be saved or shared: \
+             leave out `max-losses`, `checkpoint` and `hosts`"
         )
     } else if search.undecided.and(bounds.max_timeouts).is_some() {
         text!("an undecided run is fair, so all of its timers fire: leave out `max-timeouts`")
@@ -629,8 +629,8 @@ fn check_keys(question: &Question) -> Result<()> {
         text!("a proof for all sizes covers all rounds: leave out `rounds`")
     } else if has_any_rounds && (is_special || search.guided.is_some() || files.is_shared()) {
         text!(
-            "`rounds = any` is a search of its own: leave out `guided`, `undecided`, `probabilities`, \
-         `checkpoint` and `hosts`"
+            "`rounds = any` is a search of its own: leave out `guided`, `undecided`, \
+             `probabilities`, `checkpoint` and `hosts`"
         )
     } else if bounds.max_entries.is_some() && !has_any_rounds {
         text!(

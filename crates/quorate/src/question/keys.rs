@@ -1,8 +1,9 @@
 //! The keys of a question. Options, scenarios, Python's keywords and JSON are all read by them.
 //!
-//! A *key* is the name of one field of a question, such as `max-crashes`, or of one kind of scripted
-//! event, such as `crash`. An *entry* is a key with its value as JSON. Every front end turns its
-//! input into entries, so that all of them accept the same things and give the same errors.
+//! A *key* is the name of one field of a question, such as `max-crashes`, or of one kind of
+//! scripted event, such as `crash`. An *entry* is a key with its value as JSON. Every front end
+//! turns its input into entries, so that all of them accept the same things and give the same
+//! errors.
 
 use std::fmt;
 use std::fmt::Display;

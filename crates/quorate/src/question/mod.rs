@@ -217,20 +217,20 @@ sections! {
         max_timeouts: Option<Max<u8>> = "K|any",
         /// Largest number of crashes in a run [default: f, or f + 1 if processes restart]
         ///
-        /// The default is at least the number of restarts. At most f processes are down for good, so
-        /// each further crash needs a restart.
+        /// The default is at least the number of restarts. At most f processes are down for good,
+        /// so each further crash needs a restart.
         max_crashes: Option<Max<u8>> = "K|any",
         /// Largest number of restarts in a run [default: 1 if processes restart, else 0]
         ///
-        /// With any, the crashes default to any too, and the rounds to at most 2. For safety, that is
-        /// often faster than a number.
+        /// With any, the crashes default to any too, and the rounds to at most 2. For safety, that
+        /// is often faster than a number.
         max_restarts: Option<Max<u8>> = "K|any",
         /// Largest number of messages from Byzantine processes [default: no limit]
         max_lies: Option<Max<u16>> = "K|any",
         /// Largest number of lost messages in a run [default: no limit]
         ///
-        /// It implies lossy links without duplicates. Messages to and from a process that crashes do
-        /// not count.
+        /// It implies lossy links without duplicates. Messages to and from a process that crashes
+        /// do not count.
         max_losses: Option<Max<u8>> = "K|any",
         /// Largest number of log entries in a proof for any rounds [default: raised from 1]
         max_entries: Option<u16> = "K",
@@ -243,8 +243,8 @@ sections! {
         /// Prove it for every n and f, or find a size that breaks
         ///
         /// The protocol's handlers may only count messages. If n or f is given, only the other
-        /// varies. If a threshold is set to ?, the answer lists the formulas for it that are proved.
-        /// The option `plot` draws the result for each small n and f.
+        /// varies. If a threshold is set to ?, the answer lists the formulas for it that are
+        /// proved. The option `plot` draws the result for each small n and f.
         all_sizes: bool = "",
         /// Find the weakest bound n >= af + b that is proved, and a counterexample below it
         weakest_bound: bool = "",

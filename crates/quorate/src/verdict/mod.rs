@@ -5,8 +5,8 @@
 //! Nothing here changes an outcome.
 //!
 //! A report knows two experiments. `asked` is that of the user's question. The *subject* is the one
-//! that the first line names. They differ if the counterexample that is *shown* was found in another
-//! configuration, for example with more processes.
+//! that the first line names. They differ if the counterexample that is *shown* was found in
+//! another configuration, for example with more processes.
 
 mod extent;
 mod headline;

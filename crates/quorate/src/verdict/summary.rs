@@ -51,7 +51,8 @@ pub enum Topic {
     Restrictions,
     /// An assumption without which a counterexample is known.
     OnlyIf,
-    /// The command that shows the counterexample of this item of [`Extent::only_if`](super::Extent).
+    /// The command that shows the counterexample of this item of
+    /// [`Extent::only_if`](super::Extent).
     Counterexample(usize),
     /// The assumptions that the proofs may or may not need.
     Assumptions,
