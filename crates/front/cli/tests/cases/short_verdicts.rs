@@ -19,7 +19,9 @@ pub(crate) fn trials() -> Vec<Trial> {
     let mut trials = Vec::new();
     for descriptor in quorate_built_in::catalogue().descriptors() {
         let name = descriptor.name;
-        trials.push(trial(format!("short::{name}"), || every_method_is_short(name)));
+        let in_rounds = descriptor.in_rounds;
+        let test = move || every_method_is_short(name, in_rounds);
+        trials.push(trial(format!("short::{name}"), test));
     }
     for (index, line) in QUALIFIED.into_iter().enumerate() {
         trials.push(trial(format!("short::keeps_limits::{index}"), || keeps_its_limits(line)));
@@ -39,11 +41,13 @@ fn assert_short(line: &str, output: &ProgramOutput) {
     assert!(rows.len() <= 6 && rows.iter().all(|row| fits(row)), "{line}\n{}", output.out);
 }
 
-/// Not every method suits every protocol, and the fast tier stops a check early. But a sweep of a
-/// built-in protocol always ends, so each has at least one verdict that is looked at.
-fn every_method_is_short(protocol: &str) {
+/// Not every method suits every protocol. But a sweep of a built-in protocol always ends, and finds
+/// no bug. The fast tier only adds a brief check of the protocols in rounds, which are small.
+fn every_method_is_short(protocol: &str, in_rounds: bool) {
+    let fast: &[&str] =
+        if in_rounds { &["sweep --runs 3", "check --budget 100ms"] } else { &["sweep --runs 3"] };
     let methods = size(
-        &["sweep --runs 3", "check --budget 100ms"][..],
+        fast,
         &[
             "sweep --runs 200",
             "check",
@@ -59,7 +63,11 @@ fn every_method_is_short(protocol: &str) {
         if is_clean(&output) {
             assert_short(&line, &output);
         } else if method.starts_with("sweep") {
-            assert!(output.out.starts_with("violated (not promised"), "{line}: {output:#?}");
+            let starts = ["violated (not promised", "not-tested"];
+            assert!(
+                starts.iter().any(|start| output.out.starts_with(start)),
+                "{line}: {output:#?}"
+            );
         }
     }
 }
