@@ -76,8 +76,8 @@ pub fn compute_probabilities<P: Protocol>(
     let limits = GraphSearchLimits::new(&question.budget, None, progress);
     let scope = &question.scope;
     if scope.crashes > 0 || scope.flips > 0 || scope.has_gst {
-        return Err("probabilities require a model without restarts, bit flips or GST: use \
-             `max-restarts = 0` and `timing = asynchronous`, and omit `max-flips`");
+        return Err("probabilities require a model without restarts, bit flips or GST: bound \
+             the restarts by 0, choose asynchronous timing, and allow no flips");
     }
     let mut interner = ProtocolInterner::new(question);
     if !interner.requires_termination() {
