@@ -264,7 +264,7 @@ export class Algorithm {
       "Is there a run in which",
       [who, part("first"), optional("and later there", part("then")), optional("and at any process", part("also"))],
       (count, first, then, also) => {
-        const namesRule = [first, then, also].some((chosen) => rules.includes(chosen));
+        const namesRule = [first, then, also].some((chosen) => rules.includes(chosen ?? ""));
         return this.#reach(`${count}${first}${then ? ` then ${then}` : ""}${also ? ` and ${also}` : ""}`, namesRule);
       },
     );
