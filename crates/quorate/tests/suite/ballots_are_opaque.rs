@@ -208,7 +208,7 @@ fn the_search_with_real_ballots_refuses_what_the_layers_accept() -> Result<()> {
     assert!(real.is_complete && real.ballots == 4, "{real:?}");
     for (trick, reason) in [
         (DECIDES_BY_KEY, "a run with real ballots violates uniform-agreement"),
-        (MARKS_BY_KEY, "a run with real ballots reaches a state that no cut has"),
+        (MARKS_BY_KEY, "a run with real ballots reaches a state that the certificate lacks"),
     ] {
         let refusal = verify(trick).expect_err("it is refused").to_string();
         assert!(refusal.contains(reason), "{refusal}");

@@ -468,12 +468,12 @@ fn a_certificate_that_lacks_a_part_is_refused() -> Result<()> {
     let attempt = attempt(set_of(&changes), "damaged")?;
     let whole = attempt.certificate();
     for (list, reason) in [
-        ("cuts", "no cut has the state"),
-        ("representatives", "no cut has the state"),
+        ("cuts", "lacks a state in which a ballot can end"),
+        ("representatives", "lacks a state in which a ballot can end"),
         ("patterns", "pattern"),
-        ("spontaneous", "gives an unlisted answer"),
-        ("late", "opens a ballot on an unlisted message"),
-        ("entering", "gets an unlisted message"),
+        ("spontaneous", "the list \"spontaneous\" lacks"),
+        ("late", "the list \"late\" lacks"),
+        ("entering", "the list \"entering\" lacks"),
         ("sets", "does not have"),
         ("data", "does not have"),
     ] {
@@ -531,6 +531,7 @@ fn a_certificate_in_which_a_process_never_boots_is_refused() -> Result<()> {
     let set = file["certificate"]["cuts"][0][0][0].as_u64().expect("it is an index");
     file["certificate"]["sets"][set as usize] = json!([start.expect("all data come from it")]);
     let refusal = plain.refusal(&file);
-    assert!(refusal.as_ref().is_some_and(|why| why.contains("a cut is no set")), "{refusal:?}");
+    let reason = "cannot occur between two ballots";
+    assert!(refusal.as_ref().is_some_and(|why| why.contains(reason)), "{refusal:?}");
     Ok(())
 }

@@ -1,4 +1,16 @@
-//! Rule 5: a breadth-first search that keeps only the states that no other one contains.
+//! Rule 5 of the saturated search: a breadth-first search that keeps only the states that no other
+//! one contains. Such a set is an *antichain*.
+//!
+//! A state has a *closure* for each process: the set of the *nodes* (local states) that the process
+//! can be in, all of which are reached from the closure's *roots*. It also has the *items* that
+//! steps have added (sent messages, facts and so on), and a budget of the faults that are left. A
+//! *move* takes one process to another closure, adds the items of its label, and pays its cost. A
+//! move is *eager* if the state after it contains the state before, so that it is made at once.
+//!
+//! One state *contains* another if it has at least its nodes, items and budget, and the same
+//! *exact* items (inputs, tosses and owners, of which more are not better). It can then take every
+//! step that the other can, and violates all that the other does. So dropping the smaller state
+//! loses no counterexample.
 
 use std::hash::{Hash, Hasher};
 use std::sync::atomic::Ordering::Relaxed;
@@ -6,190 +18,288 @@ use std::sync::atomic::Ordering::Relaxed;
 use rustc_hash::{FxHashMap, FxHasher};
 use smallvec::SmallVec;
 
-use super::closure::{Closures, Move, Moves};
+use super::closure::{ClosureId, Closures, Move, Moves};
 use super::items::ItemSet;
-use super::limits::{Budget, Work};
-use super::local_steps::LocalSteps;
+use super::limits::{Budget, Cost, Work};
+use super::local_steps::{LocalSteps, NodeId};
 use crate::network::global_state_encoding::members;
 use crate::network::question::findings::ExplorationStats;
 
-/// The most eager moves in a row. Processes that count each other up would never stop.
+/// The most eager moves in a row, because processes that count each other up would never stop. An
+/// eager move that is left over is not lost: it is made when the state is expanded.
 const EAGER_MAX: usize = 64;
+
+/// An index into [`Search::states`].
+pub(super) type StateId = u32;
+
+/// A move, after the closure that it leaves.
+pub(super) type MadeMove = (ClosureId, Move);
+
+/// A state whose facts violate some requirements. The search may have more runs than the model, so
+/// this is not yet a counterexample.
+#[derive(Clone, Copy)]
+pub(super) struct Alarm {
+    pub(super) state: StateId,
+    /// Bit k stands for requirement k.
+    pub(super) violated: u64,
+}
 
 #[derive(Clone)]
 pub(super) struct State {
     /// The closure of each process.
-    pub(super) closures: SmallVec<[u32; 6]>,
+    pub(super) closures: SmallVec<[ClosureId; 6]>,
     pub(super) items: ItemSet,
-    left: Budget,
-    /// The number of the initial state from which it was reached.
+    budget: Budget,
+    /// The number of the initial state from which this one was reached.
     pub(super) root: u32,
+    /// The number of states on the path from that initial state, with both ends.
     depth: u32,
-    /// The state and the move that led to it.
-    parent: Option<(u32, Move)>,
-    /// Whether a later state contains it.
+    /// The state before, and the move that was chosen there. Eager moves may have followed it.
+    parent: Option<(StateId, Move)>,
+    /// Whether a later state contains this one.
     pub(super) is_dropped: bool,
 }
 
 pub(super) struct Search<G> {
     pub(super) closures: Closures<G>,
     pub(super) explored: ExplorationStats,
-    /// The states in the order in which they were found. Those from `expanded` on are the frontier.
+    /// The states in the order in which they were found. None is ever removed.
     pub(super) states: Vec<State>,
+    /// The number of states that were expanded or skipped. Invariant: `expanded <= returned`.
     expanded: usize,
-    checked: usize,
-    /// The states that are compared with each other, each with the signature of its items.
-    antichains: FxHashMap<u64, Vec<(u64, u32)>>,
+    /// The number of states that [`Search::next_state`] has returned.
+    returned: usize,
+    /// The states that are not dropped, by their [`Search::bucket_of`], each after the signature of
+    /// its items. Invariant: no state contains another of the same bucket.
+    antichains: FxHashMap<u64, Vec<(u64, StateId)>>,
 }
 
 impl<'q, G: LocalSteps<'q>> Search<G> {
     pub(super) fn new(graph: G) -> Self {
-        let (explored, states, antichains) = Default::default();
-        let closures = Closures::new(graph);
-        Self { closures, explored, states, expanded: 0, checked: 0, antichains }
+        Self {
+            closures: Closures::new(graph),
+            explored: ExplorationStats::default(),
+            states: Vec::new(),
+            expanded: 0,
+            returned: 0,
+            antichains: FxHashMap::default(),
+        }
     }
 
-    /// Adds the initial state with the number `root`, which has a sorted set of nodes for each
-    /// process.
+    /// Adds the initial state with the number `root`, unless a known state contains it. `nodes` has
+    /// a sorted list for each process.
     pub(super) fn add_root(
         &mut self,
         root: u32,
-        nodes: &[Vec<u32>],
+        nodes: &[Vec<NodeId>],
         items: ItemSet,
-        left: Budget,
+        budget: Budget,
     ) -> Result<(), G::Error> {
-        let label = self.closures.graph.items_mut().label(items.iter());
-        let closures = (0..).zip(nodes).map(|(who, set)| self.closures.initial(who, set, label));
-        let closures = closures.collect::<Result<_, _>>()?;
-        self.insert(State {
-            closures,
-            items,
-            left,
-            root,
-            depth: 1,
-            parent: None,
-            is_dropped: false,
-        })
+        let label = self.closures.graph.items_mut().intern_label(items.iter());
+        let mut closures = SmallVec::new();
+        for (process, initial_nodes) in (0..).zip(nodes) {
+            closures.push(self.closures.initial(process, initial_nodes, label)?);
+        }
+
+        let state =
+            State { closures, items, budget, root, depth: 1, parent: None, is_dropped: false };
+        self.insert(state)
     }
 
-    /// Returns the next state in the order in which they are found, or `None` after the last.
-    pub(super) fn next_state(&mut self) -> Result<Option<u32>, G::Error> {
-        while self.checked == self.states.len() {
+    /// Returns the next state in the order in which they are found, or `None` if all have been
+    /// returned and expanded. The search goes on if a root is added after that.
+    pub(super) fn next_state(&mut self) -> Result<Option<StateId>, G::Error> {
+        debug_assert!(self.expanded <= self.returned && self.returned <= self.states.len());
+
+        // States are expanded only on demand, so that the caller sees a violation early.
+        while self.returned == self.states.len() {
             let Some(state) = self.states.get(self.expanded) else { return Ok(None) };
+
+            // The state that contains a dropped one comes later in the list, so its turn will come.
             if !state.is_dropped {
-                self.expand(self.expanded as u32)?;
+                self.expand(self.expanded as StateId)?;
             }
             self.expanded += 1;
         }
-        self.checked += 1;
-        Ok(Some(self.checked as u32 - 1))
+
+        let next = self.returned as StateId;
+        self.returned += 1;
+        Ok(Some(next))
     }
 
-    fn expand(&mut self, at: u32) -> Result<(), G::Error> {
-        let State { closures, left, depth, .. } = self.states[at as usize].clone();
-        (self.explored.states, self.explored.depth) = (self.explored.states + 1, depth);
+    /// Inserts the successor of a state for each move of each process that is worth making.
+    fn expand(&mut self, id: StateId) -> Result<(), G::Error> {
+        let State { closures, budget, depth, .. } = self.states[id as usize].clone();
+
+        self.explored.states += 1;
+        self.explored.depth = depth;
         let progress = self.closures.graph.work().progress;
         progress.states.store(self.explored.states, Relaxed);
         progress.depth.store(depth.into(), Relaxed);
         progress.frontier.store((self.states.len() - self.expanded) as u64, Relaxed);
+
         for closure in closures {
-            for &taken in self.closures.moves(closure, left.affordable())?.as_slice() {
-                let next = self.successor(at, taken, |_, _| {})?;
-                self.insert(next)?;
+            let moves = self.closures.moves(closure, budget.affordable())?;
+            for &chosen in moves.as_slice() {
+                let successor = self.successor(id, chosen, |_| {})?;
+                self.insert(successor)?;
             }
         }
         Ok(())
     }
 
-    /// Makes a move and the eager ones after it. `log` gets each, and the closure that it leaves.
+    /// Returns the state after a move and the eager moves that follow it. `log` gets each move.
+    ///
+    /// The states in between are not kept, because each is contained in the next.
     fn successor(
         &mut self,
-        parent: u32,
-        first: Move,
-        mut log: impl FnMut(u32, Move),
+        parent: StateId,
+        chosen: Move,
+        mut log: impl FnMut(MadeMove),
     ) -> Result<State, G::Error> {
         let before = &self.states[parent as usize];
         let mut state = State {
-            parent: Some((parent, first)),
+            parent: Some((parent, chosen)),
             depth: before.depth + 1,
             is_dropped: false,
-            left: before.left.pay(first.cost),
+            budget: before.budget.pay(chosen.cost),
             ..before.clone()
         };
-        let (everyone, affordable) =
-            (u64::MAX >> (64 - state.closures.len()), state.left.affordable());
-        let (mut next, mut changed) = (Some(first), 0);
+        let affordable = state.budget.affordable();
+
+        // The processes, as bits, whose new closures have yet to be asked for an eager move.
+        let mut changed = 0;
+        let mut next_move = Some(chosen);
         for _ in 0..=EAGER_MAX {
-            let Some(taken) = next.take() else { break };
-            let who = usize::from(self.closures.all[taken.closure as usize].process);
-            log(std::mem::replace(&mut state.closures[who], taken.closure), taken);
-            let added = self.closures.graph.items().of(taken.label);
-            added.iter().for_each(|item| state.items.insert(*item));
-            let others = self.closures.graph.items().concerned(added) & everyone & !(1 << who);
-            for other in members(others) {
-                state.closures[other] = self.closures.extend(state.closures[other], taken.label)?;
-            }
-            changed |= others | 1 << who;
-            while let Some(who) = members(changed).next().filter(|_| next.is_none()) {
-                changed &= !(1 << who);
-                if let Moves::Eager(eager) = self.closures.moves(state.closures[who], affordable)? {
-                    next = Some(eager);
-                }
-            }
+            let Some(taken) = next_move else { break };
+            let mover = usize::from(self.closures.list[taken.closure as usize].process);
+            log((state.closures[mover], taken));
+
+            changed |= self.apply(&mut state, mover, taken)?;
+            next_move = self.next_eager_move(&state, &mut changed, affordable)?;
             self.closures.graph.work().done += Work::STATE / 2;
         }
         Ok(state)
     }
 
-    /// Adds a state unless another contains it, and drops those that it contains.
-    fn insert(&mut self, new: State) -> Result<(), G::Error> {
-        let Self { closures, states, .. } = self;
+    /// Makes a move of the process `mover`, without paying for it. Returns the processes whose
+    /// closures may have changed, as bits.
+    #[inline]
+    fn apply(&mut self, state: &mut State, mover: usize, taken: Move) -> Result<u64, G::Error> {
+        state.closures[mover] = taken.closure;
+        let items = self.closures.graph.items();
+        let added = items.of(taken.label);
+        state.items.insert_all(added);
+
+        // A process that can receive a new item may have further silent steps now.
+        let everyone = u64::MAX >> (64 - state.closures.len());
+        let affected = items.concerned_with(added) & everyone & !(1 << mover);
+        for process in members(affected) {
+            state.closures[process] = self.closures.extend(state.closures[process], taken.label)?;
+        }
+        Ok(affected | 1 << mover)
+    }
+
+    /// Returns an eager move of the first process among the bits of `changed` that has one. Each
+    /// process that has been asked is removed from `changed`.
+    #[inline]
+    fn next_eager_move(
+        &mut self,
+        state: &State,
+        changed: &mut u64,
+        affordable: Cost,
+    ) -> Result<Option<Move>, G::Error> {
+        for process in members(*changed) {
+            *changed &= !(1 << process);
+            if let Moves::Eager(eager) = self.closures.moves(state.closures[process], affordable)? {
+                debug_assert!(eager.cost == Cost::FREE, "nobody pays for an eager move");
+                return Ok(Some(eager));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns a hash of a state's exact items and of the roots of its closures.
+    ///
+    /// Only the states of one bucket are compared. That misses some states that could be dropped,
+    /// which costs time but loses nothing. A collision is harmless too, since [`contains`] decides.
+    fn bucket_of(&self, state: &State) -> u64 {
+        let mut hasher = FxHasher::default();
+        state.items.intersection(&self.closures.graph.items().exact).hash(&mut hasher);
+        for closure in &state.closures {
+            self.closures.list[*closure as usize].roots.hash(&mut hasher);
+        }
+        hasher.finish()
+    }
+
+    /// Adds a state unless a known one contains it, and drops the known states that it contains.
+    fn insert(&mut self, candidate: State) -> Result<(), G::Error> {
         self.explored.transitions += 1;
-        let exact = |state: &State| state.items.intersection(&closures.graph.items().exact);
-        let roots = |closure: &u32| closures.all[*closure as usize].roots;
-        let contains = |large: &State, small: &State| {
-            large.left.contains(small.left)
-                && large.items.contains(&small.items)
-                && large
-                    .closures
-                    .iter()
-                    .zip(&small.closures)
-                    .all(|(large, small)| large == small || closures.has(*large, roots(small)))
-                && exact(large) == exact(small)
-        };
-        let mut key = FxHasher::default();
-        exact(&new).hash(&mut key);
-        new.closures.iter().for_each(|closure| roots(closure).hash(&mut key));
-        let (antichain, own) =
-            (self.antichains.entry(key.finish()).or_default(), new.items.signature());
-        if !antichain
-            .iter()
-            .rev()
-            .any(|&(its, at)| own & !its == 0 && contains(&states[at as usize], &new))
-        {
-            antichain.retain(|&(its, at)| {
-                let is_dropped = its & !own == 0 && contains(&new, &states[at as usize]);
+        let bucket = self.bucket_of(&candidate);
+        let Self { closures, states, antichains, .. } = self;
+        let antichain = antichains.entry(bucket).or_default();
+
+        // A state can contain another only if its signature has all bits of the other's. Recent
+        // states tend to be the larger ones, so they are tried first.
+        let signature = candidate.items.signature();
+        let is_contained = antichain.iter().rev().any(|&(known_signature, known)| {
+            signature & !known_signature == 0
+                && contains(closures, &states[known as usize], &candidate)
+        });
+
+        if !is_contained {
+            antichain.retain(|&(known_signature, known)| {
+                let is_dropped = known_signature & !signature == 0
+                    && contains(closures, &candidate, &states[known as usize]);
                 if is_dropped {
-                    states[at as usize].is_dropped = true;
+                    states[known as usize].is_dropped = true;
                 }
                 !is_dropped
             });
-            antichain.push((own, states.len() as u32));
-            states.push(new);
+            antichain.push((signature, states.len() as StateId));
+            states.push(candidate);
         }
-        Ok(closures.graph.work().spend(Work::STATE + antichain.len() as u64 / 8)?)
+
+        closures.graph.work().spend(Work::STATE + antichain.len() as u64 / 8)?;
+        Ok(())
     }
 
-    /// Returns the moves from its initial state to a state, each with the closure that it leaves.
-    pub(super) fn moves_to(&mut self, state: u32) -> Result<Vec<(u32, Move)>, G::Error> {
-        let parent = |at: u32| self.states[at as usize].parent;
-        let (path, mut moves) = (
-            Vec::from_iter(std::iter::successors(parent(state), |(at, _)| parent(*at))),
-            Vec::new(),
-        );
-        for (parent, first) in path.into_iter().rev() {
-            self.successor(parent, first, |from, taken| moves.push((from, taken)))?;
+    /// Returns all moves that lead to a state from its initial state, in their order.
+    pub(super) fn moves_to(&mut self, state: StateId) -> Result<Vec<MadeMove>, G::Error> {
+        let mut choices = Vec::new();
+        let mut current = state;
+        while let Some((parent, chosen)) = self.states[current as usize].parent {
+            choices.push((parent, chosen));
+            current = parent;
+        }
+
+        // The eager moves were not stored, but making the same choice again gives the same ones.
+        let mut moves = Vec::new();
+        for (parent, chosen) in choices.into_iter().rev() {
+            self.successor(parent, chosen, |made| moves.push(made))?;
         }
         Ok(moves)
     }
+}
+
+/// Returns true if the state `large` contains the state `small`, and therefore simulates it.
+#[inline]
+fn contains<'q>(closures: &Closures<impl LocalSteps<'q>>, large: &State, small: &State) -> bool {
+    if !large.budget.contains(small.budget) || !large.items.contains(&small.items) {
+        return false;
+    }
+
+    // The larger state has at least the same items. So if one of its closures has the roots of the
+    // smaller state's, it also has all nodes that those roots reach.
+    for (&large_closure, &small_closure) in large.closures.iter().zip(&small.closures) {
+        if large_closure == small_closure {
+            continue;
+        }
+        if !closures.contains_nodes(large_closure, closures.list[small_closure as usize].roots) {
+            return false;
+        }
+    }
+
+    let exact = &closures.graph.items().exact;
+    large.items.intersection(exact) == small.items.intersection(exact)
 }

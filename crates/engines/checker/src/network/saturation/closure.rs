@@ -1,58 +1,86 @@
-//! Rules 1 and 2: what a process can do silently, and its moves from there.
+//! Rules 1 and 2 of the saturated search: what a process can do silently, and its moves from there.
+//!
+//! A *node* is a local state of one process, and an *edge* is one of its steps. The *items* of a
+//! global state are what steps add to it and never take away, such as sent messages. An edge's
+//! *label* lists the items that it adds, and its *cost* names the bounded events that it uses up.
+//!
+//! A step is *silent* if it is free and adds no new item. No other process and no requirement can
+//! tell whether it has happened, so the search does not branch on it. It keeps the *closure*
+//! instead: all nodes that the process can reach by silent steps. A *move* is all other steps from
+//! a closure that add the same items at the same cost. Nobody else can tell those apart either, so
+//! a move leads to the set of all their targets.
+//!
+//! A *widened* search lets a process take back certain steps, while their items stay. That only
+//! adds runs, and it has fewer states, because the order of those steps no longer matters.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::rc::Rc;
 
 use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
 
-use super::items::{ItemSet, Label, NOTHING};
+use super::items::{ItemId, ItemSet, Label, NOTHING};
 use super::limits::{Cost, Work};
-use super::local_steps::{Edge, LocalSteps};
+use super::local_steps::{Edge, EdgeId, LocalSteps, NodeId};
 use crate::StopReason;
 use crate::network::protocol::InternTable;
 
-/// The most local states in a closure, and the most silent steps to one of them. Beyond that a
-/// process probably counts repeated messages or restarts, and the closure has no end.
+/// The most nodes in a closure, and the most silent steps to one of them. Beyond that a process
+/// probably counts duplicate messages or restarts, and the closure has no end. The search then
+/// stops without a proof.
 const NODES_MAX: usize = 30_000;
 const DEPTH_MAX: u32 = 100;
 
-/// The local states that one process can reach by silent steps.
+/// An index into [`Closures::list`].
+pub(super) type ClosureId = u32;
+
+/// An index into [`Closures::node_sets`].
+pub(super) type NodeSetId = u32;
+
+/// An index into [`Closures::item_sets`].
+type ItemSetId = u32;
+
+/// The id of the empty set of items.
+const NO_ITEMS: ItemSetId = 0;
+
+/// The nodes that one process can reach by silent steps. `roots` and `items` determine the rest.
 pub(super) struct Closure {
     pub(super) process: u16,
-    /// The id of the set of those items of a state that concern the process.
-    pub(super) items: u32,
-    /// The id of the set of nodes.
-    pub(super) nodes: u32,
-    /// The id of a smallest set of nodes from which the others are reached.
-    pub(super) roots: u32,
-    /// All moves. Each leads to a set of nodes, and has only the new items in its label.
+    /// Those items of the global state that the process reads or adds.
+    pub(super) items: ItemSetId,
+    pub(super) nodes: NodeSetId,
+    /// A smallest subset of `nodes` from which the others are reached.
+    pub(super) roots: NodeSetId,
+    /// All moves. Each leads to a [`NodeSetId`], and has only new items in its label.
     pub(super) moves: Rc<[Edge]>,
-    /// The moves that are worth making, for each set of affordable events.
-    pub(super) kept: SmallVec<[(Cost, Moves); 1]>,
+    /// The moves that are worth making, for each set of affordable events that has occurred.
+    pub(super) selected: SmallVec<[(Cost, Moves); 1]>,
 }
 
+/// A move whose target has been closed under silent steps.
 #[derive(Clone, Copy)]
 pub(super) struct Move {
     pub(super) label: Label,
     pub(super) cost: Cost,
     /// The closure that it leads to.
-    pub(super) closure: u32,
+    pub(super) closure: ClosureId,
 }
 
+/// The moves of a closure that are worth making.
 #[derive(Clone)]
 pub(super) enum Moves {
-    /// This one loses nothing.
+    /// This move loses nothing, so it is made at once, and no other.
     Eager(Move),
-    /// None of these dominates another.
+    /// The search branches on these moves. None of them dominates another.
     Choice(Rc<[Move]>),
 }
 
 impl Moves {
     pub(super) fn as_slice(&self) -> &[Move] {
         match self {
-            Self::Eager(one) => std::slice::from_ref(one),
-            Self::Choice(all) => all,
+            Self::Eager(eager) => std::slice::from_ref(eager),
+            Self::Choice(choices) => choices,
         }
     }
 }
@@ -60,236 +88,341 @@ impl Moves {
 /// The closures of one search. Each is computed once.
 pub(super) struct Closures<G> {
     pub(super) graph: G,
-    pub(super) all: Vec<Closure>,
+    pub(super) list: Vec<Closure>,
+    /// Invariant: the first set is empty.
     pub(super) item_sets: InternTable<ItemSet>,
-    /// Sorted lists of nodes.
-    pub(super) node_sets: InternTable<Box<[u32]>>,
+    /// Invariant: each list is sorted and not empty, and its nodes are of one process.
+    pub(super) node_sets: InternTable<Box<[NodeId]>>,
     /// The closure of a set of nodes under a set of items.
-    by_start: FxHashMap<(u32, u32), u32>,
-    /// The closure that another becomes when other processes add items.
-    extended: FxHashMap<(u32, Label), u32>,
-    /// The kinds of event whose bound has ended a run.
+    by_start: FxHashMap<(NodeSetId, ItemSetId), ClosureId>,
+    /// The results of [`Closures::extend`].
+    extended: FxHashMap<(ClosureId, Label), ClosureId>,
+    /// The kinds of event whose bound has prevented a step.
     pub(super) exceeded: Cost,
-    /// If set, no other item may be added, and nothing is widened.
-    pub(super) within: Option<ItemSet>,
+    /// If this is set, no other item may be added, and no step is taken back for leaving the
+    /// storage as it is. Such a search looks for a counterexample, and proves nothing.
+    pub(super) allowed_items: Option<ItemSet>,
     silent: SilentSteps,
 }
 
-/// The graph of the closure that is being computed.
+/// The silent steps of the closure that is being computed. Its memory is reused for the next one.
 #[derive(Default)]
 struct SilentSteps {
-    /// Its nodes in breadth-first order, each with its depth.
-    nodes: Vec<(u32, u32)>,
-    /// The index of each node in `nodes`. Entries of earlier closures are not cleared.
-    indices: Vec<u32>,
-    /// For each index, the range of its successors in `successors`.
-    ranges: Vec<std::ops::Range<usize>>,
+    /// The nodes in breadth-first order, each with its depth. A *position* is an index into this.
+    nodes: Vec<(NodeId, u32)>,
+    /// The position of each node. Entries of earlier closures are not cleared, because that would
+    /// take time for every node of the graph. An entry is valid only if `nodes` confirms it.
+    positions: Vec<u32>,
+    /// For each position that has been expanded, the range of its entries in `successors`.
+    ranges: Vec<Range<usize>>,
+    /// The positions to which the silent steps lead.
     successors: Vec<u32>,
 }
 
 impl SilentSteps {
-    #[inline]
-    fn index(&self, node: u32) -> Option<u32> {
-        self.indices
-            .get(node as usize)
-            .copied()
-            .filter(|at| self.nodes.get(*at as usize).is_some_and(|entry| entry.0 == node))
+    /// Forgets the last closure, and begins the next one at these nodes.
+    fn begin_at(&mut self, start: &[NodeId]) {
+        self.nodes.clear();
+        self.ranges.clear();
+        self.successors.clear();
+        for node in start {
+            self.add(*node, 0);
+        }
     }
 
+    /// Returns the position of a node, if the current closure has it.
     #[inline]
-    fn add(&mut self, node: u32, depth: u32) -> u32 {
-        self.index(node).unwrap_or_else(|| {
-            self.indices.resize(self.indices.len().max(node as usize + 1), 0);
-            self.indices[node as usize] = self.nodes.len() as u32;
-            self.nodes.push((node, depth));
-            self.indices[node as usize]
-        })
+    fn position(&self, node: NodeId) -> Option<u32> {
+        let position = *self.positions.get(node as usize)?;
+        let (node_there, _) = *self.nodes.get(position as usize)?;
+        if node_there == node { Some(position) } else { None }
     }
 
-    /// Returns the least node of each strongly connected component that no other one reaches.
-    fn roots(&self, sorted: &[u32]) -> Vec<u32> {
-        let (mut roots, mut stack) = (sorted.to_vec(), Vec::new());
+    /// Adds a node unless the closure has it, and returns its position.
+    #[inline]
+    fn add(&mut self, node: NodeId, depth: u32) -> u32 {
+        if let Some(position) = self.position(node) {
+            return position;
+        }
+
+        let position = self.nodes.len() as u32;
+        if self.positions.len() <= node as usize {
+            self.positions.resize(node as usize + 1, 0);
+        }
+        self.positions[node as usize] = position;
+        self.nodes.push((node, depth));
+        position
+    }
+
+    /// Returns the least node of each strongly connected component that no other one reaches, in
+    /// ascending order. The result depends only on the closure, and not on the nodes at which its
+    /// exploration began, so it can serve as the closure's name.
+    fn roots(&self, sorted_nodes: &[NodeId]) -> Vec<NodeId> {
+        let mut roots = sorted_nodes.to_vec();
+        let mut stack = Vec::new();
+
+        // The first pass drops the nodes that a smaller one reaches. The second goes the other way,
+        // and drops those that a larger one among the rest reaches.
         for _ in 0..2 {
             let mut is_reached = vec![false; self.nodes.len()];
-            let mut reach = |at: &u32| !std::mem::replace(&mut is_reached[*at as usize], true);
-            roots.retain(|root| {
-                stack.extend(self.index(*root).filter(&mut reach));
-                let is_root = !stack.is_empty();
-                while let Some(at) = stack.pop() {
-                    stack.extend(
-                        self.successors[self.ranges[at as usize].clone()]
-                            .iter()
-                            .copied()
-                            .filter(&mut reach),
-                    );
-                }
-                is_root
-            });
+            roots.retain(|node| self.mark_reached(*node, &mut is_reached, &mut stack));
             roots.reverse();
         }
+
+        debug_assert!(!roots.is_empty() && roots.is_sorted());
         roots
+    }
+
+    /// Marks the positions of a node and of all that it reaches. Returns false if the node was
+    /// marked already. `stack` is empty before and after.
+    #[inline]
+    fn mark_reached(&self, node: NodeId, is_reached: &mut [bool], stack: &mut Vec<u32>) -> bool {
+        let start = self.position(node).expect("the node is in the closure");
+        if is_reached[start as usize] {
+            return false;
+        }
+
+        is_reached[start as usize] = true;
+        stack.push(start);
+        while let Some(position) = stack.pop() {
+            for &successor in &self.successors[self.ranges[position as usize].clone()] {
+                if !is_reached[successor as usize] {
+                    is_reached[successor as usize] = true;
+                    stack.push(successor);
+                }
+            }
+        }
+        true
+    }
+}
+
+/// The steps that leave a closure.
+#[derive(Default)]
+struct Exits {
+    /// The steps that are taken as they are. Their labels have only new items.
+    edges: Vec<Edge>,
+    /// The new items of the steps that are taken back, by the id of the storage with which they can
+    /// be sent. The key `None` stands for any storage.
+    taken_back: BTreeMap<Option<u32>, Vec<ItemId>>,
+}
+
+impl Exits {
+    /// Adds a step that is not silent. `edge` has only the new items in its label. `storage` is
+    /// that of the node which it leaves, if steps that store nothing are taken back.
+    #[inline]
+    fn add<'q>(
+        &mut self,
+        graph: &impl LocalSteps<'q>,
+        (id, edge): (EdgeId, Edge),
+        storage: Option<u32>,
+        allowed_items: Option<&ItemSet>,
+    ) {
+        let items = graph.items();
+        if graph.can_take_back(id) {
+            self.taken_back.entry(None).or_default().extend(items.of(edge.label));
+            return;
+        }
+
+        // A step that is taken back is made without asking, so it must cost nothing, and must add
+        // no exact item (an input, a toss or an owner), which could exclude other runs.
+        let stores_nothing = storage.is_some() && storage == graph.storage(edge.next);
+        if stores_nothing && edge.cost == Cost::FREE && !items.has_exact(edge.label) {
+            self.taken_back.entry(storage).or_default().extend(items.of(edge.label));
+            return;
+        }
+
+        // This loses runs, which is why a search with `allowed_items` proves nothing.
+        if let Some(allowed) = allowed_items
+            && !items.of(edge.label).iter().all(|item| allowed.has(*item))
+        {
+            return;
+        }
+        self.edges.push(edge);
     }
 }
 
 impl<'q, G: LocalSteps<'q>> Closures<G> {
     pub(super) fn new(graph: G) -> Self {
-        let (all, node_sets, by_start, extended, exceeded, silent) = Default::default();
-        let item_sets = InternTable::from_iter([ItemSet::default()]);
         Self {
             graph,
-            all,
-            item_sets,
-            node_sets,
-            by_start,
-            extended,
-            exceeded,
-            within: None,
-            silent,
+            list: Vec::new(),
+            item_sets: InternTable::from_iter([ItemSet::default()]),
+            node_sets: InternTable::default(),
+            by_start: FxHashMap::default(),
+            extended: FxHashMap::default(),
+            exceeded: Cost::FREE,
+            allowed_items: None,
+            silent: SilentSteps::default(),
         }
     }
 
-    fn node_set(&mut self, nodes: &[u32]) -> u32 {
-        let known = self.node_sets.get_index_of(nodes);
-        known.unwrap_or_else(|| self.node_sets.insert_full(nodes.into()).0) as u32
+    fn intern_nodes(&mut self, nodes: &[NodeId]) -> NodeSetId {
+        if let Some(known) = self.node_sets.get_index_of(nodes) {
+            return known as NodeSetId;
+        }
+        debug_assert!(!nodes.is_empty() && nodes.is_sorted(), "sets are searched by bisection");
+        self.node_sets.insert_full(nodes.into()).0 as NodeSetId
     }
 
-    /// Returns the closure of a process that begins in one of these sorted nodes, beside the items
-    /// of `label`.
+    /// Returns the closure of a process that begins in one of these sorted nodes, in a state with
+    /// the items of `label`.
     pub(super) fn initial(
         &mut self,
         process: u16,
-        nodes: &[u32],
+        nodes: &[NodeId],
         label: Label,
-    ) -> Result<u32, G::Error> {
-        let start = self.node_set(nodes);
-        self.close(process, start, 0, label)
+    ) -> Result<ClosureId, G::Error> {
+        let start = self.intern_nodes(nodes);
+        self.close(process, start, NO_ITEMS, label)
     }
 
-    /// Returns the closure after one of the moves of another.
-    pub(super) fn after(&mut self, closure: u32, taken: Edge) -> Result<u32, G::Error> {
-        let Closure { process, items, .. } = self.all[closure as usize];
+    /// Returns the closure after one of the [`Closure::moves`] of another.
+    pub(super) fn after(&mut self, closure: ClosureId, taken: Edge) -> Result<ClosureId, G::Error> {
+        let Closure { process, items, .. } = self.list[closure as usize];
         self.close(process, taken.next, items, taken.label)
     }
 
-    /// Returns what a closure becomes when another process adds `label`.
+    /// Returns what a closure becomes when another process adds the items of `label`.
     #[inline]
-    pub(super) fn extend(&mut self, closure: u32, label: Label) -> Result<u32, G::Error> {
+    pub(super) fn extend(
+        &mut self,
+        closure: ClosureId,
+        label: Label,
+    ) -> Result<ClosureId, G::Error> {
         if let Some(known) = self.extended.get(&(closure, label)) {
             return Ok(*known);
         }
-        let Closure { process, items, roots, .. } = self.all[closure as usize];
+
+        // A silent step stays silent with more items, so the roots still reach all the old nodes.
+        let Closure { process, items, roots, .. } = self.list[closure as usize];
         let extended = self.close(process, roots, items, label)?;
+        debug_assert!(self.contains_nodes(extended, roots), "more items take no node away");
+
         self.extended.insert((closure, label), extended);
         Ok(extended)
     }
 
     /// Returns true if a closure has all nodes of a set.
-    pub(super) fn has(&self, closure: u32, set: u32) -> bool {
-        let Closure { nodes, roots, .. } = self.all[closure as usize];
-        roots == set
-            || self.node_sets[set as usize]
-                .iter()
-                .all(|node| self.node_sets[nodes as usize].binary_search(node).is_ok())
+    pub(super) fn contains_nodes(&self, closure: ClosureId, wanted: NodeSetId) -> bool {
+        let Closure { nodes, roots, .. } = self.list[closure as usize];
+        if roots == wanted {
+            return true;
+        }
+        let nodes = &self.node_sets[nodes as usize];
+        self.node_sets[wanted as usize].iter().all(|node| nodes.binary_search(node).is_ok())
     }
 
+    /// Returns the closure of the nodes `start`, under `old_items` and the items of `label`.
     fn close(
         &mut self,
         process: u16,
-        start: u32,
-        items: u32,
+        start: NodeSetId,
+        old_items: ItemSetId,
         label: Label,
-    ) -> Result<u32, G::Error> {
+    ) -> Result<ClosureId, G::Error> {
         self.graph.work().spend(Work::STATE)?;
-        let (mut known, all) = (self.item_sets[items as usize].clone(), self.graph.items());
-        all.of(label)
-            .iter()
-            .filter(|item| all.concerned(&[**item]) >> process & 1 == 1)
-            .for_each(|item| known.insert(*item));
-        let items = self.item_sets.insert_full(known).0 as u32;
+
+        // An item that the process neither reads nor adds changes none of its steps. Leaving it out
+        // lets many global states share one closure.
+        let mut item_set = self.item_sets[old_items as usize].clone();
+        for &item in self.graph.items().of(label) {
+            if self.graph.items().concerned[item as usize] >> process & 1 == 1 {
+                item_set.insert(item);
+            }
+        }
+        let items = self.item_sets.insert_full(item_set).0 as ItemSetId;
         if let Some(known) = self.by_start.get(&(start, items)) {
             return Ok(*known);
         }
-        let visible = self.explore(start, items)?;
+
+        let exits = self.explore(start, items)?;
         let mut nodes = Vec::from_iter(self.silent.nodes.iter().map(|(node, _)| *node));
         nodes.sort_unstable();
-        let roots = self.node_set(&self.silent.roots(&nodes));
-        let id = *self.by_start.entry((roots, items)).or_insert(self.all.len() as u32);
+        let roots = self.intern_nodes(&self.silent.roots(&nodes));
+
+        // Different starts may have the same roots, and then they have the same closure.
+        let unused_id = self.list.len() as ClosureId;
+        let id = *self.by_start.entry((roots, items)).or_insert(unused_id);
         self.by_start.insert((start, items), id);
-        if id as usize == self.all.len() {
-            let (nodes, moves) = (self.node_set(&nodes), self.group(visible));
-            self.all.push(Closure { process, items, nodes, roots, moves, kept: SmallVec::new() });
+        if id == unused_id {
+            let nodes = self.intern_nodes(&nodes);
+            let moves = self.group_into_moves(exits);
+            let selected = SmallVec::new();
+            self.list.push(Closure { process, items, nodes, roots, moves, selected });
         }
         Ok(id)
     }
 
-    /// Rule 1: follows the silent steps from a set of nodes, and returns the other steps.
-    fn explore(&mut self, start: u32, items: u32) -> Result<Vec<Edge>, G::Error> {
-        let Self { graph, silent, within, .. } = self;
-        let (start, known) = (&self.node_sets[start as usize], &self.item_sets[items as usize]);
-        let (inbox, mut visible, mut edges) =
-            (graph.inbox(start[0], known), Vec::new(), Vec::new());
-        let mut volatile = BTreeMap::<Option<u32>, Vec<u32>>::new();
-        silent.nodes.clear();
-        silent.ranges.clear();
-        silent.successors.clear();
-        start.iter().for_each(|node| _ = silent.add(*node, 0));
+    /// Rule 1: follows the silent steps from a set of nodes, breadth first, and leaves them in
+    /// `self.silent`. Returns the other steps, each with only the new items in its label.
+    fn explore(&mut self, start: NodeSetId, items: ItemSetId) -> Result<Vec<Edge>, G::Error> {
+        let Self { graph, silent, allowed_items, .. } = self;
+        let start = &self.node_sets[start as usize];
+        let present = &self.item_sets[items as usize];
+
+        // All nodes are of one process, so they share an inbox.
+        let inbox = graph.inbox(start[0], present);
+        let mut exits = Exits::default();
+        let mut edges = Vec::new();
+
+        silent.begin_at(start);
         while let Some(&(node, depth)) = silent.nodes.get(silent.ranges.len()) {
             if depth > DEPTH_MAX || silent.nodes.len() > NODES_MAX {
                 return Err(StopReason::TooManySilentSteps.into());
             }
+
             graph.successors(node, &inbox, &mut edges)?;
-            let (first, storage) =
-                (silent.successors.len(), graph.storage(node).filter(|_| within.is_none()));
-            for index in edges.iter().copied() {
-                let edge = graph.edge(index);
-                match graph.items_mut().added(edge.label, known) {
-                    Some(NOTHING) if edge.cost == Cost::FREE => {
-                        let next = silent.add(edge.next, depth + 1);
-                        silent.successors.push(next);
-                    }
-                    Some(label) if graph.can_take_back(index) => {
-                        volatile.entry(None).or_default().extend(graph.items().of(label));
-                    }
-                    Some(label)
-                        if storage.is_some()
-                            && storage == graph.storage(edge.next)
-                            && edge.cost == Cost::FREE
-                            && graph.items().cover([label, NOTHING], NOTHING) =>
-                    {
-                        volatile.entry(storage).or_default().extend(graph.items().of(label));
-                    }
-                    Some(label)
-                        if within.as_ref().is_some_and(|all| {
-                            !graph.items().of(label).iter().all(|item| all.has(*item))
-                        }) => {}
-                    label => visible.extend(label.map(|label| Edge { label, ..edge })),
+            let storage = if allowed_items.is_none() { graph.storage(node) } else { None };
+            let first_successor = silent.successors.len();
+            for &id in &edges {
+                let edge = graph.edge(id);
+
+                // No run has a step that contradicts a toss or an owner of its state.
+                let Some(label) = graph.items_mut().added(edge.label, present) else { continue };
+
+                if label == NOTHING && edge.cost == Cost::FREE {
+                    let position = silent.add(edge.next, depth + 1);
+                    silent.successors.push(position);
+                } else {
+                    let exit = Edge { label, ..edge };
+                    exits.add(graph, (id, exit), storage, allowed_items.as_ref());
                 }
             }
-            silent.ranges.push(first..silent.successors.len());
+            silent.ranges.push(first_successor..silent.successors.len());
         }
-        // One move sends all that can be sent with one content of the storage, or with any, and
-        // keeps its nodes.
-        for (storage, items) in volatile {
-            let label = graph.items_mut().label(items);
-            let same = silent
-                .nodes
-                .iter()
-                .filter(|(node, _)| storage.is_none() || graph.storage(*node) == storage);
-            visible.extend(same.map(|&(next, _)| Edge { label, cost: Cost::FREE, next }));
+
+        // One move sends all that can be sent with one content of the storage (or with any), and
+        // keeps all nodes that have this content. No run is lost: once the items are present, each
+        // step that was taken back is silent, so the closure after the move has its target.
+        for (storage, sent) in exits.taken_back {
+            let label = graph.items_mut().intern_label(sent);
+            for &(node, _) in &silent.nodes {
+                if storage.is_none() || graph.storage(node) == storage {
+                    exits.edges.push(Edge { label, cost: Cost::FREE, next: node });
+                }
+            }
         }
-        graph.work().spend(4 * (Work::STATE + visible.len() as u64))?;
-        Ok(visible)
+
+        graph.work().spend(4 * (Work::STATE + exits.edges.len() as u64))?;
+        Ok(exits.edges)
     }
 
-    /// Rule 2: makes one move of the steps with the same label and cost.
-    fn group(&mut self, mut steps: Vec<Edge>) -> Rc<[Edge]> {
-        steps.retain(|step| step.label != NOTHING || self.silent.index(step.next).is_none());
+    /// Rule 2: makes one move of the steps that have the same label and cost. The steps must be
+    /// those that leave the closure in `self.silent`.
+    fn group_into_moves(&mut self, mut steps: Vec<Edge>) -> Rc<[Edge]> {
+        // A step that adds nothing and ends inside the closure only wastes a bounded event, because
+        // the process reaches the same node for free.
+        steps.retain(|step| step.label != NOTHING || self.silent.position(step.next).is_none());
+
+        // Edges are ordered by label, cost and target, so each group is a run of sorted targets.
         steps.sort_unstable();
         steps.dedup();
-        let groups = steps.chunk_by(|a, b| (a.label, a.cost) == (b.label, b.cost));
-        Rc::from_iter(groups.map(|steps| {
-            let targets = SmallVec::<[u32; 32]>::from_iter(steps.iter().map(|step| step.next));
-            Edge { next: self.node_set(&targets), ..steps[0] }
+        let groups =
+            steps.chunk_by(|left, right| left.label == right.label && left.cost == right.cost);
+
+        Rc::from_iter(groups.map(|group| {
+            let targets = SmallVec::<[NodeId; 32]>::from_iter(group.iter().map(|step| step.next));
+            Edge { next: self.intern_nodes(&targets), ..group[0] }
         }))
     }
 }

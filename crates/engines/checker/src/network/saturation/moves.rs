@@ -1,91 +1,133 @@
-//! Rules 3 and 4: the moves of a process that are worth making.
+//! Rules 3 and 4 of the saturated search: the moves of a process that are worth making.
+//!
+//! A *node* is a local state of one process. A *closure* is a set of nodes that is closed under the
+//! steps that add nothing to the global state, and all of it is reached from its *roots*. A *move*
+//! leads from one closure to another. It adds the *items* (messages, facts and so on) of its
+//! *label*, and has a *cost*: the kinds of bounded event, such as a timeout, that it uses up.
+//!
+//! More nodes, more items and more events left disable no step. So a move need not be made if a
+//! state with at least its nodes, items and remaining events is reached in another way. The
+//! exception are the *exact* items, such as inputs: more of them can disable a step or repair a
+//! violation.
 
 use std::rc::Rc;
 
-use super::closure::{Closures, Move, Moves};
+use super::closure::{ClosureId, Closures, Move, Moves};
 use super::items::NOTHING;
 use super::limits::Cost;
 use super::local_steps::LocalSteps;
 
 impl<'q, G: LocalSteps<'q>> Closures<G> {
-    /// Returns the moves that are kept of a closure, if these kinds of event are `affordable`.
+    /// Returns the moves of a closure that are worth making, if these kinds of event are still
+    /// `affordable`. Each result is computed once.
     #[inline]
-    pub(super) fn moves(&mut self, closure: u32, affordable: Cost) -> Result<Moves, G::Error> {
-        if let Some((_, known)) =
-            self.all[closure as usize].kept.iter().find(|kept| kept.0 == affordable)
-        {
-            return Ok(known.clone());
-        }
-        self.note_bounds(closure, affordable);
-        let kept = self.select(closure, affordable)?;
-        self.all[closure as usize].kept.push((affordable, kept.clone()));
-        Ok(kept)
-    }
-
-    /// Notes which steps of a closure can be taken, and which bounds prevent the others.
-    fn note_bounds(&mut self, closure: u32, affordable: Cost) {
-        let closure = &self.all[closure as usize];
-        let left_out =
-            self.graph.note_affordable(&self.node_sets[closure.nodes as usize], affordable);
-        let wanted = closure.moves.iter().fold(left_out, |all, next| all | next.cost);
-        self.exceeded = self.exceeded | wanted.without(affordable);
-    }
-
-    fn select(&mut self, from: u32, affordable: Cost) -> Result<Moves, G::Error> {
-        let (all, roots) =
-            (Rc::clone(&self.all[from as usize].moves), self.all[from as usize].roots);
-        let free = all.iter().filter(|candidate| candidate.cost == Cost::FREE);
-        let others = all.iter().filter(|candidate| {
-            candidate.cost != Cost::FREE && affordable.contains(candidate.cost)
-        });
-        let mut kept = Vec::new();
-        for edge in free.chain(others) {
-            let one =
-                Move { label: edge.label, cost: edge.cost, closure: self.after(from, *edge)? };
-            // Rule 3.
-            if one.cost == Cost::FREE
-                && self.graph.items().cover([one.label, NOTHING], NOTHING)
-                && self.has(one.closure, roots)
-            {
-                return Ok(Moves::Eager(one));
+    pub(super) fn moves(
+        &mut self,
+        closure: ClosureId,
+        affordable: Cost,
+    ) -> Result<Moves, G::Error> {
+        for (known_affordable, moves) in &self.list[closure as usize].selected {
+            if *known_affordable == affordable {
+                return Ok(moves.clone());
             }
-            kept.push(one);
         }
-        for at in (0..kept.len()).rev() {
-            for other in (0..kept.len()).filter(|other| *other != at) {
-                if self.dominates(kept[other], kept[at])? {
-                    kept.remove(at);
+
+        self.note_bounds(closure, affordable);
+        let moves = self.select_moves(closure, affordable)?;
+        self.list[closure as usize].selected.push((affordable, moves.clone()));
+        Ok(moves)
+    }
+
+    /// Notes which bounds prevent a step of a closure, because the verdict must state those bounds.
+    fn note_bounds(&mut self, closure: ClosureId, affordable: Cost) {
+        let closure = &self.list[closure as usize];
+        let nodes = &self.node_sets[closure.nodes as usize];
+
+        // The graph has no edge for an event whose bound is 0, so it is asked about those.
+        let mut needed = self.graph.note_affordable(nodes, affordable);
+        for candidate in closure.moves.iter() {
+            needed |= candidate.cost;
+        }
+        self.exceeded |= needed.without(affordable);
+    }
+
+    /// Applies rules 3 and 4 to the affordable moves of a closure.
+    fn select_moves(&mut self, from: ClosureId, affordable: Cost) -> Result<Moves, G::Error> {
+        let edges = Rc::clone(&self.list[from as usize].moves);
+        let roots = self.list[from as usize].roots;
+
+        // The free moves come first: if one is eager, the others' closures are never computed.
+        let mut candidates = Vec::new();
+        for edge in edges.iter().filter(|edge| edge.cost == Cost::FREE) {
+            debug_assert!(edge.label != NOTHING, "a free step that adds nothing is silent");
+            let closure = self.after(from, *edge)?;
+            let candidate = Move { label: edge.label, cost: edge.cost, closure };
+
+            // Rule 3. The state after this move contains the state before it, so every other move
+            // can still be made afterwards. Each such move adds an item, so none is made twice.
+            if !self.graph.items().has_exact(edge.label) && self.contains_nodes(closure, roots) {
+                return Ok(Moves::Eager(candidate));
+            }
+            candidates.push(candidate);
+        }
+
+        for edge in edges.iter() {
+            if edge.cost != Cost::FREE && affordable.contains(edge.cost) {
+                let closure = self.after(from, *edge)?;
+                candidates.push(Move { label: edge.label, cost: edge.cost, closure });
+            }
+        }
+
+        self.drop_dominated(&mut candidates)?;
+        Ok(Moves::Choice(candidates.into()))
+    }
+
+    /// Rule 4: removes each move that another one dominates.
+    ///
+    /// A move is removed at once, and then dominates no other. So of two moves that dominate each
+    /// other, one stays.
+    fn drop_dominated(&mut self, candidates: &mut Vec<Move>) -> Result<(), G::Error> {
+        for index in (0..candidates.len()).rev() {
+            for rival in 0..candidates.len() {
+                if rival != index && self.dominates(candidates[rival], candidates[index])? {
+                    candidates.remove(index);
                     break;
                 }
             }
         }
-        Ok(Moves::Choice(kept.into()))
+        Ok(())
     }
 
-    /// Rule 4: returns true if `first`, perhaps with a second move, does all that `other` does.
-    fn dominates(&mut self, first: Move, other: Move) -> Result<bool, G::Error> {
-        let targets = self.all[other.closure as usize].roots;
-        if !other.cost.contains(first.cost) {
+    /// Returns true if the move `first`, perhaps with a second move after it, leads to a state that
+    /// contains the state after the move `dominated`. Both moves leave the same closure.
+    fn dominates(&mut self, first: Move, dominated: Move) -> Result<bool, G::Error> {
+        if !dominated.cost.contains(first.cost) {
             return Ok(false);
         }
-        if self.graph.items().cover([first.label, NOTHING], other.label)
-            && self.has(first.closure, targets)
+
+        // A closure that has the roots of another, and at least its items, has all of its nodes.
+        let targets = self.list[dominated.closure as usize].roots;
+        if self.graph.items().cover([first.label, NOTHING], dominated.label)
+            && self.contains_nodes(first.closure, targets)
         {
             return Ok(true);
         }
-        // The second move may be put off in turn. That ends only if each first one adds something.
+
+        // The second move may be dropped in turn, for yet another pair. That ends only if each
+        // first move adds an item. Otherwise the dominated move could be put off for ever.
         if first.label == NOTHING {
             return Ok(false);
         }
-        let seconds = Rc::clone(&self.all[first.closure as usize].moves);
-        self.graph.work().spend(seconds.len() as u64)?;
-        for second in seconds
-            .iter()
-            .filter(|candidate| other.cost.without(first.cost).contains(candidate.cost))
-        {
-            if self.graph.items().cover([first.label, second.label], other.label) {
-                let last = self.after(first.closure, *second)?;
-                if self.has(last, targets) {
+
+        let second_moves = Rc::clone(&self.list[first.closure as usize].moves);
+        self.graph.work().spend(second_moves.len() as u64)?;
+        let spare_cost = dominated.cost.without(first.cost);
+        for second in second_moves.iter() {
+            if spare_cost.contains(second.cost)
+                && self.graph.items().cover([first.label, second.label], dominated.label)
+            {
+                let after_both = self.after(first.closure, *second)?;
+                if self.contains_nodes(after_both, targets) {
                     return Ok(true);
                 }
             }

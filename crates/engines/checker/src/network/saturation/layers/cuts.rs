@@ -1,394 +1,536 @@
 //! The search from one ballot to the next. A *cut* is a set of the states between two ballots.
+//!
+//! The steps of one ballot are a *layer*. From each cut, the saturated search explores one layer.
+//! The ballot may end in any state of that layer, so each of those gives cuts in turn. Once no cut
+//! is new, every run that is sorted by ballots passes only through states that have been seen, and
+//! that proves the requirements for any number of ballots.
+//!
+//! - An *agent* is a process or an independent part of one. A `local` is one of its states, and a
+//!   *node* is a local state together with whether it has entered the current ballot.
+//! - A state of a layer has a set of nodes for each agent, and stands for all their combinations.
+//!   It also has *items*: sent messages, and the *facts* by which requirements are judged.
+//! - The *representative* of a local state takes the same steps in all later ballots.
+//! - A forgotten message leaves its *pattern*, which is that message up to the numbers of its
+//!   ballots. The *audit* tries all patterns on all states. If it finds that the search has missed
+//!   steps, the search is *outdated*, and another must follow.
+//!
+//! A set of requirements is a `u64`, in which bit k stands for requirement k.
 
 use std::rc::Rc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::layer::{Knowledge, Layer, Stage, node, parts_of};
-use super::numbering::{NOW, by_rank, product, union};
+use super::layer::{Knowledge, Layer, Stage, local_of, node_of};
+use super::lemmas::Lemmas;
+use super::numbering::{Ballots, NOW, by_rank, product, union};
 use super::report::{Interruption, Result};
 use super::representatives::Representatives;
-use super::system::{Datum, System};
+use super::system::{Datum, LocalId, System};
 use crate::network::global_state_encoding::members;
-use crate::network::model::step::Step;
 use crate::network::protocol::InternTable;
 use crate::network::question::ballots::Reason;
-use crate::network::saturation::antichain::Search;
+use crate::network::saturation::antichain::{Alarm, Search, StateId};
+use crate::network::saturation::closure::NodeSetId;
 use crate::network::saturation::items::{Item, ItemSet, Label};
 use crate::network::saturation::limits::Work;
-use crate::network::saturation::local_steps::LocalSteps;
+use crate::network::saturation::local_graph::TakenSteps;
+use crate::network::saturation::local_steps::{LocalSteps, NodeId};
+
+/// The most layers between two audits.
+const AUDIT_INTERVAL: usize = 64;
+
+/// An index into [`Cuts::list`].
+type CutId = u32;
+
+/// An index into [`Cuts::sets`].
+type LocalSetId = u32;
 
 /// All combinations of some local states of each agent, beside the items without a ballot.
 pub(super) struct Cut {
-    /// For each agent, the id of a set of local states that all hold the same ballots.
-    pub(super) sets: Vec<u32>,
+    /// For each agent, a set of local states that all hold the same ballots. The ballots of the
+    /// whole cut are numbered together by their rank.
+    pub(super) sets: Vec<LocalSetId>,
     pub(super) items: ItemSet,
-    /// The state of the search at whose end it was found, and the ballots that it has kept of it.
-    pub(super) parent: Option<(u32, Rc<[u64]>)>,
-    /// Whether another cut contains it, so that no ballot was searched from it.
+    /// The state of a layer at whose end the cut was found, and the ballots of that state that it
+    /// has kept. It is `None` for the first cut.
+    pub(super) parent: Option<(StateId, Ballots)>,
+    /// Whether another cut contains it, so that no layer was searched from it.
     pub(super) is_dropped: bool,
 }
 
-/// The cuts that have been found. The first is the beginning of a run.
+/// The cuts that have been found.
 #[derive(Default)]
 pub(super) struct Cuts {
-    pub(super) all: Vec<Cut>,
-    /// Sorted lists of local states.
-    pub(super) sets: InternTable<Vec<u32>>,
+    /// The first cut is the beginning of a run. Its agents have yet to boot, and take other steps
+    /// than they do between two ballots, so it is never compared with the others.
+    pub(super) list: Vec<Cut>,
+    /// Invariant: each list is sorted, and has no duplicates.
+    sets: InternTable<Vec<LocalId>>,
     /// For each local state, the cuts after the first that have it.
-    containing: FxHashMap<u32, Vec<u32>>,
+    containing: FxHashMap<LocalId, Vec<CutId>>,
 }
 
 impl Cuts {
-    pub(super) fn set(&self, id: u32) -> &[u32] {
+    pub(super) fn set(&self, id: LocalSetId) -> &[LocalId] {
         &self.sets[id as usize]
     }
 
-    fn intern(&mut self, mut locals: Vec<u32>) -> u32 {
+    /// Returns the local states of each agent in a cut.
+    fn sets_of(&self, cut: &Cut) -> Vec<&[LocalId]> {
+        cut.sets.iter().map(|set| self.set(*set)).collect()
+    }
+
+    /// Returns the cuts that a proof consists of: those after the first that are not dropped.
+    pub(super) fn between_ballots(&self) -> impl Iterator<Item = &Cut> {
+        self.list.iter().skip(1).filter(|cut| !cut.is_dropped)
+    }
+
+    fn intern(&mut self, mut locals: Vec<LocalId>) -> LocalSetId {
         locals.sort_unstable();
         locals.dedup();
-        self.sets.insert_full(locals).0 as u32
+        self.sets.insert_full(locals).0 as LocalSetId
     }
 
-    /// Returns true if a cut other than `except` has these local states and items. The second
-    /// result is the number of cuts that were looked at.
-    pub(super) fn contain(
-        &self,
-        sets: &[&[u32]],
-        items: &ItemSet,
-        except: Option<u32>,
-    ) -> (bool, usize) {
-        let lists = sets.iter().flat_map(|set| set.iter()).map(|local| self.containing.get(local));
-        let candidates =
-            lists.map(|list| list.map_or(&[][..], Vec::as_slice)).min_by_key(|list| list.len());
-        let candidates = candidates.unwrap_or_default();
-        let contains = |at: &u32| {
-            let cut = &self.all[*at as usize];
-            let has = |(own, wanted): (&u32, &&[u32])| {
-                wanted.iter().all(|local| self.set(*own).binary_search(local).is_ok())
-            };
-            Some(*at) != except
-                && !cut.is_dropped
-                && cut.items.contains(items)
-                && cut.sets.iter().zip(sets).all(has)
-        };
-        (candidates.iter().rev().any(contains), candidates.len())
+    /// Returns true if some cut has these items, and for each agent these local states.
+    pub(super) fn contain(&self, sets: &[&[LocalId]], items: &ItemSet) -> bool {
+        self.candidates(sets).iter().rev().any(|cut| self.cut_contains(*cut, sets, items))
     }
 
-    fn is_covered(&self, cut: &Cut, except: Option<u32>, work: &mut Work<'_>) -> bool {
-        let sets = Vec::from_iter(cut.sets.iter().map(|set| self.set(*set)));
-        let (is_covered, compared) = self.contain(&sets, &cut.items, except);
-        work.done += Work::STATE + compared as u64;
-        is_covered
+    /// Returns a short list that has every cut with all of these local states. It is the list of
+    /// the local state that is in the fewest cuts.
+    fn candidates(&self, sets: &[&[LocalId]]) -> &[CutId] {
+        let cuts_with = |local: &LocalId| self.containing.get(local).map_or(&[][..], Vec::as_slice);
+        let lists = sets.iter().copied().flatten().map(cuts_with);
+        lists.min_by_key(|cuts| cuts.len()).unwrap_or_default()
     }
 
-    fn add(&mut self, cut: Cut, work: &mut Work<'_>) {
-        if !self.is_covered(&cut, None, work) {
-            for local in cut.sets.iter().flat_map(|set| &self.sets[*set as usize]) {
-                self.containing.entry(*local).or_default().push(self.all.len() as u32);
-            }
-            self.all.push(cut);
+    /// Returns true if a cut has these items and local states. A dropped cut never counts, because
+    /// no layer is searched from it: two equal cuts must not be dropped for each other.
+    fn cut_contains(&self, id: CutId, sets: &[&[LocalId]], items: &ItemSet) -> bool {
+        let cut = &self.list[id as usize];
+        if cut.is_dropped || !cut.items.contains(items) {
+            return false;
         }
+        cut.sets.iter().zip(sets).all(|(present, wanted)| {
+            wanted.iter().all(|local| self.set(*present).binary_search(local).is_ok())
+        })
     }
+
+    /// Returns true if a cut other than `except` contains `cut`. More local states and more items
+    /// disable no step, so the layer from that cut has all that a layer from this one would have.
+    fn is_covered(&self, cut: &Cut, except: Option<CutId>, work: &mut Work<'_>) -> bool {
+        let sets = self.sets_of(cut);
+        let candidates = self.candidates(&sets);
+        work.done += Work::STATE + candidates.len() as u64;
+
+        let covers = |id: &CutId| Some(*id) != except && self.cut_contains(*id, &sets, &cut.items);
+        candidates.iter().rev().any(covers)
+    }
+
+    /// Adds a cut, unless a known one contains it.
+    fn add(&mut self, cut: Cut, work: &mut Work<'_>) {
+        if self.is_covered(&cut, None, work) {
+            return;
+        }
+
+        let id = self.list.len() as CutId;
+        for set in &cut.sets {
+            for local in &self.sets[*set as usize] {
+                self.containing.entry(*local).or_default().push(id);
+            }
+        }
+        self.list.push(cut);
+    }
+
+    /// Returns a set of local states after the sorted `ballots` have been numbered by their rank.
+    fn ranked(&mut self, system: &mut System<'_>, set: LocalSetId, ballots: &[u64]) -> LocalSetId {
+        let rank = |local: &LocalId| system.renumber(Datum::Local(*local), by_rank(ballots));
+        let locals = self.set(set).iter().map(rank).collect();
+        self.intern(locals)
+    }
+}
+
+/// What has been computed about the ends of layers, so that it is not computed again.
+#[derive(Default)]
+struct Ends {
+    /// The results of [`CutSearch::end_of`], which are indices into `groupings`.
+    of_nodes: FxHashMap<NodeSetId, u32>,
+    /// Lists of sets of local states. Within one set, all states hold the same ballots.
+    groupings: InternTable<Vec<LocalSetId>>,
+    /// The groupings of all agents and the lasting items, whose cuts have been added.
+    done: FxHashSet<(Vec<u32>, ItemSet)>,
+    /// The results of [`Cuts::ranked`].
+    ranked: FxHashMap<(LocalSetId, Ballots), LocalSetId>,
+}
+
+/// What has been computed about the requirements that read inputs.
+#[derive(Default)]
+struct InputChoices {
+    /// For a set of nodes, an index into `lists`.
+    of_nodes: FxHashMap<NodeSetId, u32>,
+    /// Each list has the different inputs that one agent may have got.
+    lists: InternTable<Vec<Label>>,
+    /// The lists of all agents and the facts, whose combinations have been judged.
+    judged: FxHashSet<(Vec<u32>, ItemSet)>,
 }
 
 /// One attempt to find all cuts.
 pub(super) struct CutSearch<'k, 'q> {
-    pub(super) search: Search<Layer<'k, 'q>>,
+    /// The states within layers. All layers share this search, and each cut is one of its roots. So
+    /// a state that an earlier layer contains is not explored again.
+    pub(super) layers: Search<Layer<'k, 'q>>,
     pub(super) representatives: &'k mut Representatives,
     pub(super) cuts: Cuts,
     /// The stage of the agents in the first cut.
     first_stage: Stage,
-    /// For a set of nodes, the id of the list of those sets into which their representatives fall.
-    ends: FxHashMap<u32, u32>,
-    groups: InternTable<Vec<u32>>,
-    ended: FxHashSet<(Vec<u32>, ItemSet)>,
-    renumbered: FxHashMap<(u32, Rc<[u64]>), u32>,
-    /// For a set of nodes, the id of the list of their different inputs.
-    inputs: FxHashMap<u32, u32>,
-    input_lists: InternTable<Vec<Label>>,
-    judged: FxHashSet<(Vec<u32>, ItemSet)>,
+    ends: Ends,
+    inputs: InputChoices,
 }
 
 impl<'k, 'q> CutSearch<'k, 'q> {
+    /// Begins a new attempt with all patterns that are known. If `takes_back` is set, the layers
+    /// have more runs and fewer states (see [`Layer`]).
     pub(super) fn new(
-        known: &'k mut Knowledge<'q>,
+        knowledge: &'k mut Knowledge<'q>,
         representatives: &'k mut Representatives,
         takes_back: bool,
     ) -> Self {
+        // Nothing that was built with fewer patterns is kept, so this attempt is up to date.
         representatives.reset();
-        known.is_outdated = false;
-        let (cuts, ends, groups, ended, renumbered, inputs, input_lists, judged) =
-            Default::default();
-        let (search, first_stage) = (Search::new(Layer::new(known, takes_back)), Stage::Initial);
+        knowledge.is_outdated = false;
+
         Self {
-            search,
+            layers: Search::new(Layer::new(knowledge, takes_back)),
             representatives,
-            cuts,
-            first_stage,
-            ends,
-            groups,
-            ended,
-            renumbered,
-            inputs,
-            input_lists,
-            judged,
+            cuts: Cuts::default(),
+            first_stage: Stage::Initial,
+            ends: Ends::default(),
+            inputs: InputChoices::default(),
         }
+    }
+
+    pub(super) fn knowledge(&mut self) -> &mut Knowledge<'q> {
+        self.layers.closures.graph.knowledge
     }
 
     pub(super) fn system(&mut self) -> &mut System<'q> {
-        &mut self.search.closures.graph.known.system
+        &mut self.knowledge().system
     }
 
-    /// Searches until no cut is new. Returns the first state whose facts violate requirements, with
-    /// those requirements.
-    pub(super) fn run(&mut self) -> Result<Option<(u32, u64)>> {
+    /// Searches a layer from each cut, until no cut is new. Returns the first state whose facts
+    /// violate requirements, or `None` if the cuts are a proof.
+    pub(super) fn run(&mut self) -> Result<Option<Alarm>> {
         self.add_first_cut()?;
-        let mut at = 0;
-        while let Some(cut) = self.cuts.all.get(at) {
-            let work = self.search.closures.graph.work();
-            // The cut that contains this one is not dropped, so it has been searched or will be.
-            if at > 0 && self.cuts.is_covered(cut, Some(at as u32), work) {
-                self.cuts.all[at].is_dropped = true;
-            } else if let Some(alarm) = self.search_layer(at as u32)? {
+
+        let mut handled = 0;
+        let mut audited = 0;
+        while let Some(cut) = self.cuts.list.get(handled) {
+            let id = handled as CutId;
+            let work = self.layers.closures.graph.work();
+
+            // The cut that contains this one is not dropped, so it has been searched, or will be
+            // unless a yet larger one is.
+            if id > 0 && self.cuts.is_covered(cut, Some(id), work) {
+                self.cuts.list[handled].is_dropped = true;
+            } else if let Some(alarm) = self.search_layer(id)? {
                 return Ok(Some(alarm));
             }
-            at += 1;
-            if at.is_power_of_two() {
-                self.search.closures.graph.known.note_tested();
+            handled += 1;
+
+            if handled.is_power_of_two() {
+                self.knowledge().note_tested();
             }
-            // An audit visits all that is known, so it is not made after every ballot.
-            if at == self.cuts.all.len() || at.is_power_of_two() || at % 64 == 0 {
-                let known = &mut *self.search.closures.graph.known;
-                known.audit()?;
-                if known.is_outdated || !self.representatives.audit(known)? {
-                    return Err(Interruption::Outdated);
-                }
+
+            // An audit visits all that is known, so it is not made after every layer. Only the last
+            // one is needed for the proof. The others find out early that the search is outdated.
+            let is_last = handled == self.cuts.list.len();
+            if is_last || handled.is_power_of_two() || handled % AUDIT_INTERVAL == 0 {
+                self.audit()?;
+                audited = handled;
             }
         }
+
+        assert_eq!(audited, self.cuts.list.len(), "the last audit comes after the last layer");
         Ok(None)
     }
 
+    /// Tries all known patterns on all known states and representatives. Fails if a step breaks a
+    /// condition of the proof, or if the layers so far have missed a step.
+    fn audit(&mut self) -> Result<()> {
+        let knowledge = &mut *self.layers.closures.graph.knowledge;
+        knowledge.audit()?;
+        if knowledge.is_outdated || !self.representatives.audit(knowledge)? {
+            return Err(Interruption::Outdated);
+        }
+        Ok(())
+    }
+
+    /// Adds the cut in which no agent has booted.
     fn add_first_cut(&mut self) -> Result<()> {
         let mut sets = Vec::new();
         for agent in 0..self.system().agents() {
             let system = self.system();
             let start = system.start(agent);
-            let is_in_ballot = match system.local_ballots(start).len() {
-                count @ (0 | 1) => count == 1,
+
+            // All processes begin with the same stable storage. If that holds a ballot, such as a
+            // first epoch, they all begin in that ballot, and it is the current one.
+            let stage = match system.local_ballots(start).len() {
+                0 => Stage::Initial,
+                1 => Stage::Entered,
                 _ => {
                     let reason = Reason::BeginsWithSeveralBallots;
-                    return Err(system.obstacle(reason, (start, None), None).into());
+                    return Err(system.obstacle(reason, start, None, None).into());
                 }
             };
             let start = system.renumber(Datum::Local(start), |_| NOW);
-            self.first_stage = if is_in_ballot { Stage::Entered } else { Stage::Initial };
+
+            self.first_stage = stage;
             sets.push(self.cuts.intern(vec![start]));
         }
-        self.cuts.all.push(Cut {
-            sets,
-            items: ItemSet::default(),
-            parent: None,
-            is_dropped: false,
-        });
+
+        let first = Cut { sets, items: ItemSet::default(), parent: None, is_dropped: false };
+        self.cuts.list.push(first);
         Ok(())
     }
 
-    /// Returns the nodes with which each agent begins the ballot after a cut.
-    pub(super) fn initial_nodes(&self, cut: u32) -> Vec<Vec<u32>> {
+    /// Returns the nodes with which each agent begins the layer after a cut.
+    pub(super) fn initial_nodes(&self, cut: CutId) -> Vec<Vec<NodeId>> {
         let stage = if cut == 0 { self.first_stage } else { Stage::Outside };
-        let nodes =
-            |set: &u32| self.cuts.set(*set).iter().map(|local| node(*local, stage)).collect();
-        self.cuts.all[cut as usize].sets.iter().map(nodes).collect()
+        let nodes_of = |set: &LocalSetId| {
+            self.cuts.set(*set).iter().map(|local| node_of(*local, stage)).collect()
+        };
+        self.cuts.list[cut as usize].sets.iter().map(nodes_of).collect()
     }
 
-    fn search_layer(&mut self, cut: u32) -> Result<Option<(u32, u64)>> {
-        let (first, left) = (self.search.states.len(), self.system().graph.budget);
-        let items = self.cuts.all[cut as usize].items.clone();
-        self.search.add_root(cut, &self.initial_nodes(cut), items, left)?;
-        while let Some(state) = self.search.next_state()? {
+    /// Explores the layer after a cut, and adds the cuts in which it can end. Returns the first
+    /// state that violates a requirement, if there is one.
+    fn search_layer(&mut self, cut: CutId) -> Result<Option<Alarm>> {
+        let first_state = self.layers.states.len();
+        let items = self.cuts.list[cut as usize].items.clone();
+        let budget = self.system().graph.budget;
+        self.layers.add_root(cut, &self.initial_nodes(cut), items, budget)?;
+
+        while let Some(state) = self.layers.next_state()? {
             let violated = self.violated(state)?;
             if violated != 0 {
-                return Ok(Some((state, violated)));
+                return Ok(Some(Alarm { state, violated }));
             }
         }
-        // The later states have the larger sets, and their cuts contain those of the earlier ones.
-        for state in (first..self.search.states.len()).rev() {
-            // A dropped state is contained in another one of this search, which is ended too.
-            if !self.search.states[state].is_dropped {
-                self.end_layer(state as u32)?;
+
+        // The later states have the larger sets, and their cuts often contain those of the earlier
+        // ones. So going backwards adds fewer cuts.
+        for state in (first_state..self.layers.states.len()).rev() {
+            // A dropped state is contained in another one of this layer, which is ended too.
+            if !self.layers.states[state].is_dropped {
+                self.end_layer(state as StateId)?;
             }
         }
         Ok(None)
     }
 
-    /// Returns the id of the set of nodes that each agent has in a state.
-    fn node_sets(&self, state: u32) -> Vec<u32> {
-        let closures = self.search.states[state as usize].closures.iter();
-        closures.map(|closure| self.search.closures.all[*closure as usize].nodes).collect()
+    /// Returns the set of nodes that each agent has in a state.
+    fn node_sets(&self, state: StateId) -> Vec<NodeSetId> {
+        let closures = self.layers.states[state as usize].closures.iter();
+        closures.map(|closure| self.layers.closures.list[*closure as usize].nodes).collect()
     }
 
-    /// Returns the requirements that the facts of a state violate, beside any inputs that its
-    /// agents may have got.
-    fn violated(&mut self, state: u32) -> Result<u64> {
-        let (sets, mut facts) = (self.node_sets(state), ItemSet::default());
-        let (closures, items) =
-            (&mut self.search.closures, &self.search.states[state as usize].items);
-        let system = &mut closures.graph.known.system;
+    /// Returns the requirements that the facts of a state violate.
+    fn violated(&mut self, state: StateId) -> Result<u64> {
+        let items = &self.layers.states[state as usize].items;
+        let system = &mut self.layers.closures.graph.knowledge.system;
+
+        // Inputs are in the local states, and not among the items. So the requirements that read
+        // them are judged separately.
         let served = system.blueprint.served;
-        let requirements = &system.blueprint.question.requirements;
-        let reads_inputs = |at: &usize| {
-            requirements[*at].declaration().is_some_and(|declared| declared.witnesses.has_inputs())
-        };
-        let with_inputs = members(served).filter(reads_inputs).map(|at| 1 << at).sum::<u64>();
-        let mut violated = system.graph.violated(items, 0, served & !with_inputs)?;
-        for requirement in members(with_inputs) {
-            items
-                .intersection(&system.graph.items.facts[requirement])
-                .iter()
-                .for_each(|fact| facts.insert(fact));
+        let mut reading_inputs = 0;
+        let mut their_facts = ItemSet::default();
+        for requirement in members(served) {
+            let declaration = system.blueprint.question.requirements[requirement].declaration();
+            if declaration.is_some_and(|declaration| declaration.witnesses.has_inputs()) {
+                reading_inputs |= 1 << requirement;
+                their_facts.extend(&items.intersection(&system.graph.items.facts[requirement]));
+            }
         }
-        if facts == ItemSet::default() {
+        let violated = system.violated(items, served & !reading_inputs)?;
+
+        // Each violation is shown by some fact.
+        if their_facts.is_empty() {
             return Ok(violated);
         }
-        let mut list = |set: &u32| {
-            *self.inputs.entry(*set).or_insert_with(|| {
-                let nodes = closures.node_sets[*set as usize].iter();
-                let mut all =
-                    Vec::from_iter(nodes.map(|node| system.local(parts_of(*node).0).inputs));
-                all.sort_unstable();
-                all.dedup();
-                self.input_lists.insert_full(all).0 as u32
-            })
-        };
-        let lists = Vec::from_iter(sets.iter().map(&mut list));
-        if self.judged.insert((lists.clone(), facts.clone())) {
-            let lists = Vec::from_iter(lists.iter().map(|list| &self.input_lists[*list as usize]));
-            for inputs in product::<Label>(&lists) {
-                let mut all = facts.clone();
-                inputs
-                    .iter()
-                    .flat_map(|label| system.graph.items.of(*label))
-                    .for_each(|input| all.insert(*input));
-                violated |= system.graph.violated(&all, 0, with_inputs)?;
+        Ok(violated | self.violated_with_inputs(state, their_facts, reading_inputs)?)
+    }
+
+    /// Returns those of the `asked` requirements that some facts violate, beside any combination of
+    /// the inputs that the agents of a state may have got.
+    fn violated_with_inputs(&mut self, state: StateId, facts: ItemSet, asked: u64) -> Result<u64> {
+        let node_sets = self.node_sets(state);
+        let list_ids = Vec::from_iter(node_sets.into_iter().map(|nodes| self.inputs_of(nodes)));
+
+        // A violation would have ended the search when this combination was first judged.
+        if !self.inputs.judged.insert((list_ids.clone(), facts.clone())) {
+            return Ok(0);
+        }
+
+        let system = &mut self.layers.closures.graph.knowledge.system;
+        let lists = Vec::from_iter(list_ids.iter().map(|id| &self.inputs.lists[*id as usize]));
+        let mut violated = 0;
+        for inputs_of_agents in product::<Label>(&lists) {
+            let mut items = facts.clone();
+            for inputs in inputs_of_agents {
+                items.insert_all(system.graph.items.of(inputs));
             }
+            violated |= system.violated(&items, asked)?;
         }
         Ok(violated)
     }
 
-    /// Adds the cuts at the end of a state: forgets the items of the ballot, replaces each local
-    /// state by its representative, and numbers the ballots by their rank.
-    fn end_layer(&mut self, state: u32) -> Result<()> {
-        let ends = self
-            .node_sets(state)
-            .into_iter()
-            .map(|set| self.end_of(set))
-            .collect::<Result<Vec<_>>>()?;
-        let (system, mut items) =
-            (&mut self.search.closures.graph.known.system, ItemSet::default());
-        for item in self.search.states[state as usize].items.iter() {
-            // Owners and `SentNow` speak of this ballot alone. A message of the ballot is late from
-            // now on, and the audit delivers its pattern. A fact of the ballot has been audited
-            // too.
-            let is_lasting = matches!(system.item(item), Item::Message { .. } | Item::Fact { .. });
-            if is_lasting && system.highest(Datum::Item(item)) == 0 {
-                items.insert(item);
-            }
+    /// Returns the id of the list of the different inputs that some nodes of one agent have got.
+    fn inputs_of(&mut self, nodes: NodeSetId) -> u32 {
+        if let Some(known) = self.inputs.of_nodes.get(&nodes) {
+            return *known;
         }
+
+        let system = &self.layers.closures.graph.knowledge.system;
+        let members = self.layers.closures.node_sets[nodes as usize].iter();
+        let mut inputs = Vec::from_iter(members.map(|node| system.local(local_of(*node)).inputs));
+        inputs.sort_unstable();
+        inputs.dedup();
+
+        let id = self.inputs.lists.insert_full(inputs).0 as u32;
+        self.inputs.of_nodes.insert(nodes, id);
+        id
+    }
+
+    /// Adds the cuts that are left if the ballot ends in a state: forgets the items of the ballot,
+    /// replaces each local state by its representative, and numbers the ballots by their rank.
+    fn end_layer(&mut self, state: StateId) -> Result<()> {
+        let mut grouping_ids = Vec::new();
+        for nodes in self.node_sets(state) {
+            grouping_ids.push(self.end_of(nodes)?);
+        }
+        let items = self.lasting_items(state);
+
+        // The cuts depend only on these two, and many states end alike.
+        let system = &mut self.layers.closures.graph.knowledge.system;
         system.graph.work.spend(Work::STATE)?;
-        if !self.ended.insert((ends.clone(), items.clone())) {
+        if !self.ends.done.insert((grouping_ids.clone(), items.clone())) {
             return Ok(());
         }
-        for groups in
-            product::<u32>(&Vec::from_iter(ends.iter().map(|end| &self.groups[*end as usize])))
-        {
-            let held = groups.iter().map(|set| system.local_ballots(self.cuts.set(*set)[0]));
-            let ballots: Rc<[u64]> = union(held).into();
-            let mut renumbered = |set: &u32| {
-                *self.renumbered.entry((*set, Rc::clone(&ballots))).or_insert_with(|| {
-                    let all = self.cuts.set(*set).iter();
-                    let all =
-                        all.map(|local| system.renumber(Datum::Local(*local), by_rank(&ballots)));
-                    self.cuts.intern(all.collect())
-                })
-            };
-            let sets = groups.iter().map(&mut renumbered).collect();
-            let cut = Cut {
-                sets,
-                items: items.clone(),
-                parent: Some((state, ballots)),
-                is_dropped: false,
-            };
+
+        // The rank of a ballot depends on which ballots the other agents hold. So there is one cut
+        // for each choice of a group for every agent, and together they have all combinations.
+        let Ends { groupings, ranked, .. } = &mut self.ends;
+        let choices = Vec::from_iter(grouping_ids.iter().map(|id| &groupings[*id as usize]));
+        for groups in product::<LocalSetId>(&choices) {
+            let held = groups.iter().map(|group| system.local_ballots(self.cuts.set(*group)[0]));
+            let ballots: Ballots = union(held).into();
+
+            let mut sets = Vec::new();
+            for group in groups {
+                let entry = ranked.entry((group, Rc::clone(&ballots)));
+                sets.push(*entry.or_insert_with(|| self.cuts.ranked(system, group, &ballots)));
+            }
+
+            let parent = Some((state, ballots));
+            let cut = Cut { sets, items: items.clone(), parent, is_dropped: false };
             self.cuts.add(cut, &mut system.graph.work);
         }
         Ok(())
     }
 
-    /// Returns the id of the groups into which the representatives of a set of nodes fall by their
-    /// ballots.
-    fn end_of(&mut self, nodes: u32) -> Result<u32> {
-        if let Some(known) = self.ends.get(&nodes) {
+    /// Returns the items of a state that outlast its ballot: the messages and facts that hold none.
+    ///
+    /// Forgetting the others loses no counterexample. A message of the ballot is late from now on,
+    /// and the audit delivers its pattern. The audit also compares a fact of the ballot with those
+    /// of later ones. The remaining items, such as the owner, speak of this ballot alone.
+    fn lasting_items(&mut self, state: StateId) -> ItemSet {
+        let system = &mut self.layers.closures.graph.knowledge.system;
+        let mut lasting = ItemSet::default();
+        for item in self.layers.states[state as usize].items.iter() {
+            let may_last = matches!(system.item(item), Item::Message { .. } | Item::Fact { .. });
+            if may_last && !system.has_ballot(item) {
+                lasting.insert(item);
+            }
+        }
+        lasting
+    }
+
+    /// Replaces some nodes of one agent by their representatives, and groups those by the ballots
+    /// that they hold. Returns the id of that grouping.
+    fn end_of(&mut self, nodes: NodeSetId) -> Result<u32> {
+        if let Some(known) = self.ends.of_nodes.get(&nodes) {
             return Ok(*known);
         }
-        let known = &mut *self.search.closures.graph.known;
-        let nodes_in_set = self.search.closures.node_sets[nodes as usize].iter();
-        let mut locals = Vec::from_iter(nodes_in_set.map(|node| parts_of(*node).0));
+
         // A state with fewer ballots is the better representative, so it should be known first.
-        locals.sort_by_key(|local| known.system.local_ballots(*local).len());
-        let mut all = Vec::new();
+        let knowledge = &mut *self.layers.closures.graph.knowledge;
+        let members = self.layers.closures.node_sets[nodes as usize].iter();
+        let mut locals = Vec::from_iter(members.map(|node| local_of(*node)));
+        locals.sort_by_key(|local| knowledge.system.local_ballots(*local).len());
+
+        let mut representatives = Vec::new();
         for local in locals {
             // Every run can be reordered so that it begins with the boots that draw no ballot.
-            if !known.system.must_boot(local)? {
-                let found = self.representatives.find(known, local)?;
-                all.push((known.system.ballots(Datum::Local(found)), found));
+            if knowledge.system.must_boot(local)? {
+                continue;
             }
+            let representative = self.representatives.find(knowledge, local)?;
+            let ballots = knowledge.system.ballots(Datum::Local(representative));
+            representatives.push((ballots, representative));
         }
-        all.sort_unstable();
-        let groups = all.chunk_by(|a, b| a.0 == b.0);
-        let groups =
-            groups.map(|group| self.cuts.intern(group.iter().map(|(_, local)| *local).collect()));
-        let id = self.groups.insert_full(groups.collect()).0 as u32;
-        self.ends.insert(nodes, id);
+
+        representatives.sort_unstable();
+        let mut grouping = Vec::new();
+        for group in representatives.chunk_by(|(left, _), (right, _)| left == right) {
+            grouping.push(self.cuts.intern(group.iter().map(|(_, local)| *local).collect()));
+        }
+
+        let id = self.ends.groupings.insert_full(grouping).0 as u32;
+        self.ends.of_nodes.insert(nodes, id);
         Ok(id)
     }
-}
 
-impl CutSearch<'_, '_> {
-    /// Returns the rules that the steps of the search have fired. Those steps were hypothetical
-    /// until now, like all that were only compared, so they are made again for their coverage.
-    pub(super) fn cover(&mut self) -> Result<u64> {
-        let idle_steps = self.search.closures.graph.idle_steps();
-        let Layer { known, steps, .. } = &mut self.search.closures.graph;
-        let (interner, mut rules) = (&mut known.system.graph.interner, 0);
-        let mut covered = FxHashSet::default();
-        interner.annotations.set_hypothetical(false);
-        for process in interner.question.group.processes() {
-            rules = interner
-                .first_boot(process, 0)
-                .iter()
-                .fold(rules, |all, boot| all | boot.fired_rules);
+    /// Checks the protocol's lemmas on all cuts of a finished search. They only explain the proof.
+    pub(super) fn check_lemmas(&mut self, lemmas: &mut Lemmas) -> Result<()> {
+        let system = &mut self.layers.closures.graph.knowledge.system;
+        for cut in self.cuts.between_ballots() {
+            lemmas.check(system, &self.cuts.sets_of(cut))?;
         }
-        let taken =
-            steps.iter().filter_map(|(_, transition)| Some((transition.state, transition.steps?)));
-        for (mut state, (step, restart)) in taken.chain(known.answers.iter().copied()) {
-            for Step { event, branch, .. } in [step].into_iter().chain(restart) {
-                let range = interner.transition_range(state, event);
-                let taken = interner.table.get(range)[branch as usize];
-                rules |= interner.table.effects_of(&taken).fired_rules;
-                let key = if interner.question.scope.covers_code { state } else { taken.effects };
-                if covered.insert((event, key)) {
-                    interner.distinct_transitions(state, event);
-                }
-                state = taken.next;
+        Ok(())
+    }
+
+    /// Records which code the steps of a finished search cover. Returns the protocol's rules that
+    /// they fire, as bits. This has no influence on what is proved.
+    ///
+    /// Many steps were made only to compare states, and belong to no run. So all steps were
+    /// hypothetical until now, and those of the layers are made again here.
+    pub(super) fn record_coverage(&mut self) -> Result<u64> {
+        let idle_steps = self.layers.closures.graph.idle_steps();
+        let Layer { knowledge, steps, .. } = &mut self.layers.closures.graph;
+        let interner = &mut knowledge.system.graph.interner;
+        interner.annotations.set_hypothetical(false);
+
+        let mut taken = TakenSteps::default();
+        for process in interner.question.group.processes() {
+            for boot in interner.first_boot(process, 0) {
+                taken.fired_rules |= boot.fired_rules;
             }
         }
-        for (state, event) in idle_steps {
-            interner.distinct_transitions(state, event);
+        for (_, transition) in steps.iter() {
+            if let Some(edge_steps) = transition.steps {
+                taken.add(interner, transition.state, edge_steps);
+            }
         }
+        for &(state, edge_steps) in &knowledge.answers {
+            taken.add(interner, state, edge_steps);
+        }
+        taken.distinct.extend(idle_steps);
+        taken.run_again(interner);
+
         if interner.question.scope.covers_code {
-            known.repeat_late_messages()?;
+            knowledge.repeat_late_messages()?;
         }
-        known.system.graph.interner.annotations.set_hypothetical(true);
-        Ok(rules | known.system.graph.idle_rules)
+        knowledge.system.graph.interner.annotations.set_hypothetical(true);
+        Ok(taken.fired_rules | knowledge.system.graph.idle_rules)
     }
 }

@@ -1,4 +1,7 @@
-//! The conditions on a step that asks for a new ballot, or that reads the number of one.
+//! The conditions on a step that *draws* a ballot (asks for a new one), or reads the number of one.
+//!
+//! The proof for all ballots explores one ballot at a time, the *current* one, and knows only the
+//! order of the older ones. A step's *footprint* records what it has done with ballots.
 //!
 //! In a proof, a handler that asks for a ballot gets the current one, or a later one. In a run it
 //! gets some ballot above the one that it has named, and that may be older than others which it
@@ -25,6 +28,8 @@ impl Draw {
     /// the process has acted in the current ballot, or does so by this event.
     pub(super) fn broken_condition(&self, is_in_ballot: bool) -> Option<Reason> {
         let Footprint { uses_numbers, new_ballots, is_above_older, .. } = self.footprint;
+
+        // The proof renumbers ballots, so such a handler would see other numbers in a run.
         if uses_numbers {
             return Some(Reason::UsesNumber);
         }
@@ -34,6 +39,9 @@ impl Draw {
             return Some(Reason::OpensTwoBallots);
         }
 
+        // A process in the current ballot that asks for one above an older ballot may get one below
+        // the current ballot. It would then act in a ballot that the proof has already left.
+        //
         // A process outside the ballot holds only older ones, so the current ballot is one that it
         // may get. If a run gives it a ballot below one that it holds, the same event is also tried
         // in the last ballot that the process has entered, and is refused there.

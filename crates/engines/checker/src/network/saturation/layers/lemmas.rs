@@ -1,7 +1,14 @@
 //! Checks the lemmas of a protocol on the states between two ballots.
 //!
-//! A cut has forgotten what no later ballot reads, such as old tallies. So the lemmas are also
-//! checked on the states of the random runs, which have forgotten nothing.
+//! A *lemma* is a predicate on the states of all processes, with which the author explains why the
+//! protocol is safe. The proof never relies on one. A lemma that holds is only shown to the user.
+//!
+//! The states that the proof keeps have forgotten what no later ballot reads, such as old tallies.
+//! So the lemmas are also checked on the states of the random runs, which have forgotten nothing.
+//!
+//! The proof may divide each process into *parts* that share no variable. An *agent* is one part of
+//! one process, and agent `part * processes + process` has a copy of the whole process, in which
+//! only that part's variables are up to date.
 
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{Lemma, Protocol, Snapshot};
@@ -9,59 +16,89 @@ use rustc_hash::FxHashSet;
 
 use super::numbering::product;
 use super::report::Result;
-use super::system::System;
+use super::system::{LocalId, System};
 use crate::network::protocol::InternTable;
 use crate::network::saturation::limits::Work;
 
 pub(super) struct Lemmas {
     /// Each lemma, with whether it has held so far.
-    all: Vec<(Lemma<AnyProtocol>, bool)>,
+    lemmas: Vec<(Lemma<AnyProtocol>, bool)>,
+    /// The states of whole processes.
     snapshots: InternTable<Snapshot<AnyProtocol>>,
+    /// The global states that have been checked, each with the index of one snapshot per process.
     checked: FxHashSet<Vec<usize>>,
 }
 
 impl Lemmas {
     pub(super) fn of(config: &<AnyProtocol as Protocol>::Config) -> Self {
-        let all = AnyProtocol::lemmas(config).into_iter().map(|lemma| (lemma, true)).collect();
-        Self { all, snapshots: InternTable::default(), checked: FxHashSet::default() }
+        let lemmas = AnyProtocol::lemmas(config).into_iter().map(|lemma| (lemma, true)).collect();
+        Self { lemmas, snapshots: InternTable::default(), checked: FxHashSet::default() }
     }
 
-    /// Checks the lemmas on every combination of some local states of each agent.
-    pub(super) fn check(&mut self, system: &mut System<'_>, sets: &[&[u32]]) -> Result<()> {
-        if self.all.is_empty() {
+    /// Checks the lemmas on every combination of local states. `sets` has a set for each agent.
+    pub(super) fn check(&mut self, system: &mut System<'_>, sets: &[&[LocalId]]) -> Result<()> {
+        if self.lemmas.is_empty() {
             return Ok(());
         }
-        let (question, processes) = (system.blueprint.question, usize::from(system.processes()));
-        let options = Vec::from_iter((0..processes).map(|process| {
-            let own = Vec::from_iter(sets[process..].iter().step_by(processes));
-            let whole = product::<u32>(&own).into_iter().filter_map(|parts| joined(system, &parts));
-            Vec::from_iter(whole.map(|snapshot| self.snapshots.insert_full(snapshot).0))
-        }));
-        for state in product::<usize>(&options) {
+
+        let question = system.blueprint.question;
+        let processes = 0..usize::from(system.processes());
+        let choices =
+            Vec::from_iter(processes.map(|process| self.states_of(system, process, sets)));
+
+        for state in product::<usize>(&choices) {
             system.graph.work.spend(Work::STATE / 4)?;
-            if self.checked.insert(state.clone()) {
-                let all = Vec::from_iter(state.iter().map(|id| self.snapshots[*id].clone()));
-                for (lemma, holds) in &mut self.all {
-                    system.graph.work.done += Work::CALL + Work::STATE * question.scope.step_cost;
-                    *holds = *holds && (lemma.holds)(&all, question.group);
+            if !self.checked.insert(state.clone()) {
+                continue;
+            }
+
+            let snapshots = Vec::from_iter(state.iter().map(|id| self.snapshots[*id].clone()));
+            for (lemma, has_held) in &mut self.lemmas {
+                system.graph.work.done += Work::CALL + Work::STATE * question.scope.step_cost;
+                if *has_held {
+                    *has_held = (lemma.holds)(&snapshots, question.group);
                 }
             }
         }
         Ok(())
     }
 
+    /// Returns the indices of the snapshots that a whole process can have, given a set of local
+    /// states for each agent. A process that is down has no state for a lemma to read.
+    fn states_of(
+        &mut self,
+        system: &System<'_>,
+        process: usize,
+        sets: &[&[LocalId]],
+    ) -> Vec<usize> {
+        let sets_of_parts =
+            Vec::from_iter(sets[process..].iter().step_by(system.processes().into()));
+
+        let mut states = Vec::new();
+        for parts in product::<LocalId>(&sets_of_parts) {
+            if let Some(snapshot) = joined(system, &parts) {
+                states.push(self.snapshots.insert_full(snapshot).0);
+            }
+        }
+        states
+    }
+
     /// Returns the text of each lemma, with whether it has held.
     pub(super) fn results(&self) -> Vec<(&'static str, bool)> {
-        self.all.iter().map(|(lemma, holds)| (lemma.text, *holds)).collect()
+        self.lemmas.iter().map(|(lemma, has_held)| (lemma.text, *has_held)).collect()
     }
 }
 
-/// Returns the process that has these parts, if it is up.
-fn joined(system: &System<'_>, parts: &[u32]) -> Option<Snapshot<AnyProtocol>> {
-    let (mut whole, config) = (system.snapshot(parts[0])?, system.blueprint.question.config);
-    let variables = system.blueprint.parts.iter().flat_map(|parts| parts.variables());
-    for (part, variables) in parts.iter().zip(variables).skip(1) {
-        AnyProtocol::copy_variables(config, *variables, &system.snapshot(*part)?, &mut whole);
+/// Returns the process whose parts have these local states, or `None` if one of them is down.
+fn joined(system: &System<'_>, locals: &[LocalId]) -> Option<Snapshot<AnyProtocol>> {
+    let config = system.blueprint.question.config;
+    let mut whole = system.snapshot(locals[0])?;
+
+    // The copy of the first part gets the variables of each other part.
+    if let Some(parts) = &system.blueprint.parts {
+        for (local, variables) in locals.iter().zip(parts.variables()).skip(1) {
+            AnyProtocol::copy_variables(config, *variables, &system.snapshot(*local)?, &mut whole);
+        }
     }
     Some(whole)
 }

@@ -1,5 +1,13 @@
 //! The numbers that stand for ballots in a proof, which keep only the order of the real ones.
 //!
+//! Handlers only copy and compare ballots, so no step can tell two numberings with the same order
+//! apart. The proof uses that to have finitely many states:
+//!
+//! - 0 stands for "no ballot", and is in no list of ballots.
+//! - The *old* ballots of a state get the numbers `old(0)`, `old(1)` and so on, by their *rank*.
+//!   There is room between them for the ballots of a message that the state does not hold.
+//! - [`NOW`] is the current ballot, and all larger numbers are later ones.
+//!
 //! Each number is the [key](quorate_kernel::engine::ballot_key) of a ballot without a proposer.
 
 use std::rc::Rc;
@@ -7,7 +15,8 @@ use std::rc::Rc;
 /// A sorted list of different ballots.
 pub(super) type Ballots = Rc<[u64]>;
 
-/// The distance between two numbers that follow each other.
+/// The distance between two numbers that follow each other. The lower bits of a key name the
+/// proposer.
 const UNIT: u64 = 1 << 16;
 /// The distance between two old ballots of a state. The ballots of a message fit in between.
 const GAP: u64 = 32 * UNIT;
@@ -16,73 +25,110 @@ pub(super) const NOW: u64 = (1 << 20) * UNIT;
 /// The most ballots that a state or a message may hold.
 pub(super) const BALLOTS_MAX: usize = 12;
 
-/// Returns the number of the old ballot that has this position among the old ones, from 0.
-pub(super) fn old(position: usize) -> u64 {
-    (position as u64 + 1) * GAP
+// All ballots of a message fit between two old ballots of a state.
+const _: () = assert!((BALLOTS_MAX as u64) * UNIT < GAP);
+
+/// Returns the number of the old ballot that has this rank among the old ones, from 0.
+pub(super) fn old(rank: usize) -> u64 {
+    (rank as u64 + 1) * GAP
 }
 
-/// Returns the position of the old ballot with this number.
-pub(super) fn position(number: u64) -> usize {
+/// Returns the rank of the old ballot with this number. It is the inverse of [`old`].
+pub(super) fn rank_of_old(number: u64) -> usize {
     (number / GAP) as usize - 1
 }
 
-/// Returns the function that makes these sorted ballots the first old ones.
-pub(super) fn by_rank(ballots: &[u64]) -> impl Fn(u64) -> u64 + '_ {
-    |ballot| old(ballots.partition_point(|other| *other < ballot))
+/// Returns how many of these sorted ballots are smaller than `ballot`.
+pub(super) fn rank_of(ballot: u64, ballots: &[u64]) -> usize {
+    debug_assert!(ballots.is_sorted());
+    ballots.partition_point(|smaller| *smaller < ballot)
 }
 
-/// Returns the function that does the same, except that it keeps the current ballot.
+/// Returns the renumbering that makes these sorted ballots the first old ones, in the same order.
+pub(super) fn by_rank(ballots: &[u64]) -> impl Fn(u64) -> u64 + '_ {
+    |ballot| old(rank_of(ballot, ballots))
+}
+
+/// Returns the renumbering that does the same as [`by_rank`], but keeps the current ballot.
 pub(super) fn old_by_rank(ballots: &[u64]) -> impl Fn(u64) -> u64 + '_ {
     |ballot| if ballot == NOW { NOW } else { by_rank(ballots)(ballot) }
 }
 
-/// Returns the function that gives these sorted ballots the numbers 1, 2, ... that a reader knows.
+/// Returns the inverse of [`by_rank`]: it turns the first old ballots into these sorted ones.
+pub(super) fn from_rank(ballots: &[u64]) -> impl Fn(u64) -> u64 + '_ {
+    |number| ballots[rank_of_old(number)]
+}
+
+/// Returns the renumbering that gives these sorted ballots the numbers 1, 2, ... for a reader.
 pub(super) fn for_display(ballots: &[u64]) -> impl Fn(u64) -> u64 + '_ {
-    |ballot| (ballots.partition_point(|other| *other < ballot) as u64 + 1) * UNIT
+    |ballot| (rank_of(ballot, ballots) as u64 + 1) * UNIT
 }
 
 /// Returns the sorted union of some lists of ballots.
 pub(super) fn union<'b>(lists: impl IntoIterator<Item = &'b [u64]>) -> Vec<u64> {
-    let mut all = Vec::from_iter(lists.into_iter().flatten().copied());
-    all.sort_unstable();
-    all.dedup();
-    all
+    let mut ballots = Vec::from_iter(lists.into_iter().flatten().copied());
+    ballots.sort_unstable();
+    ballots.dedup();
+    ballots
 }
 
 /// Returns one rising list of `count` old ballots for each order in which they can stand among
 /// those that are `held`: each is equal to one of them, or lies below, between or above them.
+///
+/// For example, one ballot has three places beside one held ballot: equal, above and below.
 pub(super) fn placements(count: usize, held: &[u64]) -> Vec<Vec<u64>> {
-    let held = &held[..held.partition_point(|ballot| *ballot < NOW)];
-    (0..count).fold(vec![Vec::new()], |shorter, _| {
-        let longer = |list: Vec<u64>| {
+    // All placed ballots are below the current one, so only the old ones matter.
+    let held = &held[..rank_of(NOW, held)];
+
+    let mut lists = vec![Vec::new()];
+    for _ in 0..count {
+        let mut longer_lists = Vec::new();
+        for list in &lists {
             let last = list.last().copied().unwrap_or(0);
-            let above = held.iter().filter(|ballot| **ballot > last);
-            let next = above.flat_map(|ballot| [*ballot, ballot + UNIT]).chain([last + UNIT]);
-            Vec::from_iter(next.map(|ballot| [&list[..], &[ballot]].concat()))
-        };
-        shorter.into_iter().flat_map(longer).collect()
-    })
+            let mut continue_with = |next: u64| longer_lists.push([&list[..], &[next]].concat());
+
+            // The next ballot equals a larger held one, or lies in the gap above such a one.
+            for &ballot in held.iter().filter(|ballot| **ballot > last) {
+                continue_with(ballot);
+                continue_with(ballot + UNIT);
+            }
+
+            // Or no held ballot lies between it and the last.
+            continue_with(last + UNIT);
+        }
+        lists = longer_lists;
+    }
+    lists
 }
 
-/// Returns each rising list of `count` of these sorted ballots.
+/// Returns each rising list of `count` of these sorted ballots, in lexicographic order.
 pub(super) fn selections(count: usize, ballots: &[u64]) -> Vec<Vec<u64>> {
-    let masks = (0..1u32 << ballots.len()).filter(|mask| mask.count_ones() as usize == count);
-    let chosen = |mask: u32| {
-        (0..).zip(ballots).filter(|(at, _)| mask >> at & 1 == 1).map(|(_, one)| *one).collect()
-    };
-    let mut all: Vec<Vec<u64>> = masks.map(chosen).collect();
-    all.sort_unstable();
-    all
+    // Bit k of a mask says whether ballot k is selected.
+    let mut lists = Vec::new();
+    for mask in 0..1u32 << ballots.len() {
+        if mask.count_ones() as usize == count {
+            let indices = (0..ballots.len()).filter(|index| mask >> index & 1 == 1);
+            lists.push(Vec::from_iter(indices.map(|index| ballots[index])));
+        }
+    }
+    lists.sort_unstable();
+    lists
 }
 
-/// Returns every list that has one member of each of these lists.
-pub(super) fn product<T: Clone>(lists: &[impl AsRef<[T]>]) -> Vec<Vec<T>> {
-    lists.iter().fold(vec![Vec::new()], |shorter, options| {
-        let longer = |list: Vec<T>| {
-            options.as_ref().iter().map(move |one| [&list[..], std::slice::from_ref(one)].concat())
-        };
-        shorter.into_iter().flat_map(longer).collect()
-    })
+/// Returns the Cartesian product: every list that has one member of each of these `factors`. It is
+/// empty if some factor is.
+pub(super) fn product<T: Clone>(factors: &[impl AsRef<[T]>]) -> Vec<Vec<T>> {
+    let mut lists = vec![Vec::new()];
+    for factor in factors {
+        let mut longer_lists = Vec::new();
+        for list in lists {
+            for member in factor.as_ref() {
+                longer_lists.push([&list[..], std::slice::from_ref(member)].concat());
+            }
+        }
+        lists = longer_lists;
+    }
+    lists
 }
 
 #[cfg(test)]
@@ -91,20 +137,34 @@ mod tests {
 
     use super::*;
 
+    /// Returns every rising list of `count` numbers that are equal to or just above 0 or a held
+    /// ballot. For up to three numbers, those have every order among the held ballots.
+    fn all_rising_lists(count: usize, held: &[u64]) -> Vec<Vec<u64>> {
+        let mut numbers = Vec::new();
+        for base in held.iter().chain([&0]) {
+            numbers.extend((0..4).map(|distance| base + distance * UNIT));
+        }
+        numbers.retain(|number| *number > 0);
+
+        let mut lists = product(&vec![numbers; count]);
+        lists.retain(|list| list.is_sorted_by(|left, right| left < right));
+        lists
+    }
+
     #[test]
     fn placements_have_each_order_once() {
-        for (count, held) in (0..4).flat_map(|count| (0..4).map(move |held| (count, held))) {
-            let held = Vec::from_iter((0..held).map(old));
-            let order = |list: &Vec<u64>| {
-                Vec::from_iter(list.iter().map(|ballot| held.binary_search(ballot)))
-            };
-            let near = held.iter().chain([&0]).flat_map(|own| (0..4).map(move |k| own + k * UNIT));
-            let mut all = product(&vec![Vec::from_iter(near.filter(|near| *near > 0)); count]);
-            all.retain(|list| list.is_sorted_by(|a, b| a < b));
-            let placed = placements(count, &held);
-            let orders = BTreeSet::from_iter(placed.iter().map(order));
-            assert_eq!(orders, all.iter().map(order).collect());
-            assert_eq!(orders.len(), placed.len());
+        for count in 0..4 {
+            for held_count in 0..4 {
+                let held = Vec::from_iter((0..held_count).map(old));
+                let order_of = |list: &Vec<u64>| {
+                    Vec::from_iter(list.iter().map(|ballot| held.binary_search(ballot)))
+                };
+
+                let placed = placements(count, &held);
+                let orders = BTreeSet::from_iter(placed.iter().map(order_of));
+                assert_eq!(orders, all_rising_lists(count, &held).iter().map(order_of).collect());
+                assert_eq!(orders.len(), placed.len());
+            }
         }
     }
 }

@@ -1,21 +1,26 @@
-//! Why a proof for any number of ballots may end early.
+//! Why a search for a proof for any number of ballots may end early, and the text of a process for
+//! the report. An interrupted search proves nothing.
 
-use quorate_kernel::Protocol;
 use quorate_kernel::any::AnyProtocol;
+use quorate_kernel::{Field, Fields, Snapshot, marked_text};
 
 use crate::StopReason;
 use crate::network::question::ballots::Obstacle;
 
-/// Why a search has ended before its result.
+/// Why a search has ended before its result. After the last three, another search follows.
 #[derive(Debug)]
 pub(super) enum Interruption {
+    /// Time, work or memory is spent, or the user has interrupted.
     Stopped(StopReason),
+    /// A step breaks a condition on which the proof relies.
     Obstacle(Box<Obstacle>),
-    /// A step has changed how a process falls into parts.
+    /// A step has changed how a process falls into parts that share no variable.
     NewParts,
-    /// The facts of the requirement with this index cannot be forgotten with their ballot.
+    /// The requirement with this index depends on outputs of several ballots, so a search that
+    /// forgets each ballot at its end cannot decide it.
     Unserved(usize),
-    /// Something that the search has relied on is outdated, since it has met a new kind of message.
+    /// Something that the search has relied on no longer holds. For example, it has met a new kind
+    /// of message, which the states that it has explored so far were never given.
     Outdated,
 }
 
@@ -33,15 +38,13 @@ impl From<Obstacle> for Interruption {
 
 pub(super) type Result<T> = std::result::Result<T, Interruption>;
 
-/// Returns the fields of a process as `name: value`, those on disk first.
-pub(super) fn fields_text(
-    (state, stable): &(AnyProtocol, <AnyProtocol as Protocol>::Stable),
-) -> String {
-    use quorate_kernel::{Field, Fields, marked_text};
-    let mut fields = Vec::new();
-    let mut add =
-        |name: &str, field: &dyn Field| fields.push(format!("{name}: {}", marked_text(field)));
-    stable.fields(&mut add);
-    state.fields(&mut add);
-    fields.join(", ")
+/// Returns the fields of a process as a list of `name: value`, those on disk first.
+pub(super) fn fields_text((state, stable): &Snapshot<AnyProtocol>) -> String {
+    let mut texts = Vec::new();
+    let mut add_field =
+        |name: &str, field: &dyn Field| texts.push(format!("{name}: {}", marked_text(field)));
+
+    stable.fields(&mut add_field);
+    state.fields(&mut add_field);
+    texts.join(", ")
 }

@@ -1,4 +1,15 @@
 //! Turns the events of steps into facts, and asks the monitors about sets of them.
+//!
+//! A *monitor* judges a requirement on the *observations* of a run: its inputs, outputs and
+//! crashes. The saturated search has no such history. It keeps *facts*, which are short histories
+//! of one process, such as "decided 1". Facts and inputs are *items* of a state, like messages.
+//!
+//! A monotone requirement has a *declaration*, on which the proof relies. It says which facts a
+//! step has, given a *summary* of the earlier events of its process. It also names the *witnesses*:
+//! how many facts the monitor must see together to find any violation, whatever their order, and
+//! whether it must also see the inputs and who has crashed.
+//!
+//! Sets of requirements and sets of processes are words, in which bit k stands for number k.
 
 use std::rc::Rc;
 
@@ -12,21 +23,28 @@ use crate::network::global_state_encoding::members;
 use crate::network::model::transition::RunStatus;
 use crate::network::protocol::{InternTable, ObservableEvent};
 use crate::network::question::scope::sets_up_to;
-use crate::network::saturation::items::{Item, ItemSet};
+use crate::network::saturation::items::{Item, ItemId, ItemSet};
 use crate::network::saturation::limits::Work;
 use crate::network::saturation::{Interner, Result};
 
+/// The empty set of processes.
+const NOBODY: u64 = 0;
+
 /// The declarations of the requirements, and what has been computed from them.
 pub(crate) struct Facts {
+    /// The index of each requirement that the search serves, with its declaration.
     declarations: Vec<(usize, Monotone<AnyProblem>)>,
-    /// The summaries of one process, with one for each declaration. Id 0 has the empty ones.
+    /// Lists with one summary for each declaration. Invariant: list 0 has the empty summaries.
     pub(crate) summaries: InternTable<Vec<History<AnyProblem>>>,
-    steps: FxHashMap<ObservedStep, (u32, Rc<[u32]>)>,
-    /// Whether these facts and inputs violate a requirement, beside these traitors.
-    verdicts: FxHashMap<(usize, u64, ItemSet), bool>,
-    /// The sets of processes that can be down at once, as bits. None if no monitor asks.
-    pub(crate) crashed: Rc<[u64]>,
-    /// What the monitors see of single facts, with the traitors, for the check of vacuity.
+    /// The results of [`LocalGraph::facts_of`].
+    steps: FxHashMap<ObservedStep, (u32, Rc<[ItemId]>)>,
+    /// Whether the monitor has rejected a query.
+    verdicts: FxHashMap<Query, bool>,
+    /// The sets of processes that can be down at once. It is empty if inputs are not recorded,
+    /// because the same monitors ask for both.
+    pub(crate) crashed_sets: Rc<[u64]>,
+    /// What the monitors see of single facts, each with the traitors. These show whether a
+    /// requirement was exercised at all.
     pub(super) samples: InternTable<(AnyObservations, u64)>,
 }
 
@@ -35,176 +53,267 @@ pub(crate) struct Facts {
 pub(super) struct ObservedStep {
     pub(super) who: u16,
     pub(super) traitors: u64,
+    /// The id of the summaries before the step.
     pub(super) summary: u32,
+    /// The interner's id of the step's inputs, outputs and faults.
     pub(super) entry: u32,
+}
+
+/// All that a monitor's verdict depends on.
+#[derive(PartialEq, Eq, Hash)]
+struct Query {
+    requirement: usize,
+    traitors: u64,
+    /// Facts of the requirement, and the inputs if its monitor reads them.
+    items: ItemSet,
 }
 
 impl Facts {
     pub(super) fn new(interner: &Interner<'_>, served: u64) -> Self {
-        let (question, scope) = (interner.question, &interner.question.scope);
-        let declared = |at: usize| Some((at, question.requirements[at].declaration()?));
-        let declarations = Vec::from_iter(members(served).filter_map(declared));
-        let group = Group { n: question.group.n - scope.roles.nonmembers(), ..question.group };
-        let crashed = match declarations.iter().any(|(_, declared)| declared.witnesses.has_inputs())
-        {
-            true => sets_up_to(group, scope.crashes.into()).iter().map(bits).collect(),
-            false => Rc::default(),
-        };
-        let summaries = InternTable::from_iter([vec![History::new(); declarations.len()]]);
-        let (steps, verdicts, samples) = Default::default();
-        Self { declarations, summaries, steps, verdicts, crashed, samples }
+        let question = interner.question;
+        let mut declarations = Vec::new();
+        for requirement in members(served) {
+            if let Some(declaration) = question.requirements[requirement].declaration() {
+                declarations.push((requirement, declaration));
+            }
+        }
+
+        let mut crashed_sets = Rc::default();
+        if declarations.iter().any(|(_, declaration)| declaration.witnesses.has_inputs()) {
+            let n = question.group.n - question.scope.roles.nonmembers();
+            let sets = sets_up_to(Group { n, ..question.group }, question.scope.crashes.into());
+            crashed_sets = sets.iter().map(bits).collect();
+        }
+
+        Self {
+            summaries: InternTable::from_iter([vec![History::new(); declarations.len()]]),
+            declarations,
+            steps: FxHashMap::default(),
+            verdicts: FxHashMap::default(),
+            crashed_sets,
+            samples: InternTable::default(),
+        }
     }
 
+    /// Returns true if inputs are recorded as items.
     pub(super) fn has_inputs(&self) -> bool {
-        !self.crashed.is_empty()
+        !self.crashed_sets.is_empty()
     }
 
     /// Makes every input an item, even if no monitor asks for it.
     pub(crate) fn record_inputs(&mut self) {
         if !self.has_inputs() {
-            self.crashed = [0].into();
+            self.crashed_sets = [NOBODY].into();
         }
     }
 }
 
 impl LocalGraph<'_> {
-    /// Returns the summary after a step, and the ids of its facts.
-    pub(super) fn facts_of(&mut self, step: ObservedStep) -> (u32, Rc<[u32]>) {
+    /// Returns the id of the summaries after a step, and the facts of that step.
+    pub(super) fn facts_of(&mut self, step: ObservedStep) -> (u32, Rc<[ItemId]>) {
         if let Some(known) = self.facts.steps.get(&step) {
             return known.clone();
         }
+
         let ObservedStep { who, traitors, summary, entry } = step;
-        let events = History::from_iter(self.interner.entries_of(entry).iter().filter_map(
-            |event| match event {
-                ObservableEvent::Input(input) => Some(LocalEvent::Input(input.clone())),
-                ObservableEvent::Output(output) => Some(LocalEvent::Output(output.clone())),
-                ObservableEvent::Crashed => Some(LocalEvent::Crashed),
-                ObservableEvent::Restarted => Some(LocalEvent::Restarted),
-                ObservableEvent::Step(_) => None,
-            },
-        ));
-        let (mut summaries, mut items) =
-            (self.facts.summaries[summary as usize].clone(), Vec::new());
-        for (&(requirement, ref declared), summary) in
-            self.facts.declarations.iter().zip(&mut summaries)
-        {
-            for history in (declared.facts_of)(summary, &events) {
+        let events = self.local_events(entry);
+        let mut summaries = self.facts.summaries[summary as usize].clone();
+        let mut facts = Vec::new();
+        for (index, summary) in summaries.iter_mut().enumerate() {
+            let (requirement, ref declaration) = self.facts.declarations[index];
+            for history in (declaration.facts_of)(summary, &events) {
                 let fact = Item::Fact { requirement, who, history };
-                let seen = self.observe([&fact], declared.witnesses);
-                // A fact that is judged alone matters only if it is a violation.
-                if declared.witnesses != Witnesses::One
-                    || self.rejects(requirement, &seen, traitors, 0)
-                {
-                    items.push(self.items.intern(fact));
+                let observations = self.observe([&fact], declaration.witnesses);
+
+                // A fact that is judged alone gets the same verdict in every state. So if it is no
+                // violation now, it never will be one, and need not be kept.
+                let is_judged_alone = declaration.witnesses == Witnesses::One;
+                if !is_judged_alone || self.rejects(requirement, &observations, traitors, NOBODY) {
+                    facts.push(self.items.intern(fact));
                 }
-                self.facts.samples.insert((seen, traitors));
+
+                self.facts.samples.insert((observations, traitors));
                 self.work.done += 2 * Work::CALL;
             }
         }
-        let after = (self.facts.summaries.insert_full(summaries).0 as u32, Rc::from(items));
-        self.facts.steps.insert(step, after.clone());
-        after
+
+        let summary_after = self.facts.summaries.insert_full(summaries).0 as u32;
+        let result = (summary_after, Rc::from(facts));
+        self.facts.steps.insert(step, result.clone());
+        result
     }
 
-    /// Returns those of the `open` requirements that the facts among these items violate.
-    pub(crate) fn violated(&mut self, items: &ItemSet, traitors: u64, open: u64) -> Result<u64> {
+    /// Returns the inputs, outputs, crashes and restarts in an entry of the interner.
+    fn local_events(&self, entry: u32) -> History<AnyProblem> {
+        let mut events = History::new();
+        for event in self.interner.entries_of(entry) {
+            match event {
+                ObservableEvent::Input(input) => events.push(LocalEvent::Input(input.clone())),
+                ObservableEvent::Output(output) => events.push(LocalEvent::Output(output.clone())),
+                ObservableEvent::Crashed => events.push(LocalEvent::Crashed),
+                ObservableEvent::Restarted => events.push(LocalEvent::Restarted),
+                // A declaration is a function of the other four kinds of event.
+                ObservableEvent::Step(_) => {}
+            }
+        }
+        events
+    }
+
+    /// Returns those of the `asked` requirements that the facts among these items violate.
+    pub(crate) fn violated(&mut self, items: &ItemSet, traitors: u64, asked: u64) -> Result<u64> {
         let mut violated = 0;
-        for at in 0..self.facts.declarations.len() {
-            let (requirement, Monotone { witnesses, .. }) = self.facts.declarations[at];
+        for index in 0..self.facts.declarations.len() {
+            let (requirement, Monotone { witnesses, .. }) = self.facts.declarations[index];
+            if asked >> requirement & 1 == 0 {
+                continue;
+            }
+
+            // The query has only what this monitor reads, so that many states share its verdict.
             let mut read = items.intersection(&self.items.facts[requirement]);
             if witnesses.has_inputs() {
-                items.intersection(&self.items.inputs).iter().for_each(|input| read.insert(input));
+                read.extend(&items.intersection(&self.items.inputs));
             }
-            if open >> requirement & 1 == 1
-                && self.violates((requirement, traitors, read), witnesses)?
-            {
+            if self.violates(Query { requirement, traitors, items: read }, witnesses)? {
                 violated |= 1 << requirement;
             }
         }
         Ok(violated)
     }
 
-    fn violates(&mut self, key: (usize, u64, ItemSet), witnesses: Witnesses) -> Result<bool> {
+    /// Returns true if some witnesses among the facts of a query violate its requirement.
+    fn violates(&mut self, query: Query, witnesses: Witnesses) -> Result<bool> {
         self.work.spend(Work::STATE / 4)?;
-        if let Some(known) = self.facts.verdicts.get(&key) {
+        if let Some(known) = self.facts.verdicts.get(&query) {
             return Ok(*known);
         }
-        let (requirement, traitors, ref read) = key;
-        let (inputs, mut facts): (Vec<u32>, Vec<u32>) =
-            read.iter().partition(|item| self.items.inputs.has(*item));
-        let together = match witnesses {
+
+        let (inputs, facts): (Vec<ItemId>, Vec<ItemId>) =
+            query.items.iter().partition(|item| self.items.inputs.has(*item));
+        let witnesses_max = match witnesses {
             Witnesses::All | Witnesses::AllWithInputs => facts.len(),
             Witnesses::Two => 2,
             Witnesses::One | Witnesses::OneWithInputs | Witnesses::OneWithCountedInputs => 1,
         };
-        let mut is_violated = false;
-        if facts.len() > together {
-            for (at, one) in facts.iter().enumerate() {
-                for other in if together == 2 { &facts[..at] } else { &facts[at..=at] } {
-                    let mut part = ItemSet::default();
-                    inputs.iter().chain([one, other]).for_each(|item| part.insert(*item));
-                    is_violated |= self.violates((requirement, traitors, part), witnesses)?;
-                }
-            }
+
+        let is_violated = if facts.len() > witnesses_max {
+            self.some_subset_violates(&query, witnesses, &inputs, &facts)?
         } else {
-            let crashed =
-                if witnesses.has_inputs() { Rc::clone(&self.facts.crashed) } else { [0].into() };
-            let mut inputs =
-                Vec::from_iter(inputs.iter().map(|item| &self.items.all[*item as usize]));
-            inputs
-                .sort_by_key(|item| if let Item::Input { index, .. } = item { *index } else { 0 });
-            for count in [1, facts.len(), facts.len(), 1] {
-                let shown = facts.iter().take(count).map(|item| &self.items.all[*item as usize]);
-                let seen = self.observe(inputs.iter().copied().chain(shown), witnesses);
-                is_violated |=
-                    crashed.iter().any(|down| self.rejects(requirement, &seen, traitors, *down));
-                facts.reverse();
-            }
-            self.work.spend(Work::CALL * (facts.len() + crashed.len()) as u64)?;
-        }
-        self.facts.verdicts.insert(key, is_violated);
+            self.run_monitor(&query, witnesses, &inputs, facts)?
+        };
+        self.facts.verdicts.insert(query, is_violated);
         Ok(is_violated)
     }
 
-    /// Returns the observations of these inputs and facts, in this order.
+    /// Divides a query that has more facts than its monitor may see together. It asks about each
+    /// pair of facts or about each single fact, as the witnesses say, always with all inputs.
+    fn some_subset_violates(
+        &mut self,
+        query: &Query,
+        witnesses: Witnesses,
+        inputs: &[ItemId],
+        facts: &[ItemId],
+    ) -> Result<bool> {
+        let mut is_violated = false;
+        for (index, &fact) in facts.iter().enumerate() {
+            // A fact that is its own partner stands alone.
+            let partners =
+                if witnesses == Witnesses::Two { &facts[..index] } else { &facts[index..=index] };
+            for &partner in partners {
+                let mut items = ItemSet::default();
+                items.insert_all(inputs);
+                items.insert_all(&[fact, partner]);
+                is_violated |= self.violates(Query { items, ..*query }, witnesses)?;
+            }
+        }
+        Ok(is_violated)
+    }
+
+    /// Shows the inputs and facts of a query to its monitor. Returns true if the monitor rejects
+    /// them for some set of crashed processes.
+    fn run_monitor(
+        &mut self,
+        query: &Query,
+        witnesses: Witnesses,
+        inputs: &[ItemId],
+        mut facts: Vec<ItemId>,
+    ) -> Result<bool> {
+        let crashed_sets: &[u64] =
+            if witnesses.has_inputs() { &self.facts.crashed_sets } else { &[NOBODY] };
+
+        // The inputs of one process must come in the order of its queue.
+        let item_of = |id: &ItemId| &self.items.table[*id as usize];
+        let mut inputs = Vec::from_iter(inputs.iter().map(item_of));
+        inputs.sort_by_key(|input| input.input_index());
+
+        // Two witnesses may show a violation alone, or in only one order. The list is reversed
+        // after each turn, so for facts a and b the monitor sees: a, then b a, then a b, then b.
+        let mut is_violated = false;
+        for count in [1, facts.len(), facts.len(), 1] {
+            let shown = inputs.iter().copied().chain(facts.iter().take(count).map(item_of));
+            let observations = self.observe(shown, witnesses);
+            is_violated |= crashed_sets
+                .iter()
+                .any(|down| self.rejects(query.requirement, &observations, query.traitors, *down));
+            facts.reverse();
+        }
+
+        self.work.spend(Work::CALL * (facts.len() + crashed_sets.len()) as u64)?;
+        Ok(is_violated)
+    }
+
+    /// Returns the observations of a run that has only these inputs and facts, in this order.
     fn observe<'i>(
         &self,
         items: impl IntoIterator<Item = &'i Item>,
         witnesses: Witnesses,
     ) -> AnyObservations {
         let question = self.interner.question;
-        let (mut seen, mut last) =
-            (AnyProtocol::observations(question.config, question.group), None);
-        let restart = [LocalEvent::Crashed, LocalEvent::Restarted];
+        let mut observations = AnyProtocol::observations(question.config, question.group);
+        let mut record = |who: u16, event: &LocalEvent<AnyProblem>| {
+            event.record(Process(who), &mut observations);
+        };
+
+        let mut process_of_last_fact = None;
         for item in items {
-            match item {
-                Item::Input { who, input, .. } => {
-                    LocalEvent::<AnyProblem>::Input(input.clone()).record(Process(*who), &mut seen)
+            match *item {
+                Item::Input { who, ref input, .. } => {
+                    record(who, &LocalEvent::Input(input.clone()))
                 }
-                Item::Fact { who, history, .. } => {
-                    let restarts = last.replace(who) == Some(who) && witnesses == Witnesses::Two;
-                    let events = restart.iter().filter(|_| restarts).chain(history);
-                    events.for_each(|event| event.record(Process(*who), &mut seen));
+                Item::Fact { who, ref history, .. } => {
+                    // `Witnesses::Two` promises the monitor a restart between two facts of one
+                    // process, so that it does not read them as one continuous history.
+                    if witnesses == Witnesses::Two && process_of_last_fact == Some(who) {
+                        record(who, &LocalEvent::Crashed);
+                        record(who, &LocalEvent::Restarted);
+                    }
+                    for event in history {
+                        record(who, event);
+                    }
+                    process_of_last_fact = Some(who);
                 }
                 _ => unreachable!("a monitor sees only inputs and facts"),
             }
         }
-        seen
+        observations
     }
 
-    /// Runs a monitor. It would accept observations that have panicked, so those are rejected too.
+    /// Returns true if a requirement's monitor rejects some observations, while the processes
+    /// `down` have crashed.
+    ///
+    /// That monitor would accept observations whose recording has panicked. So the implicit
+    /// requirement that nothing panics is checked too, and a panic is never taken for a proof.
     fn rejects(
         &self,
         requirement: usize,
-        seen: &AnyObservations,
+        observations: &AnyObservations,
         traitors: u64,
         down: u64,
     ) -> bool {
-        let (question, end) = (
-            self.interner.question,
-            self.interner.run_end(RunStatus { down, traitors, ..RunStatus::default() }),
-        );
-        members(1 << requirement | question.implicit_requirements())
-            .any(|at| question.requirements[at].check(seen, &end).is_err())
+        let question = self.interner.question;
+        let end = self.interner.run_end(RunStatus { down, traitors, ..RunStatus::default() });
+
+        let checked = 1 << requirement | question.implicit_requirements();
+        members(checked)
+            .any(|index| question.requirements[index].check(observations, &end).is_err())
     }
 }

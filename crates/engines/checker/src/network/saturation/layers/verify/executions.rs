@@ -1,7 +1,13 @@
 //! Runs handlers as every search does, without the transitions that [`System`] makes of them.
 //!
-//! Those transitions leave out the steps that change nothing. An execution is never left out, so
-//! the verifier judges the draws of ballots here.
+//! An *execution* is one run of a handler, with one result of its random choices. Its *footprint*
+//! says which variables it has touched, and what it has done with ballots. The transitions of the
+//! system leave out the steps that change nothing. But a step that *draws* a new ballot may change
+//! nothing only because of the ballot that the proof has given it. An execution is never left out,
+//! so the verifier judges the draws here.
+//!
+//! A `local` is a state of an *agent*, which is a process or one *part* of a process that shares no
+//! variable with the rest.
 
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::engine::HandlerEvent;
@@ -10,61 +16,75 @@ use quorate_kernel::{Footprint, Stable};
 use super::Result;
 use crate::network::protocol::handler_execution::StepExecution;
 use crate::network::protocol::{ProcessEvent, ProcessState};
-use crate::network::saturation::items::NOTHING;
-use crate::network::saturation::layers::system::System;
+use crate::network::saturation::items::{ItemId, NOTHING};
+use crate::network::saturation::layers::system::{LocalId, System};
 use crate::network::saturation::limits::Work;
 
 pub(super) type Execution = StepExecution<AnyProtocol>;
 
+/// Returns the executions of a local state on a message, or else on all events that need none.
+pub(super) fn on_event(
+    system: &mut System<'_>,
+    local: LocalId,
+    message: Option<ItemId>,
+) -> Result<Vec<Execution>> {
+    match message {
+        Some(message) => on_message(system, local, message),
+        None => Ok(on_internal_events(system, local)),
+    }
+}
+
 /// Returns one execution of a message for each result of its choices. There is none if the process
 /// is down.
-pub(super) fn on_message(
-    system: &mut System<'_>,
-    local: u32,
-    message: u32,
-) -> Result<Vec<Execution>> {
-    let (Some(ProcessEvent::Message { from, to, message }), ProcessState::Up(up)) =
-        (system.message(message), &system.local_state(local).state)
-    else {
+fn on_message(system: &mut System<'_>, local: LocalId, message: ItemId) -> Result<Vec<Execution>> {
+    let Some(ProcessEvent::Message { from, to, message }) = system.message(message) else {
         return Ok(Vec::new());
     };
+    let ProcessState::Up(up) = &system.local_state(local).state else { return Ok(Vec::new()) };
+
     let event = HandlerEvent::Message(*from, message.clone());
     let executions = system.graph.interner.executions(*to, Some(up), &up.durable, event);
-
     system.graph.work.spend(Work::CALL)?;
+
+    // This fails if the handler has touched a variable of another part, even if it changed nothing.
     system.learn_delivery(system.local(local).agent, joint_footprint(&executions))?;
     Ok(executions)
 }
 
-/// Returns the executions of all events that need no message: the timers and requests of the
-/// agent's part, and a boot from what it has stored.
-pub(super) fn on_own_events(system: &System<'_>, local: u32) -> Vec<Execution> {
-    let (interner, local_state) = (&system.graph.interner, system.local_state(local));
-    let (question, me) = (interner.question, local_state.process);
+/// Returns the executions of all events that need no message: a boot from what the agent has
+/// stored, and the timers and requests of its part.
+fn on_internal_events(system: &System<'_>, local: LocalId) -> Vec<Execution> {
+    let interner = &system.graph.interner;
+    let question = interner.question;
+    let local_state = system.local_state(local);
+    let process = local_state.process;
     let Some(durable) = local_state.state.durable() else { return Vec::new() };
 
+    // If there are restarts, a process may crash in any state, and boot again.
     let mut executions = Vec::new();
     if system.local(local).is_new || question.scope.restarts > 0 {
-        executions = interner.executions(me, None, durable, HandlerEvent::Boot);
+        executions = interner.executions(process, None, durable, HandlerEvent::Boot);
     }
     let ProcessState::Up(up) = &local_state.state else { return executions };
 
+    // The first request chooses the queue, so until then the process may have that of any initial
+    // configuration.
     let mut events = Vec::from_iter(up.timers.iter().cloned().map(HandlerEvent::Timer));
+    let has_chosen_queue = system.local(local).inputs != NOTHING;
     for (config, initial) in (0..).zip(&question.initial_configs) {
-        // The first request chooses the queue.
-        let is_possible =
-            system.local(local).inputs == NOTHING || config == local_state.initial_config;
-        let (_, queue) = &initial.requests[me.index()];
-        if let Some((_, input)) = queue.get(usize::from(durable.requests_done))
-            && is_possible
-        {
+        if has_chosen_queue && config != local_state.initial_config {
+            continue;
+        }
+        let (_, queue) = &initial.requests[process.index()];
+        if let Some((_, input)) = queue.get(usize::from(durable.requests_done)) {
             events.push(HandlerEvent::Input(input.clone()));
         }
     }
 
-    let part = system.local(local).agent / system.processes();
+    // An event of another part is executed by that part's agent, which has the right variables.
+    let part = system.part_of_agent(system.local(local).agent);
     for event in events {
-        let of_event = interner.executions(me, Some(up), durable, event);
+        let of_event = interner.executions(process, Some(up), durable, event);
         if system.part_of(joint_footprint(&of_event)) == part {
             executions.extend(of_event);
         }
@@ -72,23 +92,27 @@ pub(super) fn on_own_events(system: &System<'_>, local: u32) -> Vec<Execution> {
     executions
 }
 
+/// Returns the footprint of a step that does all that these executions do.
 fn joint_footprint(executions: &[Execution]) -> Footprint {
-    executions
-        .iter()
-        .map(|execution| execution.footprint)
-        .fold(Footprint::default(), Footprint::union)
+    let footprints = executions.iter().map(|execution| execution.footprint);
+    footprints.fold(Footprint::default(), Footprint::union)
 }
 
 /// Returns a clause if one of these executions may have another result in a run than in a proof.
 /// `is_now` tells whether they are steps of the current ballot, whatever their results.
 pub(super) fn misuse_of_ballots(executions: &[Execution], is_now: bool) -> Option<&'static str> {
     for Execution { footprint, .. } in executions {
+        // A proof renumbers the ballots, and keeps only their order.
         if footprint.uses_numbers {
             return Some("reads the number of a ballot");
         }
+
+        // The order of two new ballots is not determined by the order of the known ones.
         if footprint.new_ballots > 1 {
             return Some("opens two ballots in one step");
         }
+
+        // A real ballot above an old one may be below the current one, which the proof has given.
         if is_now && footprint.is_above_older {
             return Some("may open an earlier ballot");
         }
@@ -96,10 +120,14 @@ pub(super) fn misuse_of_ballots(executions: &[Execution], is_now: bool) -> Optio
     None
 }
 
-/// Returns true if none of these executions of a local state has any effect.
-pub(super) fn are_idle(system: &System<'_>, local: u32, executions: &[Execution]) -> bool {
+/// Returns true if none of these executions of a local state has any effect. Such a step can be
+/// removed from every run, provided that it does not misuse ballots.
+pub(super) fn are_idle(system: &System<'_>, local: LocalId, executions: &[Execution]) -> bool {
+    // A process that is down gets no messages.
     let ProcessState::Up(before) = &system.local_state(local).state else { return true };
+
     executions.iter().all(|execution| {
+        // A second handler runs only if the first has sent a message to its own process.
         let [handler] = &execution.handlers[..] else { return false };
         execution.after == *before
             && execution.tosses().is_empty()
@@ -110,30 +138,45 @@ pub(super) fn are_idle(system: &System<'_>, local: u32, executions: &[Execution]
 }
 
 /// Returns true if two local states certainly have the same transitions on a message, since each
-/// has only one execution, and those end alike wherever a crash interrupts them.
+/// has only one execution, and those end alike wherever a crash interrupts them. If it returns
+/// false, they may still have the same.
 pub(super) fn have_same_result(
     system: &System<'_>,
-    locals: [u32; 2],
+    [left_local, right_local]: [LocalId; 2],
     executions: [&[Execution]; 2],
 ) -> bool {
-    let [[execution], [other]] = executions else { return false };
-    let ([first], [second]) = (&execution.handlers[..], &other.handlers[..]) else { return false };
-    let is_same_step = execution.after == other.after
-        && execution.footprint.owner == other.footprint.owner
-        && execution.draws == other.draws
-        && first.records == second.records
-        && first.sends == second.sends
-        && first.outputs == second.outputs
-        && first.outputs_before == second.outputs_before;
+    let [[left], [right]] = executions else { return false };
+    let [left_handler] = &left.handlers[..] else { return false };
+    let [right_handler] = &right.handlers[..] else { return false };
 
-    // The earliest crash within the step comes after its first record.
-    let start_of = |local: u32| {
-        let local_state = system.local_state(local);
-        let mut stable = local_state.state.durable().map(|durable| durable.stable.clone());
-        if let (Some(stable), Some(record)) = (&mut stable, first.records.first()) {
+    let is_same_step = left.after == right.after
+        && left.footprint.owner == right.footprint.owner
+        && left.draws == right.draws
+        && left_handler.records == right_handler.records
+        && left_handler.sends == right_handler.sends
+        && left_handler.outputs == right_handler.outputs
+        && left_handler.outputs_before == right_handler.outputs_before;
+    if !is_same_step {
+        return false;
+    }
+
+    // The facts of the step also depend on the summary that the monitors keep of earlier outputs,
+    // and later requests depend on the queue.
+    let queue_of = |local: LocalId| system.local_state(local).initial_config;
+    if system.summary(left_local) != system.summary(right_local)
+        || queue_of(left_local) != queue_of(right_local)
+    {
+        return false;
+    }
+
+    // The earliest crash within the step comes after its first record. If the storage is equal
+    // there, it is equal at each later crash, because the records are equal.
+    let storage_at_first_crash = |local: LocalId| {
+        let mut stable = system.local_state(local).state.durable()?.stable.clone();
+        if let Some(record) = left_handler.records.first() {
             stable.apply(record);
         }
-        (system.summary(local), local_state.initial_config, stable)
+        Some(stable)
     };
-    is_same_step && start_of(locals[0]) == start_of(locals[1])
+    storage_at_first_crash(left_local) == storage_at_first_crash(right_local)
 }

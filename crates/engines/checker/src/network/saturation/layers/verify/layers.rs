@@ -1,8 +1,22 @@
-//! Follows every step of one ballot from each cut, and looks up where it ends.
+//! Follows every step of one ballot from each cut of a certificate, and looks up where it ends.
 //!
-//! A state has a set of local states for each agent, since the steps that add no item are
-//! independent of each other. Every other step leads to a state of its own. More items disable no
-//! step, so if one successor has all that a state has, the others are not needed.
+//! A *cut* is a set of the states between two ballots. If the beginning of a run leads into the
+//! cuts, and so does one ballot from each cut, then by induction every run that is sorted by
+//! ballots has only states that were seen here. So if none of those violates a requirement, no run
+//! does.
+//!
+//! - An *agent* is a process or an independent part of one. A `local` is one of its states, and a
+//!   *timed state* also says whether the agent has acted in the current ballot.
+//! - *Items* are what steps add and never take away: messages, the *facts* by which requirements
+//!   are judged, and the *owner* of the current ballot, of which there is only one.
+//! - A state has the items, and a set of timed states for each agent. It stands for all their
+//!   combinations, because the steps that add no item are independent of each other. Every other
+//!   step is a *move*, and leads to another state.
+//! - At the end of a ballot, each local state is replaced by its *representative*, which
+//!   `replacements.rs` has shown to do all that the state does.
+//!
+//! More items disable no step, except for an owner. So if one successor has all that a state has,
+//! the other successors are not needed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -10,272 +24,423 @@ use std::rc::Rc;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::reader::Claims;
-use super::steps::{Agent, Outcome, Rules, Time};
-use super::{Result, ensure};
+use super::steps::{Outcome, Rules, Time, TimedState};
+use super::{Result, refuse};
 use crate::network::global_state_encoding::members;
 use crate::network::protocol::InternTable;
-use crate::network::saturation::items::{Item, ItemSet};
-use crate::network::saturation::layers::numbering::{NOW, by_rank, position, product, union};
-use crate::network::saturation::layers::system::Datum;
+use crate::network::saturation::items::{Item, ItemId, ItemSet, Label};
+use crate::network::saturation::layers::numbering::{NOW, by_rank, from_rank, product, union};
+use crate::network::saturation::layers::system::{Datum, LocalId};
 use crate::network::saturation::limits::Work;
 
-/// The most local states that an agent may reach without adding an item.
+/// The most timed states that an agent may reach without adding an item.
 const CLOSURE_MAX: usize = 100_000;
 
-/// The id of a set of local states for each agent, and the sorted items.
-type State = (Vec<u32>, Vec<u32>);
+/// An index into [`Explorer::sets`].
+type SetId = u32;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct State {
+    /// The set of timed states of each agent.
+    sets: Vec<SetId>,
+    /// Invariant: the list is sorted.
+    items: Vec<ItemId>,
+}
 
 /// What an agent can do in a state.
 struct Reachable {
-    /// The id of the set that it can reach without adding an item.
-    set: u32,
-    /// The id of the set after each list of new items.
-    moves: Vec<(Vec<u32>, u32)>,
-    /// Whether there is only one move, which adds some items and keeps all of the set.
+    /// The timed states that it can reach without adding an item.
+    set: SetId,
+    /// Each list of new items that it can add, with its timed states afterwards.
+    moves: Vec<(Vec<ItemId>, SetId)>,
+    /// Whether there is only one move, which adds some items but no owner, and keeps all of `set`.
     loses_nothing: bool,
+}
+
+/// The steps of an agent from some timed states, while the items stay the same.
+#[derive(Default)]
+struct Closure {
+    /// The timed states that the agent reaches without adding an item.
+    reached: BTreeSet<TimedState>,
+    /// The timed states after each sorted list of new items.
+    moves: BTreeMap<Vec<ItemId>, BTreeSet<TimedState>>,
+    /// The new items that the agent may add while it keeps all of `reached`.
+    free_items: BTreeSet<ItemId>,
 }
 
 pub(super) struct Explorer<'e, 'c, 'q> {
     rules: &'e mut Rules<'c, 'q>,
     claims: &'c Claims,
-    sets: InternTable<BTreeSet<Agent>>,
-    reachable: FxHashMap<(u32, Vec<u32>), Rc<Reachable>>,
-    seen: FxHashSet<State>,
-    judged: FxHashSet<(Vec<BTreeSet<u32>>, Vec<u32>)>,
-    ends: FxHashMap<u32, u32>,
-    /// Lists of sets of local states, in each of which all hold the same ballots.
-    groups: InternTable<Vec<BTreeSet<u32>>>,
-    ended: FxHashSet<State>,
+    /// Invariant: the states of one set are of one agent.
+    sets: InternTable<BTreeSet<TimedState>>,
+    /// The results of [`Explorer::reach`], by the set and the items that concern its agent.
+    reachable: FxHashMap<(SetId, Vec<ItemId>), Rc<Reachable>>,
+    /// The inputs that each agent may have and the facts, for which the monitors have been asked.
+    judged: FxHashSet<(Vec<BTreeSet<Label>>, Vec<ItemId>)>,
+    /// The results of [`Explorer::end_of`], which are indices into `groupings`.
+    ends: FxHashMap<SetId, u32>,
+    /// Lists of sets of local states. Within one set, all states hold the same ballots.
+    groupings: InternTable<Vec<BTreeSet<LocalId>>>,
+    /// The groupings of all agents and the lasting items, which have been found in the cuts.
+    ended: FxHashSet<(Vec<u32>, Vec<ItemId>)>,
     /// For each local state, the indices of the cuts that have it.
-    cuts_with: FxHashMap<u32, Vec<usize>>,
+    cuts_with: FxHashMap<LocalId, Vec<usize>>,
 }
 
 impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
     pub(super) fn new(rules: &'e mut Rules<'c, 'q>, claims: &'c Claims) -> Self {
-        let mut cuts_with = FxHashMap::<u32, Vec<usize>>::default();
-        for (at, (sets, _)) in claims.cuts.iter().enumerate() {
-            sets.iter().flatten().for_each(|local| cuts_with.entry(*local).or_default().push(at));
+        let mut cuts_with = FxHashMap::<LocalId, Vec<usize>>::default();
+        for (index, cut) in claims.cuts.iter().enumerate() {
+            for local in cut.sets.iter().flatten() {
+                cuts_with.entry(*local).or_default().push(index);
+            }
         }
-        let (sets, reachable, seen, judged, ends, groups, ended) = Default::default();
-        Self { rules, claims, sets, reachable, seen, judged, ends, groups, ended, cuts_with }
+
+        Self {
+            rules,
+            claims,
+            sets: InternTable::default(),
+            reachable: FxHashMap::default(),
+            judged: FxHashSet::default(),
+            ends: FxHashMap::default(),
+            groupings: InternTable::default(),
+            ended: FxHashSet::default(),
+            cuts_with,
+        }
     }
 
     /// Checks the beginning of a run and the ballot after each cut. Returns the number of states.
     pub(super) fn check_all(mut self) -> Result<u64> {
-        let (system, mut starts) = (&mut self.rules.system, Vec::new());
-        for agent in 0..system.agents() {
-            let start = system.start(agent);
-            let count = system.local_ballots(start).len();
-            ensure(count <= 1, || "a process begins with several ballots".into())?;
-            let time = if count == 0 { Time::Zero } else { Time::Now };
-            starts.push([(system.renumber(Datum::Local(start), |_| NOW), time)].into());
-        }
+        let starts = self.starts()?;
         let mut states = self.explore(starts, Vec::new())?;
-        for (sets, items) in &self.claims.cuts {
-            let sets =
-                sets.iter().map(|set| set.iter().map(|local| (*local, Time::Earlier)).collect());
-            states += self.explore(sets.collect(), items.iter().copied().collect())?;
+
+        for cut in &self.claims.cuts {
+            let before_ballot = |local: &LocalId| TimedState { local: *local, time: Time::Earlier };
+            let sets = cut.sets.iter().map(|set| set.iter().map(before_ballot).collect());
+            states += self.explore(sets.collect(), cut.items.iter().copied().collect())?;
         }
         Ok(states)
     }
 
-    fn explore(&mut self, sets: Vec<BTreeSet<Agent>>, items: Vec<u32>) -> Result<u64> {
-        self.seen.clear();
-        let mut open = vec![(
-            Vec::from_iter(sets.into_iter().map(|set| self.sets.insert_full(set).0 as u32)),
-            items,
-        )];
-        while let Some((sets, items)) = open.pop() {
+    /// Returns, for each agent, the set with only its state before the first boot. These come from
+    /// the protocol, and not from the certificate.
+    fn starts(&mut self) -> Result<Vec<BTreeSet<TimedState>>> {
+        let system = &mut self.rules.system;
+        let mut starts = Vec::new();
+        for agent in 0..system.agents() {
+            // A process that begins with a ballot on disk, such as a first epoch, is in that
+            // ballot.
+            let start = system.start(agent);
+            let time = match system.local_ballots(start).len() {
+                0 => Time::Zero,
+                1 => Time::Now,
+                _ => return refuse("a process begins with several ballots"),
+            };
+            let local = system.renumber(Datum::Local(start), |_| NOW);
+            starts.push(BTreeSet::from([TimedState { local, time }]));
+        }
+        Ok(starts)
+    }
+
+    fn intern(&mut self, set: BTreeSet<TimedState>) -> SetId {
+        self.sets.insert_full(set).0 as SetId
+    }
+
+    /// Explores one ballot, depth first, from a set for each agent and some sorted items. Fails if
+    /// a state violates a requirement, or ends outside the cuts. Returns the number of states.
+    fn explore(&mut self, sets: Vec<BTreeSet<TimedState>>, items: Vec<ItemId>) -> Result<u64> {
+        let sets = sets.into_iter().map(|set| self.intern(set)).collect();
+        let mut unexplored = vec![State { sets, items }];
+        let mut seen = FxHashSet::default();
+
+        while let Some(State { sets, items }) = unexplored.pop() {
+            debug_assert!(items.is_sorted());
             self.rules.system.graph.work.spend(4 * Work::STATE)?;
-            let all = (0..)
-                .zip(&sets)
-                .map(|(agent, set)| self.reach(agent, *set, &items))
-                .collect::<Result<Vec<_>>>()?;
-            let state = (Vec::from_iter(all.iter().map(|reachable| reachable.set)), items);
-            if !self.seen.insert(state.clone()) {
+
+            // The last move may have let any agent reach more.
+            let mut reachables = Vec::new();
+            for (agent, set) in (0..).zip(sets) {
+                reachables.push(self.reach(agent, set, &items)?);
+            }
+            let sets = reachables.iter().map(|reachable| reachable.set).collect();
+            let state = State { sets, items };
+            if !seen.insert(state.clone()) {
                 continue;
             }
-            let larger = all.iter().position(|reachable| reachable.loses_nothing);
-            if larger.is_none() {
-                self.judge(&state)?;
-                self.check_end(&state)?;
+
+            // The state after a move that loses nothing contains this one. So it has each violation
+            // of this state, each of its ends, and each of its other moves. Every such move adds an
+            // item, so a state without one comes in the end, and is checked.
+            if let Some(agent) = reachables.iter().position(|reachable| reachable.loses_nothing) {
+                unexplored.extend(successors(&state, agent, &reachables[agent]));
+                continue;
             }
-            for (agent, reachable) in
-                all.iter().enumerate().filter(|(at, _)| larger.is_none_or(|only| only == *at))
-            {
-                for (new, set) in &reachable.moves {
-                    let (mut sets, mut items) = state.clone();
-                    sets[agent] = *set;
-                    items.extend(new);
-                    items.sort_unstable();
-                    open.push((sets, items));
-                }
+
+            self.judge(&state)?;
+            self.check_end(&state)?;
+            for (agent, reachable) in reachables.iter().enumerate() {
+                unexplored.extend(successors(&state, agent, reachable));
             }
         }
-        Ok(self.seen.len() as u64)
+        Ok(seen.len() as u64)
     }
 
-    /// Returns true for a step that is no input or first boot, and adds nothing of the ballot.
-    fn is_timeless(&mut self, from: Agent, (next, added): &Outcome) -> bool {
+    /// Returns what an agent can do from a set of timed states, in a state with these items.
+    fn reach(&mut self, agent: u16, set: SetId, items: &[ItemId]) -> Result<Rc<Reachable>> {
+        let (inbox, present) = self.items_for(agent, items)?;
+        let key = (set, present);
+        if let Some(known) = self.reachable.get(&key) {
+            return Ok(Rc::clone(known));
+        }
+        let Closure { reached, mut moves, mut free_items } = self.close(set, &inbox, &key.1)?;
+
+        // A move that keeps all timed states and excludes no owner takes nothing away either.
+        for (added, after) in &moves {
+            if !self.has_owner(added) && after.is_superset(&reached) {
+                free_items.extend(added);
+            }
+        }
+
+        // All free items are added in one move. Their steps add nothing new after it, so the agent
+        // then reaches their targets without a move. Its other moves can still be made.
+        let loses_nothing = !free_items.is_empty();
+        if loses_nothing {
+            moves = BTreeMap::from([(Vec::from_iter(free_items), reached.clone())]);
+        }
+
+        let moves = moves.into_iter().map(|(added, after)| (added, self.intern(after))).collect();
+        let reachable = Rc::new(Reachable { set: self.intern(reached), moves, loses_nothing });
+        self.reachable.insert(key, Rc::clone(&reachable));
+        Ok(reachable)
+    }
+
+    /// Returns the items of a state that an agent receives, and those that concern it at all.
+    ///
+    /// The messages and facts of another process concern it only if it receives them, because it
+    /// can neither read nor add the rest. Leaving those out lets many states share a result.
+    fn items_for(&mut self, agent: u16, items: &[ItemId]) -> Result<(Vec<ItemId>, Vec<ItemId>)> {
         let system = &mut self.rules.system;
-        let (before, after) = (system.local(from.0), system.local(next.0));
-        let is_timeless = |item: &u32| {
-            !matches!(system.item(*item), Item::Owner(_)) && system.highest(Datum::Item(*item)) == 0
-        };
-        before.inputs == after.inputs && !before.is_new && added.iter().all(is_timeless)
-    }
+        let process = system.process_of_agent(agent).0;
 
-    fn reach(&mut self, agent: u16, set: u32, items: &[u32]) -> Result<Rc<Reachable>> {
-        let (system, mut own, mut inbox) = (&mut self.rules.system, Vec::new(), vec![None]);
-        let process = agent % system.processes();
+        let mut inbox = Vec::new();
+        let mut concerning = Vec::new();
         for &item in items {
-            let message =
-                if let Item::SentNow(message) = *system.item(item) { message } else { item };
-            let is_received = system.receiver(message)? == Some(agent);
-            let is_of_another = match *system.item(message) {
+            let content = match *system.item(item) {
+                Item::SentNow(message) => message,
+                _ => item,
+            };
+            let is_received = system.receiver(content)? == Some(agent);
+            let is_of_another_process = match *system.item(content) {
                 Item::Message { from: who, .. } | Item::Fact { who, .. } => who != process,
                 _ => false,
             };
-            inbox.extend(is_received.then_some(Some(item)));
-            own.extend((is_received || !is_of_another).then_some(item));
+
+            if is_received {
+                inbox.push(item);
+            }
+            if is_received || !is_of_another_process {
+                concerning.push(item);
+            }
         }
-        if let Some(known) = self.reachable.get(&(set, own.clone())) {
-            return Ok(Rc::clone(known));
-        }
-        let (mut reached, mut moves) =
-            (self.sets[set as usize].clone(), BTreeMap::<Vec<u32>, BTreeSet<Agent>>::new());
-        let (mut open, mut ahead) = (Vec::from_iter(reached.iter().copied()), BTreeSet::new());
-        while let Some(from) = open.pop() {
-            ensure(reached.len() <= CLOSURE_MAX, || {
-                "a process has too many states between two messages".into()
-            })?;
-            for item in &inbox {
-                for outcome @ (next, added) in self.rules.outcomes(from, *item)?.iter() {
-                    let new = Vec::from_iter(BTreeSet::from_iter(
-                        added.iter().copied().filter(|item| !own.contains(item)),
-                    ));
-                    let is_owner =
-                        |item: &u32| matches!(self.rules.system.item(*item), Item::Owner(_));
-                    if new.is_empty() {
-                        open.extend(reached.insert(*next).then_some(*next));
-                    } else if new.iter().any(is_owner) && own.iter().any(is_owner) {
-                        // The ballot belongs to another process.
+        Ok((inbox, concerning))
+    }
+
+    /// Follows the steps of an agent from a set that add nothing to the `present` items, and sorts
+    /// its other steps into moves. The agent receives the items of `inbox`.
+    fn close(&mut self, set: SetId, inbox: &[ItemId], present: &[ItemId]) -> Result<Closure> {
+        let mut closure =
+            Closure { reached: self.sets[set as usize].clone(), ..Closure::default() };
+        let mut unexplored = Vec::from_iter(closure.reached.iter().copied());
+
+        // `None` stands for all steps that need no item.
+        let stimuli = Vec::from_iter([None].into_iter().chain(inbox.iter().copied().map(Some)));
+        while let Some(from) = unexplored.pop() {
+            if closure.reached.len() > CLOSURE_MAX {
+                return refuse("a process has too many states between two messages");
+            }
+
+            for &stimulus in &stimuli {
+                for outcome in self.rules.outcomes(from, stimulus)?.iter() {
+                    let absent = outcome.items.iter().filter(|item| !present.contains(item));
+                    let added = Vec::from_iter(BTreeSet::from_iter(absent.copied()));
+
+                    if added.is_empty() {
+                        if closure.reached.insert(outcome.next) {
+                            unexplored.push(outcome.next);
+                        }
+                    } else if self.has_owner(&added) && self.has_owner(present) {
+                        // The ballot belongs to another process, so no run has this step.
                     } else if self.claims.sends_ahead && self.is_timeless(from, outcome) {
-                        ahead.extend(new);
+                        // The search has let the agent add these items without taking the step.
+                        // That only adds runs, so it is sound whatever the certificate says.
+                        closure.free_items.extend(added);
                     } else {
-                        moves.entry(new).or_default().insert(*next);
+                        closure.moves.entry(added).or_default().insert(outcome.next);
                     }
                 }
             }
         }
-        let has_owner = |new: &[u32]| {
-            new.iter().any(|item| matches!(self.rules.system.item(*item), Item::Owner(_)))
-        };
-        let keeping =
-            moves.iter().filter(|(new, after)| !has_owner(new) && after.is_superset(&reached));
-        ahead.extend(keeping.flat_map(|(new, _)| new));
-        let loses_nothing = !ahead.is_empty();
-        if loses_nothing {
-            moves = [(Vec::from_iter(ahead), reached.clone())].into();
-        }
-        let moves = moves
-            .into_iter()
-            .map(|(new, set)| (new, self.sets.insert_full(set).0 as u32))
-            .collect();
-        let reachable = Rc::new(Reachable {
-            set: self.sets.insert_full(reached).0 as u32,
-            moves,
-            loses_nothing,
-        });
-        self.reachable.insert((set, own), Rc::clone(&reachable));
-        Ok(reachable)
+        Ok(closure)
     }
 
-    /// Asks the monitors about the facts of a state, beside all inputs that its agents may have.
-    fn judge(&mut self, (sets, items): &State) -> Result<()> {
+    fn has_owner(&self, items: &[ItemId]) -> bool {
+        items.iter().any(|item| self.rules.system.graph.items.is_owner(*item))
+    }
+
+    /// Returns true for a step that is no first boot, takes no input, and adds neither an owner nor
+    /// an item with a ballot. Announcing a decision is such a step.
+    fn is_timeless(&mut self, from: TimedState, outcome: &Outcome) -> bool {
         let system = &mut self.rules.system;
-        let facts = Vec::from_iter(
-            items.iter().copied().filter(|item| matches!(system.item(*item), Item::Fact { .. })),
-        );
-        let inputs = |set: &u32| {
-            self.sets[*set as usize].iter().map(|(local, _)| system.local(*local).inputs).collect()
-        };
-        let inputs: Vec<BTreeSet<u32>> =
-            sets.iter().filter(|_| !facts.is_empty()).map(inputs).collect();
-        if !self.judged.insert((inputs.clone(), facts.clone())) {
+        let before = system.local(from.local);
+        if before.is_new || system.local(outcome.next.local).inputs != before.inputs {
+            return false;
+        }
+
+        let mut items = outcome.items.iter();
+        items.all(|item| !system.graph.items.is_owner(*item) && !system.has_ballot(*item))
+    }
+
+    /// Fails if the facts of a state violate a requirement, beside any combination of the inputs
+    /// that its agents may have got.
+    fn judge(&mut self, state: &State) -> Result<()> {
+        let system = &mut self.rules.system;
+        let is_fact = |item: &&ItemId| matches!(system.item(**item), Item::Fact { .. });
+        let facts = Vec::from_iter(state.items.iter().filter(is_fact).copied());
+
+        // Each violation is shown by some fact, so without facts the inputs do not matter.
+        let mut inputs_of_agents = Vec::new();
+        if !facts.is_empty() {
+            for set in &state.sets {
+                let states = self.sets[*set as usize].iter();
+                let inputs = states.map(|timed| system.local(timed.local).inputs);
+                inputs_of_agents.push(BTreeSet::from_iter(inputs));
+            }
+        }
+
+        // A violation would have ended the verification when this combination was first judged.
+        if !self.judged.insert((inputs_of_agents.clone(), facts.clone())) {
             return Ok(());
         }
-        for labels in product::<u32>(&Vec::from_iter(inputs.into_iter().map(Vec::from_iter))) {
-            let mut all = ItemSet::default();
-            labels
-                .iter()
-                .flat_map(|label| system.graph.items.of(*label))
-                .chain(&facts)
-                .for_each(|item| all.insert(*item));
-            let violated = members(system.graph.violated(&all, 0, system.blueprint.served)?).next();
-            let name = violated.map(|at| system.blueprint.question.requirements[at].name);
-            ensure(name.is_none(), || format!("a state violates {}", name.unwrap_or_default()))?;
+
+        let choices = Vec::from_iter(inputs_of_agents.into_iter().map(Vec::from_iter));
+        for combination in product::<Label>(&choices) {
+            let mut items = ItemSet::default();
+            items.insert_all(&facts);
+            for inputs in combination {
+                items.insert_all(system.graph.items.of(inputs));
+            }
+
+            let violated = system.violated(&items, system.blueprint.served)?;
+            if let Some(requirement) = members(violated).next() {
+                let name = system.blueprint.question.requirements[requirement].name;
+                return refuse(format!("a state that the certificate allows violates {name}"));
+            }
         }
         Ok(())
     }
 
-    /// Returns the id of the groups into which the representatives of a set fall by their ballots.
-    fn end_of(&mut self, set: u32) -> Result<u32> {
+    /// Replaces the local states of a set by their representatives, and groups those by the ballots
+    /// that they hold. Returns the id of that grouping.
+    fn end_of(&mut self, set: SetId) -> Result<u32> {
         if let Some(known) = self.ends.get(&set) {
             return Ok(*known);
         }
-        let (system, mut groups) = (&mut self.rules.system, BTreeMap::<_, BTreeSet<u32>>::new());
-        for &(local, _) in &self.sets[set as usize] {
+
+        let system = &mut self.rules.system;
+        let mut groups = BTreeMap::<_, BTreeSet<LocalId>>::new();
+        for &TimedState { local, .. } in &self.sets[set as usize] {
+            // The certificate lists representatives for states whose ballots are numbered by rank.
+            // A state that it does not list stands for itself.
             let held = system.ballots(Datum::Local(local));
-            let normal = system.renumber(Datum::Local(local), by_rank(&held));
-            let replaced = *self.claims.representatives.get(&normal).unwrap_or(&normal);
-            let replaced = system.renumber(Datum::Local(replaced), |number| held[position(number)]);
-            if !system.must_boot(local)? {
-                groups.entry(system.ballots(Datum::Local(replaced))).or_default().insert(replaced);
+            let ranked = system.renumber(Datum::Local(local), by_rank(&held));
+            let listed = *self.claims.representatives.get(&ranked).unwrap_or(&ranked);
+            let representative = system.renumber(Datum::Local(listed), from_rank(&held));
+
+            // Every run can be reordered so that it begins with the boots that draw no ballot.
+            if system.must_boot(local)? {
+                continue;
             }
+            let ballots = system.ballots(Datum::Local(representative));
+            groups.entry(ballots).or_default().insert(representative);
         }
-        let id = self.groups.insert_full(groups.into_values().collect()).0 as u32;
-        Ok(*self.ends.entry(set).or_insert(id))
+
+        let id = self.groupings.insert_full(groups.into_values().collect()).0 as u32;
+        self.ends.insert(set, id);
+        Ok(id)
     }
 
     /// Checks that the cuts have all that a state leaves if the ballot ends in it.
-    fn check_end(&mut self, (sets, items): &State) -> Result<()> {
-        let ends = sets.iter().map(|set| self.end_of(*set)).collect::<Result<Vec<_>>>()?;
+    fn check_end(&mut self, state: &State) -> Result<()> {
+        let mut grouping_ids = Vec::new();
+        for set in &state.sets {
+            grouping_ids.push(self.end_of(*set)?);
+        }
+
+        // Only messages and facts without a ballot last. `steps.rs` checks that the others may be
+        // forgotten: a message has a listed pattern, and a fact contradicts no later one.
         let system = &mut self.rules.system;
-        let lasts = |item: &u32| {
-            matches!(system.item(*item), Item::Message { .. } | Item::Fact { .. })
-                && system.highest(Datum::Item(*item)) == 0
-        };
-        let lasting = Vec::from_iter(items.iter().copied().filter(lasts));
-        if !self.ended.insert((ends.clone(), lasting.clone())) {
+        let mut lasting = Vec::new();
+        for &item in &state.items {
+            let may_last = matches!(system.item(item), Item::Message { .. } | Item::Fact { .. });
+            if may_last && !system.has_ballot(item) {
+                lasting.push(item);
+            }
+        }
+
+        // The rest depends only on these two, and many states end alike.
+        if !self.ended.insert((grouping_ids.clone(), lasting.clone())) {
             return Ok(());
         }
-        let options =
-            Vec::from_iter(ends.iter().map(|end| Vec::from_iter(&self.groups[*end as usize])));
-        for groups in product::<&BTreeSet<u32>>(&options) {
-            let kept =
-                union(groups.iter().copied().flatten().map(|local| system.local_ballots(*local)));
-            let mut ranked = |group: &&BTreeSet<u32>| {
-                BTreeSet::from_iter(
-                    group.iter().map(|local| system.renumber(Datum::Local(*local), by_rank(&kept))),
-                )
-            };
-            let wanted = Vec::from_iter(groups.iter().map(&mut ranked));
-            let lists = wanted
-                .iter()
-                .flatten()
-                .map(|local| self.cuts_with.get(local).map_or(&[][..], Vec::as_slice));
-            let is_listed =
-                lists.min_by_key(|list| list.len()).unwrap_or_default().iter().any(|at| {
-                    let (sets, items) = &self.claims.cuts[*at];
-                    wanted.iter().zip(sets).all(|(own, its)| own.is_subset(its))
-                        && lasting.iter().all(|item| items.contains(item))
-                });
-            ensure(is_listed, || {
-                let locals = Vec::from_iter(wanted.iter().filter_map(BTreeSet::first).copied());
-                format!("no cut has the state {}", system.texts_of(&locals).join("; "))
-            })?;
+
+        // The rank of a ballot depends on which ballots the other agents hold. So each choice of a
+        // group for every agent is numbered and looked up by itself.
+        let groups_of = |id: &u32| Vec::from_iter(&self.groupings[*id as usize]);
+        let choices = Vec::from_iter(grouping_ids.iter().map(groups_of));
+        for groups in product::<&BTreeSet<LocalId>>(&choices) {
+            let system = &mut self.rules.system;
+            let locals = groups.iter().copied().flatten();
+            let kept = union(locals.map(|local| system.local_ballots(*local)));
+
+            let mut wanted = Vec::new();
+            for group in groups {
+                let rank = |local: &LocalId| system.renumber(Datum::Local(*local), by_rank(&kept));
+                wanted.push(BTreeSet::from_iter(group.iter().map(rank)));
+            }
+
+            if !self.is_in_a_cut(&wanted, &lasting) {
+                let example = Vec::from_iter(wanted.iter().filter_map(BTreeSet::first).copied());
+                let text = self.rules.system.texts_of(&example).join("; ");
+                return refuse(format!(
+                    "the certificate lacks a state in which a ballot can end: {text}"
+                ));
+            }
         }
         Ok(())
     }
+
+    /// Returns true if one cut has the `wanted` local states of each agent, and the `lasting`
+    /// items. A ballot from that cut then has every step that one from these states has.
+    fn is_in_a_cut(&self, wanted: &[BTreeSet<LocalId>], lasting: &[ItemId]) -> bool {
+        // Such a cut is in the list of each wanted state, so only the shortest list is read.
+        let cuts_with = |local| self.cuts_with.get(local).map_or(&[][..], Vec::as_slice);
+        let lists = wanted.iter().flatten().map(cuts_with);
+        let candidates = lists.min_by_key(|cuts| cuts.len()).unwrap_or_default();
+
+        candidates.iter().any(|index| {
+            let cut = &self.claims.cuts[*index];
+            wanted.iter().zip(&cut.sets).all(|(locals, listed)| locals.is_subset(listed))
+                && lasting.iter().all(|item| cut.items.contains(item))
+        })
+    }
+}
+
+/// Returns the state after each move of one agent.
+fn successors(state: &State, agent: usize, reachable: &Reachable) -> impl Iterator<Item = State> {
+    reachable.moves.iter().map(move |(added, set)| {
+        let mut successor = state.clone();
+        successor.sets[agent] = *set;
+        successor.items.extend(added);
+        successor.items.sort_unstable();
+        successor
+    })
 }

@@ -1,20 +1,27 @@
 //! Compares a certificate with an exhaustive search in which the processes get real ballots.
 //!
-//! This is the bounded search of every check: whole processes take their steps in any order, with
-//! any number of timeouts, and no message is ever forgotten. It knows nothing of layers, of parts
-//! or of the conditions on steps. Its only bound is that a step must keep to the first few ballots.
+//! The proof for all ballots sorts runs by ballots, renumbers those, and divides processes into
+//! parts. A mistake in that method could be in both the search and the verifier. So the verifier
+//! also makes the bounded search of every check, which knows nothing of the method: whole processes
+//! take their steps in any order, with any number of timeouts, and no message is ever forgotten.
+//! Its only bound is that a step must keep to the first few ballots.
+//!
+//! Each state of that search must violate nothing, and must lie in a *cut*, which is one of the
+//! certificate's sets of states between two ballots. This can only refuse a certificate. The proof
+//! does not rest on it, so it may stop when its work is spent, and then says how far it has come.
 
 use super::membership::Membership;
 use super::reader::Claims;
 use super::real_steps::RealSteps;
-use super::{Rejection, Result, ensure};
+use super::{Rejection, Result, refuse};
 use crate::StopReason;
 use crate::network::global_state_encoding::members;
 use crate::network::saturation::antichain::Search;
 use crate::network::saturation::items::{ItemSet, Label};
 use crate::network::saturation::layers::numbering::product;
-use crate::network::saturation::layers::system::System;
+use crate::network::saturation::layers::system::{LocalId, System};
 use crate::network::saturation::local_graph::LocalGraph;
+use crate::network::saturation::local_steps::NodeId;
 
 /// The number of real ballots at which the comparison ends.
 const BALLOTS_MAX: usize = 4;
@@ -36,62 +43,76 @@ pub struct RealBallotSearch {
     pub is_complete: bool,
 }
 
-/// Searches with one real ballot after another, as long as the work lasts. Fails if a state
+/// Searches with one more real ballot each time, as long as the work lasts. Fails if a state
 /// violates a requirement, or lies in no cut.
 ///
-/// `replacements` are the pairs of a state and another that simulates it.
+/// `proof` has the certificate's states. `replacements` are the pairs of such a state and another
+/// that simulates it.
 pub(super) fn compare(
     proof: &mut System<'_>,
     claims: &Claims,
-    replacements: &[(u32, u32)],
+    replacements: &[(LocalId, LocalId)],
 ) -> Result<RealBallotSearch> {
+    let served = proof.blueprint.served;
     let mut work = proof.graph.work.clone();
     work.max = work.done + WORK_MAX;
-    let mut graph = LocalGraph::new(proof.blueprint.question, proof.blueprint.served, work);
+
+    // The certificate's states include their inputs, so the real ones must have them too.
+    let mut graph = LocalGraph::new(proof.blueprint.question, served, work);
     graph.facts.record_inputs();
     let mut steps = RealSteps::new(graph, proof.blueprint.entries);
 
     let mut completed = RealBallotSearch::default();
     while !completed.is_complete {
         let mut search = Search::new(steps);
-        let result = explore(&mut search, proof.blueprint.served)
+        let compared = explore(&mut search, served)
             .and_then(|()| Membership::new(proof, &mut search, claims, replacements)?.check_all());
-        steps = search.closures.graph;
-        match result {
+        match compared {
             Ok(()) => {}
+            // This search is too large, which says nothing against the certificate.
             Err(Rejection::Stopped(StopReason::Time | StopReason::TooManySilentSteps)) => break,
             Err(rejection) => return Err(rejection),
         }
 
-        let (ballots, next) = (steps.ballots().len(), steps.least_cut_off.take());
-        let is_complete = ballots >= BALLOTS_MAX || next.is_none();
+        // The next search has other states, but the handlers' results stay valid.
+        steps = search.closures.graph;
+        let ballots = steps.ballots().len();
+        let has_more_ballots = steps.allow_next_ballot();
+        let is_complete = ballots >= BALLOTS_MAX || !has_more_ballots;
         completed = RealBallotSearch { ballots, states: search.states.len() as u64, is_complete };
-        steps.largest = next.unwrap_or(steps.largest);
     }
     Ok(completed)
 }
 
-/// Finds all states of a search. Fails if one violates a requirement among the `served` bits.
+/// Finds all states of a search. Fails if one violates a `served` requirement (bit k for
+/// requirement k).
 fn explore(search: &mut Search<RealSteps<'_>>, served: u64) -> Result<()> {
     let steps = &mut search.closures.graph;
-    let question = steps.graph.interner.question;
+    let question = steps.unbounded.interner.question;
+    let budget = steps.unbounded.budget;
+
+    // The processes boot independently. There is an initial state for each combination of what
+    // their boots add, and it has all local states in which such a boot can end.
     let boots = Vec::from_iter(question.group.processes().map(|process| steps.boots(process)));
-    for (root, boots) in (0..).zip(product::<(Label, Vec<u32>)>(&boots)) {
-        let (graph, mut items) = (&search.closures.graph.graph, ItemSet::default());
-        for (label, _) in &boots {
-            graph.items.of(*label).iter().for_each(|item| items.insert(*item));
+    for (root, combination) in (0..).zip(product::<(Label, Vec<NodeId>)>(&boots)) {
+        let mut items = ItemSet::default();
+        let mut nodes = Vec::new();
+        for (label, nodes_of_process) in combination {
+            items.insert_all(search.closures.graph.unbounded.items.of(label));
+            nodes.push(nodes_of_process);
         }
-        let nodes = Vec::from_iter(boots.into_iter().map(|(_, nodes)| nodes));
-        search.add_root(root, &nodes, items, graph.budget)?;
+        search.add_root(root, &nodes, items, budget)?;
     }
 
+    // The proof for all ballots is not used for questions with traitors.
+    let traitors = 0;
     while let Some(state) = search.next_state()? {
         let items = &search.states[state as usize].items;
-        let violated = members(search.closures.graph.graph.violated(items, 0, served)?).next();
-        let name = violated.map(|at| question.requirements[at].name);
-        ensure(name.is_none(), || {
-            format!("a run with real ballots violates {}", name.unwrap_or_default())
-        })?;
+        let violated = search.closures.graph.unbounded.violated(items, traitors, served)?;
+        if let Some(requirement) = members(violated).next() {
+            let name = question.requirements[requirement].name;
+            return refuse(format!("a run with real ballots violates {name}"));
+        }
     }
     Ok(())
 }

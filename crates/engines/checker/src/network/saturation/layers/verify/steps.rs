@@ -1,4 +1,25 @@
-//! The steps of one agent in one ballot, and the conditions of communication closure.
+//! The verifier's rules for the steps of one agent in one ballot, and the conditions on them.
+//!
+//! The proof sorts the steps of a run by their ballots. That gives the same local states if the
+//! protocol is *communication-closed*: once a process has acted in a ballot, a message of an
+//! earlier one does not change it, and it neither sends in an earlier ballot nor opens one. This
+//! file refuses a certificate at any step that breaks such a condition. It repeats the rules of the
+//! search on purpose, so that one mistake is not in both.
+//!
+//! - An *agent* is a process or an independent part of one, and a `local` is one of its states.
+//! - [`NOW`] is the current ballot, smaller ones are *old*, and 0 stands for none. A message
+//!   belongs to the largest ballot that it holds. A step *opens* a ballot if it *draws* (asks for)
+//!   a new one.
+//! - *Items* are what steps add to a state: messages, the *facts* by which requirements are judged,
+//!   and the *owner* of the current ballot. Those with a ballot are forgotten at its end.
+//! - A *pattern* is a message up to the numbers of its ballots. Its *instances* have those in every
+//!   order among the receiver's. The certificate must list the pattern of each message that is
+//!   sent, so the instances include every forgotten message.
+//! - A *late* message has only old ballots. An agent that has acted in the current ballot may
+//!   *answer* it, but must stay as it is. If the answer is old too, the certificate must list it as
+//!   *spontaneous*, and each of its instances may then arrive in any ballot without being sent.
+//! - An *execution* is one plain run of a handler. A *transition* is a step that has some effect,
+//!   perhaps with a crash and a restart.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -8,333 +29,487 @@ use rustc_hash::FxHashMap;
 
 use super::executions::Execution;
 use super::reader::Claims;
-use super::{Rejection, Result, executions};
-use crate::network::saturation::items::{Item, ItemSet};
+use super::{Result, executions, refuse};
+use crate::network::saturation::items::{Item, ItemId, ItemSet};
 use crate::network::saturation::layers::numbering::{
-    BALLOTS_MAX, NOW, old, old_by_rank, placements, position,
+    BALLOTS_MAX, NOW, from_rank, old, old_by_rank, placements, rank_of,
 };
-use crate::network::saturation::layers::system::{Datum, System, Transition};
+use crate::network::saturation::layers::patterns::Arrival;
+use crate::network::saturation::layers::system::{Datum, LocalId, System, Transition};
 
 /// The time of an agent's last step.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Time {
-    /// It is before every ballot, and so is the layer.
+    /// No ballot has begun, and the steps before the first one are being explored.
     Zero,
+    /// The agent has not yet acted in the current ballot.
     Earlier,
+    /// The agent has acted in the current ballot.
     Now,
 }
 
-/// A local state and its time.
-pub(super) type Agent = (u32, Time);
+/// A local state, with the time of its agent.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct TimedState {
+    pub(super) local: LocalId,
+    pub(super) time: Time,
+}
 
-/// The agent after a step, and the items that the step adds.
-pub(super) type Outcome = (Agent, Vec<u32>);
+/// What happens to an agent.
+#[derive(Clone, Copy)]
+pub(super) struct Event {
+    /// The message, or `None` for all events that need none.
+    pub(super) message: Option<ItemId>,
+    /// Whether the message was sent in the current ballot.
+    pub(super) is_current: bool,
+}
+
+impl Event {
+    /// Any timer, action, request, crash or first boot.
+    pub(super) const INTERNAL: Self = Self { message: None, is_current: false };
+
+    /// Returns true if an agent with this time is in the current ballot once it has the event.
+    pub(super) fn is_in_ballot(self, time: Time) -> bool {
+        time == Time::Now || self.is_current
+    }
+}
+
+/// A step of the current ballot.
+pub(super) struct Outcome {
+    pub(super) next: TimedState,
+    /// The items that the step adds.
+    pub(super) items: Vec<ItemId>,
+}
 
 pub(super) struct Rules<'c, 'q> {
     pub(super) system: System<'q>,
     claims: &'c Claims,
-    outcomes: FxHashMap<(Agent, Option<u32>), Rc<[Outcome]>>,
-    /// The answers to late messages, by the local state whose old ballots are numbered by rank.
-    answers: FxHashMap<u32, Vec<Vec<u32>>>,
-    /// The facts that are judged in pairs.
-    facts: BTreeSet<u32>,
+    /// The results of [`Rules::outcomes`].
+    outcomes: FxHashMap<(TimedState, Option<ItemId>), Rc<[Outcome]>>,
+    /// The results of [`Rules::answers`].
+    answers: FxHashMap<LocalId, Vec<Vec<ItemId>>>,
+    /// The facts that are judged in pairs. Each has the current ballot, or none.
+    paired_facts: BTreeSet<ItemId>,
 }
 
 impl<'c, 'q> Rules<'c, 'q> {
     pub(super) fn new(system: System<'q>, claims: &'c Claims) -> Self {
-        let (outcomes, answers, facts) = Default::default();
-        Self { system, claims, outcomes, answers, facts }
+        Self {
+            system,
+            claims,
+            outcomes: FxHashMap::default(),
+            answers: FxHashMap::default(),
+            paired_facts: BTreeSet::new(),
+        }
     }
 
-    /// Returns the messages of a pattern in every order among some ballots. If they are not late,
-    /// their largest ballot is the current one.
-    pub(super) fn instances(&mut self, pattern: u32, is_late: bool, held: &[u64]) -> Vec<u32> {
-        let own = self.system.ballots(Datum::Item(pattern));
-        let instance = |mut placed: Vec<u64>| {
-            placed.push(NOW);
-            self.system.renumber(Datum::Item(pattern), |number| {
-                placed[own.binary_search(&number).unwrap_or(0)]
-            })
+    /// Returns the messages of a pattern in every order of their old ballots among those `held`.
+    /// Unless they are late, their largest ballot is the current one.
+    pub(super) fn instances(
+        &mut self,
+        pattern: ItemId,
+        arrival: Arrival,
+        held: &[u64],
+    ) -> Vec<ItemId> {
+        let ballots = self.system.ballots(Datum::Item(pattern));
+        let old_count = match arrival {
+            Arrival::Current => ballots.len().saturating_sub(1),
+            Arrival::Late => ballots.len(),
         };
-        placements(own.len().saturating_sub((!is_late).into()), held)
-            .into_iter()
-            .map(instance)
-            .collect()
+
+        let mut instances = Vec::new();
+        for mut numbers in placements(old_count, held) {
+            // A late message has no ballot left to get this last number.
+            numbers.push(NOW);
+            let new_number = |ballot| numbers[rank_of(ballot, &ballots)];
+            instances.push(self.system.renumber(Datum::Item(pattern), new_number));
+        }
+        instances
     }
 
-    /// Returns the patterns for the agent of a local state.
-    pub(super) fn patterns_for(&self, local: u32) -> Vec<u32> {
+    /// Returns the listed patterns of the messages to the agent of a local state.
+    pub(super) fn patterns_for(&self, local: LocalId) -> Vec<ItemId> {
         let agent = self.system.local(local).agent;
-        self.claims
-            .patterns
-            .iter()
-            .filter(|(_, receiver)| **receiver == agent)
-            .map(|(pattern, _)| *pattern)
-            .collect()
+        let to_agent = self.claims.patterns.iter().filter(|(_, receiver)| **receiver == agent);
+        to_agent.map(|(pattern, _)| *pattern).collect()
     }
 
-    fn pattern_of(&mut self, message: u32) -> u32 {
-        let own = self.system.ballots(Datum::Item(message));
-        let number = |ballot| {
-            own.binary_search(&ballot).ok().filter(|at| at + 1 < own.len()).map_or(NOW, old)
-        };
-        self.system.renumber(Datum::Item(message), number)
+    /// Returns the pattern of a message: its largest ballot becomes the current one, and the others
+    /// are numbered by their rank. That keeps their order.
+    fn pattern_of(&mut self, message: ItemId) -> ItemId {
+        let ballots = self.system.ballots(Datum::Item(message));
+        self.system.renumber(Datum::Item(message), |ballot| {
+            let rank = rank_of(ballot, &ballots);
+            if rank + 1 == ballots.len() { NOW } else { old(rank) }
+        })
     }
 
-    fn require(&mut self, holds: bool, local: u32, what: &str) -> Result<()> {
-        if holds {
-            return Ok(());
+    /// Refuses the certificate because of what a local state does. `clause` begins with a verb.
+    fn refuse_state<T>(&mut self, local: LocalId, clause: &str) -> Result<T> {
+        let text = self.system.texts_of(&[local]).remove(0);
+        refuse(format!("a process in the state \"{text}\" {clause}"))
+    }
+
+    /// Runs the handlers of an event, and checks their draws of ballots. Returns the executions.
+    ///
+    /// An execution without any effect is checked too. It may have none only because of the ballot
+    /// that the proof has given it.
+    fn checked_executions(&mut self, from: TimedState, event: Event) -> Result<Vec<Execution>> {
+        let executions = executions::on_event(&mut self.system, from.local, event.message)?;
+        match executions::misuse_of_ballots(&executions, event.is_in_ballot(from.time)) {
+            Some(clause) => self.refuse_state(from.local, clause),
+            None => Ok(executions),
         }
-        Err(Rejection::Invalid(format!("\"{}\" {what}", self.system.texts_of(&[local])[0])))
     }
 
-    /// Checks the draws of some executions of a local state, whether or not they have an effect.
-    fn check_draws(&mut self, local: u32, executions: &[Execution], is_now: bool) -> Result<()> {
-        match executions::misuse_of_ballots(executions, is_now) {
-            Some(what) => self.require(false, local, what),
-            None => Ok(()),
-        }
-    }
-
-    /// Returns the steps of an agent on an item of the state, or else all that need none.
-    pub(super) fn outcomes(&mut self, agent: Agent, item: Option<u32>) -> Result<Rc<[Outcome]>> {
-        if let Some(known) = self.outcomes.get(&(agent, item)) {
+    /// Returns the steps that an agent takes in the current ballot on an item of the state. With
+    /// `None`, it returns all steps that need no such item. Fails if a step breaks a condition.
+    pub(super) fn outcomes(
+        &mut self,
+        from: TimedState,
+        item: Option<ItemId>,
+    ) -> Result<Rc<[Outcome]>> {
+        if let Some(known) = self.outcomes.get(&(from, item)) {
             return Ok(Rc::clone(known));
         }
-        let ((local, time), mut all) = (agent, Vec::new());
-        match item.map(|id| (id, self.system.item(id).clone())) {
-            Some((_, Item::SentNow(message))) => {
-                let is_listed = time == Time::Now || self.claims.entering.contains(&message);
-                self.require(is_listed, local, "gets an unlisted message without a ballot")?;
-                self.add(agent, (Some(message), true), &mut all)?;
-            }
-            Some((id, _)) => {
-                let is_now = self.system.highest(Datum::Item(id)) == NOW;
-                self.add(agent, (item, is_now), &mut all)?;
+
+        let outcomes: Rc<[Outcome]> = match item {
+            Some(item) => {
+                let event = self.delivery_of(from, item)?;
+                self.outcomes_on(from, event)?.into()
             }
             None => {
-                self.add(agent, (None, false), &mut all)?;
-                self.add_unsent(agent, &mut all)?;
+                let mut outcomes = self.outcomes_on(from, Event::INTERNAL)?;
+                outcomes.extend(self.outcomes_on_unsent_messages(from)?);
+                outcomes.extend(self.outcomes_of_answers(from)?);
+                outcomes.into()
             }
-        }
-        Ok(Rc::clone(self.outcomes.entry((agent, item)).or_insert(all.into())))
+        };
+        self.outcomes.insert((from, item), Rc::clone(&outcomes));
+        Ok(outcomes)
     }
 
-    /// Adds the steps on messages that the state need not have: spontaneous and late ones.
-    fn add_unsent(&mut self, agent: Agent, all: &mut Vec<Outcome>) -> Result<()> {
-        let ((local, time), claims, first) = (agent, self.claims, all.len());
-        let held = self.system.ballots(Datum::Local(local));
-        for pattern in self.patterns_for(local).into_iter().filter(|_| time != Time::Zero) {
-            let kinds = [
-                (false, claims.spontaneous.contains(&pattern)),
-                (true, time == Time::Earlier && claims.late.contains(&pattern)),
-            ];
-            for (is_late, _) in kinds.into_iter().filter(|kind| kind.1) {
-                for message in self.instances(pattern, is_late, &held) {
-                    self.add(agent, (Some(message), !is_late), all)?;
+    /// Returns the event in which an agent gets an item of the state.
+    fn delivery_of(&mut self, to: TimedState, item: ItemId) -> Result<Event> {
+        let Item::SentNow(message) = *self.system.item(item) else {
+            let is_current = self.system.highest(Datum::Item(item)) == NOW;
+            return Ok(Event { message: Some(item), is_current });
+        };
+
+        // A message without a ballot takes its receiver into the ballot in which it was sent.
+        // Representatives are compared on such a step only if the certificate lists the message.
+        if to.time != Time::Now && !self.claims.entering.contains(&message) {
+            let clause = "gets a message without a ballot that the list \"entering\" lacks";
+            return self.refuse_state(to.local, clause);
+        }
+        Ok(Event { message: Some(message), is_current: true })
+    }
+
+    /// Returns the steps on messages that the state need not have: the instances of spontaneous
+    /// patterns, and those of late patterns with which an agent may open the current ballot.
+    fn outcomes_on_unsent_messages(&mut self, from: TimedState) -> Result<Vec<Outcome>> {
+        // Before the first ballot, no message with a ballot can exist.
+        let mut outcomes = Vec::new();
+        if from.time == Time::Zero {
+            return Ok(outcomes);
+        }
+
+        let held = self.system.ballots(Datum::Local(from.local));
+        for pattern in self.patterns_for(from.local) {
+            if self.claims.spontaneous.contains(&pattern) {
+                for message in self.instances(pattern, Arrival::Current, &held) {
+                    let event = Event { message: Some(message), is_current: true };
+                    outcomes.extend(self.outcomes_on(from, event)?);
+                }
+            }
+
+            // An agent that has acted in this ballot gets all late messages in `answers` instead.
+            if from.time == Time::Earlier && self.claims.late.contains(&pattern) {
+                for message in self.instances(pattern, Arrival::Late, &held) {
+                    let event = Event { message: Some(message), is_current: false };
+                    outcomes.extend(self.outcomes_on(from, event)?);
                 }
             }
         }
-        for ((next, _), items) in &mut all[first..] {
-            let is_own = self
-                .system
-                .local_ballots(*next)
-                .iter()
-                .all(|number| *number == NOW || held.contains(number));
-            self.require(is_own, local, "keeps a ballot of an old message")?;
-            *items = self.without_spontaneous(local, items)?;
-        }
-        if time == Time::Now {
-            let normal = self.system.renumber(Datum::Local(local), old_by_rank(&held));
-            let restored = |ballot| if ballot == NOW { NOW } else { held[position(ballot)] };
-            for items in self.answers(normal)? {
-                let items = Vec::from_iter(
-                    items.iter().map(|item| self.system.renumber(Datum::Item(*item), restored)),
-                );
-                all.push((agent, self.checked(agent, &items)?));
+
+        // The old ballots of an instance only stand for a place among those of the agent. Their
+        // order relative to the ballots of other agents is unknown, so none may stay in the state.
+        for outcome in &mut outcomes {
+            if self.has_foreign_ballot(from.local, self.system.local_ballots(outcome.next.local)) {
+                return self.refuse_state(from.local, "keeps a ballot of an old message");
             }
+            outcome.items = self.without_spontaneous(from.local, &outcome.items)?;
+        }
+        Ok(outcomes)
+    }
+
+    /// Returns the steps in which an agent that has acted in the current ballot answers a late
+    /// message. Each leaves the agent as it is.
+    fn outcomes_of_answers(&mut self, from: TimedState) -> Result<Vec<Outcome>> {
+        let mut outcomes = Vec::new();
+        if from.time != Time::Now {
+            return Ok(outcomes);
+        }
+
+        // Handlers only compare ballots, so all states with the same order share their answers.
+        let held = self.system.ballots(Datum::Local(from.local));
+        let ranked = self.system.renumber(Datum::Local(from.local), old_by_rank(&held));
+        let restore = |ballot| if ballot == NOW { NOW } else { from_rank(&held)(ballot) };
+
+        for answer in self.answers(ranked)? {
+            let restored =
+                answer.iter().map(|item| self.system.renumber(Datum::Item(*item), restore));
+            let restored = Vec::from_iter(restored);
+            outcomes.push(Outcome { next: from, items: self.checked_items(from, &restored)? });
+        }
+        Ok(outcomes)
+    }
+
+    /// Checks that no late message changes a state that has acted in the current ballot. Returns
+    /// the different lists of items that its answers add to this ballot.
+    ///
+    /// The old ballots of the state must be numbered by their rank.
+    fn answers(&mut self, local: LocalId) -> Result<Vec<Vec<ItemId>>> {
+        if let Some(known) = self.answers.get(&local) {
+            return Ok(known.clone());
+        }
+
+        let held = self.system.ballots(Datum::Local(local));
+        let mut answers = Vec::new();
+        for pattern in self.patterns_for(local) {
+            // A message without a ballot is never forgotten, so it arrives as an item of the state.
+            if !self.system.has_ballot(pattern) {
+                continue;
+            }
+            for message in self.instances(pattern, Arrival::Late, &held) {
+                self.add_answers(local, message, &mut answers)?;
+            }
+        }
+
+        answers.sort();
+        answers.dedup();
+        self.answers.insert(local, answers.clone());
+        Ok(answers)
+    }
+
+    /// Does the work of [`Rules::answers`] for one late message.
+    fn add_answers(
+        &mut self,
+        local: LocalId,
+        message: ItemId,
+        answers: &mut Vec<Vec<ItemId>>,
+    ) -> Result<()> {
+        let from = TimedState { local, time: Time::Now };
+        let event = Event { message: Some(message), is_current: false };
+
+        // A delivery without any effect can be removed from every run.
+        let executions = self.checked_executions(from, event)?;
+        if executions::are_idle(&self.system, local, &executions) {
+            return Ok(());
+        }
+
+        for step in self.system.transitions(local, Some(message))?.iter() {
+            if !self.is_of_this_ballot(from, event, step)? {
+                continue;
+            }
+
+            // Sorting a run by ballots would move this step before the agent's steps in the current
+            // ballot. That gives the same run only if the step leaves the agent as it is.
+            if step.next != local {
+                return self.refuse_state(local, "is changed by a message of an earlier ballot");
+            }
+            let items = self.system.items_added_by(step);
+            answers.push(self.without_spontaneous(local, &items)?);
         }
         Ok(())
     }
 
-    /// Checks that no late message changes a state of the current ballot. Returns its answers.
-    fn answers(&mut self, local: u32) -> Result<Vec<Vec<u32>>> {
-        if let Some(known) = self.answers.get(&local) {
-            return Ok(known.clone());
-        }
-        let (held, mut all) = (self.system.ballots(Datum::Local(local)), Vec::new());
-        for pattern in self.patterns_for(local) {
-            let has_ballot = self.system.highest(Datum::Item(pattern)) > 0;
-            for message in
-                if has_ballot { self.instances(pattern, true, &held) } else { Vec::new() }
-            {
-                let executions = executions::on_message(&mut self.system, local, message)?;
-                self.check_draws(local, &executions, true)?;
-                if executions::are_idle(&self.system, local, &executions) {
-                    continue;
-                }
-                for step in self.system.transitions(local, Some(message))?.iter() {
-                    if self.is_of_this_ballot((local, Time::Now), (Some(message), false), step)? {
-                        self.require(
-                            step.next == local,
-                            local,
-                            "is changed by a message of an earlier ballot",
-                        )?;
-                        let items = self.system.graph.items.of(step.label).to_vec();
-                        all.push(self.without_spontaneous(local, &items)?);
-                    }
-                }
-            }
-        }
-        all.sort();
-        all.dedup();
-        Ok(self.answers.entry(local).or_insert(all).clone())
+    /// Returns true if one of these ballots is neither the current one, nor held by a local state.
+    fn has_foreign_ballot(&self, local: LocalId, ballots: &[u64]) -> bool {
+        let held = self.system.local_ballots(local);
+        ballots.iter().any(|ballot| *ballot != NOW && !held.contains(ballot))
     }
 
-    /// Removes the messages that belong to an earlier ballot, or that have a ballot which a local
-    /// state does not hold. They must be spontaneous.
-    fn without_spontaneous(&mut self, local: u32, items: &[u32]) -> Result<Vec<u32>> {
+    /// Returns the items of a step of `local` without those that have no place in this ballot: the
+    /// messages of an earlier one, and those with a ballot that the state does not hold.
+    ///
+    /// Fails unless the pattern of each removed item is listed as spontaneous. It then arrives
+    /// without being sent, so no run is lost.
+    fn without_spontaneous(&mut self, local: LocalId, items: &[ItemId]) -> Result<Vec<ItemId>> {
         let mut kept = Vec::new();
         for &item in items {
-            let own = self.system.ballots(Datum::Item(item));
-            let is_known = own
-                .iter()
-                .all(|number| *number == NOW || self.system.local_ballots(local).contains(number));
-            if is_known && own.last().is_none_or(|highest| *highest == NOW) {
+            let ballots = self.system.ballots(Datum::Item(item));
+            let is_of_other_ballot = ballots.last().is_some_and(|highest| *highest != NOW);
+            if !is_of_other_ballot && !self.has_foreign_ballot(local, &ballots) {
                 kept.push(item);
-            } else {
-                let pattern = self.pattern_of(item);
-                self.require(
-                    self.claims.spontaneous.contains(&pattern),
-                    local,
-                    "gives an unlisted answer to an old message",
-                )?;
+                continue;
+            }
+
+            let pattern = self.pattern_of(item);
+            if !self.claims.spontaneous.contains(&pattern) {
+                let clause = "answers an old message with one that the list \"spontaneous\" lacks";
+                return self.refuse_state(local, clause);
             }
         }
         Ok(kept)
     }
 
-    /// Returns false for a step that belongs to an earlier or a later ballot. `event` is its
-    /// message, and whether that was sent in the current ballot.
+    /// Returns true if a transition on an event is a step of the current ballot. Any other is
+    /// explored in the ballot that it belongs to. Fails if its draws break a condition.
     fn is_of_this_ballot(
         &mut self,
-        (local, time): Agent,
-        event: (Option<u32>, bool),
+        from: TimedState,
+        event: Event,
         step: &Transition,
     ) -> Result<bool> {
-        let is_now = time == Time::Now || event.1;
-        // A step with a crash and a restart has the draws of two executions.
-        self.require(!step.footprint.uses_numbers, local, "reads the number of a ballot")?;
-        self.require(step.footprint.new_ballots <= 1, local, "opens two ballots in one step")?;
-        self.require(
-            !(is_now && step.footprint.is_above_older),
-            local,
-            "may open an earlier ballot",
-        )?;
-        if step.highest > NOW
-            && let Some(message) = event.0
-            && self.system.highest(Datum::Item(message)) > 0
-        {
-            let pattern = self.pattern_of(message);
-            self.require(
-                self.claims.late.contains(&pattern),
-                local,
-                "opens a ballot on an unlisted message",
-            )?;
+        // The single executions have been checked, but a step with a crash and a restart has the
+        // draws of two.
+        let is_now = event.is_in_ballot(from.time);
+        if step.footprint.uses_numbers {
+            return self.refuse_state(from.local, "reads the number of a ballot");
         }
-        Ok(match time {
-            Time::Zero => step.highest == 0,
-            _ => step.highest == NOW || is_now && step.highest < NOW,
-        })
+        if step.footprint.new_ballots > 1 {
+            return self.refuse_state(from.local, "opens two ballots in one step");
+        }
+        if is_now && step.footprint.is_above_older {
+            return self.refuse_state(from.local, "may open an earlier ballot");
+        }
+
+        // The step belongs to the later ballot that it opens. There its message is late, and is
+        // delivered only if it is listed. A message without a ballot is never forgotten.
+        if step.highest > NOW {
+            if let Some(message) = event.message
+                && self.system.has_ballot(message)
+            {
+                let pattern = self.pattern_of(message);
+                if !self.claims.late.contains(&pattern) {
+                    let clause = "opens a ballot on a message that the list \"late\" lacks";
+                    return self.refuse_state(from.local, clause);
+                }
+            }
+            return Ok(false);
+        }
+
+        // Opening the first ballot belongs to that ballot, and not to the time before it.
+        if from.time == Time::Zero {
+            return Ok(step.highest == 0);
+        }
+
+        // An agent outside the ballot enters it by opening it. Its other steps belong to the last
+        // ballot in which it has acted.
+        Ok(is_now || step.highest == NOW)
     }
 
-    fn add(
-        &mut self,
-        agent: Agent,
-        event: (Option<u32>, bool),
-        all: &mut Vec<Outcome>,
-    ) -> Result<()> {
-        let (local, time) = agent;
-        let executions = match event.0 {
-            Some(message) => executions::on_message(&mut self.system, local, message)?,
-            None => executions::on_own_events(&self.system, local),
-        };
-        self.check_draws(local, &executions, time == Time::Now || event.1)?;
+    /// Returns the steps of the current ballot that an agent takes on an event. Fails if one of
+    /// them breaks a condition.
+    fn outcomes_on(&mut self, from: TimedState, event: Event) -> Result<Vec<Outcome>> {
+        self.checked_executions(from, event)?;
+        let time = if from.time == Time::Zero { Time::Zero } else { Time::Now };
 
-        for step in self.system.transitions(local, event.0)?.iter() {
-            if self.is_of_this_ballot(agent, event, step)? {
-                self.require(
-                    self.system.local_ballots(step.next).len() <= BALLOTS_MAX,
-                    step.next,
-                    "holds too many ballots",
-                )?;
-                let items = self.system.graph.items.of(step.label).to_vec();
-                let mut items = self.checked(agent, &items)?;
-
-                // Before the first ballot there is none that could belong to a process.
-                if let Some(owner) = step.footprint.owner
-                    && time != Time::Zero
-                {
-                    items.push(self.system.graph.items.intern(Item::Owner(owner.0)));
-                }
-                let next_time = if time == Time::Zero { Time::Zero } else { Time::Now };
-                all.push(((step.next, next_time), items));
+        let mut outcomes = Vec::new();
+        for step in self.system.transitions(from.local, event.message)?.iter() {
+            if !self.is_of_this_ballot(from, event, step)? {
+                continue;
             }
+            if self.system.local_ballots(step.next).len() > BALLOTS_MAX {
+                return self.refuse_state(step.next, "holds too many ballots");
+            }
+            let mut items = self.checked_items(from, &self.system.items_added_by(step))?;
+
+            // Owners exclude each other. Before the first ballot there is none that could belong to
+            // a process, so an owner there would lose runs.
+            if let Some(owner) = step.footprint.owner
+                && from.time != Time::Zero
+            {
+                items.push(self.system.graph.items.intern(Item::Owner(owner.0)));
+            }
+            outcomes.push(Outcome { next: TimedState { local: step.next, time }, items });
+        }
+        Ok(outcomes)
+    }
+
+    /// Checks the messages and facts of a step. Returns them, together with a note for each message
+    /// without a ballot that it was sent in the current one.
+    fn checked_items(&mut self, from: TimedState, items: &[ItemId]) -> Result<Vec<ItemId>> {
+        let mut with_notes = items.to_vec();
+        for &item in items {
+            let ballots = self.system.ballots(Datum::Item(item));
+            if let Item::Fact { requirement, .. } = *self.system.item(item) {
+                self.check_fact(from.local, item, requirement, &ballots)?;
+                continue;
+            }
+
+            self.check_message(from.local, item, &ballots)?;
+            if ballots.is_empty() && from.time != Time::Zero {
+                with_notes.push(self.system.graph.items.intern(Item::SentNow(item)));
+            }
+        }
+        Ok(with_notes)
+    }
+
+    /// Fails if forgetting a fact with these ballots could hide a violation of its requirement.
+    fn check_fact(
+        &mut self,
+        local: LocalId,
+        fact: ItemId,
+        requirement: usize,
+        ballots: &[u64],
+    ) -> Result<()> {
+        let declaration = self.system.blueprint.question.requirements[requirement].declaration();
+        match (declaration.map(|declaration| declaration.witnesses), ballots) {
+            // `check_facts` compares this fact with those of all other ballots.
+            (Some(Witnesses::Two), [] | [NOW]) => {
+                self.paired_facts.insert(fact);
+                Ok(())
+            }
+            // A fact that is judged alone is judged before it is forgotten.
+            (Some(Witnesses::One), _) => Ok(()),
+            // A fact without a ballot is kept for ever.
+            (_, []) => Ok(()),
+            _ => self.refuse_state(local, "has an output that must be compared across ballots"),
+        }
+    }
+
+    /// Checks a message with these ballots that a local state sends in the current ballot. Any
+    /// other item that comes here, such as a toss of a coin, is refused for having no pattern.
+    fn check_message(&mut self, local: LocalId, message: ItemId, ballots: &[u64]) -> Result<()> {
+        if ballots.len() > BALLOTS_MAX {
+            return self.refuse_state(local, "sends too many ballots in a message");
+        }
+
+        // In a run that is sorted by ballots, an old message would be received before it is sent.
+        if ballots.last().is_some_and(|highest| *highest != NOW) {
+            return self.refuse_state(local, "sends a message of an earlier ballot");
+        }
+
+        // Once the message is forgotten, only its pattern can deliver it.
+        let pattern = self.pattern_of(message);
+        if !self.claims.patterns.contains_key(&pattern) {
+            return self.refuse_state(local, "sends a message that the list \"patterns\" lacks");
         }
         Ok(())
     }
 
-    /// Checks the messages and facts of a step. Returns them with the notes that they are new.
-    fn checked(&mut self, (local, time): Agent, items: &[u32]) -> Result<Vec<u32>> {
-        let mut all = items.to_vec();
-        for &item in items {
-            let own = self.system.ballots(Datum::Item(item));
-            if let Item::Fact { requirement, .. } = *self.system.item(item) {
-                let declared =
-                    self.system.blueprint.question.requirements[requirement].declaration();
-                let witnesses = declared.map(|declared| declared.witnesses);
-                let is_paired =
-                    witnesses == Some(Witnesses::Two) && own.iter().all(|number| *number == NOW);
-                let can_be_judged =
-                    is_paired || own.is_empty() || witnesses == Some(Witnesses::One);
-                self.require(can_be_judged, local, "has a fact about an earlier ballot")?;
-                self.facts.extend(is_paired.then_some(item));
-                continue;
-            }
-            self.require(own.len() <= BALLOTS_MAX, local, "sends too many ballots in a message")?;
-            let pattern = self.pattern_of(item);
-            self.require(
-                own.last().is_none_or(|highest| *highest == NOW),
-                local,
-                "sends a message of an earlier ballot",
-            )?;
-            self.require(
-                self.claims.patterns.contains_key(&pattern),
-                local,
-                "sends a message without a pattern",
-            )?;
-            if own.is_empty() && time != Time::Zero {
-                all.push(self.system.graph.items.intern(Item::SentNow(item)));
-            }
-        }
-        Ok(all)
-    }
-
-    /// Checks that no fact of one ballot, which is forgotten, contradicts a fact of a later one.
+    /// Checks that no fact of one ballot violates a requirement together with a fact of a later
+    /// one. No state has such a pair, because the earlier fact is forgotten with its ballot.
+    ///
+    /// All steps must have been explored, so that all facts are known.
     pub(super) fn check_facts(&mut self) -> Result<()> {
-        for &fact in &self.facts {
-            // A fact without a ballot is never forgotten.
-            let earlier = self.system.renumber(Datum::Item(fact), |_| old(0));
-            if earlier == fact {
+        for &fact in &self.paired_facts {
+            // A fact without a ballot is never forgotten, so some state has each of its pairs.
+            if !self.system.has_ballot(fact) {
                 continue;
             }
-            for &later in &self.facts {
+
+            let earlier = self.system.renumber(Datum::Item(fact), |_| old(0));
+            for &later in &self.paired_facts {
                 let mut pair = ItemSet::default();
-                pair.insert(earlier);
-                pair.insert(later);
-                if self.system.graph.violated(&pair, 0, self.system.blueprint.served)? != 0 {
+                pair.insert_all(&[earlier, later]);
+                if self.system.violated(&pair, self.system.blueprint.served)? != 0 {
                     let text = self.system.text_among(Datum::Item(fact), &[NOW]);
-                    return Err(Rejection::Invalid(format!("\"{text}\" matters after its ballot")));
+                    return refuse(format!(
+                        "the output \"{text}\" may conflict with one of a later ballot"
+                    ));
                 }
             }
         }
