@@ -13,7 +13,7 @@ use std::rc::Rc;
 use indexmap::IndexSet;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
-use super::numbering::{Ballots, NOW, old, placements, rank_of};
+use super::numbering::{Ballots, NOW, by_rank, placements, rank_of};
 use super::system::{Datum, System};
 use crate::network::saturation::items::ItemId;
 
@@ -101,7 +101,7 @@ impl System<'_> {
         let ballots = self.ballots(Datum::Item(message));
         let largest = ballots.last().copied();
         self.renumber(Datum::Item(message), |ballot| {
-            if Some(ballot) == largest { NOW } else { old(rank_of(ballot, &ballots)) }
+            if Some(ballot) == largest { NOW } else { by_rank(&ballots)(ballot) }
         })
     }
 
