@@ -1,4 +1,21 @@
-"""The base classes of protocols. Their methods record the effects of the step that is running."""
+"""The base classes that users extend: `Rounds`, `Protocol` and `Service`.
+
+A method such as `self.send` does not act at once. It records an *effect*, and the engines (the
+checker and the simulator, written in Rust) apply the effects after the handler has returned.
+
+Terms:
+
+- A *step* is one execution of a handler. Its `Step` collects all that it reads and causes.
+- The *group* is the n processes of the checked class. A *role* adds processes of another class,
+  such as clients, which are numbered from n on.
+- To *freeze* an object is to copy it into an immutable tree that the engines can compare and
+  hash. To *thaw* a tree is to build new Python objects from it.
+- A *draw* is a result that an engine decides: a random choice, a coin, or a new ballot.
+- A step's *reads* say whether it has looked at `self.me`, and at which parts of its inbox. The
+  engines reuse its result for every call that differs only in what was not read. So a missing
+  read would be unsound, whereas a needless one only costs time.
+- To *refuse* a class is to raise `ProtocolError`, because a verdict on it could be false.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +39,14 @@ from ._values import Process, Signed, Value, signed
 
 T = TypeVar("T")
 
-# The bits of `Step.reads`, as in `steps.rs`. The bits of the first 60 senders follow.
+# The bits of `Step.reads`, as in `steps.rs`. The bits of p1, p2, ... follow that of p0.
 READS_ME, READS_VALUES, READS_INBOX, READS_P0 = 1, 2, 4, 8
+
+#: The number of senders that have a bit of their own in `Step.reads`.
+SENDERS_WITH_BITS = 60
+
+#: The longest duration of a timer, which is one day.
+TIMER_MS_MAX = 86_400_000
 
 #: After this many choices in one step, the guesses vary, so that rejection sampling ends.
 EQUAL_GUESSES_MAX = 300
@@ -52,9 +75,11 @@ class Group:
     is_signed: bool
     n: int
     f: int
+    #: The number of values that can be proposed.
     values: int
     #: If there is one, the counts of a `ThresholdRounds` are unknowns.
     oracle: Oracle | None
+    #: The number of the last round, once it is known.
     _last: int | None
     #: Whether links may repeat a message, and whether processes may restart.
     has_duplicates: bool = False
@@ -73,6 +98,7 @@ class Group:
 
     @property
     def last(self) -> int:
+        """The number of the last round. It is not known yet while `rounds()` runs."""
         if self._last is None:
             raise ProtocolError("rounds() cannot use self.last.", caller())
         return self._last
@@ -91,7 +117,9 @@ class Group:
         return process
 
     def note_sent(self, message: _core.Frozen, to: int) -> None:
-        if len(sent := self._sent[self.classes[to]]) < SENT_MAX:
+        """Keeps a message, so that `Driver.audit` can check that a traitor could send it too."""
+        sent = self._sent[self.classes[to]]
+        if len(sent) < SENT_MAX:
             sent.add(message)
 
 
@@ -99,17 +127,24 @@ class Step:
     """One execution of a handler: what it reads, draws and causes."""
 
     def __init__(self, group: Group, handler: str, me: int, choices: Sequence[int]) -> None:
-        self.group, self.handler, self.me, self.choices = group, handler, me, choices
-        # The name of a process tells its role.
+        self.group = group
+        self.handler = handler
+        self.me = me
+        #: The results that the engine prescribes for the first draws.
+        self.choices = choices
+        # With roles, the name of a process selects its class, so every step depends on the name.
         self.reads = READS_ME if len(group.classes) > group.n else 0
         #: The `Draw` of `steps.rs` for each choice and each new ballot.
         self.draws: list[tuple[str, int, int]] = []
         #: The bits of the attributes that it has read and set, if the class notes those.
         self.variables_read = self.variables_set = 0
+        #: Each effect is its name and its operands, such as `("send", to, message)`.
         self.effects: list[tuple[Any, ...]] = []
         #: The points of the code that it has run, as the bits of `_coverage.py`.
         self.points = 0
+        #: The lists that `self.others` has returned. The driver checks that none was changed.
         self.lists_of_others: list[list[Process]] = []
+        #: The refusal that was raised, if any. The driver raises it again after the handler.
         self.refusal: ProtocolError | None = None
         #: The `Tasks` of `_tasks.py`, if handlers may wait.
         self.tasks: Any = None
@@ -122,6 +157,7 @@ class Step:
         raise self.refusal
 
     def freeze(self, what: str, thing: Any, place: Place | None = None) -> _core.Frozen:
+        """Freezes `thing`, or refuses it. `what` names it in the error, as "message" does."""
         try:
             return self.group.codec.freeze(thing)
         except Unfreezable as error:
@@ -136,53 +172,74 @@ class Step:
         return self.group
 
     def message(self, message: Any, place: Place | None = None, to: int = 0) -> _core.Frozen:
+        """Freezes a message for the process `to`, and notes that it was sent."""
         frozen = self.freeze("message", message, place)
         self.group.note_sent(frozen, to)
         return frozen
 
     def process(self, process: Any) -> Process:
+        """Returns the `Process` with a number, or raises `ValueError` if there is none."""
         count = len(self.read_size("a process").processes)
         if not isinstance(process, int) or not 0 <= process < count:
-            raise ValueError(f"{process!r} is no process: they are p0 to p{count - 1}")
+            raise ValueError(f"{process!r} is not a process: the processes are p0 to p{count - 1}")
         return self.group.processes[process]
 
     def draw(self, method: str, operand: int, guess: int) -> int:
-        """Returns the result that is given for a call of the context, or else the guess."""
-        at = len(self.draws)
-        result = self.choices[at] if at < len(self.choices) else guess
+        """Returns the result of the next draw: the prescribed one, or else `guess`.
+
+        A handler cannot stop to ask the engine. So it goes on with a guess, which is recorded. If
+        the engine then draws another result, it runs the handler again with that one prescribed.
+        """
+        index = len(self.draws)
+        result = self.choices[index] if index < len(self.choices) else guess
         self.draws.append((method, operand, result))
         return result
 
     def guess(self, options: int) -> int:
+        """Returns an index below `options`: 0 at first, and each in turn after many draws."""
         return max(0, len(self.draws) - EQUAL_GUESSES_MAX) % options
 
     def new_ballot(self, method: str, above: Any, owner: int) -> Ballot:
+        """Draws a ballot that is larger than `above`. `owner` is a process plus 1, or else 0."""
         if not isinstance(above, Ballot):
             self.refuse(f"{method} takes a q.Ballot, not {above!r}. The smallest is q.Ballot().")
+
+        # A key has the owner in its low 16 bits, and the round above those.
         key = above._quorate_key
-        return ballot_with_key(self.draw(method, key, (key >> 16) + 1 << 16 | owner))
+        next_round = (key >> 16) + 1
+        return ballot_with_key(self.draw(method, key, (next_round << 16) | owner))
 
     def pick(self, method: str, options: Iterable[T]) -> T:
+        """Draws one of the options. Raises `ValueError` if there is none."""
+        # The engines record the index of the result, which must mean the same in every run. So
+        # a set is sorted, by the frozen form of its members because they may have no `<`.
         if isinstance(options, set | frozenset):
             options = sorted(
-                set(options), key=lambda it: self.freeze("option", it).with_plain_ints()
+                set(options), key=lambda option: self.freeze("option", option).with_plain_ints()
             )
+
         listed = list(options)
         if not listed:
             raise ValueError("there is no option to choose")
         return listed[self.draw(method, len(listed), self.guess(len(listed)))]
 
     def output(self, method: str, output: Any) -> None:
+        """Records an output, such as a decision. `method` must be that of the class's problem."""
         group = self.group
         expected = PROBLEMS[group.problem].output
         if method != expected:
             self.refuse(f"The problem is {group.problem}. Call self.{expected}, or set problem.")
+
         effect = ("output", self.freeze("output", output))
         if not group.in_rounds:
             self.effects.append(effect)
-        elif self.handler != "receive":
+            return
+
+        # In rounds, the engines take at most one output, as the result of `receive`. A second,
+        # different one must not be dropped, so it is reported as a bug of the protocol.
+        if self.handler != "receive":
             self.refuse(f"A process cannot {method} in {self.handler}. Do that in receive.")
-        elif not self.effects:
+        if not self.effects:
             self.effects.append(effect)
         elif self.effects != [effect]:
             raise RuntimeError(
@@ -202,16 +259,19 @@ class Inbox(collections.UserDict[Process, Any]):
         self._step = step
 
     def _read(self, bits: int) -> dict[Any, Any]:
+        """Notes in the step which parts are read, and returns the messages."""
         if self._step is not None:
             self._step.reads |= bits
         return self._messages
 
     def _read_from(self, sender: Any) -> dict[Any, Any]:
-        has_bit = isinstance(sender, int) and 0 <= sender < 60
+        """Notes that one sender is looked up. If it has no bit, the whole inbox counts as read."""
+        has_bit = isinstance(sender, int) and 0 <= sender < SENDERS_WITH_BITS
         return self._read(READS_P0 << sender if has_bit else READS_INBOX)
 
     @property
     def data(self) -> dict[Any, Any]:
+        """All messages. Every method that is inherited from `UserDict` goes through this."""
         return self._read(READS_INBOX)
 
     @data.setter
@@ -251,6 +311,8 @@ class Inbox(collections.UserDict[Process, Any]):
 
 
 class Durable:
+    """The marker that `durable` leaves in a class. `first` is the value before any write."""
+
     def __init__(self, first: Any) -> None:
         self.first = first
 
@@ -258,13 +320,15 @@ class Durable:
 def durable(first: Any) -> Any:
     """Declares an attribute of a `Protocol` that survives a crash, with its first value.
 
-    Its changes in one step are stored together, before any message of that step leaves.
+    Write it in the body of the class, as in `promised = q.durable(0)`, and then use `self.promised`
+    like any attribute. Its changes in one step are stored together, before any message of that step
+    leaves. A first value that is not plain data raises `ProtocolError` when the class is checked.
     """
     return Durable(first)
 
 
 class _Given(property):
-    """An attribute that the engine gives."""
+    """A property that the engine provides, such as `self.n`. Assigning it refuses the class."""
 
     def __set_name__(self, owner: type, name: str) -> None:
         self.name = name
@@ -280,13 +344,20 @@ else:
 
 
 def _mutable_part(thing: Any) -> Any:
-    """Returns a container within a class attribute that a handler could change."""
+    """Returns a container within a class attribute that a handler could change, or `None`."""
     if isinstance(thing, tuple | frozenset):
-        return next((part for part in map(_mutable_part, thing) if part is not None), None)
-    mutable = (list, set, dict, collections.deque, bytearray)
+        for member in thing:
+            part = _mutable_part(member)
+            if part is not None:
+                return part
+        return None
+
+    if isinstance(thing, list | set | dict | collections.deque | bytearray):
+        return thing
     is_record = dataclasses.is_dataclass(thing) and not isinstance(thing, type)
-    is_mutable_record = is_record and not thing.__dataclass_params__.frozen
-    return thing if isinstance(thing, mutable) or is_mutable_record else None
+    if is_record and not thing.__dataclass_params__.frozen:
+        return thing
+    return None
 
 
 #: The frame that has executed each class statement, as its code and its line.
@@ -295,6 +366,7 @@ _statements = weakref.WeakKeyDictionary()
 
 
 def _note_statement(cls: type) -> None:
+    """Remembers where a class is defined. Only `Base.__init_subclass__` may call it."""
     frame: Any = sys._getframe(2)
     while frame.f_code.co_name == "__init_subclass__":
         frame = frame.f_back
@@ -310,23 +382,34 @@ def line_of_class(cls: type) -> Place | None:
 
 
 def line_of_attribute(cls: type, name: str) -> Place | None:
-    """Returns the line that assigns a class attribute, or else that of its class, if known."""
+    """Returns the line that assigns a class attribute, or else that of its class, if known.
+
+    It reads bytecode, so it also works for a class without a source file.
+    """
     owner = next((base for base in cls.__mro__ if name in vars(base)), cls)
     if owner not in _statements:
         return None
-    outer, head = _statements[owner]
+    outer, class_line = _statements[owner]
+    place = (outer.co_filename, class_line)
 
-    codes = (constant for constant in outer.co_consts if isinstance(constant, types.CodeType))
-    bodies = [
-        inner for inner in codes if inner.co_name == owner.__name__ and inner.co_firstlineno <= head
-    ]
-    place = (outer.co_filename, head)
-    for body in bodies[-1:]:
-        starts, line = dict(dis.findlinestarts(body)), body.co_firstlineno
-        for instruction in dis.get_instructions(body):
-            line = starts.get(instruction.offset) or line
-            if (instruction.opname, instruction.argval) == ("STORE_NAME", name):
-                place = (body.co_filename, line)
+    # The body of a class is a constant of the code around it. If several classes have this name,
+    # ours is the last that begins no later than its statement.
+    body = None
+    for code in outer.co_consts:
+        if not isinstance(code, types.CodeType):
+            continue
+        if code.co_name == owner.__name__ and code.co_firstlineno <= class_line:
+            body = code
+    if body is None:
+        return place
+
+    # The last assignment is the one in effect.
+    line_starts = dict(dis.findlinestarts(body))
+    line = body.co_firstlineno
+    for instruction in dis.get_instructions(body):
+        line = line_starts.get(instruction.offset) or line
+        if instruction.opname == "STORE_NAME" and instruction.argval == name:
+            place = (body.co_filename, line)
     return place
 
 
@@ -348,12 +431,16 @@ class Base:
     watch: ClassVar[Sequence[str] | None] = None
 
     def __init_subclass__(cls, **options: Any) -> None:
+        """Refuses a mutable class attribute, by which processes could bypass the network."""
         super().__init_subclass__(**options)
         _note_statement(cls)
-        for name, thing in vars(cls).items():
-            part = None if name in DECLARATIONS or name.startswith("__") else _mutable_part(thing)
+
+        for name, value in vars(cls).items():
+            if name in DECLARATIONS or name.startswith("__"):
+                continue
+            part = _mutable_part(value)
             if part is not None:
-                written = repr(thing) if len(repr(thing)) < 30 else "..."
+                written = repr(value) if len(repr(value)) < 30 else "..."
                 raise ProtocolError(
                     f"{cls.__name__}.{name} is one {type(part).__name__} for all processes. Write "
                     f"self.{name} = {written} in start(), or make it a tuple if it never changes.",
@@ -379,13 +466,20 @@ class Base:
 
     @given
     def others(self) -> list[Process]:
-        """The n processes without this one, in order."""
-        me, step = self.me, self._quorate
-        step.lists_of_others.append([it for it in step.group.processes[: step.group.n] if it != me])
-        return step.lists_of_others[-1]
+        """The n processes without this one, in order. Copy the list before you change it."""
+        me = self.me
+        step = self._quorate
+        others = [process for process in step.group.processes[: step.group.n] if process != me]
+        step.lists_of_others.append(others)
+        return others
 
     def decide(self, value: Any) -> None:
-        """Decides a value: a list for interactive consistency, and a set for lattice agreement."""
+        """Decides a value, which is an `int` from 0 on, or `None` for no value.
+
+        For interactive consistency it is a list with one value for each process, and for lattice
+        agreement a set of values. Anything else raises `TypeError` or `ValueError`, which violates
+        the requirement `no-exception`. In `Rounds`, only `receive` may decide.
+        """
         step = self._quorate
         step.output("decide", PROBLEMS[step.group.problem].decision(value, step.group.n))
 
@@ -398,12 +492,14 @@ class Base:
         self._quorate.output("follow", self._quorate.process(leader))
 
     def sign(self, body: T) -> Signed[T]:
-        """Signs `body`, which begins a chain of signatures."""
+        """Signs `body`. The result has that `body`, and the `signers` `(self.me,)`."""
         return Base.countersign(self, signed(body, ()))
 
     def countersign(self, chain: Signed[T]) -> Signed[T]:
         """Returns `chain` with this process's signature appended."""
         step = self._quorate
+        # Signatures are modelled only if the class mentions these methods. If it has reached them
+        # in another way, traitors would be given no chains, and attacks would be missed.
         if not step.group.is_signed:
             step.refuse("Call self.sign or self.countersign by name, in a method of the class.")
         return signed(chain.body, (*chain.signers, self.me))
@@ -491,12 +587,18 @@ class Protocol(Base):
     def __init_subclass__(
         cls, n: int | None = None, f: int | None = None, restarts: bool | None = None, **others: Any
     ) -> None:
+        """Adds the keywords of the class statement to those that the class inherits."""
         super().__init_subclass__(**others)
-        given = {"n": n, "f": f, "restarts": restarts, "name": None if n is None else cls.__name__}
-        given = {key: it for key, it in given.items() if it is not None}
-        if given:
-            name = {key: it for key, it in cls._quorate_size.items() if key == "name"}
-            cls._quorate_size = types.MappingProxyType({**cls._quorate_size, **given, **name})
+        keywords = {"n": n, "f": f, "restarts": restarts}
+        stated = {key: value for key, value in keywords.items() if value is not None}
+        if not stated:
+            return
+
+        size: dict[str, Any] = {**cls._quorate_size, **stated}
+        # Processes are named after the first class that gives n, so a variant keeps their names.
+        if n is not None:
+            size.setdefault("name", cls.__name__)
+        cls._quorate_size = types.MappingProxyType(size)
 
     def start(self) -> None:
         """Sets the attributes that are not durable."""
@@ -505,10 +607,16 @@ class Protocol(Base):
         """Returns the names of the handlers that wait at an `await`, in alphabetical order."""
         tasks = self._quorate.tasks
         waits = tasks.waits if tasks else getattr(self, WAITING, ())
+        # Further executions of one handler are called "on_input 2", "on_input 3" and so on.
         return sorted(name.partition(" ")[0] for name in waits)
 
     def send(self, to: int, message: Any) -> None:
-        """Sends a copy of `message`, as it is now, to one process."""
+        """Sends a copy of `message`, as it is now, to the process `to`.
+
+        A message is plain data: numbers, strings, containers, enums and dataclasses, as in
+        `self.send(sender, ("ack", 3))`. Anything else raises `ProtocolError`. If there is no
+        process `to`, it raises `ValueError`.
+        """
         step = self._quorate
         step.effects.append(("send", step.process(to), step.message(message, to=to)))
 
@@ -517,19 +625,27 @@ class Protocol(Base):
         self._quorate.effects.append(("broadcast", self._quorate.message(message)))
 
     def set_timer(self, name: Any, ms: float) -> None:
-        """Starts a timer anew. A message takes at most 10 ms where delays are bounded."""
-        if not 0 <= ms <= 86_400_000:
+        """Starts or restarts a timer, so that `on_timer(name)` runs after `ms` milliseconds.
+
+        `name` is any plain data, as in `self.set_timer("retry", ms=100)`. For comparison, a
+        message takes at most 10 ms where delays are bounded. Raises `ValueError` unless `ms` is
+        between 0 and a day.
+        """
+        if not 0 <= ms <= TIMER_MS_MAX:
             raise ValueError(f"a timer runs between 0 ms and a day, not {ms} ms")
+
         step = self._quorate
-        step.effects.append(("set_timer", step.freeze("name", with_ints(name)), round(ms * 1000)))
+        microseconds = round(ms * 1000)
+        step.effects.append(("set_timer", step.freeze("name", with_ints(name)), microseconds))
 
     def set_timer_between(self, name: Any, min_ms: int, max_ms: int) -> None:
-        """Starts a timer anew, for a random whole number of milliseconds.
+        """Starts or restarts a timer, for a random number of milliseconds, both ends included.
 
-        Where durations do not count, a search makes one step of it, and not one for each number.
+        Where durations do not matter, a search explores one step, and not one for each duration.
+        Raises `ValueError` unless both ends are whole numbers between 0 and a day, in order.
         """
         are_whole = isinstance(min_ms, int) and isinstance(max_ms, int)
-        if not (are_whole and 0 <= min_ms <= max_ms <= 86_400_000):
+        if not (are_whole and 0 <= min_ms <= max_ms <= TIMER_MS_MAX):
             raise ValueError(
                 f"a timer runs for whole ms between 0 and a day, not {min_ms} to {max_ms}"
             )
@@ -539,15 +655,14 @@ class Protocol(Base):
 
     def cancel_timer(self, name: Any) -> None:
         """Stops a timer, if it is running."""
-        self._quorate.effects.append(
-            ("cancel_timer", self._quorate.freeze("name", with_ints(name)))
-        )
+        step = self._quorate
+        step.effects.append(("cancel_timer", step.freeze("name", with_ints(name))))
 
     def choose(self, options: Iterable[T]) -> T:
-        """Returns one of the options at random. A search tries them all.
+        """Returns one of the options at random, as in `self.choose([0, 1])`. A search tries all.
 
         Liveness is then proved with probability 1: a choice that is made again and again gives
-        every result in the end.
+        every result in the end. Raises `ValueError` if there is no option.
         """
         return self._quorate.pick("choose", options)
 
@@ -572,7 +687,11 @@ class Protocol(Base):
         return self._quorate.new_ballot("epoch_above", ballot, 0)
 
     def invoke(self, method: str, *arguments: Any) -> None:
-        """Begins an operation of `sequential`. One that is still pending may yet take effect."""
+        """Begins an operation of `sequential`, as in `self.invoke("write", 1)`.
+
+        If an earlier operation of this process is still pending, that one may yet take effect.
+        Raises `ProtocolError` if `sequential` has no such method.
+        """
         step = self._quorate
         if not isinstance(method, str) or not hasattr(step.group.classes[0].sequential, method):
             step.refuse(f"Set sequential to a class that has the method {method!r}.")
@@ -597,10 +716,11 @@ class Protocol(Base):
         `command` is `(client, number, value)` for the `number`-th input of the process `client`,
         or `None` for an empty slot.
         """
-        step, entry = self._quorate, ()
+        step = self._quorate
+        entry: tuple[Any, ...] = ()
         if command is not None:
             client, number, value = command
-            entry = (step.process(client), _count(number, 32), as_value(value))  # type: ignore[assignment]
+            entry = (step.process(client), _count(number, 32), as_value(value))
         step.output("apply", (_count(slot, 63), *entry))
 
     def suspect(self, process: int) -> None:
@@ -641,13 +761,19 @@ class Service(Protocol):
 
 
 def with_ints(thing: Any) -> Any:
-    """Turns whole floats and fractions into the equal `int`, also within tuples and lists."""
+    """Turns whole floats and fractions into the equal `int`, also within tuples and lists.
+
+    Python takes 1 and 1.0 for equal, so they must name one timer, but they freeze differently.
+    """
     if type(thing) in (tuple, list):
         return type(thing)(map(with_ints, thing))
-    return int(thing) if isinstance(thing, float | Fraction) and thing % 1 == 0 else thing
+    if isinstance(thing, float | Fraction) and thing % 1 == 0:
+        return int(thing)
+    return thing
 
 
 def _count(number: Any, bits: int) -> int:
+    """Returns a plain `int` that the engines can store in `bits` bits, or raises `ValueError`."""
     if not isinstance(number, int) or not 0 <= number < 2**bits:
         raise ValueError(f"{number!r} is not a number between 0 and {2**bits - 1}")
     return int(number)

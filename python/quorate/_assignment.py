@@ -1,4 +1,10 @@
-"""Reads an assignment: a problem, a model, and tests with points."""
+"""Reads an assignment: a TOML file with a problem, a model, and tests with points.
+
+The *model* is the kind of faults, the timing and the links. It *overrides* whatever a student's
+class declares, so that a solution cannot choose an easier task. The problem is a named one, such
+as consensus, or is stated by the predicates of a teacher's class, the *properties*. Each *test* is
+one `check`, `sweep` or `run` with its options. Every mistake in the file raises `FileError`.
+"""
 
 from __future__ import annotations
 
@@ -36,6 +42,7 @@ _KEYS: dict[str, Any] = {
     "test": [],
 }
 
+#: The least limit on memory. Python and the extension need that much before any test.
 MEGABYTES_MIN = 300
 
 #: What a run without faults must satisfy, if all processes are given the same value.
@@ -53,15 +60,26 @@ _BASICS = {
 }
 
 
+#: The keys whose value is one of a few words.
+_CHOICES = {
+    "model": ["rounds", "messages"],
+    "problem": list(_BASICS),
+    "faults": ["none", "crash", "omission", "general-omission", "byzantine"],
+    "timing": ["asynchronous", "partial", "synchronous"],
+    "links": ["reliable", "strong", "lossy", "tcp"],
+}
+
+
 @dataclasses.dataclass(frozen=True)
 class Test:
-    """One question of an assignment. It is passed as a whole, or not at all."""
+    """One test of an assignment. It is passed as a whole, or not at all."""
 
     name: str
     points: float
     command: str
     #: The outcome that passes, if it is not the best one that the command can give.
     expect: str | None
+    #: The limits on the cost of a run without faults.
     max_rounds: int | None
     max_messages: int | None
     #: Whether the runs of this sweep must depend on a coin.
@@ -71,12 +89,15 @@ class Test:
 
 @dataclasses.dataclass(frozen=True)
 class Assignment:
+    """A validated assignment."""
+
     title: str
     in_rounds: bool
     #: What replaces the declarations of a solution.
     overrides: dict[str, Any]
     #: The requirements of a run without faults. With `properties` they are all of them.
     basics: str | None
+    #: The CPU time and the memory of one solution, for all its tests together.
     seconds: float
     megabytes: int
     tests: list[Test]
@@ -95,40 +116,57 @@ class Assignment:
         keys = ("faults",) if self.in_rounds else ("faults", "timing", "links", "fifo")
         model = {key: self.overrides[key] for key in keys if self.overrides[key]}
         options = {**model, "require": self.overrides["promises"], **options}
-        times = min(max((options["n"] - 1) // max(options["f"], 1), 1), 99)
-        return {**self.overrides, "promises": options["require"], "bound": f"n > {times}f"}, options
+
+        # This is the strictest bound n > kf that the test's size meets. A class can state 1 to 99.
+        k = (options["n"] - 1) // max(options["f"], 1)
+        k = min(max(k, 1), 99)
+        return {**self.overrides, "promises": options["require"], "bound": f"n > {k}f"}, options
 
 
 def _is_number(value: Any) -> bool:
+    """Returns true for a sensible amount, such as points. A bool, a NaN or an infinity is none."""
     return type(value) in (int, float) and 0 <= value < 1e9
 
 
 def _read_test(table: Any, where: str) -> Test:
+    """Reads one `[[test]]`. The keys that are not taken out here are the options of its command."""
     items = table.items() if isinstance(table, dict) else ()
     options = {key.replace("_", "-"): value for key, value in items}
-    name, points = options.pop("name", None), options.pop("points", None)
+
+    name = options.pop("name", None)
+    points = options.pop("points", None)
     if not isinstance(name, str) or not _is_number(points) or not {"n", "f"} <= options.keys():
         raise FileError(f"{where} needs a name, points, n and f")
     if type(options["n"]) is not int or type(options["f"]) is not int:
         raise FileError(f"{where}: n and f are whole numbers")
-    command, expect = options.pop("command", "check"), options.pop("expect", None)
-    limits = [options.pop(key, None) for key in ("max-rounds", "max-messages")]
+
+    command = options.pop("command", "check")
     if command not in ("check", "sweep", "run"):
         raise FileError(f'{where}: command is "check", "sweep" or "run", not {command!r}')
+
+    expect = options.pop("expect", None)
     if expect not in (None, "violated", "no-violation"):
         raise FileError(f'{where}: expect is "violated" or "no-violation", not {expect!r}')
-    if not all(limit is None or _is_number(limit) for limit in limits):
-        raise FileError(f"{where}: max-rounds and max-messages are numbers")
+    # A guided search is not exhaustive, so it cannot be asked for a proof.
+    if expect is None and "guided" in options:
+        expect = "no-violation"
+
+    max_rounds = options.pop("max-rounds", None)
+    max_messages = options.pop("max-messages", None)
+    for limit in (max_rounds, max_messages):
+        if limit is not None and not _is_number(limit):
+            raise FileError(f"{where}: max-rounds and max-messages are numbers")
+
     is_randomised = options.pop("randomised", False)
     if is_randomised is not False and (is_randomised, command) != (True, "sweep"):
         raise FileError(f'{where}: write randomised = true, beside command = "sweep"')
     if "budget" in options:
         raise FileError(f"{where}: with a budget, points depend on the load: take guided or runs")
-    expect = expect or ("no-violation" if "guided" in options else None)
-    return Test(name, points, command, expect, limits[0], limits[1], is_randomised, options)
+    return Test(name, points, command, expect, max_rounds, max_messages, is_randomised, options)
 
 
 def _read_properties(path: Path, name: str, in_rounds: bool) -> type:
+    """Loads the teacher's class from the file `name`, which is relative to the assignment."""
     try:
         cls = load(str(path.parent / name), None)
         Subject(cls, name)  # This refuses a predicate with a wrong name.
@@ -139,55 +177,70 @@ def _read_properties(path: Path, name: str, in_rounds: bool) -> type:
     return cls
 
 
+def _check_entry(key: str, value: Any, where: str) -> None:
+    """Refuses a top-level key that is unknown, or whose value has the wrong type."""
+    if key not in _KEYS:
+        near = difflib.get_close_matches(key, _KEYS, 1)
+        hint = f"; did you mean {near[0]}?" if near else ""
+        raise FileError(f"{where}: {key} is not a key of an assignment{hint}")
+
+    expected = type(_KEYS[key])
+    if expected is int:
+        fits = _is_number(value) and value > 0
+    else:
+        fits = type(value) is expected
+    if not fits:
+        kinds = {int: "a positive number", str: "a text", bool: "true or false", list: "a list"}
+        raise FileError(f"{where}: {key} must be {kinds[expected]}")
+
+
 def read_assignment(path: str | os.PathLike[str]) -> Assignment:
-    """Raises `FileError` if the file cannot be read or is no assignment."""
+    """Reads and validates a file. Raises `FileError` if it cannot be read or is no assignment."""
     try:
         with open(path, "rb") as file:
-            table = tomllib.load(file)
+            stated = tomllib.load(file)
     except OSError as error:
         raise FileError(f"{path} cannot be read: {error.strerror}") from None
     except ValueError as error:
         raise FileError(f"{path}: {error}") from None
-    for key, value in table.items():
-        if key not in _KEYS:
-            near = "".join(
-                f"; did you mean {it}?" for it in difflib.get_close_matches(key, _KEYS, 1)
-            )
-            raise FileError(f"{path}: {key} is not a key of an assignment{near}")
-        usual = _KEYS[key]
-        if not (
-            _is_number(value) and value > 0 if type(usual) is int else type(value) is type(usual)
-        ):
-            kind = {int: "a positive number", str: "a text", bool: "true or false", list: "a list"}
-            raise FileError(f"{path}: {key} must be {kind[type(usual)]}")
-    has_properties = "properties" in table
-    if has_properties and "problem" in table:
+
+    for key, value in stated.items():
+        _check_entry(key, value, f"{path}")
+    has_properties = "properties" in stated
+    if has_properties and "problem" in stated:
         raise FileError(f"{path}: write either problem or properties")
-    table = {**_KEYS, **table}
-    choices = {
-        "model": ["rounds", "messages"],
-        "problem": list(_BASICS),
-        "faults": ["none", "crash", "omission", "general-omission", "byzantine"],
-        "timing": ["asynchronous", "partial", "synchronous"],
-        "links": ["reliable", "strong", "lossy", "tcp"],
-    }
-    for key, words in choices.items():
+    table = {**_KEYS, **stated}
+    for key, words in _CHOICES.items():
         if table[key] not in words:
             raise FileError(f"{path}: {key} must be one of {', '.join(words)}")
-    tests = [_read_test(it, f"{path}: test {at}") for at, it in enumerate(table["test"], 1)]
+
+    tests = [
+        _read_test(test, f"{path}: test {number}") for number, test in enumerate(table["test"], 1)
+    ]
     if not tests or len({test.name for test in tests}) < len(tests):
         raise FileError(f"{path} needs at least one [[test]], and a different name for each")
-    table |= {"problem": "unspecified"} if has_properties else {}
-    problem, in_rounds = table["problem"], table["model"] == "rounds"
+
+    problem = "unspecified" if has_properties else table["problem"]
+    in_rounds = table["model"] == "rounds"
     if in_rounds and not PROBLEMS[problem].in_rounds:
         raise FileError(f'{path}: the problem {problem} needs model = "messages"')
-    overrides = {key: table[key] for key in ("problem", "faults", "timing", "links", "fifo")}
+
+    overrides = {key: table[key] for key in ("faults", "timing", "links", "fifo")}
+    overrides["problem"] = problem
     overrides["promises"] = table["require"] or default_promises(
         problem, table["faults"], in_rounds
     )
     if has_properties:
         overrides["properties"] = _read_properties(Path(path), table["properties"], in_rounds)
+
     if table["megabytes"] < MEGABYTES_MIN:
         raise FileError(f"{path}: megabytes must be at least {MEGABYTES_MIN}, for Python itself")
-    limits = (table["seconds"], int(table["megabytes"]))
-    return Assignment(table["title"], in_rounds, overrides, _BASICS.get(problem), *limits, tests)
+    return Assignment(
+        title=table["title"],
+        in_rounds=in_rounds,
+        overrides=overrides,
+        basics=_BASICS.get(problem),
+        seconds=table["seconds"],
+        megabytes=int(table["megabytes"]),
+        tests=tests,
+    )

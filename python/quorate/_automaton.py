@@ -1,5 +1,14 @@
 """Reads the automaton of a `ThresholdRounds` off its handlers, by running them down every path.
 
+A proof for all n and f needs the protocol as a finite *automaton*: for each local state and each
+*step* (a round within a phase), the message to send, and a decision tree for what is received. A
+*test* of that tree compares linear expressions in n, f and the numbers of votes. A *leaf* has the
+next state and the decision.
+
+Handlers get those numbers as unknowns, which they can only compare (`_counts.py`). An *oracle*
+answers each comparison from a *script*, so one run for each script finds every path. Paths with
+contradictory answers are included, which adds behaviour and never removes any.
+
 The result has the JSON form of `Automaton` in `crates/model/threshold/src/automaton.rs`.
 """
 
@@ -20,8 +29,9 @@ from ._threshold import alphabet
 from ._values import Value
 
 #: The largest numbers of states, of paths through all handlers, and of messages in one step.
-STATES_MAX, PATHS_MAX, MESSAGES_MAX = 1_000, 20_000, 32
-
+STATES_MAX = 1_000
+PATHS_MAX = 20_000
+MESSAGES_MAX = 32
 
 #: The number of the decision `None`, as in `Value::BOTTOM`.
 BOTTOM = 65535
@@ -40,19 +50,32 @@ def automaton(
 
 
 class _Reader:
+    """Explores the local states of a class. Its methods raise `ProtocolError` if they cannot."""
+
     def __init__(self, subject: Declaration, values: list[str]) -> None:
-        self.subject, self.values, self.oracle = subject, values, Oracle()
+        self.subject = subject
+        #: The names of the values that can be proposed.
+        self.values = values
+        self.oracle = Oracle()
+        # With an oracle, no handler can read the driver's n and f, so any size will do.
         self.driver = Driver(subject, 2, 0, len(values), None, self.oracle)
+        #: The number of each local state, in the order of discovery.
         self.states: dict[_core.Frozen, int] = {}
         self.paths = 0
+
         with subject.refusing_exceptions("messages"):
             step = Step(self.driver, "messages", 0, ())
             blank = self.constant("__init__", lambda: self.driver.blank(step))
             steps = range(subject.cls.phase_rounds)
-            self.messages = self.constant("messages", lambda: [alphabet(blank, it) for it in steps])
+            #: The messages that can be sent in each step.
+            self.messages = self.constant(
+                "messages", lambda: [alphabet(blank, number) for number in steps]
+            )
         if max(map(len, self.messages)) > MESSAGES_MAX:
             raise ProtocolError(f"it has over {MESSAGES_MAX} different messages: take fewer values")
+
         with subject.refusing_exceptions("phases"):
+            # Adding `Count(0)` makes a count of a plain int too.
             self.phases, divisor = self.constant(
                 "phases", lambda: (Count(0) + blank.phases())._integral()
             )
@@ -60,23 +83,33 @@ class _Reader:
             raise ProtocolError("phases() is not always a whole number. Divide with //.")
 
     def tree(self, handler: Callable[[], Any], script: list[bool], asked: list[Any]) -> Any:
-        """Runs a handler once for each sequence of answers that begins with `script`."""
+        """Returns a handler's decision tree, below the answers `script` to the tests `asked`."""
+        assert len(script) == len(asked)
         self.paths += 1
         if self.paths > PATHS_MAX:
             raise ProtocolError(f"its handlers have over {PATHS_MAX} paths: take fewer values")
+
         self.oracle.begin(script)
-        leaf, questions = handler(), self.oracle.questions
+        leaf = handler()
+        questions = self.oracle.questions
         if self.oracle.failure:
             raise ProtocolError(self.oracle.failure)
+        # After the same answers it must ask the same questions, or the script would be meaningless.
         if questions[: len(asked)] != asked:
             raise ProtocolError("a handler is not a function of its state and its arguments")
         if len(questions) == len(asked):
             return {"leaf": leaf}
-        asked = questions[: len(asked) + 1]
-        yes, no = (self.tree(handler, [*script, answer], asked) for answer in (True, False))
-        return yes if yes == no else {"test": [asked[-1], [yes, no]]}
+
+        # It has asked more than the script answers, so the next question gets both answers.
+        question = questions[len(asked)]
+        if_yes = self.tree(handler, [*script, True], [*asked, question])
+        if_no = self.tree(handler, [*script, False], [*asked, question])
+        if if_yes == if_no:
+            return if_yes
+        return {"test": [question, [if_yes, if_no]]}
 
     def constant(self, name: str, handler: Callable[[], Any]) -> Any:
+        """Returns the result of a handler, which must be the same on all its paths."""
         tree = self.tree(handler, [], [])
         if "leaf" not in tree:
             raise ProtocolError(f"the result of {name} depends on a comparison of counts")
@@ -90,62 +123,84 @@ class _Reader:
         )
         if error:
             raise ProtocolError(f"on some path {name} raises {error}")
-        before, attributes = codec.thaw(state), attributes_of(codec, after)
-        # As in the engines, an attribute that held a value still does.
-        for key, now in codec.thaw(after).items():
-            is_value = type(now) is int and 0 <= now < len(self.values)
-            if is_value and isinstance(before.get(key), Value):
-                attributes[key] = Value(now)
+        number = self.number_of(after, before=state)
+
+        # A handler in rounds has at most one effect: a broadcast, or a decision.
+        for _, content in codec.thaw(effects):
+            return number, BOTTOM if content is None else content
+        return number, None
+
+    def number_of(self, state: _core.Frozen, before: _core.Frozen) -> int:
+        """Returns the number of the state that a step has made of `before`."""
+        codec = self.subject.codec
+        earlier = codec.thaw(before)
+        attributes = attributes_of(codec, state)
+
+        # As in the engines, an attribute that held a `Value` still does if it gets an equal int.
+        for name, value in codec.thaw(state).items():
+            is_in_range = type(value) is int and 0 <= value < len(self.values)
+            if is_in_range and isinstance(earlier.get(name), Value):
+                attributes[name] = Value(value)
+
         number = self.states.setdefault(codec.freeze(attributes), len(self.states))
         if len(self.states) > STATES_MAX:
             message = f"a process has over {STATES_MAX} states: keep no counter in the state"
             raise ProtocolError(message)
-        results = (BOTTOM if it is None else it for _, it in codec.thaw(effects))
-        return number, next(results, None)
+        return number
 
     def rule(self, step: int, number: int, pending: list[tuple[int, int]]) -> list[Any]:
+        """Returns the index of the message that a state sends in a step, and its decision tree.
+
+        Each state that may follow is added to `pending`, with the next step.
+        """
         state = list(self.states)[number]
         sent = self.constant("send", lambda: self.call("send", step, state)[1])
+        message_index = None if sent is None else self.messages[step].index(sent)
 
         def receive() -> dict[str, int | None]:
             after, output = self.call("receive", step, state)
             pending.append(((step + 1) % len(self.messages), after))
             return {"state": after, "output": None if output is None else int(output)}
 
-        return [
-            None if sent is None else self.messages[step].index(sent),
-            self.tree(receive, [], []),
-        ]
+        return [message_index, self.tree(receive, [], [])]
 
     def describe(self, state: _core.Frozen) -> str:
-        def field(name: str, value: Any) -> str:
+        """Returns a state as a report shows it, such as "value = attack, not strong"."""
+        fields = []
+        for name, value in self.subject.codec.thaw(state).items():
             if isinstance(value, bool):
-                return name if value else f"not {name}"
-            is_named = isinstance(value, Value) and value < len(self.values)
-            return f"{name} = {self.values[value] if is_named else repr(value)}"
+                fields.append(name if value else f"not {name}")
+            elif isinstance(value, Value) and value < len(self.values):
+                fields.append(f"{name} = {self.values[value]}")
+            else:
+                fields.append(f"{name} = {value!r}")
+        return ", ".join(fields)
 
-        return ", ".join(field(*it) for it in self.subject.codec.thaw(state).items())
+    def start(self, value: int) -> Any:
+        """Returns the number of the state in which a process with this input begins."""
+        empty = self.subject.codec.freeze(Record())
+        # The step before the first is round 0.
+        return self.constant("start", lambda: self.call("start", -1, empty, (Value(value),))[0])
 
     def read(self) -> dict[str, Any]:
-        cls, empty = self.subject.cls, self.subject.codec.freeze(Record())
-
-        def start(value: int) -> Any:
-            return self.constant("start", lambda: self.call("start", -1, empty, (Value(value),))[0])
-
-        initial = list(map(start, range(len(self.values))))
+        """Returns the automaton, with a rule for each step and state that can be reached."""
+        initial = [self.start(value) for value in range(len(self.values))]
         rules: list[dict[int, Any]] = [{} for _ in self.messages]
         pending = [(0, number) for number in initial]
         while pending:
             step, number = pending.pop()
             if number not in rules[step]:
                 rules[step][number] = self.rule(step, number, pending)
+
+        cls = self.subject.cls
         king = cls.phase_rounds - 1 if cls.has_king else None
         body = {
             "schedule": {"prologue": 0, "phase": cls.phase_rounds, "king": king},
             "timing": {"synchronous": {"phases": self.phases, "rotates_king": True}},
-            "states": list(map(self.describe, self.states)),
+            "states": [self.describe(state) for state in self.states],
             "initial": initial,
-            "steps": [{"messages": [], "rules": it} for it in rules],
+            # `automaton.rs` fills in the labels of the messages.
+            "steps": [{"messages": [], "rules": of_step} for of_step in rules],
         }
         return {
             "problem": "consensus",

@@ -1,4 +1,13 @@
-"""What a handler can wait for: calls, quorums of calls, conditions and time."""
+"""What a handler can wait for: remote calls, quorums of calls, conditions and time.
+
+An `Awaitable` only describes a wait. When a handler awaits it, the `Tasks` of the running step
+(`_tasks.py`) send its calls, set its timer and suspend the handler. A *step* is what a process
+does for one event, and a *service* is a process whose methods others can call.
+
+An awaitable must be used exactly once, in the step that makes it. A forgotten `await` would leave
+a call unsent, and a design that does nothing looks safe. So the class is *refused* with a
+`ProtocolError` then.
+"""
 
 from __future__ import annotations
 
@@ -15,13 +24,17 @@ running: contextvars.ContextVar[Any] = contextvars.ContextVar("running", default
 
 
 def _tasks(what: str) -> Any:
-    if (tasks := running.get()) is None:
+    """Returns the tasks of the running step. `what` names the caller in the error if none runs."""
+    tasks = running.get()
+    if tasks is None:
         raise ProtocolError(f"{what} can be used only in a handler of a q.Protocol.", caller())
     return tasks
 
 
 def _refuse(message: str) -> NoReturn:
-    if (tasks := running.get()) is not None:
+    """Refuses the class. Within a step, that holds even if the handler catches the exception."""
+    tasks = running.get()
+    if tasks is not None:
         tasks.step.refuse(message)
     raise ProtocolError(message, caller())
 
@@ -39,6 +52,7 @@ class Awaitable:
     condition: Callable[[], Any] | None = None
     #: The duration of a sleep, or the time after which any other wait raises `TimeoutError`.
     ms: float | None = None
+    #: The line of the user's code that has made it.
     place: Place | None = None
 
     def made(self) -> Awaitable:
@@ -64,45 +78,54 @@ class Awaitable:
 
 def remote_method(process: Any, name: str) -> Callable[..., Awaitable]:
     """Returns the method `name` of the service at `process`, or raises `AttributeError`."""
-    tasks = None if name.startswith("_") else running.get()
-    if tasks is None:
+    # Python's library probes objects for names such as `__deepcopy__`. Those are never calls.
+    tasks = running.get()
+    if tasks is None or name.startswith("_"):
         raise AttributeError(f"'Process' object has no attribute {name!r}")
     method = tasks.method_of(process, name)
 
     def call(*arguments: Any, **keywords: Any) -> Awaitable:
         try:
+            # `None` stands for the service's `self`.
             bound = inspect.signature(method).bind(None, *arguments, **keywords)
         except TypeError as error:
             # An `except Exception` that is meant for the service's errors would hide a `TypeError`.
             _refuse(f"This call does not fit the parameters of {name}: {error}.")
+
+        # A request has only positional arguments. Defaults fill the gaps before a keyword.
         if keywords:
             bound.apply_defaults()
         if bound.kwargs:
             _refuse(f"Let {name} take its arguments by position too.")
-        return Awaitable("call", ((process, name, bound.args[1:]),), 1).made()
+        return Awaitable("call", ((process, name, bound.args[1:]),), needed=1).made()
 
     return call
 
 
 def _calls(function: str, given: Iterable[Any]) -> tuple[Any, ...]:
+    """Uses up awaitables that must be single calls without a timeout, and returns those calls."""
     calls: list[Any] = []
-    for one in given:
-        if not isinstance(one, Awaitable) or one.kind != "call" or one.ms is not None:
-            _close(one)
+    for awaitable in given:
+        is_call = isinstance(awaitable, Awaitable) and awaitable.kind == "call"
+        if not is_call or awaitable.ms is not None:
+            _close(awaitable)
             _refuse(f"q.{function} takes calls of services, such as self.store.get(key).")
-        calls += one.use().calls
+        calls += awaitable.use().calls
     return tuple(calls)
 
 
 def _close(thing: Any) -> None:
+    """Closes a coroutine that is refused, so that Python does not also warn about it."""
     if inspect.iscoroutine(thing):
         thing.close()
 
 
 def gather(*calls: Awaitable) -> Awaitable:
-    """Makes several calls at once. Awaiting it returns the list of all their results.
+    """Makes several calls at once. Awaiting it returns the list of their results, in this order.
 
-    The first exception of a call is raised at once.
+    For example, `a, b = await q.gather(self.store.get("a"), self.store.get("b"))`. The first
+    exception of a call is raised at once. Raises `ProtocolError` if an argument is not a call of a
+    service.
     """
     return Awaitable("gather", _calls("gather", calls), len(calls)).made()
 
@@ -113,9 +136,13 @@ def quorum(calls: Iterable[Awaitable], size: int | None = None) -> Awaitable:
     Awaiting it returns a dict from each process that has replied to its result. The other calls
     may still be executed, and their replies are ignored. A call that raises an exception does not
     count. If too few others are left, that exception is raised.
+
+    For example, `replies = await q.quorum(replica.read() for replica in self.replicas)`. Raises
+    `ProtocolError` if two calls go to one process, and `ValueError` if `size` cannot be reached.
     """
     listed = _calls("quorum", calls)
-    size = len(listed) // 2 + 1 if size is None else size
+    if size is None:
+        size = len(listed) // 2 + 1
     if len({to for to, _, _ in listed}) < len(listed):
         _refuse("The calls of a quorum go to different processes. Take q.gather.")
     if not isinstance(size, int) or not 0 <= size <= len(listed):
@@ -129,6 +156,8 @@ def until(condition: Callable[[], Any]) -> Awaitable:
     If it is true at once, the handler does not wait. Otherwise it goes on in a later step in which
     the condition holds. That step is weakly fair: it is taken if the condition stays true. Under
     synchrony, no time passes before it.
+
+    The condition may only read. If it changes, sends or chooses anything, the class is refused.
     """
     if not callable(condition):
         _refuse("q.until takes a function, as in q.until(lambda: self.is_ready).")
@@ -136,15 +165,21 @@ def until(condition: Callable[[], Any]) -> Awaitable:
 
 
 def sleep(ms: float = 0) -> Awaitable:
-    """Waits for a timer of `ms` milliseconds. With 0, it only lets other steps come first."""
-    return (Awaitable("sleep", ms=ms) if ms else Awaitable("pause")).made()
+    """Waits for a timer of `ms` milliseconds, as in `await q.sleep(100)`.
+
+    With 0 it sets no timer, and only lets other steps come first.
+    """
+    if not ms:
+        return Awaitable("pause").made()
+    return Awaitable("sleep", ms=ms).made()
 
 
 def timeout(awaited: Awaitable, ms: float) -> Awaitable:
     """Waits for a call, a quorum or a condition, or raises `TimeoutError` after `ms` milliseconds.
 
-    The outcome of a call that has timed out is unknown: it may have been executed, it may be
-    executed later, and on lossy links it may never be.
+    For example, `await q.timeout(self.store.put("k", 1), ms=50)`. The outcome of a call that has
+    timed out is unknown: it may have been executed, it may be executed later, and on lossy links
+    it may never be. Raises `ProtocolError` for anything else, such as an `async def` of your own.
     """
     is_supported = isinstance(awaited, Awaitable) and awaited.kind != "pause" and awaited.ms is None
     if not is_supported:
@@ -159,6 +194,8 @@ def spawn(started: Any) -> None:
 
     A call of a service is sent, and gets no reply. A call of one's own `async def` begins in a
     later step, and runs beside the other handlers. Under synchrony, no time passes before it.
+
+    For example, `q.spawn(self.renew_lease())`. Anything else raises `ProtocolError`.
     """
     if inspect.iscoroutine(started):
         _tasks("q.spawn").spawn(started)

@@ -1,4 +1,13 @@
-"""Opaque ballots, and what a proof for any number of them needs to know of a step."""
+"""Opaque ballots, and what a proof for any number of them needs to know of a step.
+
+A proof for all ballots is sound only if the protocol depends on nothing but the order of its
+ballots, because then their numbers can be exchanged. So a `Ballot` hides its *key*, the `int` that
+has its round above the low 16 bits, and in those its process plus 1, or 0 if it has no process.
+
+That proof is smaller if a process consists of independent parts, such as a proposer and an
+acceptor. To find those, each *step* (one execution of a handler) reports its *footprint*: the
+*variables*, which are attributes, that it has read and that it has set.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +38,8 @@ class Ballot:
     `self.epoch_above`. It can do nothing else with them, and even their text and hash are hidden
     from it. So `rounds="any"` can prove a protocol for all of them.
 
-    Elsewhere a ballot prints as its round and its process: 2.1 is the second round of p1.
+    Arithmetic, `int(ballot)` and `Ballot(3)` raise `ProtocolError`. Outside of handlers, a ballot
+    prints as its round and its process: 2.1 is the second round of p1.
     """
 
     __slots__ = ("_quorate_key",)
@@ -62,9 +72,13 @@ class Ballot:
 
     def __repr__(self) -> str:
         round, owner = divmod(self._quorate_key, 1 << 16)
-        if getattr(_thread, "is_in_handler", False) or not round:
-            return HIDDEN if round else "none"
-        return f"{round}.{owner - 1}" if owner else str(round)
+        if round == 0:
+            return "none"
+        if getattr(_thread, "is_in_handler", False):
+            return HIDDEN
+        if owner == 0:
+            return str(round)
+        return f"{round}.{owner - 1}"
 
     @staticmethod
     def _refuse(*_: object) -> NoReturn:
@@ -76,7 +90,7 @@ class Ballot:
 
 
 def ballot_with_key(key: int) -> Ballot:
-    """Makes any ballot. It is for the package alone, and the kernel's `ballot_key` has the form."""
+    """Makes any ballot. Only the package may call it. The kernel's `ballot_key` defines the key."""
     ballot: Ballot = object.__new__(Ballot)
     object.__setattr__(ballot, "_quorate_key", key)
     return ballot
@@ -85,7 +99,8 @@ def ballot_with_key(key: int) -> Ballot:
 @contextlib.contextmanager
 def hiding_numbers() -> Iterator[None]:
     """Hides the numbers of ballots from the handler that runs meanwhile."""
-    was_in_handler, _thread.is_in_handler = getattr(_thread, "is_in_handler", False), True
+    was_in_handler = getattr(_thread, "is_in_handler", False)
+    _thread.is_in_handler = True
     try:
         yield
     finally:
@@ -93,25 +108,38 @@ def hiding_numbers() -> Iterator[None]:
 
 
 def with_footprints(cls: type, variables: Sequence[str]) -> type:
-    """Returns a subclass whose instances note in their step which variables they read and set."""
-    bits = {name: 1 << min(at, VARIABLES - 1) for at, name in enumerate(variables)}
-    other, every = 1 << VARIABLES - 1, (1 << VARIABLES) - 1
-    whole = ("__dict__", "__getstate__", "__reduce__", "__reduce_ex__")
-    step = cls._quorate.__get__  # type: ignore[attr-defined]
+    """Returns a subclass whose instances note in their step which variables they read and set.
+
+    Too large a footprint only ties parts together, whereas too small a one would be unsound. A
+    change within a container is only a read here. `steps.rs` finds it by comparing the states.
+    """
+    bits = {name: 1 << min(index, VARIABLES - 1) for index, name in enumerate(variables)}
+    last_variable = 1 << (VARIABLES - 1)
+    all_variables = (1 << VARIABLES) - 1
+    for name in ("__dict__", "__getstate__", "__reduce__", "__reduce_ex__"):
+        # These expose every attribute at once.
+        bits[name] = all_variables
+
+    # It reads the slot directly, because `process._quorate` would call `get` again.
+    step_of = cls._quorate.__get__  # type: ignore[attr-defined]
     base: Any = cls
 
     def get(process: Any, name: str) -> Any:
-        # A constant or a method of the class counts as `other`, because `setattr` could hide it.
-        # As long as no step sets that variable, reading it ties no parts together.
-        step(process).variables_read |= every if name in whole else bits.get(name, other)
+        # A constant or a method of the class counts as the last variable, because `setattr` could
+        # hide it. As long as no step sets that variable, reading it ties no parts together.
+        step_of(process).variables_read |= bits.get(name, last_variable)
         if name == "__dict__":
             # Whoever has the dictionary, as from `vars`, can add and remove any attribute.
-            step(process).variables_set |= every
+            step_of(process).variables_set |= all_variables
         return base.__getattribute__(process, name)
 
-    def put(process: Any, name: str, *value: Any) -> None:
-        step(process).variables_set |= every if name in whole else bits.get(name, other)
-        (base.__setattr__ if value else base.__delattr__)(process, name, *value)
+    def put(process: Any, name: str, value: Any) -> None:
+        step_of(process).variables_set |= bits.get(name, last_variable)
+        base.__setattr__(process, name, value)
 
-    members = {"__getattribute__": get, "__setattr__": put, "__delattr__": put}
+    def delete(process: Any, name: str) -> None:
+        step_of(process).variables_set |= bits.get(name, last_variable)
+        base.__delattr__(process, name)
+
+    members = {"__getattribute__": get, "__setattr__": put, "__delattr__": delete}
     return type(cls.__name__, (cls,), {**members, "__module__": __name__})

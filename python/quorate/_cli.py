@@ -1,4 +1,8 @@
-"""The commands of the package. The programs in Rust read all command lines but that of `grade`."""
+"""The entry points of the commands `quorate` and `quorate-test`.
+
+The programs in Rust parse every command line but that of `quorate grade`. If a command names a
+Python file, they call back into this module to load it.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,7 @@ def _prepare_for_rust() -> None:
 
 @contextlib.contextmanager
 def _time_limit(file: str) -> Iterator[None]:
-    """Gives up a file whose own statements do not end. Windows has no timer for that."""
+    """Gives up a file whose top-level statements do not end. Windows has no timer for that."""
     if sys.platform == "win32":
         yield
         return
@@ -45,13 +49,19 @@ def _time_limit(file: str) -> Iterator[None]:
 
 
 def _load(reference: str, name: str) -> Subject:
-    """Loads `FILE.py` or `FILE.py:CLASS`, once the program has read its question."""
-    file, _, cls = (reference, "", "") if reference.endswith(".py") else reference.rpartition(":")
+    """Loads `FILE.py` or `FILE.py:CLASS`. The verdict will call the protocol `name`."""
+    if reference.endswith(".py"):
+        file = reference
+        class_name = ""
+    else:
+        file, _, class_name = reference.rpartition(":")
+
     with _time_limit(file):
-        return Subject(load(file, cls or None), name)
+        return Subject(load(file, class_name or None), name)
 
 
 def _run(arguments: list[str]) -> int:
+    """Passes the arguments to the grader or to the program in Rust, and returns its exit code."""
     if arguments[:1] == ["grade"]:
         return _grading.main(arguments[1:])
     if arguments[:2] == ["help", "grade"]:

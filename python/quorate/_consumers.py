@@ -1,7 +1,12 @@
 """Recognises expressions such as `max(d.values())`, whose value is the same in every order.
 
+A handler that iterates over a set or a dict is run again in each of its orders. Before a container
+reports such a read, it asks `ignores_order` here, which looks up the running instruction in the
+source to find the *consumer*: the expression that uses up the items.
+
 This only saves time. What is not recognised is run in every order, and so is all code without
-source text or under Python 3.10, whose instructions have no columns.
+source text or under Python 3.10, whose instructions have no columns. So every doubt must give
+"the order matters".
 """
 
 from __future__ import annotations
@@ -28,16 +33,23 @@ def _are_ints(items: Iterable[Any]) -> bool:
 
 
 def _form_a_chain(items: Iterable[Any]) -> bool:
-    """Returns true if any two items are ordered or indistinguishable. Sets are often neither."""
+    """Returns true if any two items are ordered or indistinguishable. Sets are often neither.
+
+    Otherwise `max` and `sorted` break ties by the order in which the items come.
+    """
     try:
-        pairs = itertools.pairwise(sorted(items))
-        return all(
-            a < b or isinstance(a, int | str | tuple) and repr(a) == repr(b) for a, b in pairs
-        )
+        for lower, higher in itertools.pairwise(sorted(items)):
+            if lower < higher:
+                continue
+            # The texts tell equal values of different types apart, such as 1 and `True`.
+            if not (isinstance(lower, int | str | tuple) and repr(lower) == repr(higher)):
+                return False
     except Exception:
         return False
+    return True
 
 
+#: The built-in functions that may ignore order. A sum of floats does not, because it rounds.
 _CONSUMERS: dict[str | None, Condition] = {
     **dict.fromkeys(["len", "set", "frozenset", "any", "all"], _always),
     **dict.fromkeys(["sorted", "min", "max"], _form_a_chain),
@@ -48,58 +60,79 @@ _PURE = (ast.Name, ast.Attribute, ast.Constant, ast.Tuple, ast.Compare, ast.Bool
 
 
 def _is_view(node: ast.AST) -> bool:
+    """Returns true for a call such as `d.values()`."""
     name = getattr(node.func, "attr", None) if isinstance(node, ast.Call) else None
     return name in ("keys", "values", "items")
 
 
 def _has_pure_parts(node: ast.AST) -> bool:
-    parts = (it for it in ast.walk(node) if it is not node and isinstance(it, ast.expr))
-    return all(isinstance(it, _PURE) or _is_view(it) for it in parts)
+    """Returns true if the expressions within a node only read and compare, and call nothing."""
+    for part in ast.walk(node):
+        if part is node or not isinstance(part, ast.expr):
+            continue
+        if not isinstance(part, _PURE) and not _is_view(part):
+            return False
+    return True
 
 
 class _Source:
     """The syntax tree of a file."""
 
     def __init__(self, text: str) -> None:
-        nodes = list(ast.walk(ast.parse(text)))
-        self.parents = {child: it for it in nodes for child in ast.iter_child_nodes(it)}
-        self.at: dict[Any, ast.expr] = {
-            (it.lineno, it.end_lineno, it.col_offset, it.end_col_offset): it
-            for it in nodes
-            if isinstance(it, ast.expr)
-        }
-        stored = (it for it in nodes if not isinstance(getattr(it, "ctx", None), ast.Load))
+        self.parents: dict[ast.AST, ast.AST] = {}
+        #: Each expression by its lines and columns, in the form of an instruction's `positions`.
+        self.at: dict[Any, ast.expr] = {}
         #: The names that the file binds anywhere, and that may therefore be no built-in functions.
-        self.bound = {
-            getattr(it, key, "") for it in stored for key in ("id", "name", "asname", "arg")
-        }
+        self.bound: set[str] = set()
+
+        for node in ast.walk(ast.parse(text)):
+            for child in ast.iter_child_nodes(node):
+                self.parents[child] = node
+            if isinstance(node, ast.expr):
+                self.at[node.lineno, node.end_lineno, node.col_offset, node.end_col_offset] = node
+            if not isinstance(getattr(node, "ctx", None), ast.Load):
+                self.bound.update(getattr(node, key, "") for key in ("id", "name", "asname", "arg"))
 
     def builtin_around(self, node: ast.AST) -> str | None:
-        """Returns the built-in function whose only operand is `node`."""
+        """Returns the built-in function whose only operand is `node`, if there is one."""
         match self.parents[node]:
             case ast.Call(ast.Name(name), [operand], keywords) if operand is node:
-                is_plain = all(it.arg in ("default", "reverse") for it in keywords)
-                return name if is_plain and self.bound.isdisjoint((name, "*")) else None
+                # With a `key`, different items may tie. After `import *`, any name may be bound.
+                is_plain = all(keyword.arg in ("default", "reverse") for keyword in keywords)
+                if is_plain and name not in self.bound and "*" not in self.bound:
+                    return name
         return None
 
     def condition(self, node: ast.AST) -> Condition | None:
         """Returns when the order of the iterable `node` has no effect, if that is known."""
-        parent, builtin = self.parents[node], self.builtin_around(node)
+        parent = self.parents[node]
         match parent:
-            case ast.Attribute(attr="count") | ast.Compare(ops=[ast.In() | ast.NotIn()]):
-                return None if getattr(parent, "left", None) is node else _always
+            case ast.Attribute(attr="count"):
+                return _always
+            case ast.Compare(left, [ast.In() | ast.NotIn()]):
+                # The order of what is searched has no effect, but that of what is sought may have.
+                return None if left is node else _always
             case ast.comprehension() if parent.iter is node:
                 return self.condition_of_loops(self.parents[parent])
-        return self.condition(parent) if builtin in ("list", "tuple") else _CONSUMERS.get(builtin)
+
+        builtin = self.builtin_around(node)
+        if builtin in ("list", "tuple"):
+            # These keep the order, so it depends on their own consumer.
+            return self.condition(parent)
+        return _CONSUMERS.get(builtin)
 
     def condition_of_loops(self, node: Any) -> Condition | None:
-        """Returns the same for the loops of a comprehension that counts, or makes a set."""
+        """Does what `condition` does for the iterables of the comprehension `node`.
+
+        Their order has no effect if it only counts or makes a set, and calls nothing meanwhile.
+        """
         builtin = "set" if isinstance(node, ast.SetComp) else self.builtin_around(node)
-        counts = builtin == "sum" and isinstance(
-            getattr(node, "elt", 0), ast.Constant | ast.Compare
-        )
+        item = getattr(node, "elt", None)
+        counts = builtin == "sum" and isinstance(item, ast.Constant | ast.Compare)
         is_unordered = counts or builtin in ("set", "frozenset", "len")
-        return _always if is_unordered and _has_pure_parts(node) else None
+        if is_unordered and _has_pure_parts(node):
+            return _always
+        return None
 
 
 _source = functools.lru_cache(maxsize=16)(_Source)
@@ -107,23 +140,36 @@ _source = functools.lru_cache(maxsize=16)(_Source)
 
 @functools.lru_cache(maxsize=4096)
 def _consumer(file: str, code: CodeType, offset: int) -> tuple[Condition | None, CodeType | None]:
-    """Returns the condition of an instruction, and the operand if it calls a built-in function."""
+    """Returns when the instruction at `offset` ignores the order of the container that it reads.
+
+    If it calls a built-in function, the second result is the code of the operand. The condition
+    then applies only if that operand is the container itself.
+    """
+    instruction = [step for step in dis.get_instructions(code) if step.offset <= offset][-1]
     linecache.checkcache(file)
-    instruction = [it for it in dis.get_instructions(code) if it.offset <= offset][-1]
     try:
         source = _source("".join(linecache.getlines(file)))
         node = source.at[getattr(instruction, "positions", None)]
     except (SyntaxError, KeyError):
         return None, None
+
+    # A loop begins. Its position is that of the comprehension or of the iterable.
     if instruction.opname == "GET_ITER":
-        has_loops = hasattr(node, "generators")
-        return source.condition_of_loops(node) if has_loops else source.condition(node), None
-    if "CALL" in instruction.opname and isinstance(node, ast.Call):
-        if _is_view(node) and not node.args:
-            return source.condition(node), None
-        if node.args and _has_pure_parts(operand := ast.Expression(node.args[0])):
-            return source.condition(operand.body), compile(operand, "<string>", "eval")
-    return None, None
+        if hasattr(node, "generators"):
+            return source.condition_of_loops(node), None
+        return source.condition(node), None
+
+    if "CALL" not in instruction.opname or not isinstance(node, ast.Call):
+        return None, None
+    if not node.args:
+        condition = source.condition(node) if _is_view(node) else None
+        return condition, None
+
+    # The operand will be evaluated a second time, so it must have no side effect.
+    operand = ast.Expression(node.args[0])
+    if not _has_pure_parts(operand):
+        return None, None
+    return source.condition(operand.body), compile(operand, "<string>", "eval")
 
 
 def ignores_order(frame: FrameType, container: Any, items: Iterable[Any]) -> bool:
@@ -131,9 +177,13 @@ def ignores_order(frame: FrameType, container: Any, items: Iterable[Any]) -> boo
     condition, operand = _consumer(frame.f_code.co_filename, frame.f_code, frame.f_lasti)
     if condition is None:
         return False
-    try:
-        # The operand may also be an iterator that reads the container, as `map(tuple, dicts)` is.
-        is_direct = not operand or eval(operand, frame.f_globals, frame.f_locals) is container
-    except (NameError, AttributeError):
-        return False
-    return is_direct and condition(items)
+
+    # The operand may also be an iterator that reads the container, as `map(tuple, dicts)` is.
+    # The consumer then gets something else than these items.
+    if operand is not None:
+        try:
+            if eval(operand, frame.f_globals, frame.f_locals) is not container:
+                return False
+        except (NameError, AttributeError):
+            return False
+    return condition(items)

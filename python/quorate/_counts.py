@@ -1,7 +1,12 @@
 """Numbers that a handler can add, scale and compare, but not read (decision 0048).
 
-The engines run a handler with constant counts. A proof for all sizes runs it with unknowns, and an
-`Oracle` answers its comparisons.
+A `Count` is a linear expression: a constant, plus *terms* that are each a coefficient times an
+*unknown*, such as n, f or the number of votes for one value.
+
+In a check of one size, counts have no terms, and behave like numbers. In a proof for all sizes,
+they have, and an `Oracle` answers each comparison. The handler is run once for each sequence of
+answers, which gives its decision tree (`_automaton.py`). That tree is complete only if comparisons
+are all that a handler can learn from a count. So a count cannot become an `int`, a hash or a text.
 """
 
 from __future__ import annotations
@@ -15,7 +20,14 @@ from ._errors import ProtocolError, caller
 
 #: An unknown of `automaton.rs`: its position in that enum, its name, and its index.
 Unknown = tuple[int, str, int]
-N, F, PHASE, IS_KING = (0, "n", 0), (1, "f", 0), (2, "phase", 0), (3, "is-king", 0)
+N: Unknown = (0, "n", 0)
+F: Unknown = (1, "f", 0)
+PHASE: Unknown = (2, "phase", 0)
+IS_KING: Unknown = (3, "is-king", 0)
+
+#: The positions of the two kinds of unknown that have an index: votes, and results of `//`.
+VOTES_KIND = 4
+QUOTIENT_KIND = 5
 
 #: The largest absolute value of a coefficient, as in `automaton.rs`.
 COEFFICIENT_MAX = 2**31
@@ -31,6 +43,7 @@ class Oracle:
     """Answers the comparisons of one run of a handler by a script, and then with yes."""
 
     def __init__(self) -> None:
+        #: The dividend and the divisor of each unknown that stands for a rounded quotient.
         self.quotients: list[tuple[Linear, int]] = []
         #: The first limit that was exceeded. It refuses the class even if a handler catches it.
         self.failure: str | None = None
@@ -41,29 +54,35 @@ class Oracle:
         raise OverflowError(reason)
 
     def begin(self, script: list[bool]) -> None:
+        """Prepares for a run whose first questions get the answers in `script`."""
         self.script = script
+        #: The distinct expressions that this run has compared with 0, in order.
         self.questions: list[Linear] = []
 
     def unknown(self, unknown: Unknown) -> Count:
         return Count(0, {unknown: 1}, self)
 
     def is_at_most_zero(self, expression: Linear) -> bool:
+        """Answers a question. Within one run, the same question always gets the same answer."""
         if expression not in self.questions:
             if len(self.questions) >= QUESTIONS_MAX:
                 self.fail(f"one step compares counts over {QUESTIONS_MAX} times")
             self.questions.append(expression)
-        at = self.questions.index(expression)
-        return at >= len(self.script) or self.script[at]
+
+        index = self.questions.index(expression)
+        return self.script[index] if index < len(self.script) else True
 
     def quotient(self, dividend: Linear, divisor: int) -> Count:
+        """Returns the unknown that stands for `dividend // divisor`, which is not linear."""
         if divisor > COEFFICIENT_MAX:
             self.fail("a divisor exceeds 2^31")
         if (dividend, divisor) not in self.quotients:
             self.quotients.append((dividend, divisor))
-        return self.unknown((5, "quotient", self.quotients.index((dividend, divisor))))
+        return self.unknown((QUOTIENT_KIND, "quotient", self.quotients.index((dividend, divisor))))
 
 
 def _constant(number: Any) -> int | Fraction:
+    """Returns an operand as an exact number. Raises an error for a count or a rounded float."""
     if isinstance(number, int | Fraction):
         return number
     if isinstance(number, float):
@@ -79,7 +98,10 @@ class Count:
     """A number that depends on the size of the group, such as n, f or a number of votes.
 
     It has `+`, `-`, comparisons, and `*`, `/` and `//` by a number. All are exact, so a float
-    such as 0.7 is refused. It cannot become an `int`, an index, a text or part of the state.
+    such as 0.7 raises `ProtocolError`. A typical use is `votes[value] > self.n // 2 + self.f`.
+
+    It cannot become an `int`, an index, a text or part of the state, and two counts cannot be
+    multiplied. An attempt raises `TypeError`, or refuses the class.
     """
 
     __slots__ = ("__constant", "__oracle", "__terms")
@@ -90,33 +112,43 @@ class Count:
         terms: dict[Unknown, int | Fraction] | None = None,
         oracle: Oracle | None = None,
     ) -> None:
-        self.__constant, self.__terms, self.__oracle = constant, terms or {}, oracle
+        self.__constant = constant
+        self.__terms = terms or {}
+        self.__oracle = oracle
 
-    def __plus(self, factor: int | Fraction, other: Any) -> Count:
-        other = other if isinstance(other, Count) else Count(_constant(other))
+    def __plus(self, factor: int | Fraction, operand: Any) -> Count:
+        """Returns `self + factor * operand`. All arithmetic is built on this."""
+        addend = operand if isinstance(operand, Count) else Count(_constant(operand))
         terms = dict(self.__terms)
-        for unknown, coefficient in other.__terms.items():
+        for unknown, coefficient in addend.__terms.items():
             terms[unknown] = terms.get(unknown, 0) + factor * coefficient
-        terms = {unknown: it for unknown, it in terms.items() if it}
-        oracle = self.__oracle or other.__oracle
-        return Count(self.__constant + factor * other.__constant, terms, oracle)
+            # A term that cancels is removed, so that `n - n` is a constant.
+            if terms[unknown] == 0:
+                del terms[unknown]
+
+        oracle = self.__oracle or addend.__oracle
+        return Count(self.__constant + factor * addend.__constant, terms, oracle)
 
     def _integral(self) -> tuple[Linear, int]:
-        """Returns this count as a quotient of an expression with whole coefficients."""
+        """Returns this count as an expression with whole coefficients, and a positive divisor."""
         numbers: list[int | Fraction] = [self.__constant, *self.__terms.values()]
-        scale = math.lcm(*(Fraction(it).denominator for it in numbers))
-        if any(abs(int(it * scale)) > COEFFICIENT_MAX for it in numbers):
+        divisor = math.lcm(*(Fraction(number).denominator for number in numbers))
+        if any(abs(int(number * divisor)) > COEFFICIENT_MAX for number in numbers):
             (self.__oracle or Oracle()).fail("a factor exceeds 2^31")
-        terms = [
-            [name if kind < 4 else {name: index}, int(coefficient * scale)]
-            for (kind, name, index), coefficient in sorted(self.__terms.items())
-        ]
-        return {"terms": terms, "constant": int(self.__constant * scale)}, scale
+
+        # The terms are sorted, so that equal expressions are one question to the oracle.
+        terms = []
+        for (kind, name, index), coefficient in sorted(self.__terms.items()):
+            unknown = {name: index} if kind in (VOTES_KIND, QUOTIENT_KIND) else name
+            terms.append([unknown, int(coefficient * divisor)])
+        return {"terms": terms, "constant": int(self.__constant * divisor)}, divisor
 
     def __is_at_most_zero(self) -> bool:
         if not self.__terms or self.__oracle is None:
             return self.__constant <= 0
-        return self.__oracle.is_at_most_zero(self._integral()[0])
+        # The divisor is positive, so it does not change the sign.
+        expression, _ = self._integral()
+        return self.__oracle.is_at_most_zero(expression)
 
     def __add__(self, other: Any) -> Count:
         return self.__plus(1, other)
@@ -185,12 +217,18 @@ class Count:
 
 
 class Votes:
-    """What a process knows at the end of a round: how often each message has come."""
+    """What a `ThresholdRounds` knows at the end of a round: how often each message has come.
+
+    `votes[message]` is a `Count`, which is 0 for a message that `messages()` does not list. For
+    example, `value, count = votes.most_frequent()`, and then `if count > self.n // 2: ...`.
+    """
 
     def __init__(
         self, counts: Iterable[tuple[Any, Count]], round: Count, last: Count, is_king: Count
     ) -> None:
-        self.__counts, self.__last, self.__is_king = list(counts), last, is_king
+        self.__counts = list(counts)
+        self.__last = last
+        self.__is_king = is_king
         #: The number of this round, from 1.
         self.round = round
 
@@ -210,9 +248,15 @@ class Votes:
         return sum((count for _, count in self.__counts), Count(0))
 
     def most_frequent(self, default: Any = None) -> tuple[Any, Count]:
-        """Returns the most frequent message, the first on a tie, and its count."""
-        best, most = max(self.__counts, key=lambda it: it[1], default=(default, Count(0)))
-        return (best, most) if most > 0 else (default, Count(0))
+        """Returns the most frequent message, the first on a tie, and its count.
+
+        If no message has come, it returns `default` and 0.
+        """
+        if self.__counts:
+            message, count = max(self.__counts, key=lambda entry: entry[1])
+            if count > 0:
+                return message, count
+        return default, Count(0)
 
     @property
     def is_last(self) -> bool:

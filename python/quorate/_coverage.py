@@ -1,7 +1,17 @@
-"""Measures which functions and statements of a class the steps of the engines run.
+"""Measures which functions and statements of a class are exercised during a check.
 
-Each of them is a point with a number, and a step returns its points as the bits of an `int`. The
-engines collect those, and the verdict names the points that no step has run.
+A proof says little about code that never ran, so a verdict lists such code. Each thing that can be
+exercised is a *point* with a number. A *step*, which is one execution of a handler, is traced with
+`sys.settrace`, and returns its points as the bits of an `int`. The kinds of point are:
+
+- "function" and "statement": that code has run.
+- "mention": a function that names this attribute has run. "change": the attribute has changed.
+- "premise": in a *predicate*, such as an invariant, the condition of an implication was true.
+- "sensitive": one change to a state could make this predicate fail.
+
+Coverage never decides which runs are searched. But this file knows which functions a class can
+reach, and sees their exceptions, so it also *refuses* some mistakes with a `ProtocolError`. Calls
+are followed by name, so "seems to call" may include functions that are never called.
 """
 
 from __future__ import annotations
@@ -17,7 +27,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ._always_true import Conditions
-from ._continuations import Programs
+from ._continuations import Programs, first_line
 from ._errors import Place, ProtocolError
 from ._inspection import Inspection, closure, instructions
 from ._premises import Delegation, Reader, is_connective
@@ -78,60 +88,84 @@ class _Code(NamedTuple):
 
     #: The object itself, so that its address stays taken.
     code: types.CodeType
+    #: The points that a call covers, and those that the instruction at each offset covers.
     on_entry: int
     by_offset: dict[int, int]
     #: Whether some statement begins within a line, as the last one of `if ready: go()` does.
     needs_opcodes: bool
 
 
-def _functions_of(thing: Any) -> Iterator[types.FunctionType]:
+def _functions_of(root: Any) -> Iterator[types.FunctionType]:
     """Yields a function and those that it wraps, or the functions of a property or a table."""
-    things, seen = [thing], {}
-    while things:
-        thing = things.pop()
+    pending = [root]
+    # It keeps the objects, so that no address is used again.
+    seen = {}
+    while pending:
+        thing = pending.pop()
         if id(thing) in seen or isinstance(thing, type | types.ModuleType | str | int | None):
             continue
         seen[id(thing)] = thing
+
         if isinstance(thing, types.FunctionType):
             yield thing
-            things += closure(thing).values()
-        if isinstance(thing, Mapping | list | tuple):
-            things += thing.values() if isinstance(thing, Mapping) else thing
+            pending += closure(thing).values()
+        if isinstance(thing, Mapping):
+            pending += thing.values()
+        elif isinstance(thing, list | tuple):
+            pending += thing
         elif callable(thing) or hasattr(type(thing), "__get__"):
-            things += [getattr(thing, name, None) for name in _WRAPPED]
+            pending += [getattr(thing, name, None) for name in _WRAPPED]
 
 
 def _names(code: types.CodeType) -> set[str]:
     """Returns the global names and the attributes in a function and in those nested in it."""
-    nested = (it for it in code.co_consts if isinstance(it, types.CodeType))
-    return {*code.co_names}.union(*map(_names, nested))
+    return {name for nested in _with_nested(code) for name in nested.co_names}
 
 
-def _has_method(cls: type, function: Any) -> bool:
-    return any(member is function for base in cls.__mro__ for member in vars(base).values())
+def _defining_class(cls: type, function: Any) -> type | None:
+    """Returns the class, or the first of its bases, that has a function as a method."""
+    for base in cls.__mro__:
+        if any(member is function for member in vars(base).values()):
+            return base
+    return None
+
+
+def _is_remark(statement: ast.stmt) -> bool:
+    """Returns true for a docstring, `...`, `assert False`, or an annotation without a value."""
+    match statement:
+        case ast.Expr(ast.Constant()) | ast.Assert(ast.Constant()) | ast.AnnAssign(value=None):
+            return True
+    return False
 
 
 def _statements(nodes: Iterable[ast.AST]) -> Iterator[ast.stmt]:
     """Yields the effective statements within some nodes, but not those of nested definitions."""
     for node in nodes:
         if isinstance(node, _EFFECTIVE):
-            value = node.test if isinstance(node, ast.Assert) else getattr(node, "value", node)
-            is_remark = isinstance(node, ast.Expr | ast.Assert) and isinstance(value, ast.Constant)
-            if (value is not None or isinstance(node, ast.Return)) and not is_remark:
+            if not _is_remark(node):
                 yield node
         elif not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
             yield from _statements(ast.iter_child_nodes(node))
 
 
 def _offsets(code: types.CodeType, statement: Any) -> list[int]:
-    """Returns the offsets of the instructions of a statement. Python 3.10 knows only lines."""
-    first = (statement.lineno, statement.col_offset)
-    end = (statement.end_lineno, statement.end_col_offset)
-    if hasattr(code, "co_positions") and any(it[2] is not None for it in code.co_positions()):
-        starts = ((2 * at, (it[0] or 0, it[2] or 0)) for at, it in enumerate(code.co_positions()))
-        return [offset for offset, start in starts if first <= start < end]
-    spans = (it for it in code.co_lines() if first[0] <= (it[2] or 0) <= end[0])
-    return [offset for start, stop, _ in spans for offset in range(start, stop, 2)]
+    """Returns the offsets of the instructions of a statement. Each instruction has two bytes."""
+    # Python 3.10 knows only lines, and so do later versions with `-X no_debug_ranges`.
+    positions = list(code.co_positions()) if hasattr(code, "co_positions") else []
+    has_columns = any(column is not None for _, _, column, _ in positions)
+
+    offsets = []
+    if has_columns:
+        start = (statement.lineno, statement.col_offset)
+        end = (statement.end_lineno, statement.end_col_offset)
+        for index, (line, _, column, _) in enumerate(positions):
+            if start <= (line or 0, column or 0) < end:
+                offsets.append(2 * index)
+    else:
+        for first_offset, end_offset, line in code.co_lines():
+            if statement.lineno <= (line or 0) <= statement.end_lineno:
+                offsets += range(first_offset, end_offset, 2)
+    return offsets
 
 
 def _loads(code: types.CodeType, conclusion: ast.AST) -> list[int]:
@@ -148,6 +182,7 @@ def _loads(code: types.CodeType, conclusion: ast.AST) -> list[int]:
 
 
 def _with_nested(code: types.CodeType) -> list[types.CodeType]:
+    """Returns some code and that of all functions within it, breadth first."""
     codes = [code]
     for outer in codes:
         codes += [constant for constant in outer.co_consts if isinstance(constant, types.CodeType)]
@@ -158,6 +193,11 @@ def _begins_line(code: types.CodeType, offset: int) -> bool:
     """Returns true if Python reports a new line when it comes to an instruction."""
     follows_entry = dis.opname[code.co_code[max(offset - 2, 0)]] == "RESUME"
     return follows_entry or offset in dict(dis.findlinestarts(code))
+
+
+def _has_file(code: types.CodeType) -> bool:
+    """Returns false for code of a notebook or a string, whose file name means nothing to a user."""
+    return os.path.isfile(code.co_filename) and "ipykernel" not in code.co_filename
 
 
 def _ask_for_opcodes() -> None:
@@ -173,30 +213,40 @@ class Coverage:
         self, roles: list[RoleClass], inspection: Inspection, durable: list[str], programs: Programs
     ) -> None:
         self.points: list[Point] = []
-        self._classes, self._inspection = [role.cls for role in roles], inspection
+        self._roles = roles
+        self._classes = [role.cls for role in roles]
+        self._inspection = inspection
+        self._programs = programs
+        #: The code that is traced, by its address.
         self._codes: dict[int, _Code] = {}
-        self._programs, self._roles = programs, roles
+        #: The caches of `makes_calls`, and of `_definition` by file and first line.
         self._callers: dict[RoleClass, bool] = {}
         self._definitions: dict[str, dict[int, _Definition]] = {}
+
+        # `declaration.rs` sets the points of changes itself, and expects them to come first.
         fields = sorted({*inspection.assigned, *durable})
         for name in fields:
             self._add(Point("change", name))
-        self._mentions = {name: self._add(Point("mention", name)) for name in (*fields, "output")}
+        self._mentions = {}
+        for name in (*fields, "output"):
+            self._mentions[name] = self._add(Point("mention", name))
         #: The points that tell which attributes a handler may set.
         self.mentions = sum(self._mentions.values())
+
+        starts = [getattr(cls, "start", None) for cls in self._classes]
         #: Whether a boot reads durable attributes, and so may find that something has gone wrong.
-        self.recovers = not {*durable}.isdisjoint(
-            self._names_from([getattr(cls, "start", None) for cls in self._classes])
-        )
+        self.recovers = not self._names_from(starts).isdisjoint(durable)
+
         #: The points of the actions. An action counts as run only if it has an effect.
         self.actions = 0
-        marked = [getattr(role.cls, name) for role in roles for name, _ in role.actions]
+        actions = [getattr(role.cls, name) for role in roles for name, _ in role.actions]
         handlers = [getattr(cls, name, None) for cls in self._classes for name in _HANDLERS]
-        self._handlers = self._reachable([*handlers, *marked])
+        self._handlers = self._reachable([*handlers, *actions])
         for function in self._handlers:
-            self._add_function(function, function in marked)
+            self._add_function(function, is_action=function in actions)
         #: The points of all that handlers may run. They do not count if a predicate runs them.
         self.of_handlers = (1 << len(self.points)) - 1
+
         #: The points of the premises of all predicates.
         self.premises = 0
         #: The premises that count for one call only: all, and those of each code object and offset.
@@ -204,152 +254,173 @@ class Coverage:
         self._by_call: dict[tuple[int, int], int] = {}
 
     def _add(self, point: Point) -> int:
+        """Adds a point, and returns its bit."""
+        bit = 1 << len(self.points)
         self.points.append(point)
-        return 1 << len(self.points) - 1
+        return bit
 
     def _names_from(self, roots: list[Any]) -> set[str]:
         """Returns the names in some functions, and in those that they seem to call."""
-        return {name for it in self._reachable(roots) for name in _names(it.__code__)}
+        return {name for function in self._reachable(roots) for name in _names(function.__code__)}
 
     def makes_calls(self, role: RoleClass) -> bool:
         """Returns true if a class has an `async def` that may call a method of a service."""
         if role not in self._callers:
-            own = [inspect.getattr_static(role.cls, name) for name in dir(role.cls)]
-            waits = any(map(inspect.iscoroutinefunction, self._reachable(own)))
-            self._callers[role] = waits and any(it.methods for it in self._roles)
+            members = [inspect.getattr_static(role.cls, name) for name in dir(role.cls)]
+            waits = any(map(inspect.iscoroutinefunction, self._reachable(members)))
+            self._callers[role] = waits and any(callee.methods for callee in self._roles)
         return self._callers[role]
 
     def may_fail(self, function: Any) -> bool:
         """Returns true if a function, or one that it calls, has an assertion or a `raise`."""
-        codes = [it.__code__ for it in self._reachable([function])]
-        operations = (one.opname for code in codes for one, _ in instructions(code))
-        names = (name for code in codes for name in _names(code))
-        return not codes or "RAISE_VARARGS" in operations or any("assert" in it for it in names)
+        reached = self._reachable([function])
+        if not reached:
+            # Its code is not the user's, so nothing is known about it.
+            return True
+
+        for helper in reached:
+            code = helper.__code__
+            if any(instruction.opname == "RAISE_VARARGS" for instruction, _ in instructions(code)):
+                return True
+            # A library may assert for it, as in `numpy.testing.assert_equal`.
+            if any("assert" in name for name in _names(code)):
+                return True
+        return False
 
     def may_catch(self, function: Any) -> bool:
         """Returns true if a function, or one that it calls, may catch an exception."""
-        for definition in (
-            self._definition(helper.__code__) for helper in self._reachable([function])
-        ):
-            if not definition or any(
-                isinstance(part, ast.ExceptHandler | ast.With | ast.Try)
-                for part in ast.walk(definition)
-            ):
+        for helper in self._reachable([function]):
+            definition = self._definition(helper.__code__)
+            if definition is None:
                 return True
+            for node in ast.walk(definition):
+                if isinstance(node, ast.ExceptHandler | ast.With | ast.Try):
+                    return True
         return False
 
     def refuse_always_true(self, predicates: list[Any], in_handlers: bool) -> None:
         """Refuses a condition of a predicate, or an assertion of a handler, that cannot fail."""
-        known = (self._definition, self._classes, self._inspection)
-        for function in self._reachable([*predicates]):
-            Conditions(function, *known).refuse_anywhere()
-        for function in self._handlers if in_handlers else ():
-            Conditions(function, *known).refuse_in_assertions()
+        context = (self._definition, self._classes, self._inspection)
+        for function in self._reachable(predicates):
+            Conditions(function, *context).refuse_anywhere()
+        if in_handlers:
+            for function in self._handlers:
+                Conditions(function, *context).refuse_in_assertions()
 
     def _reachable(self, roots: list[Any]) -> list[types.FunctionType]:
         """Returns the user's functions that `roots` seem to call, in the order of the source."""
+        # A method is looked for in the classes of the processes, and in the user's other classes.
+        # The `sequential` specification is left out, because no handler calls it.
+        bases = {base for cls in self._classes for base in cls.__mro__}
+        sequential = getattr(self._classes[0], "sequential", None)
+        owners = list(self._classes)
+        for cls in self._inspection.classes:
+            if cls not in bases and cls is not sequential:
+                owners.append(cls)
+
         found: dict[types.CodeType, types.FunctionType] = {}
-        helpers = [
-            it
-            for it in self._inspection.classes
-            if not any(it in cls.__mro__ for cls in self._classes)
-        ]
-        while roots:
-            for function in _functions_of(roots.pop()):
+        pending = list(roots)
+        while pending:
+            for function in _functions_of(pending.pop()):
                 code = function.__code__
-                if code in found or not self._inspection.is_own(code.co_filename):
-                    continue
-                found[code], names = function, _names(code)
-                owners = [
-                    *self._classes,
-                    *(
-                        it
-                        for it in helpers
-                        if it is not getattr(self._classes[0], "sequential", None)
-                    ),
-                ]
-                used = [function.__globals__.get(name) for name in names]
-                modules = (vars(it) for it in used if isinstance(it, types.ModuleType))
-                roots += [*used, *(module.get(name) for module in modules for name in names)]
-                roots += [
-                    inspect.getattr_static(cls, name, None) for cls in owners for name in names
-                ]
-                roots += self._overridden(function, names)
-        return sorted(
-            found.values(), key=lambda it: (it.__code__.co_filename, it.__code__.co_firstlineno)
-        )
+                if code not in found and self._inspection.is_own(code.co_filename):
+                    found[code] = function
+                    pending += self._named_by(function, owners)
+
+        codes = sorted(found, key=lambda code: (code.co_filename, code.co_firstlineno))
+        return [found[code] for code in codes]
+
+    def _named_by(self, function: types.FunctionType, owners: list[type]) -> list[Any]:
+        """Returns all that a function's names may mean: as globals, in modules, or in `owners`."""
+        names = _names(function.__code__)
+        global_values = [function.__globals__.get(name) for name in names]
+
+        things = list(global_values)
+        for value in global_values:
+            if isinstance(value, types.ModuleType):
+                things += [vars(value).get(name) for name in names]
+        for cls in owners:
+            things += [inspect.getattr_static(cls, name, None) for name in names]
+        return things + self._overridden(function, names)
 
     def _overridden(self, function: types.FunctionType, names: set[str]) -> list[Any]:
-        """Returns the methods of base classes that a method calls, as by `super()`."""
+        """Returns the methods of base classes that a method calls: `Base.m()` or `super().m()`."""
         methods = []
         for cls in self._classes:
-            methods += [
-                vars(base).get(name)
-                for base in cls.__mro__
-                if base.__name__ in names
-                for name in names
-            ]
-            owner = next(
-                (
-                    it
-                    for it in cls.__mro__
-                    if any(member is function for member in vars(it).values())
-                ),
-                None,
-            )
+            for base in cls.__mro__:
+                if base.__name__ in names:
+                    methods += [vars(base).get(name) for name in names]
+
+            owner = _defining_class(cls, function)
             if owner and "super" in names:
                 methods.append(getattr(super(owner, cls), function.__name__, None))
         return methods
 
     def _definition(self, code: types.CodeType) -> _Definition | None:
         """Returns the syntax tree of a function, if its source can be found."""
-        if (file := code.co_filename) not in self._definitions:
+        file = code.co_filename
+        if file not in self._definitions:
             linecache.checkcache(file)
             try:
                 nodes = list(ast.walk(ast.parse("".join(linecache.getlines(file)))))
             except (SyntaxError, ValueError):
                 nodes = []
-            functions = (it for it in nodes if isinstance(it, _Definition))
             self._definitions[file] = {
-                min([it.lineno, *(mark.lineno for mark in it.decorator_list)]): it
-                for it in functions
+                first_line(node): node for node in nodes if isinstance(node, _Definition)
             }
+
+        # A lambda or a comprehension may begin on the first line of another function.
         definition = self._definitions[file].get(code.co_firstlineno)
-        return definition if definition and definition.name == code.co_name else None
+        if definition and definition.name == code.co_name:
+            return definition
+        return None
 
     def _file(self, code: types.CodeType) -> str:
-        is_file = os.path.isfile(code.co_filename) and "ipykernel" not in code.co_filename
-        return os.path.basename(code.co_filename) if is_file else code.co_name
+        """Returns the name of the file of some code, or in a notebook that of its function."""
+        return os.path.basename(code.co_filename) if _has_file(code) else code.co_name
 
-    def _phrase(self, function: types.FunctionType) -> str:
-        code, definition = function.__code__, self._definition(function.__code__)
+    def _location(self, function: types.FunctionType) -> str:
+        """Returns where the `def` of a function is, as "paxos.py:12" or as "line 12"."""
+        code = function.__code__
+        definition = self._definition(code)
         line = definition.lineno if definition else code.co_firstlineno
-        place = f"line {line}" if self._file(code) == code.co_name else f"{self._file(code)}:{line}"
-        return f"{function.__name__} ({place})"
+        return f"{self._file(code)}:{line}" if _has_file(code) else f"line {line}"
 
     def _add_function(self, function: types.FunctionType, is_action: bool) -> None:
+        """Adds the points of a function that handlers may run, and of its statements."""
         number = len(self.points)
-        entry = self._add(
-            Point("function", ("the action " if is_action else "") + self._phrase(function))
-        )
-        self.actions |= entry if is_action else 0
-        entry |= sum(self._mentions.get(name, 0) for name in self._names_from([function]))
+        phrase = f"{function.__name__} ({self._location(function)})"
+        if is_action:
+            on_entry = self._add(Point("function", f"the action {phrase}"))
+            self.actions |= on_entry
+        else:
+            on_entry = self._add(Point("function", phrase))
+        for name in self._names_from([function]):
+            on_entry |= self._mentions.get(name, 0)
+        self._codes[id(function.__code__)] = _Code(function.__code__, on_entry, {}, False)
+
+        if self._programs.by_name:
+            self._refuse_unawaited(function)
+            self._refuse_active_exception(function)
+
+        # An `async def` runs as its compiled program, which has the positions of the source.
         program = self._programs.of_function(function)
-        self._codes[id(function.__code__)] = _Code(function.__code__, entry, {}, False)
-        self._refuse_unawaited(function)
-        self._refuse_active_exception(function)
-        codes = [program.code if program else function.__code__]
-        for code in codes:
-            codes += [it for it in code.co_consts if isinstance(it, types.CodeType)]
-            if (definition := self._definition(code)) or code is codes[0]:
-                self._add_code(
-                    code, entry, _statements(definition.body if definition else ()), number
-                )
+        outermost = program.code if program else function.__code__
+        for code in _with_nested(outermost):
+            definition = self._definition(code)
+            if definition:
+                self._add_code(code, on_entry, _statements(definition.body), number)
+            elif code is outermost:
+                self._add_code(code, on_entry, (), number)
 
     def _refuse_unawaited(self, function: types.FunctionType) -> None:
         """Refuses a call of an `async def` whose result is dropped, since it would do nothing."""
-        definition = self._definition(function.__code__) if self._programs.by_name else None
-        for parent in ast.walk(definition) if definition else ():
+        definition = self._definition(function.__code__)
+        if definition is None:
+            return
+
+        for parent in ast.walk(definition):
+            # These await the coroutine, or pass it on to something that may.
             if isinstance(parent, ast.Await | ast.Call | ast.Return | ast.Lambda):
                 continue
             for node in ast.iter_child_nodes(parent):
@@ -359,10 +430,11 @@ class Coverage:
                     case ast.Call(
                         ast.Attribute(ast.Name("self") | ast.Call(ast.Name("super")), name)
                     ):
-                        owners = (it for it in self._classes if _has_method(it, function))
-                        targets = [getattr(it, name, None) for it in owners]
+                        owners = [cls for cls in self._classes if _defining_class(cls, function)]
+                        targets = [getattr(cls, name, None) for cls in owners]
                     case _:
                         continue
+
                 if targets and all(map(inspect.iscoroutinefunction, targets)):
                     message = f"{name} is an async def, so this call does nothing."
                     place = (function.__code__.co_filename, node.lineno)
@@ -370,9 +442,12 @@ class Coverage:
 
     def _refuse_active_exception(self, function: types.FunctionType) -> None:
         """Refuses code that reads which exception is being handled, since no state keeps that."""
-        definition = self._definition(function.__code__) if self._programs.by_name else None
-        nodes = list(ast.walk(definition)) if definition else []
-        clauses = (it for it in nodes if isinstance(it, ast.ExceptHandler))
+        definition = self._definition(function.__code__)
+        if definition is None:
+            return
+
+        nodes = list(ast.walk(definition))
+        clauses = (node for node in nodes if isinstance(node, ast.ExceptHandler))
         in_clauses = {node for clause in clauses for node in ast.walk(clause)}
         for node in nodes:
             match node:
@@ -389,17 +464,27 @@ class Coverage:
     def _add_code(
         self, code: types.CodeType, entry: int, statements: Iterable[ast.stmt], function: int | None
     ) -> None:
+        """Lets `trace` follow some code, with a new point for each of these statements.
+
+        `entry` has the points that a call of it covers. `function` is the number of its point.
+        """
+        is_program = "_quorate_saved" in code.co_varnames
         by_offset: dict[int, int] = {}
         needs_opcodes = False
         for statement in statements:
             # The compiler drops some statements, such as a `continue` at the end of its loop.
-            if not (offsets := _offsets(code, statement)):
+            offsets = _offsets(code, statement)
+            if not offsets:
                 continue
+
             bit = self._add(Point("statement", self._file(code), statement.lineno, function))
-            by_offset |= {offset: by_offset.get(offset, 0) | bit for offset in offsets}
-            is_program = "_quorate_saved" in code.co_varnames
-            is_within_line = is_program or not _begins_line(code, offsets[0])
-            needs_opcodes |= hasattr(code, "co_positions") and is_within_line
+            for offset in offsets:
+                by_offset[offset] = by_offset.get(offset, 0) | bit
+
+            # Tracing every instruction is slow, so it is done only where lines do not suffice.
+            if hasattr(code, "co_positions") and (is_program or not _begins_line(code, offsets[0])):
+                needs_opcodes = True
+
         self._codes[id(code)] = _Code(code, entry, by_offset, needs_opcodes)
         if needs_opcodes:
             _ask_for_opcodes()
@@ -408,68 +493,93 @@ class Coverage:
         """Adds the assertions of a predicate that are under a condition. Returns true if any is."""
         function = inspect.unwrap(predicate)
         definition = self._definition(function.__code__) if inspect.isfunction(function) else None
-        body = definition.body if definition else []
-        nested = [it for it in _statements(body) if isinstance(it, ast.Assert) and it not in body]
-        if nested and id(function.__code__) not in self._codes:
-            self._add_code(function.__code__, 0, nested, None)
-        return bool(nested)
+        if definition is None:
+            return False
+
+        guarded = [
+            statement
+            for statement in _statements(definition.body)
+            if isinstance(statement, ast.Assert) and statement not in definition.body
+        ]
+        if guarded and id(function.__code__) not in self._codes:
+            self._add_code(function.__code__, 0, guarded, None)
+        return bool(guarded)
 
     def add_premises(self, name: str, predicate: Any) -> int:
         """Adds a point for each implication of a predicate and of its helpers. Returns those."""
         points = 0
-        functions: list[tuple[Any, bool, _Site | None]] = [(inspect.unwrap(predicate), True, None)]
-        for function, wanted, site in functions:
-            is_own = inspect.isfunction(function)
-            is_own = is_own and self._inspection.is_own(function.__code__.co_filename)
-            definition = self._definition(function.__code__) if is_own else None
-            for found in Reader(definition, wanted).read() if definition else ():
-                if not isinstance(found, Delegation):
-                    point = Point("premise", found.text, predicate=name)
-                    bit = self._add_conclusion(function.__code__, found.conclusion, point)
-                    points |= bit
-                    if site:
-                        self._tie_to_call(bit, *site)
+        # Each function comes with the result that it must have, and perhaps with its one call.
+        queue: list[tuple[Any, bool, _Site | None]] = [(inspect.unwrap(predicate), True, None)]
+        for function, wanted, site in queue:
+            if not inspect.isfunction(function):
+                continue
+            code = function.__code__
+            definition = (
+                self._definition(code) if self._inspection.is_own(code.co_filename) else None
+            )
+            if definition is None:
+                continue
+
+            for found in Reader(definition, wanted).read():
+                if isinstance(found, Delegation):
+                    delegate = self._delegate(function, found)
+                    if delegate and delegate not in queue:
+                        queue.append(delegate)
                     continue
 
-                # If several functions have the name, nothing says which of them is called.
-                owners = (getattr(cls, found.name, None) for cls in self._classes)
-                named = (function.__globals__.get(found.name), *owners)
-                helpers = {thing for thing in named if inspect.isfunction(thing)}
-                if len(helpers) != 1:
-                    continue
-
-                # Each call of `implies` is an implication of its own.
-                helper = helpers.pop()
-                source = self._definition(helper.__code__)
-                own = (function.__code__, found.call) if source and is_connective(source) else None
-                if (helper, found.wanted, own) not in functions:
-                    functions.append((helper, found.wanted, own))
+                point = Point("premise", found.text, predicate=name)
+                bit = self._add_conclusion(code, found.conclusion, point)
+                points |= bit
+                if site:
+                    self._tie_to_call(bit, *site)
         return points
+
+    def _delegate(
+        self, function: types.FunctionType, delegation: Delegation
+    ) -> tuple[Any, bool, _Site | None] | None:
+        """Returns the entry of `add_premises` for a helper that `function` calls, if any."""
+        named = [function.__globals__.get(delegation.name)]
+        named += [getattr(cls, delegation.name, None) for cls in self._classes]
+        helpers = {thing for thing in named if inspect.isfunction(thing)}
+        # If several functions have the name, nothing says which of them is called.
+        if len(helpers) != 1:
+            return None
+        [helper] = helpers
+
+        # Each call of a function such as `implies` is an implication of its own.
+        definition = self._definition(helper.__code__)
+        if definition and is_connective(definition):
+            return helper, delegation.wanted, (function.__code__, delegation.call)
+        return helper, delegation.wanted, None
 
     def _tie_to_call(self, bit: int, caller: types.CodeType, call: ast.expr) -> None:
         """Lets a point of a helper count only if this call has run it."""
         self._of_calls |= bit
         for code in _with_nested(caller):
-            for key in ((id(code), offset) for offset in _offsets(code, call)):
+            for offset in _offsets(code, call):
+                key = (id(code), offset)
                 self._by_call[key] = self._by_call.get(key, 0) | bit
 
     def _add_conclusion(self, outer: types.CodeType, conclusion: ast.AST, point: Point) -> int:
         """Adds a point that is covered if a part of a function runs. Returns its bit, or 0."""
-        codes = _with_nested(outer)
-        loads = [(code, offsets) for code in codes if (offsets := _loads(code, conclusion))]
-        if not loads:
+        # The conclusion may be within a comprehension, which has code of its own.
+        loads = [(code, _loads(code, conclusion)) for code in _with_nested(outer)]
+        if not any(offsets for _, offsets in loads):
             return 0
 
         bit = self._add(point)
         self.premises |= bit
         for code, offsets in loads:
+            if not offsets:
+                continue
             if id(code) not in self._codes:
                 self._add_code(code, 0, (), None)
-            known = self._codes[id(code)]
-            known.by_offset.update(
-                {offset: known.by_offset.get(offset, 0) | bit for offset in offsets}
-            )
-            self._codes[id(code)] = known._replace(needs_opcodes=hasattr(code, "co_positions"))
+
+            traced = self._codes[id(code)]
+            for offset in offsets:
+                traced.by_offset[offset] = traced.by_offset.get(offset, 0) | bit
+            # A conclusion usually begins within a line.
+            self._codes[id(code)] = traced._replace(needs_opcodes=hasattr(code, "co_positions"))
         _ask_for_opcodes()
         return bit
 
@@ -478,32 +588,40 @@ class Coverage:
         return self._add(Point("sensitive", name))
 
     def add_uncalled(self, predicates: list[Any]) -> None:
-        """Adds the methods that neither a handler nor a predicate calls."""
-        others = [
-            getattr(cls, name, None)
-            for cls in self._classes
-            for name in ("lies", "rounds", "messages")
-        ]
-        used = {*self._codes, *(id(it.__code__) for it in self._reachable([*predicates, *others]))}
-        members = (
-            inspect.getattr_static(cls, name)
-            for cls in self._classes
-            for name in dir(cls)
-            if not name.startswith("__")
-        )
-        for method in dict.fromkeys(it for it in members if inspect.isfunction(it)):
+        """Adds a point for each method that neither a handler nor a predicate seems to call."""
+        roots = list(predicates)
+        for cls in self._classes:
+            roots += [getattr(cls, name, None) for name in ("lies", "rounds", "messages")]
+        used = {*self._codes, *(id(function.__code__) for function in self._reachable(roots))}
+
+        for method in self._methods():
             code = method.__code__
             # A design need not call every method of a service that the package ships.
-            is_own = self._inspection.is_own(code.co_filename)
-            if id(code) not in used and is_own and method.__module__ != f"{__package__}.services":
-                may_be_action = takes(method, 1) and hasattr(self._classes[0], "set_timer")
-                hint = "; should it be a @q.action?" if may_be_action else ""
-                text = f"{self._phrase(method)[:-1]}, which nothing calls{hint})"
-                self._codes[id(code)] = _Code(code, self._add(Point("function", text)), {}, False)
+            is_shipped = method.__module__ == f"{__package__}.services"
+            if id(code) in used or is_shipped or not self._inspection.is_own(code.co_filename):
+                continue
+
+            # Only a `Protocol` has actions, and only it has timers.
+            may_be_action = takes(method, 1) and hasattr(self._classes[0], "set_timer")
+            hint = "; should it be a @q.action?" if may_be_action else ""
+            text = f"{method.__name__} ({self._location(method)}, which nothing calls{hint})"
+            self._codes[id(code)] = _Code(code, self._add(Point("function", text)), {}, False)
+
+    def _methods(self) -> list[types.FunctionType]:
+        """Returns the plain methods of all classes, each once, without the special ones."""
+        methods = []
+        for cls in self._classes:
+            for name in dir(cls):
+                if name.startswith("__"):
+                    continue
+                member = inspect.getattr_static(cls, name)
+                if inspect.isfunction(member) and member not in methods:
+                    methods.append(member)
+        return methods
 
     def watch_exceptions(self, predicates: list[Any]) -> None:
         """Lets `trace` see the exceptions of those parts of predicates that have no points."""
-        for function in self._reachable([*predicates]):
+        for function in self._reachable(predicates):
             for code in _with_nested(function.__code__):
                 self._codes.setdefault(id(code), _Code(code, 0, {}, False))
 
@@ -523,35 +641,46 @@ class Coverage:
 
     def _expects(self, frame: types.FrameType, error: BaseException) -> bool:
         """Returns true if a function names the class of an error, alone or in a global tuple."""
-        names = {*frame.f_code.co_names}
-        if isinstance(error, AssertionError) and (definition := self._definition(frame.f_code)):
-            # `raise AssertionError` is an assertion like any other.
+        names = set(frame.f_code.co_names)
+        definition = self._definition(frame.f_code) if isinstance(error, AssertionError) else None
+        if definition:
+            # `raise AssertionError` is an assertion like any other, so that mention is left out.
             nodes = list(ast.walk(definition))
-            raised = {
-                part
-                for statement in nodes
-                if isinstance(statement, ast.Raise)
-                for part in ast.walk(statement)
-            }
+            raises = [node for node in nodes if isinstance(node, ast.Raise)]
+            raised = {part for statement in raises for part in ast.walk(statement)}
             names = {node.id for node in nodes if isinstance(node, ast.Name) and node not in raised}
 
+        listed = []
+        for name in names:
+            value = frame.f_globals.get(name)
+            if type(value) is tuple:
+                listed += [member for member in value if isinstance(member, type)]
+
+        # A base as broad as `Exception` does not show that this error was expected.
         kinds = [kind for kind in type(error).__mro__ if issubclass(kind, _BUGS)]
-        tuples = (thing for thing in map(frame.f_globals.get, names) if type(thing) is tuple)
-        listed = [part for group in tuples for part in group if isinstance(part, type)]
         return any(kind.__name__ in names or kind in listed for kind in kinds)
 
     def trace(
         self, work: Callable[..., Any], *arguments: Any, mistakes: Mistakes | None = None
     ) -> tuple[Any, int]:
-        """Returns the result of a call, and the points that it has run. Fills in `mistakes`."""
-        codes, covered = self._codes, 0
+        """Returns the result of `work(*arguments)`, and the points that it has run.
+
+        If `mistakes` is given, it gets the bugs that were raised, also those that were caught. The
+        two inner functions run for every call and every line, so they must stay short.
+        """
+        codes = self._codes
+        covered = 0
 
         def on_call(frame: Any, event: str, argument: Any) -> Any:
             nonlocal covered
-            if (code := codes.get(id(frame.f_code))) is None:
+            code = codes.get(id(frame.f_code))
+            if code is None:
                 return None
             covered |= code.on_entry
-            points_at, counted = code.by_offset.get, -1
+            points_at = code.by_offset.get
+
+            # All points count, except the premises that belong to other calls of this function.
+            counted = -1
             if self._of_calls:
                 site = id(frame.f_back.f_code), frame.f_back.f_lasti
                 counted = ~self._of_calls | self._by_call.get(site, 0)
@@ -564,7 +693,8 @@ class Coverage:
                 return frame.f_trace
 
             # Python 3.13 reports opcodes only if the frame has its function already.
-            frame.f_trace, frame.f_trace_opcodes = on_instruction, code.needs_opcodes
+            frame.f_trace = on_instruction
+            frame.f_trace_opcodes = code.needs_opcodes
             return frame.f_trace
 
         usual = sys.gettrace()
@@ -577,5 +707,5 @@ class Coverage:
 
 
 def as_bytes(points: int) -> bytes:
-    """Returns a set of points as the extension reads it."""
+    """Returns a set of points as the extension reads it: in little-endian 64-bit words."""
     return points.to_bytes((points.bit_length() + 63) // 64 * 8, "little")

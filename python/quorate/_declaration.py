@@ -1,4 +1,18 @@
-"""Reads and checks what a class declares."""
+"""Reads what a class declares, such as its faults and its links, and refuses what does not fit.
+
+Terms:
+
+- The *members* are the n processes of the checked class. A *role* is a set of processes of another
+  class, declared with `q.role`. A `RoleClass` describes either.
+- A *design* is a class with roles or a size of its own. By default it solves no named problem,
+  and its predicates say what is required.
+- An *assumption* is a rule of the model, such as FIFO links. After a proof, a check tests whether
+  the proof also holds without it, unless the class says that it relies on it.
+- In *grading*, an assignment overrides the declarations, so that a solution cannot choose an
+  easier model for itself.
+
+To *refuse* a class is to raise `ProtocolError`.
+"""
 
 from __future__ import annotations
 
@@ -7,13 +21,12 @@ import enum
 import inspect
 import itertools
 import re
-import traceback
 from collections.abc import Iterator, Sequence
 from string import ascii_uppercase
 from typing import Any
 
 from . import _core
-from ._api import Base, Protocol, Rounds, Service, line_of_attribute
+from ._api import TIMER_MS_MAX, Base, Protocol, Rounds, Service, line_of_attribute
 from ._continuations import Programs
 from ._coverage import Coverage
 from ._errors import Cancelled, Error, Place, ProtocolError, QuestionError
@@ -41,6 +54,9 @@ ASSUMPTIONS = (
     "no-repeated-requests",
 )
 
+#: The names of built-in settings, of the parameters of predicates, and of inherited members.
+_RESERVED = {"each", "repeat_requests", "processes", "messages", "outputs", *dir(Base)}
+
 #: The handlers, each with its parameters after `self`.
 _ROUNDS = {"rounds": "", "start": "value", "send": "round", "receive": "round, inbox"}
 _PROTOCOL = {"start": "", "on_input": "value", "on_message": "sender, message", "on_timer": "name"}
@@ -56,49 +72,83 @@ class Declaration:
         if not isinstance(cls, type) or not issubclass(cls, Rounds | Protocol):
             raise QuestionError(f"{cls!r} is no subclass of quorate.Rounds or quorate.Protocol")
         self.cls: Any = cls
-        self.name, self._overrides = name, overrides or {}
+        self.name = name
+        self._overrides = overrides or {}
         self.title = (cls.__doc__ or "a Python class").strip().partition("\n")[0]
-        self.in_rounds, self.is_graded = issubclass(cls, Rounds), bool(overrides)
+        self.in_rounds = issubclass(cls, Rounds)
+        self.only_counts = issubclass(cls, ThresholdRounds)
+        self.is_graded = bool(overrides)
+
+        # First comes what the class attributes say.
         self._read_roles()
-        self._read_declarations()
+        self._read_problem()
+        self._read_model()
+        self._read_promises()
         self._read_faults()
         self._name_roles()
         for role in (self.members, *self.roles):
+            self._check_construction(role.cls)
             self._check_handlers(role)
-        self.only_counts = issubclass(cls, ThresholdRounds)
         if self.only_counts:
             check_class(cls, self.problem)
+
+        # Then comes what the code does.
         self.inspection = Inspection(*self.classes)
         self.programs = Programs(() if self.in_rounds else self.inspection.coroutines)
+        self.has_services = any(issubclass(role_class, Service) for role_class in self.classes)
         #: Whether a handler may wait, or a method may be called.
-        self.has_services = any(issubclass(it, Service) for it in self.classes)
         self.has_tasks = self.has_services or bool(self.programs.by_name)
         self.codec = new_codec(thing for thing, _ in self.inspection.shared.values())
         self.orders = Orders(self.codec, self.inspection.needs_exact_types)
-        self.is_signed = not self.inspection.attributes.keys().isdisjoint(("sign", "countersign"))
+        self.is_signed = self._mentions_any(("sign", "countersign"))
         self.has_own_lies = callable(getattr(cls, "lies", None))
         self.sends_to_each = self.in_rounds and takes(cls.send, 3)
+
+        # The remaining declarations need the codec, or the results of the inspection.
         self._read_durable()
         self._read_defaults()
+        self._read_switches()
         self._read_assumptions()
         if not self.is_graded:
             refuse_ignored_declarations(self)
-        has_ballots = not self.inspection.attributes.keys().isdisjoint(_NEW_BALLOTS)
-        # Whether an action is enabled depends on attributes that no step may have read.
-        may_have_parts = has_ballots and not (self.roles or self.members.actions or self.has_tasks)
-        may_have_parts &= not self.inspection.may_bypass_tracing
         #: The attributes by which a proof for all ballots may divide a process into parts.
-        self.variables = sorted({*self.inspection.assigned, *self.durable_names}) * may_have_parts
+        self.variables = self._separable_variables()
         self.coverage = Coverage(
             [self.members, *self.roles], self.inspection, self.durable_names, self.programs
         )
-        #: Whether links are FIFO, by the class or by the question.
+
+        #: Whether links are FIFO, by the class or by an option.
         self.is_fifo = self.fifo
+        #: Whether an engine has asked for the messages of a traitor.
         self.has_lied = False
         #: The traceback of each exception of a handler, by its text in a verdict.
         self.tracebacks: dict[str, str] = {}
 
+    def _mentions_any(self, attributes: Sequence[str]) -> bool:
+        return any(name in self.inspection.attributes for name in attributes)
+
+    def _separable_variables(self) -> list[str]:
+        """Returns the attributes, or none if steps cannot say reliably which of them they use.
+
+        A proof for all ballots may search independent parts of a process apart, such as its
+        proposer and its acceptor. Without variables it keeps the process whole, which is sound.
+        """
+        if not self._mentions_any(_NEW_BALLOTS) or self.inspection.may_bypass_tracing:
+            return []
+        # Whether an action is enabled depends on attributes that no step may have read. Tasks
+        # keep their state past the tracing, and the classes of roles are not traced at all.
+        if self.roles or self.members.actions or self.has_tasks:
+            return []
+        return sorted({*self.inspection.assigned, *self.durable_names})
+
+    def _author(self) -> Any:
+        """Returns the class that may choose rules of the model. In grading it is the teacher's."""
+        if self.is_graded:
+            return self._overrides.get("properties", Protocol)
+        return self.cls
+
     def _declared(self, name: str, options: Sequence[Any]) -> Any:
+        """Returns a declaration, which must be one of `options`. The first is the default."""
         value = self._overrides.get(name, getattr(self.cls, name, options[0]))
         if value not in options:
             known = ", ".join(map(repr, options))
@@ -107,169 +157,238 @@ class Declaration:
         return value
 
     def _read_roles(self) -> None:
-        self.members, (self.roles, self.constants) = RoleClass(self.cls), read_roles(self.cls)
-        self.classes = [self.cls, *(it.cls for it in self.roles)]
-        self.parameters = {key: it for key, it in self.constants.items() if type(it) is Parameter}
-        self.parameter_texts = [(key, list(it.values)) for key, it in self.parameters.items()]
-        for name in self.constants.keys() & {
-            "each",
-            "repeat_requests",
-            "processes",
-            "messages",
-            "outputs",
-            *dir(Base),
-        }:
-            raise ProtocolError(f"A parameter or a role cannot be called {name}. Rename it.")
+        """Reads the members, the roles and the parameters."""
+        self.members = RoleClass(self.cls)
+        self.roles, self.constants = read_roles(self.cls)
+        self.classes = [self.cls, *(role.cls for role in self.roles)]
+
+        self.parameters: dict[str, Parameter] = {}
+        self.parameter_texts: list[tuple[str, list[str]]] = []
+        for name, constant in self.constants.items():
+            if name in _RESERVED:
+                raise ProtocolError(f"A parameter or a role cannot be called {name}. Rename it.")
+            if type(constant) is Parameter:
+                self.parameters[name] = constant
+                self.parameter_texts.append((name, list(constant.values)))
+
         if self.in_rounds and (self.roles or self.members.actions):
             raise ProtocolError("Roles and actions need a subclass of quorate.Protocol.")
 
     def _read_faults(self) -> None:
-        """Reads how the group and each role fail."""
+        """Reads how many of the members and of each role may fail, and whether they restart."""
+        # It is 0 if the class leaves n to the check.
         n = self.members.count
-        if type(n) is not int or not 0 <= n <= 2000 or "n" in self._size() and not n:
+        if type(n) is not int or not 0 <= n <= 2000 or ("n" in self._size() and n == 0):
             raise ProtocolError(f"The n of {self.cls.__name__} can be 1 to 2000, and not {n!r}.")
+
+        # Some process must stay correct, but it may be in a role. By default one member may fail,
+        # if the resilience bound allows that.
         most = n if self.roles else max(n - 1, 0)
         tolerated = most if self.resilience == 1 else (n - 1) // self.resilience
-        self.members.read_faults(self.faults, min(1, max(tolerated, 0)), most)
+        usual_f = 1 if tolerated > 0 else 0
+        self.members.read_faults(self.faults, usual_f, most)
+
         for role in self.roles:
-            own = role.cls.faults if "faults" in written(role.cls) else None
-            if own not in (None, "none", "crash"):
+            stated = role.cls.faults if "faults" in written(role.cls) else None
+            if stated not in (None, "none", "crash"):
                 message = f"{role.cls.__name__} is a role, which can only crash."
                 place = line_of_attribute(role.cls, "faults")
                 raise ProtocolError(f'{message} Write faults = "crash" or "none".', place)
-            role.read_faults(own or "crash", int(own == "crash"), role.count)
+
+            # A role crashes for good only if it says so.
+            usual_f = 1 if stated == "crash" else 0
+            role.read_faults(stated or "crash", usual_f, role.count)
             if (role.f or role.restarts) and self.faults not in ("none", "crash"):
                 message = f"Beside {self.faults} faults, the role {role.name} cannot crash."
                 raise ProtocolError(f'{message} Write faults = "none" in {role.cls.__name__}.')
 
     def _name_roles(self) -> None:
-        """Gives a role another name if its own could be taken for an id, or for that of another."""
+        """Makes the names of processes, such as client0, unambiguous in scripts and reports.
+
+        A role is renamed to roleA, roleB, ... if its name could be taken for an id such as p0, or
+        for a process of another role.
+        """
         taken = {"p"}
         for role, letter in zip((self.members, *self.roles), itertools.cycle(ascii_uppercase)):
-            stem, is_numbered = role.singular.rstrip("0123456789"), role.is_group or role.count > 1
-            if role.count and (
-                not stem[:1].isalpha() or stem in taken or is_numbered and stem != role.singular
-            ):
-                role.singular = stem = f"role{letter}"
+            stem = role.singular.rstrip("0123456789")
+            is_numbered = role.is_group or role.count > 1
+            # The first process of a class S3 would be s30.
+            blurs_number = is_numbered and stem != role.singular
+            is_ambiguous = not stem[:1].isalpha() or stem in taken or blurs_number
+            if role.count and is_ambiguous:
+                stem = f"role{letter}"
+                role.singular = stem
             taken.add(stem)
 
     def _size(self) -> Any:
+        """Returns the keywords of the class statement, such as `n=3`."""
         return getattr(self.cls, "_quorate_size", {})
 
-    def _read_declarations(self) -> None:
+    def _read_problem(self) -> None:
+        """Reads which problem the class solves, and whether its processes get inputs."""
         problem = self._declared("problem", [*PROBLEMS, *ALIASES])
         is_design = self.roles or "n" in self._size() or issubclass(self.cls, Service)
         if is_design and "problem" not in {*written(self.cls), *self._overrides}:
             problem = None
         self.problem: str = ALIASES.get(problem, problem)
+
         sequential = None if self.is_graded else getattr(self.cls, "sequential", None)
         if sequential is not None:
             if not isinstance(sequential, type) or problem not in (None, Base.problem):
                 raise ProtocolError("Set sequential to a class, and leave out problem.")
             self.problem = "linearizable-object"
+
+        #: Whether the user's code says what is required, by predicates or by `sequential`.
         self.has_own_problem = self.problem in ("unspecified", "linearizable-object")
         if self.roles and not self.has_own_problem:
             raise ProtocolError(f"The problem {problem} has no roles. Write problem = None.")
-        has_handler = any(it.has_inputs for it in (self.members, *self.roles))
-        self.has_inputs = PROBLEMS[self.problem].has_inputs and has_handler
-        self.has_many_inputs = PROBLEMS[self.problem].has_many_inputs and has_handler
         if self.in_rounds and not PROBLEMS[self.problem].in_rounds:
             raise ProtocolError(f"The problem {self.problem} needs a subclass of quorate.Protocol.")
+
+        has_on_input = any(role.has_inputs for role in (self.members, *self.roles))
+        self.has_inputs = PROBLEMS[self.problem].has_inputs and has_on_input
+        self.has_many_inputs = PROBLEMS[self.problem].has_many_inputs and has_on_input
+
+    def _read_model(self) -> None:
+        """Reads the kind of faults, the timing, the links and the resilience bound."""
         self.faults = self._declared("faults", _FAULTS)
-        self.timing, self.links, self.fifo = "synchronous", "reliable", False
-        if not self.in_rounds:
+        if self.in_rounds:
+            self.timing = "synchronous"
+            self.links = "reliable"
+            self.fifo = False
+        else:
             self.timing = self._declared("timing", ("asynchronous", "partial", "synchronous"))
             self.links = self._declared("links", ("reliable", "strong", "lossy", "tcp"))
             self.fifo = bool(self._declared("fifo", (False, True))) or self.links == "tcp"
-        author = self._overrides.get("properties", Protocol) if self.is_graded else self.cls
-        self.recovery_ms = getattr(author, "recovery_ms", 1000)
-        if type(self.recovery_ms) is not int or not 0 < self.recovery_ms <= 86_400_000:
+
+        self.recovery_ms = getattr(self._author(), "recovery_ms", 1000)
+        if type(self.recovery_ms) is not int or not 0 < self.recovery_ms <= TIMER_MS_MAX:
             raise ProtocolError(f"{self.cls.__name__}.recovery_ms must be an int, at most a day.")
+
         bound = self._overrides.get("bound", self.cls.bound)
         matched = re.fullmatch(r"n *> *([1-9]\d?)? *f", str(bound))
         if not matched:
             raise ProtocolError(f'{self.cls.__name__}.bound cannot be {bound!r}. Write "n > 3f".')
+        #: The k of the bound n > kf.
         self.resilience = int(matched[1] or 1)
-        promises = self._overrides.get("promises", self.cls.promises)
-        usual = default_promises(self.problem, self.faults, self.in_rounds)
-        self.promises = listed_names(promises) if promises is not None else usual
 
-    def _read_assumptions(self) -> None:
-        """Reads the rules of the model that a class chooses. In grading, the assignment does."""
-        author = self._overrides.get("properties", Protocol) if self.is_graded else self.cls
+    def _read_promises(self) -> None:
+        """Reads the names of the requirements that are checked."""
+        promises = self._overrides.get("promises", self.cls.promises)
+        if promises is None:
+            self.promises = default_promises(self.problem, self.faults, self.in_rounds)
+        else:
+            self.promises = listed_names(promises)
+
+    def _read_switches(self) -> None:
+        """Reads the rules of the model that a class can turn on, such as `repeat_requests`."""
+        author = self._author()
         for name in ("queue_self_messages", "optional_requests", "repeat_requests"):
-            if not isinstance(value := getattr(author, name, False), bool):
+            value = getattr(author, name, False)
+            if not isinstance(value, bool):
                 message = f"{author.__name__}.{name} can be True or False, not {value!r}."
                 raise ProtocolError(message, line_of_attribute(author, name))
             setattr(self, name, value)
 
+        # A plain `on_input` can also outlast its step, through a task that it spawns.
         roles = (self.members, *self.roles)
         for role in roles:
             if role.has_inputs and not role.has_waiting_requests:
                 role.has_waiting_requests = self.inspection.may_start_task(role.cls.on_input)
         self.has_waiting_requests = any(role.has_waiting_requests for role in roles)
+
         if getattr(author, "repeat_requests", False) and not self.has_waiting_requests:
             message = "repeat_requests has no effect, because no on_input waits or spawns a task."
             place = line_of_attribute(author, "repeat_requests")
             raise ProtocolError(f"{message} Remove it.", place)
 
-        offered = [name for role in roles for name in _guarantees_of(role)]
-        names = _assumed_by(author, [*ASSUMPTIONS, *offered])
-        self._read_guarantees(names)
+    def _read_assumptions(self) -> None:
+        """Reads the assumptions that a class relies on, and that a check therefore leaves alone."""
+        author = self._author()
+        offered = [name for role in (self.members, *self.roles) for name in _guarantees_of(role)]
+        assumed = _assumed_by(author, [*ASSUMPTIONS, *offered])
+        self._read_guarantees(assumed)
 
-        names += ["no-duplicates"] if "links" in written(author) else []
-        names += ["fifo"] if "fifo" in written(author) else []
-        names += ["no-repeated-requests"] if "repeat_requests" in written(author) else []
-        #: The indices of the rules that a check does not doubt.
-        self.assumes = [at for at, it in enumerate(ASSUMPTIONS) if it in names or self.is_graded]
+        # A class that states one of these declarations has chosen that part of its model.
+        stated = written(author)
+        if "links" in stated:
+            assumed.append("no-duplicates")
+        if "fifo" in stated:
+            assumed.append("fifo")
+        if "repeat_requests" in stated:
+            assumed.append("no-repeated-requests")
+
+        # A solution is graded in the model of its assignment, and in no other.
+        if self.is_graded:
+            assumed = list(ASSUMPTIONS)
+        #: The indices of the assumptions that a check does not test.
+        self.assumes = [index for index, name in enumerate(ASSUMPTIONS) if name in assumed]
 
     def _read_guarantees(self, assumed: list[str]) -> None:
-        """Gives each service the guarantees that the design has `assumed`, or its own class."""
+        """Turns on those guarantees of each service that the design or the service assumes."""
         #: The clauses for the verdict.
         self.guarantees: list[str] = []
         for role in (self.members, *self.roles):
             offered = _guarantees_of(role)
-            # A rule of the model holds for all processes, so a role can only repeat the design's.
-            has_own = not role.is_group and "assumes" in written(role.cls)
-            own = _assumed_by(role.cls, [*offered, *assumed]) if has_own else []
-            role.guarantees = {*assumed, *own} & offered.keys()
-            self.guarantees += [offered[rule].format(role.name) for rule in sorted(role.guarantees)]
+            names = set(assumed)
+            if not role.is_group and "assumes" in written(role.cls):
+                # A rule of the model holds for all processes, so a role can only repeat one.
+                names.update(_assumed_by(role.cls, [*offered, *assumed]))
 
-    def _check_handlers(self, role: RoleClass) -> None:
-        cls = role.cls
+            role.guarantees = names & offered.keys()
+            for name in sorted(role.guarantees):
+                self.guarantees.append(offered[name].format(role.name))
+
+    def _check_construction(self, cls: Any) -> None:
+        """Refuses a class that `object.__new__` and a `__dict__` would not rebuild faithfully."""
         for base in cls.__mro__:
-            own = set() if base in (*Service.__mro__, Rounds) else vars(base).keys()
-            if "__new__" in own:
+            if base in (*Service.__mro__, Rounds):
+                continue
+            if "__new__" in vars(base):
                 message = "__new__ is never called. Set the attributes in __init__() or start()."
                 raise ProtocolError(message, self.head("__new__"))
-            if "__slots__" in own and vars(base)["__slots__"]:
-                raise ProtocolError(
-                    f"Attributes in {base.__name__}.__slots__ would be lost. Remove it."
-                )
+            if vars(base).get("__slots__"):
+                message = f"Attributes in {base.__name__}.__slots__ would be lost. Remove it."
+                raise ProtocolError(message)
+
         if not takes(cls.__init__, 1):
             message = "__init__ gets no arguments. It can read self.me, self.n and self.f."
             raise ProtocolError(message, self.head("__init__"))
-        optional = {"on_timer"} | ({"on_input", "on_message"} if self.has_own_problem else set())
-        optional |= set() if PROBLEMS[self.problem].has_inputs else {"on_input"}
+
+    def _check_handlers(self, role: RoleClass) -> None:
+        """Refuses a handler or an action that is missing, or that cannot be called as it is."""
+        cls = role.cls
+        optional = {"on_timer"}
+        if self.has_own_problem:
+            optional |= {"on_input", "on_message"}
+        if not PROBLEMS[self.problem].has_inputs:
+            optional.add("on_input")
+
         handlers = dict(_ROUNDS if self.in_rounds else _PROTOCOL)
         if self.has_own_problem and role.has_inputs and not role.takes_value:
             handlers["on_input"] = ""
-        for name, parameters in [*handlers.items(), *((name, "") for name, _ in role.actions)]:
-            handler, count = getattr(cls, name, None), len(parameters.split()) + 1
-            wanted = f"def {name}({', '.join(filter(None, ['self', parameters]))})"
+        actions = [(name, "") for name, _ in role.actions]
+
+        for name, parameters in [*handlers.items(), *actions]:
+            handler = getattr(cls, name, None)
             if handler is None and name in optional:
                 continue
+
+            wanted = f"def {name}(self, {parameters})" if parameters else f"def {name}(self)"
             if not callable(handler):
                 raise ProtocolError(f"{cls.__name__} lacks a handler. Write {wanted}.")
-            if not (takes(handler, count) or name == "send" and takes(handler, 3)):
-                raise ProtocolError(
-                    f"{name} has the wrong parameters. Write {wanted}.", head(handler)
-                )
+            sends_to_each = name == "send" and takes(handler, 3)
+            if not takes(handler, len(parameters.split()) + 1) and not sends_to_each:
+                message = f"{name} has the wrong parameters. Write {wanted}."
+                raise ProtocolError(message, head(handler))
             refuse_coroutine(handler, head(handler), may_wait=not self.in_rounds)
+
         for name in role.methods:
-            refuse_coroutine(getattr(cls, name), head(getattr(cls, name)), may_wait=True)
+            method = getattr(cls, name)
+            refuse_coroutine(method, head(method), may_wait=True)
 
     def _read_durable(self) -> None:
+        """Freezes the first values of the durable attributes, which are the initial disk."""
         if self.members.first_values and self.in_rounds:
             raise ProtocolError(
                 "In rounds no process restarts. Use an ordinary attribute, not durable."
@@ -283,45 +402,61 @@ class Declaration:
             raise ProtocolError(f"A durable attribute holds {error.what}. {error.advice}") from None
 
     def _read_defaults(self) -> None:
-        """Finds the class attributes that are first values, as `leads = False` is.
+        """Finds the class attributes that serve as first values, as `leads = False` does.
 
-        Without a copy, a process that has set one back to that value would be in another state.
+        Each process gets them as attributes of its own at boot. Otherwise a process that has set
+        one back to its first value would be in another state than one that has never set it.
         """
-        for role in () if self.in_rounds else (self.members, *self.roles):
+        if self.in_rounds:
+            return
+
+        for role in (self.members, *self.roles):
             for name in self.inspection.assigned & written(role.cls):
                 value = inspect.getattr_static(role.cls, name)
                 if isinstance(value, int | float | str | tuple | frozenset | enum.Enum | None):
+                    # A value that no state can hold stays in the class.
                     with contextlib.suppress(Unfreezable, _core.Aliased):
                         self.codec.freeze(value, True)
                         role.defaults[name] = value
 
     def head(self, method: str) -> Place:
-        """Returns the first line of a method, in the first class that has it."""
-        methods = (getattr(cls, method) for cls in self.classes if hasattr(cls, method))
-        return head(next(methods, print), self.name)
+        """Returns the first line of a method, in the first class that has it, or else line 0."""
+        for cls in self.classes:
+            if hasattr(cls, method):
+                return head(getattr(cls, method), self.name)
+        return self.name, 0
 
     def function_at(self, place: Place) -> str | None:
-        """Returns the method that contains a line."""
-        heads = [(self.head(name), name) for name in dir(self.cls) if not name.startswith("__")]
-        before = [(head, name) for head, name in heads if head[0] == place[0] and head <= place]
-        return max(before)[1] if before else None
+        """Returns the name of the last method that begins at or before a line, in its file."""
+        file, line = place
+        earlier = []
+        for name in dir(self.cls):
+            if name.startswith("__"):
+                continue
+            method_file, first_line = self.head(name)
+            if method_file == file and first_line <= line:
+                earlier.append((first_line, name))
+        return max(earlier)[1] if earlier else None
 
     @contextlib.contextmanager
     def refusing_exceptions(self, method: str) -> Iterator[None]:
-        """Turns an exception of code that is no handler into a `ProtocolError`."""
+        """Turns an exception of the user's `method` into a `ProtocolError`.
+
+        It is for code that is no handler, such as a predicate. An exception there is a mistake in
+        the specification, and not a run of the protocol that could be shown.
+        """
         try:
             yield
         except (Error, Cancelled):
             raise
         except BaseException as error:
-            frames = traceback.extract_tb(error.__traceback__)
-            own = [
-                (it.filename, it.lineno or 0)
-                for it in frames
-                if self.inspection.is_own(it.filename)
-            ]
+            frames = self.inspection.user_frames(error)
+            if frames:
+                place = (frames[-1].filename, frames[-1].lineno or 0)
+            else:
+                place = self.head(method)
             message = f"{method} raised {type(error).__name__}: {error}"
-            raise ProtocolError(message, own[-1] if own else self.head(method)) from error
+            raise ProtocolError(message, place) from error
 
 
 def head(function: Any, file: str = "") -> Place:
@@ -331,33 +466,42 @@ def head(function: Any, file: str = "") -> Place:
 
 
 def _guarantees_of(role: RoleClass) -> dict[str, str]:
+    """Returns the guarantees of a shipped service, each with its clause for the verdict."""
     return dict(getattr(role.cls, "_quorate_guarantees", {}))
 
 
 def _assumed_by(cls: type, known: list[str]) -> list[str]:
-    """Returns the names in the `assumes` of a class, or raises `ProtocolError` for another."""
+    """Returns the names in the `assumes` of a class, or refuses one that is not `known`."""
     given = getattr(cls, "assumes", ())
     names = listed_names(given if isinstance(given, str | list | tuple) else [given])
     for name in names:
-        if name not in known:
-            message = f"{cls.__name__}.assumes cannot have {name!r}."
-            if name in ASSUMPTIONS:
-                advice = "That rule holds for the whole design, so write it in the checked class."
-            else:
-                advice = f"It can have {', '.join(map(repr, dict.fromkeys(known))) or 'nothing'}."
-            raise ProtocolError(f"{message} {advice}", line_of_attribute(cls, "assumes"))
+        if name in known:
+            continue
+
+        message = f"{cls.__name__}.assumes cannot have {name!r}."
+        if name in ASSUMPTIONS:
+            advice = "That rule holds for the whole design, so write it in the checked class."
+        else:
+            choices = ", ".join(map(repr, dict.fromkeys(known)))
+            advice = f"It can have {choices or 'nothing'}."
+        raise ProtocolError(f"{message} {advice}", line_of_attribute(cls, "assumes"))
     return names
 
 
 def listed_names(names: Any) -> list[str]:
-    return names.replace(",", " ").split() if isinstance(names, str) else list(map(str, names))
+    """Reads a sequence of names, or one string in which commas or spaces separate them."""
+    if isinstance(names, str):
+        return names.replace(",", " ").split()
+    return [str(name) for name in names]
 
 
 def refuse_coroutine(function: Any, place: Place, may_wait: bool = False) -> None:
-    """Refuses a generator, and an `async def` unless it `may_wait`."""
+    """Refuses a function whose body a call would not run.
+
+    That is a generator, and also an `async def` unless it `may_wait`.
+    """
     is_generator = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
-    if is_generator or inspect.iscoroutinefunction(function) and not may_wait:
+    if is_generator or (inspect.iscoroutinefunction(function) and not may_wait):
         words = "yield" if may_wait else "yield and async"
-        raise ProtocolError(
-            f"{function.__name__} would never run. Write it without {words}.", place
-        )
+        message = f"{function.__name__} would never run. Write it without {words}."
+        raise ProtocolError(message, place)

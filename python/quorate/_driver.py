@@ -1,4 +1,20 @@
-"""Runs one step of a Python class: thaws the state, calls the handler, and freezes the result."""
+"""Runs one step of a Python class for the engines, and checks that its result can be trusted.
+
+The engines, written in Rust, keep states and messages *frozen*: as immutable trees. A *step*
+*thaws* a state into a new Python object, calls one handler on it, and freezes the object again.
+The engines cache the result, so it must depend on nothing but the `Call`. Where that fails, the
+class is *refused* with a `ProtocolError`. An exception of a handler is different: it is a result,
+and violates the requirement `no-exception`.
+
+Besides its `Result`, a step reports:
+
+- its *reads*: whether it has looked at `self.me`, and at which parts of its inbox;
+- its *points*: the functions and statements that it has run, as bits (`_coverage.py`);
+- its *footprint*: the attributes that it has read, and those that it has set, as bits.
+
+A frozen set or dict has no order, so a handler that iterates over one is run in several orders.
+Their results must have a *join*: one result that stands for all of them (`_order.py`).
+"""
 
 from __future__ import annotations
 
@@ -26,6 +42,9 @@ from ._tasks import COUNTER, INCARNATION, REPEATED, Request, is_pending, unfreez
 #: The number of steps that are kept, to be run once more after the question.
 AUDITED_MAX = 200
 
+#: Once that many are kept, one step in so many replaces an older one.
+AUDIT_INTERVAL = 64
+
 #: The coverage and the footprint of a call that runs no handler.
 _UNTRACED = b"", (0, 0)
 
@@ -45,17 +64,22 @@ class Driver(Handlers):
         model: Sequence[Any] = (),
     ) -> None:
         super().__init__(subject, n, f, values, last, oracle, settings or {}, model)
+        #: The result of `rounds()`. It is 0 without rounds, and in a proof for all sizes.
         self.rounds = self._count_rounds() if subject.in_rounds and not oracle else 0
         self._last = last or self.rounds
+        #: The type of the lies to each class, once a traitor has needed it.
         self._message_types: dict[type, MessageType] = {}
+        #: A sample of the steps so far, and the number of all.
         self._audited: list[tuple[Call, Result]] = []
         self._steps = 0
 
     def _count_rounds(self) -> int:
+        """Returns the number of rounds, on which all processes must agree."""
         counts = []
         for me in range(self.n):
             with self.subject.refusing_exceptions("rounds"):
                 counts.append(self.blank(Step(self, "rounds", me, ())).rounds())
+
         count = counts[0]
         if type(count) is not int or not 0 < count < 65535 or counts.count(count) < self.n:
             message = (
@@ -65,57 +89,73 @@ class Driver(Handlers):
         return count
 
     def step(self, *arguments: Any) -> tuple[Any, ...]:
-        """Returns the `Result` of a `Call`, what it has read, its coverage and its footprint."""
+        """Takes the fields of a `Call`. Returns those of a `Result`, reads, points and footprint.
+
+        `steps.rs` calls it, also for three services that are no handlers of a process.
+        """
         call = Call(*arguments)
         if call.handler == "lies":
             return *self._lies(call), *_UNTRACED
         if call.handler == "compare":
-            with self.subject.refusing_exceptions("sequential"):
-                expected, actual = self.codec.thaw(call.arguments)
-                return (
-                    call.state,
-                    self.codec.freeze(bool(expected == actual)),
-                    [],
-                    None,
-                    0,
-                    *_UNTRACED,
-                )
+            return call.state, self._compare(call), [], None, 0, *_UNTRACED
         if call.handler == "operation":
             place = self.subject.head("sequential")
             effects = self.subject.orders.call(self._operate, call.arguments, place)
             return call.state, effects, [], None, 0, *_UNTRACED
+
+        # Whether a timeout is a mere retry is known only after it has run, so it is tried as one.
         if call.handler == "on_timer" and self.merges_retries:
             retry = call._replace(is_retry=True)
-            call = retry if self.only_repeats_calls(call, self._in_every_order(retry)[0]) else call
+            if self.only_repeats_calls(call, self._in_every_order(retry)[0]):
+                call = retry
+
         result, reads, points, footprint = self._in_every_order(call)
+
         self._steps += 1
         if len(self._audited) < AUDITED_MAX:
             self._audited.append((call, result))
-        elif self._steps % 64 == 0:
-            self._audited[self._steps // 64 % AUDITED_MAX] = (call, result)
-        if call.handler == "start" and not self.subject.coverage.recovers:
-            points &= ~self.subject.coverage.mentions
-        elif call.handler == "action" and result[0] == call.state and not result[1].parts():
-            points &= ~(self.subject.coverage.mentions | self.subject.coverage.actions)
+        elif self._steps % AUDIT_INTERVAL == 0:
+            self._audited[self._steps // AUDIT_INTERVAL % AUDITED_MAX] = (call, result)
+
+        # A boot that only sets first values, and an action that does nothing, must not make an
+        # attribute or that action look exercised.
+        coverage = self.subject.coverage
+        if call.handler == "start" and not coverage.recovers:
+            points &= ~coverage.mentions
+        elif call.handler == "action":
+            state, effects, _, _ = result
+            if state == call.state and not effects.parts():
+                points &= ~(coverage.mentions | coverage.actions)
         return *result, reads, as_bytes(points), footprint
 
+    def _compare(self, call: Call) -> _core.Frozen:
+        """Returns, frozen, whether two results of an operation are equal by Python's `==`."""
+        with self.subject.refusing_exceptions("sequential"):
+            expected, actual = self.codec.thaw(call.arguments)
+            return self.codec.freeze(bool(expected == actual))
+
     def only_repeats_calls(self, call: Call, result: Result) -> bool:
-        """Returns true for a timeout after which the same calls are made in the same state.
+        """Returns true for a timeout after which the same remote calls are made in the same state.
 
-        Both attempts then have one number, so that a loop of retries has finitely many states on
-        links that repeat. Under asynchrony, to accept a reply to the first is the same as not to
-        have timed out.
+        Both attempts then get one number, so that a loop of retries has finitely many states on
+        links that duplicate. That adds no run: under asynchrony, accepting a reply to the first
+        attempt is the same as not having timed out.
         """
+        if call.handler != "on_timer" or not self.merges_retries:
+            return False
 
-        def is_call(kind: str, *operands: Any) -> bool:
-            return kind == "set_timer" or kind == "send" and type(operands[1]) is Request
+        # The retry itself marks its calls as repeated, so that attribute is not compared.
+        state, effects, _, _ = result
+        before = {**attributes_of(self.codec, call.state), REPEATED: None}
+        after = {**attributes_of(self.codec, state), REPEATED: None}
+        if before != after:
+            return False
 
-        def others(state: _core.Frozen) -> dict[str, Any]:
-            return {**attributes_of(self.codec, state), REPEATED: None}
-
-        is_timeout = call.handler == "on_timer" and self.merges_retries
-        is_same = is_timeout and others(result[0]) == others(call.state)
-        return is_same and all(is_call(*it) for it in self.codec.thaw(result[1]))
+        for kind, *operands in self.codec.thaw(effects):
+            is_request = kind == "send" and type(operands[1]) is Request
+            if not is_request and kind != "set_timer":
+                return False
+        return True
 
     def lines(self, *arguments: Any) -> str:
         """Returns the lines of code with which a `Call` has its effects. `steps.rs` calls it."""
@@ -123,57 +163,85 @@ class Driver(Handlers):
             return _diagnosis.effective_lines(self, Call(*arguments))
 
     def _operate(self, thawed: Any) -> _core.Frozen:
-        """Returns the sequential object after an operation, and the result."""
-        method, arguments, thing = thawed
+        """Applies an operation to the user's `sequential` specification, for linearizability.
+
+        Returns the frozen pair of the object afterwards and the operation's result.
+        """
+        method, arguments, instance = thawed
         with self.subject.refusing_exceptions(method):
-            thing = self.subject.cls.sequential() if thing is None else thing
-            result = getattr(thing, method)(*arguments)
-            frozen = self.codec.freeze((self.codec.freeze(thing, True), result))
+            if instance is None:
+                instance = self.subject.cls.sequential()
+            result = getattr(instance, method)(*arguments)
+            frozen = self.codec.freeze((self.codec.freeze(instance, True), result))
         self.subject.inspection.check_shared(method)
         return frozen
 
     def _in_every_order(self, call: Call) -> tuple[Result, int, int, tuple[int, int]]:
-        subject, reads, points, footprint = self.subject, 0, 0, (0, 0)
+        """Runs a handler in the orders of the sets and dicts that it iterates over.
+
+        Returns the join of the results, and the unions of the reads, points and footprints.
+        """
+        subject = self.subject
+        reads = points = variables_read = variables_set = 0
 
         def run(thawed: Any) -> Result:
-            nonlocal reads, points, footprint
+            nonlocal reads, points, variables_read, variables_set
+            attributes, arguments = thawed
             step = Step(self, call.handler, call.me, call.choices)
-            result = self.run(call, self.process(thawed[0], step, self.traced), thawed[1])
+            result = self.run(call, self.process(attributes, step, self.traced), arguments)
             subject.inspection.check_shared(call.handler)
+
             reads |= step.reads
             points |= step.points
-            footprint = footprint[0] | step.variables_read, footprint[1] | step.variables_set
+            variables_read |= step.variables_read
+            variables_set |= step.variables_set
             return result
 
-        def join(one: Result, other: Result, is_exact: bool) -> Result:
+        def join(first: Result, second: Result, is_exact: bool) -> Result:
             nonlocal reads
-            if one[1] != other[1] and not subject.in_rounds:
-                # A process handles its messages to itself in order.
+            if first[1] != second[1] and not subject.in_rounds:
+                # The network may reorder messages, but a process handles those to itself in
+                # order. So these must agree, and which ones they are depends on who it is.
                 reads |= READS_ME
-                own = (self._sent_to(call.me, it[1]) for it in (one, other))
-                if not all(map(_core.Frozen.join, *own)):
+                in_first = self._sent_to(call.me, first[1])
+                in_second = self._sent_to(call.me, second[1])
+                if not all(map(_core.Frozen.join, in_first, in_second)):
                     raise Different
-            return self.join(one, other, is_exact)
+            return self.join(first, second, is_exact)
 
         frozen = self.codec.freeze((call.state, call.arguments))
         trials = Trials(subject.orders, run, frozen, join)
-        return trials.result(lambda: subject.head(call.handler)), reads, points, footprint
+        result = trials.result(lambda: subject.head(call.handler))
+        return result, reads, points, (variables_read, variables_set)
 
     def _sent_to(self, process: int, effects: _core.Frozen) -> list[_core.Frozen]:
-        heads = (["broadcast"], ["send", process])
-        parts = map(_core.Frozen.parts, effects.parts())
-        return [message for *head, message in parts if list(map(self.codec.thaw, head)) in heads]
+        """Returns the messages for one process among some effects, in the order of sending."""
+        messages = []
+        for effect in effects.parts():
+            *head, last = effect.parts()
+            if list(map(self.codec.thaw, head)) in (["broadcast"], ["send", process]):
+                messages.append(last)
+        return messages
 
     def run(self, call: Call, process: Any, arguments: Any, is_plain: bool = False) -> Result:
-        """Calls a handler once. A process that `is_plain` is never copied, and may have aliases."""
-        step, freeze = process._quorate, self.codec.freeze
-        # A broad `except` is a fair way to drop the malformed messages of a traitor.
-        is_design = self.subject.has_own_problem and self.subject.faults != "byzantine"
-        is_strict = self.subject.has_tasks or is_design and not self.subject.is_graded
+        """Calls a handler once. If that raises an exception, the state stays as it was.
+
+        A process that `is_plain` lives through a whole run (`_plain.py`). It is never copied, so
+        it may hold one object twice.
+        """
+        subject = self.subject
+        step = process._quorate
+        freeze = self.codec.freeze
+
+        # An `except` that hides a typing error makes a design do less, and so look safer. But a
+        # broad `except` is a fair way to drop the malformed messages of a traitor.
+        is_design = subject.has_own_problem and subject.faults != "byzantine"
+        is_strict = subject.has_tasks or (is_design and not subject.is_graded)
         mistakes: Mistakes | None = {} if is_strict and not is_plain else None
+
         try:
             with hiding_numbers():
-                _, step.points = self.subject.coverage.trace(
+                _, step.points = subject.coverage.trace(
                     self.invoke, call, process, arguments, mistakes=mistakes
                 )
         except (ProtocolError, Cancelled):
@@ -182,36 +250,55 @@ class Driver(Handlers):
             if step.refusal:
                 raise step.refusal from None
             return call.state, freeze(()), step.draws, self._describe(error)
+
+        # The handler has returned, but it may have caught a refusal or a bug on the way.
         if step.refusal:
             raise step.refusal
         attributes = object.__getattribute__(process, "__dict__")
-        for mistake, place in (mistakes or {}).items():
-            if place and not is_pending(mistake, attributes):
-                raise _diagnosis.hidden_mistake(mistake, place)
+        if mistakes:
+            for mistake, place in mistakes.items():
+                if place and not is_pending(mistake, attributes):
+                    raise _diagnosis.hidden_mistake(mistake, place)
+
         try:
             state = freeze(Record(attributes), not is_plain)
         except (Unfreezable, _core.Aliased, _core.TooDeep) as error:
-            of_task = unfreezable_variable(self.codec, self.subject.programs, attributes)
+            of_task = unfreezable_variable(self.codec, subject.programs, attributes)
             raise of_task or _diagnosis.unfreezable_state(self, call, attributes, error) from None
-        if (
-            call.handler == "send"
-            and self.subject.only_counts
-            and call.state.join(state) != call.state
-        ):
-            raise _diagnosis.changed_by_send(self, call)
+
+        self._check_state(call, step, attributes, state)
+        return state, freeze(tuple(step.effects)), step.draws, None
+
+    def _check_state(
+        self, call: Call, step: Step, attributes: dict[str, Any], state: _core.Frozen
+    ) -> None:
+        """Refuses a change that the engines would lose, or that would leave nothing to search."""
+        # The automaton of a `ThresholdRounds` changes its state only in `receive`.
+        if call.handler == "send" and self.subject.only_counts:
+            if call.state.join(state) != call.state:
+                raise _diagnosis.changed_by_send(self, call)
+
         if call.handler == "start" and self._last and not self.subject.in_rounds:
             self._check_first_round(attributes.get("round"))
+
+        # `self.others` is a new list each time, so a change lasts only if an attribute keeps it.
         for others in step.lists_of_others:
-            is_kept = any(others is attribute for attribute in attributes.values())
-            if not is_kept and others != [it for it in self.processes[: self.n] if it != call.me]:
+            if any(others is attribute for attribute in attributes.values()):
+                continue
+            if others != [process for process in self.processes[: self.n] if process != call.me]:
                 raise _diagnosis.changed_others(self, call)
+
+        # A write to the disk can set an attribute, but cannot remove one.
         for name in self.roles[call.me].first_values:
             if name not in attributes:
                 place = self.subject.inspection.attributes.get(name, [None])[0]
                 raise ProtocolError(f"self.{name} is durable, so it cannot be deleted.", place)
-        return state, freeze(tuple(step.effects)), step.draws, None
 
     def _check_first_round(self, round: Any) -> None:
+        """Refuses a first `self.round` beyond the bound, since a proof would then be vacuous.
+
+        A durable round is exempt, because `start` also runs after a restart.
+        """
         is_first = "round" not in self.subject.durable_names
         if is_first and isinstance(round, int) and round > self.last:
             message = (
@@ -221,61 +308,79 @@ class Driver(Handlers):
 
     def _describe(self, error: BaseException) -> str:
         """Returns an exception in one line, which is the same in every run, and keeps its stack."""
-        extracted = traceback.extract_tb(error.__traceback__)
-        frames = [frame for frame in extracted if self.subject.inspection.is_own(frame.filename)]
+        frames = self.subject.inspection.user_frames(error)
         summary = "".join(traceback.format_exception_only(error)).strip()
+
+        # Memory addresses differ from run to run, and a replay must give the same text.
         text = re.sub(r" at 0x[0-9a-fA-F]+", "", " ".join(summary.split()))[:200]
         if frames:
             text += f" (in {frames[-1].name}, line {frames[-1].lineno})"
+
         if text not in self.subject.tracebacks:
             stack = "".join(traceback.format_list(frames)).replace(os.getcwd() + os.sep, "")
             self.subject.tracebacks[text] = f"Traceback (most recent call last):\n{stack}{summary}"
         return text
 
     def _lies(self, call: Call) -> tuple[Any, ...]:
+        """Returns a `Result` whose effects are the set of a traitor's messages, and the reads."""
         lies = functools.partial(self._list_lies, call)
+        # The user's `lies()` may depend on the order of a set in what the traitors have received.
         if self.subject.has_own_lies:
             return self.subject.orders.call(lies, call.arguments, self.subject.head("lies"))
         return lies(self.codec.thaw(call.arguments))
 
     def _list_lies(self, call: Call, thawed: Any) -> tuple[Any, ...]:
+        """Does the work of `_lies`, with the user's `lies()` or else from the type of messages."""
         to, traitors, received = thawed
-        subject, step = self.subject, Step(self, "lies", call.me, ())
+        subject = self.subject
+        step = Step(self, "lies", call.me, ())
         if subject.has_services:
             message = "Traitors cannot make or answer calls. Write the protocol with messages."
             raise ProtocolError(message, subject.head("start"))
+
         if subject.has_own_lies:
-            given = {"round": call.round, "to": to, "received": list(received or ())}
-            with subject.refusing_exceptions("lies"):
-                lies = subject.cls.lies
-                names = list(inspect.signature(lies).parameters)[1:]
-                arguments = map(given.get, names if given.keys() >= {*names} else ("round", "to"))
-                messages = list(lies(self.blank(step), *arguments))
+            messages = self._call_lies(step, call.round, to, received)
             step.reads = READS_ME
         else:
             with subject.refusing_exceptions("send" if subject.in_rounds else "on_message"):
+                # `to` is `None` if all receivers have the same class.
                 message_type = self._type_of_messages(self.classes[to or 0])
                 messages = message_type.lies(traitors or (), received) if message_type else []
         subject.has_lied = True
-        messages = [it for it in messages if it is not None or not subject.in_rounds]
+
+        # In rounds `None` means silence, which the engines try anyway.
+        if subject.in_rounds:
+            messages = [message for message in messages if message is not None]
         frozen = {step.freeze("lie", message, subject.head("lies")) for message in messages}
         return call.state, self.codec.freeze(frozen), [], None, step.reads
 
+    def _call_lies(self, step: Step, round: int, to: Any, received: Any) -> list[Any]:
+        """Calls the user's `lies()`, with arguments by name, or else with `round` and `to`."""
+        available = {"round": round, "to": to, "received": list(received or ())}
+        with self.subject.refusing_exceptions("lies"):
+            lies = self.subject.cls.lies
+            names = list(inspect.signature(lies).parameters)[1:]
+            if not set(names) <= available.keys():
+                names = ["round", "to"]
+            return list(lies(self.blank(step), *(available[name] for name in names)))
+
     def _type_of_messages(self, receiver: type) -> MessageType | None:
+        """Returns the annotated type of the messages to a class, or `None` if it takes none."""
         handler = getattr(receiver, "send" if self.subject.in_rounds else "on_message", None)
         if handler and receiver not in self._message_types:
             self._message_types[receiver] = MessageType(handler, self, self.subject.is_graded)
         return self._message_types.get(receiver)
 
     def audit(self, is_violated: bool) -> None:
-        """Checks what a verdict rests on, after the question.
-
-        Some steps are run again, in reverse order, to find state that is hidden anywhere. The type
-        of the lies must hold all that correct processes send.
-        """
+        """Tests two things that a verdict rests on, after the check. Raises `ProtocolError`."""
+        # Handlers must be functions of their calls. If they keep state anywhere else, running
+        # some steps again in another order is likely to give other results.
         for call, result in reversed(self._audited):
             if self._in_every_order(call)[0] != result:
                 raise _diagnosis.nondeterministic(self, call)
+
+        # A traitor must be able to send all that a correct process sends, or a proof would miss
+        # attacks. A counterexample stands even if the type of the lies is too narrow.
         for receiver, message_type in self._message_types.items():
             for message in map(self.codec.thaw, sorted(self._sent[receiver])):
                 message_type.check_attributes(message)
@@ -283,11 +388,16 @@ class Driver(Handlers):
                     message_type.check_sent(message)
 
     def refuse_growth(self, name: str, what: str, count: int) -> None:
+        """Raises `growth_error`. `steps.rs` calls it for an attribute that seems unbounded."""
         raise growth_error(self.subject, name, what, count)
 
 
 def growth_error(subject: Declaration, name: str, what: str, count: int) -> ProtocolError:
-    """Returns the error for an attribute that makes the number of states infinite."""
+    """Returns the error for an attribute that makes the number of states infinite.
+
+    It has had `count` of `what`, which is "values" or "parts". A name in parentheses is one that
+    the package keeps for handlers that wait (`_tasks.py`).
+    """
     if name == COUNTER:
         cause = "On links that repeat, each call has a new number"
         return ProtocolError(f"{cause}, and there are {count:,} so far. Bound the calls.")
@@ -297,6 +407,8 @@ def growth_error(subject: Declaration, name: str, what: str, count: int) -> Prot
     if name.startswith("("):
         cause = f"The handlers that wait have {count:,} {what} so far."
         return ProtocolError(f"{cause} Bound their number and their variables, or the timeouts.")
+
+    # A line outside `start` is more likely to be the one that makes the attribute grow.
     places: list[Place] = subject.inspection.attributes.get(name, [])
     later = [place for place in places if subject.function_at(place) != "start"]
     options = "rounds=" if name == "round" else "max_timeouts="

@@ -1,4 +1,11 @@
-"""Asks the engines on a thread of their own, while this thread shows progress and takes Ctrl-C."""
+"""Runs a check on a worker thread, while the calling thread shows progress and handles Ctrl-C.
+
+The engines are written in Rust, and call the user's handlers from their own threads. Python
+delivers Ctrl-C only to its main thread, and only while that runs Python code. So the main thread
+must not be the one that waits inside Rust.
+
+A *subject* is a user's class that has been read and validated (`_subject.py`).
+"""
 
 from __future__ import annotations
 
@@ -19,18 +26,23 @@ from ._verdict import Verdict
 T = TypeVar("T")
 
 _STACK_BYTES = 64 << 20
+
+#: The extension knows only the latest check, so checks take turns.
 _one_at_a_time = threading.Lock()
+
+#: The modules through which the engines call the user's code.
 _CALLERS = tuple(f"{__package__}.{name}" for name in ("_automaton", "_driver", "_subject"))
 
 
 def _is_in_handler(frame: FrameType | None) -> bool:
+    """Returns true if a stack shows that an engine has called into Python."""
     while frame and frame.f_globals.get("__name__") not in _CALLERS:
         frame = frame.f_back
     return frame is not None
 
 
 def _cancel_handlers() -> Place | None:
-    """Raises `Cancelled` in each thread that is in a handler. Returns the line of one."""
+    """Raises `Cancelled` in each thread that is in a handler. Returns the line of one of them."""
     import ctypes
 
     place = None
@@ -44,8 +56,9 @@ def _cancel_handlers() -> Place | None:
 
 
 def refuse_endless(why: str) -> None:
-    """Raises an error with the line of a handler that still runs. `class.rs` calls it."""
-    if place := _cancel_handlers():
+    """Raises an error with the line of a handler that still runs, if any. `class.rs` calls it."""
+    place = _cancel_handlers()
+    if place:
         advice = "A handler must end: to wait, return, and go on when the next message comes."
         raise UnfinishedError(f"{why}. {advice}", place)
 
@@ -56,7 +69,9 @@ class _ProgressLine:
     def __init__(self) -> None:
         is_terminal = sys.stderr is not None and sys.stderr.isatty()
         self.is_watched = is_terminal or "ipykernel" in sys.modules
-        self.started, self.width = time.monotonic(), 0
+        self.started = time.monotonic()
+        #: The length of the line that is on the screen.
+        self.width = 0
 
     def show(self, text: str) -> None:
         seconds = time.monotonic() - self.started
@@ -64,29 +79,37 @@ class _ProgressLine:
             self.write(f"{text} [{seconds:.0f} s]")
 
     def write(self, line: str) -> None:
+        """Overwrites the line on the screen. An empty `line` erases it."""
         if line or self.width:
             print(f"\r{line:{self.width}}", end="" if line else "\r", file=sys.stderr, flush=True)
         self.width = len(line)
 
 
 def supervise(work: Callable[[], T], engine: _core.Engine) -> T:
-    """Does `work` on another thread, and stops it on Ctrl-C."""
+    """Does `work` on another thread, and returns its result or raises its exception.
+
+    If this thread is interrupted meanwhile, as by Ctrl-C, it stops the engine first.
+    """
+    # The outer check holds the lock, so the inner one would wait for ever.
     if _is_in_handler(sys._getframe()):
-        raise QuestionError("a handler cannot ask a question itself")
-    outcome: list[Any] = []
+        raise QuestionError("a handler cannot start a check itself")
+
+    results: list[T] = []
+    errors: list[BaseException] = []
     done = threading.Event()
 
     def target() -> None:
         try:
-            outcome.extend((work(), None))
+            results.append(work())
         except BaseException as error:
-            outcome.extend((None, error))
+            errors.append(error)
         done.set()
 
     with _one_at_a_time:
-        usual = threading.stack_size(_STACK_BYTES)
+        usual_stack_size = threading.stack_size(_STACK_BYTES)
         threading.Thread(target=target, daemon=True).start()
-        threading.stack_size(usual)
+        threading.stack_size(usual_stack_size)
+
         line = _ProgressLine()
         try:
             while not done.wait(0.1):
@@ -94,15 +117,21 @@ def supervise(work: Callable[[], T], engine: _core.Engine) -> T:
         finally:
             line.write("")
             if not done.is_set():
-                engine.stop()
-                for _ in range(30):
-                    if done.wait(0.1):
-                        break
-                    _cancel_handlers()
-    result, error = outcome
-    if error is not None:
-        raise error
-    return result  # type: ignore[no-any-return]
+                _interrupt(engine, done)
+
+    if errors:
+        raise errors[0]
+    return results[0]
+
+
+def _interrupt(engine: _core.Engine, done: threading.Event) -> None:
+    """Stops an engine, and waits for at most three seconds until its thread is `done`."""
+    engine.stop()
+    for _ in range(30):
+        if done.wait(0.1):
+            return
+        # The engine sees the stop only between handlers, and one of them may be in a loop.
+        _cancel_handlers()
 
 
 @dataclasses.dataclass
@@ -118,28 +147,45 @@ class Output:
     verbose: bool = False
 
     def take(self, keywords: Mapping[str, Any]) -> dict[str, Any]:
-        """Takes its own keywords, and returns the others that have a value."""
-        given = {key: it for key, it in keywords.items() if it not in (None, [], ())}
-        vars(self).update({key: given.pop(key) for key in vars(self) if key in given})
-        return given
+        """Stores the keywords that are fields of this class, and returns the remaining ones.
+
+        A keyword that is `None` or an empty sequence counts as left out.
+        """
+        remaining = {}
+        for key, value in keywords.items():
+            if value in (None, [], ()):
+                continue
+            if key in vars(self):
+                setattr(self, key, value)
+            else:
+                remaining[key] = value
+        return remaining
 
 
 def _word(value: Any) -> str:
-    return "-" if value is None else str(int(value) if isinstance(value, bool) else value)
+    """Spells an item of a list or a table as the command line does: `None` is "-", `True` is 1."""
+    if value is None:
+        return "-"
+    if isinstance(value, bool):
+        return str(int(value))
+    return str(value)
 
 
 def _as_json(key: str, value: Any) -> Any:
-    """Returns the value of a keyword as a scenario would have it."""
+    """Returns the value of a keyword as a scenario file would have it."""
     if isinstance(value, bool):
         return value
     if isinstance(value, Mapping):
-        return {name: _word(it) for name, it in value.items()}
+        return {name: _word(item) for name, item in value.items()}
     if isinstance(value, list | tuple):
-        return list(map(_word, value))
-    return f"{value}s" if key == "budget" and isinstance(value, int | float) else str(value)
+        return [_word(item) for item in value]
+    if key == "budget" and isinstance(value, int | float):
+        return f"{value}s"
+    return str(value)
 
 
 def verdict_of(subject: Subject | None, work: Callable[[_core.Engine], dict[str, Any]]) -> Verdict:
+    """Does `work` on an engine that knows `subject` beside the built-in protocols."""
     engine = _core.Engine(subject)
     forms = supervise(lambda: work(engine), engine)
     return Verdict(**forms, traceback=subject.traceback if subject else None)
@@ -148,8 +194,15 @@ def verdict_of(subject: Subject | None, work: Callable[[_core.Engine], dict[str,
 def ask(
     method: str, protocol: Subject | str, keywords: Mapping[str, Any], as_commands: bool = False
 ) -> Verdict:
-    """Answers a question about a class, or about a protocol or scenario of the catalogue."""
-    subject, name = (None, protocol) if isinstance(protocol, str) else (protocol, protocol.name)
+    """Does a "check", "sweep" or "run" of a class, or of a built-in protocol or scenario."""
+    if isinstance(protocol, str):
+        subject = None
+        name = protocol
+    else:
+        subject = protocol
+        name = protocol.name
+
     output = Output(as_commands)
-    keys = json.dumps({key: _as_json(key, it) for key, it in output.take(keywords).items()})
-    return verdict_of(subject, lambda engine: engine.ask(method, name, keys, output))
+    options = output.take(keywords)
+    encoded = json.dumps({key: _as_json(key, value) for key, value in options.items()})
+    return verdict_of(subject, lambda engine: engine.ask(method, name, encoded, output))

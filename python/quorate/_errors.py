@@ -1,4 +1,8 @@
-"""The exceptions of the package. A violated requirement is a verdict, and no exception."""
+"""The exceptions of the package, and the search for the line of the user's code that is at fault.
+
+A violated requirement is not an exception: it is reported in a verdict. An exception means that
+there is no verdict, for example because an option is invalid.
+"""
 
 from __future__ import annotations
 
@@ -24,10 +28,12 @@ def is_library(file: str) -> bool:
 
 
 def innermost_place(frame: FrameType | None) -> Place | None:
-    """Returns the innermost line of the user's code on a stack."""
+    """Returns the innermost line of the user's code on a stack, or `None` if it has none."""
     while frame is not None and is_library(frame.f_code.co_filename):
         frame = frame.f_back
-    return frame and (frame.f_code.co_filename, frame.f_lineno or frame.f_code.co_firstlineno)
+    if frame is None:
+        return None
+    return frame.f_code.co_filename, frame.f_lineno or frame.f_code.co_firstlineno
 
 
 def caller() -> Place | None:
@@ -86,10 +92,10 @@ class UnfinishedError(ProtocolError):
 
 
 def from_core(code: int, text: str) -> Error:
-    """Returns the exception for a failure of the engines."""
+    """Returns the exception for a failure of the engines, by its exit code. Rust calls it."""
     kinds: dict[int, type[Error]] = {2: QuestionError, 3: FileError, 20: UnfinishedError}
     return kinds.get(code, InternalError)(text)
 
 
 class Cancelled(BaseException):
-    """Raised inside a handler that must end now."""
+    """Raised inside a handler that must end now. `except Exception` does not catch it."""

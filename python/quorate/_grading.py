@@ -1,6 +1,12 @@
-"""Grades solutions of an assignment, each in a process of its own with limits of time and memory.
+"""Grades the solutions of an assignment, and writes the tables and the students' reports.
 
-That protects against accidents. It is no sandbox: a solution can do all that its user may do.
+An *assignment* is a TOML file with tests and points, and a *solution* is a student's Python file.
+Each solution is graded by a *worker*: a process of its own, with limits of time and memory
+(`_grading_worker.py`). That protects against accidents. It is no sandbox: a solution can do all
+that its user may do.
+
+A solution is *refused* if Quorate cannot check it as it is written. It may still be right, so it
+gets no score at all, and not 0 points.
 """
 
 from __future__ import annotations
@@ -31,11 +37,16 @@ _FASTER = "A process should stop sending when it is done, and forget what it wil
 #: A solution that sleeps is ended after this multiple of its CPU time.
 WALL_CLOCK_FACTOR = 3
 
+#: The exit codes of a worker that has been ended by SIGKILL or SIGXCPU, and by SIGABRT.
+_OUT_OF_TIME = (-9, -24)
+_ABORTED = -6
+
 
 @dataclasses.dataclass(frozen=True)
 class TestResult:
     """The result of one test. If it has failed, `report` and `svg` show the shortest run."""
 
+    # Without this, pytest would take the class for a test because of its name.
     __test__ = False
 
     name: str
@@ -49,7 +60,9 @@ class TestResult:
     @property
     def points(self) -> float | None:
         """The points, or `None` if the solution is refused."""
-        return None if self.refused else self.max_points if self.passed else 0
+        if self.refused:
+            return None
+        return self.max_points if self.passed else 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -71,32 +84,38 @@ class Grade:
 
     @property
     def max_points(self) -> float:
+        """The points of a solution that passes every test."""
         return sum(test.max_points for test in self.tests)
 
     @property
     def first_failure(self) -> TestResult | None:
-        """The first refusal, or else the first test that has failed."""
-        failures = (it for it in self.tests if not it.passed and it.refused == self.refused)
-        return next(failures, None)
+        """The first refusal, or else the first test that has failed, or else `None`."""
+        failures = [test for test in self.tests if not test.passed]
+        refusals = [test for test in failures if test.refused]
+        return next(iter(refusals or failures), None)
 
     def gradescope(self) -> dict[str, Any]:
         """Returns the content of Gradescope's `results.json`. What is refused has no score."""
-        tests = [
-            {
+        tests = []
+        for test in self.tests:
+            entry = {
                 "name": test.name,
-                **({} if test.refused else {"score": test.points}),
+                "score": test.points,
                 "max_score": test.max_points,
                 "status": "passed" if test.passed else "failed",
                 "output": test.report,
                 "output_format": "text",
             }
-            for test in self.tests
-        ]
+            if test.refused:
+                del entry["score"]
+            tests.append(entry)
+
         if self.refused:
             return {"output": _summary(self), "tests": tests}
         return {"score": self.points, "tests": tests}
 
 
+#: The workers that have not ended, so that Ctrl-C can end them.
 _running: set[Any] = set()
 
 
@@ -110,46 +129,70 @@ def _kill(process: Any) -> None:
 
 
 def _run_worker(path: StrPath, assignment: Assignment, solution: Path) -> tuple[list[Any], str]:
-    """Returns the lines that the worker has written, and why there may be too few."""
-    import subprocess
-
+    """Returns the result of each test that the worker has finished, and why some may be missing."""
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
-        work, results = Path(folder, "work"), Path(folder, "results")
+        # The solution is copied into an empty folder, so that it cannot import another student's.
+        work = Path(folder, "work")
         work.mkdir()
+        # A report repeats this name in a command, where a leading dash would make it an option.
         name = f"{solution.stem.lstrip('-') or 'solution'}.py"
         try:
             shutil.copyfile(solution, work / name)
         except OSError as error:
             return [], f"{solution} cannot be read: {error.strerror or error}"
-        # The solution's folder is not on the path when the package is imported.
-        start = "import sys; del sys.path[0]; import quorate._grading_worker as it; it.main()"
-        command = [sys.executable, "-c", start, os.path.abspath(path), name, str(results)]
-        silent = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.DEVNULL)
-        environment = {**os.environ, "PYTHONHASHSEED": "0"}
-        process = subprocess.Popen(
-            command, cwd=work, env=environment, start_new_session=True, **silent
-        )  # type: ignore[call-overload]
-        _running.add(process)
-        try:
-            process.wait(assignment.seconds * WALL_CLOCK_FACTOR)
-        except subprocess.TimeoutExpired:
-            pass
-        finally:
-            _kill(process)
-            code = process.wait()
-            _running.discard(process)
-        lines = []
+
+        results_file = Path(folder, "results")
+        arguments = [os.path.abspath(path), name, str(results_file)]
+        code = _wait_for_worker(arguments, work, assignment.seconds * WALL_CLOCK_FACTOR)
+
+        # The file may be missing, or may end within a line.
+        results = []
         with contextlib.suppress(OSError, ValueError):
-            for line in results.read_text(encoding="utf-8").splitlines():
-                lines.append(dict(json.loads(line)))
-    if code in (-9, -24):
-        return lines, f"out of time: the solution has used its {assignment.seconds:g} s\n{_FASTER}"
-    if code == -6:
-        return lines, f"out of memory, or aborted: the solution has {assignment.megabytes} MB"
-    return lines, f"the solution has ended the process, with exit code {code}"
+            for line in results_file.read_text(encoding="utf-8").splitlines():
+                results.append(dict(json.loads(line)))
+
+    if code in _OUT_OF_TIME:
+        return (
+            results,
+            f"out of time: the solution has used its {assignment.seconds:g} s\n{_FASTER}",
+        )
+    if code == _ABORTED:
+        return results, f"out of memory, or aborted: the solution has {assignment.megabytes} MB"
+    return results, f"the solution has ended the process, with exit code {code}"
+
+
+def _wait_for_worker(arguments: list[str], folder: Path, seconds: float) -> int:
+    """Runs a worker in a folder, kills it after some time, and returns its exit code."""
+    import subprocess
+
+    # The solution's folder is not on the path when the package is imported.
+    start = "import sys; del sys.path[0]; from quorate._grading_worker import main; main()"
+    process = subprocess.Popen(
+        [sys.executable, "-c", start, *arguments],
+        cwd=folder,
+        # Points must not depend on the order of a set of strings.
+        env={**os.environ, "PYTHONHASHSEED": "0"},
+        start_new_session=True,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+    )
+    _running.add(process)
+
+    try:
+        process.wait(seconds)
+    except subprocess.TimeoutExpired:
+        pass
+    finally:
+        _kill(process)
+        code = process.wait()
+        _running.discard(process)
+    return code
 
 
 class _IdleInRounds(Rounds):
+    """A solution in rounds that does nothing, on which an assignment is tried."""
+
     def rounds(self) -> int:
         return 1
 
@@ -164,6 +207,8 @@ class _IdleInRounds(Rounds):
 
 
 class _Idle(Protocol):
+    """A solution with messages that does nothing, on which an assignment is tried."""
+
     def on_input(self, value: Any) -> None:
         pass
 
@@ -176,6 +221,7 @@ def _read_and_try(path: StrPath) -> Assignment:
     assignment = read_assignment(path)
     idle = assignment.properties or (_IdleInRounds if assignment.in_rounds else _Idle)
     for test in assignment.tests:
+        # Only the options are being validated, so the search need not finish.
         overrides, options = assignment.question({**test.options, "budget": "1ms"})
         try:
             subject = Subject(idle, "it", overrides)
@@ -187,28 +233,43 @@ def _read_and_try(path: StrPath) -> Assignment:
 
 
 def grade(assignment: StrPath, solution: StrPath) -> Grade:
-    """Grades one Python file. Nothing that the solution does by accident raises an exception here.
+    """Grades the Python file `solution` by the tests in the TOML file `assignment`.
 
-    Raises `FileError` if the assignment is invalid.
+    For example, `q.grade("assignment.toml", "flood.py").points`. The result has one `TestResult`
+    for each test. Raises `FileError` if the assignment is invalid. Nothing that the solution does
+    by accident raises an exception here: if it crashes or runs out of time, it fails the remaining
+    tests.
     """
     return _grade(assignment, _read_and_try(assignment), solution)
 
 
-def _grade(assignment: StrPath, read: Assignment, solution: StrPath) -> Grade:
-    lines, reason = _run_worker(assignment, read, Path(solution))
-    lines += [{"report": reason}] * (len(read.tests) - len(lines))
+def _grade(path: StrPath, assignment: Assignment, solution: StrPath) -> Grade:
+    """Does the work of `grade` for an assignment that has been read from `path` already."""
+    finished, reason = _run_worker(path, assignment, Path(solution))
+
     results = []
-    for test, line in zip(read.tests, lines, strict=False):
-        report = str(line.get("report", ""))
-        passed, refused = line.get("passed") is True, line.get("refused") is True
-        results.append(TestResult(test.name, passed, test.points, report, line.get("svg"), refused))
+    for index, test in enumerate(assignment.tests):
+        outcome = finished[index] if index < len(finished) else {"report": reason}
+        results.append(
+            TestResult(
+                name=test.name,
+                passed=outcome.get("passed") is True,
+                max_points=test.points,
+                report=str(outcome.get("report", "")),
+                svg=outcome.get("svg"),
+                refused=outcome.get("refused") is True,
+            )
+        )
     return Grade(os.fspath(solution), results)
 
 
 def homework_tests(assignment: StrPath, solution: StrPath) -> Callable[..., None]:
     """Returns a pytest test with one case for each test of the assignment.
 
-    Assign it to a name that begins with `test_`. A failure prints the shortest run.
+    Assign it to a name that begins with `test_`, as in
+    `test_flood = q.homework_tests("assignment.toml", "flood.py")`. The solution is graded once,
+    when the first case runs. A failure prints the shortest counterexample. Raises `FileError` if
+    the assignment is invalid.
     """
     import functools
 
@@ -230,12 +291,14 @@ def _students(files: Sequence[str]) -> list[str]:
     paths = [Path(os.path.abspath(file)).with_suffix("").parts[1:] for file in files]
     for count in range(1, max(map(len, paths)) + 1):
         names = ["-".join(path[-count:]) for path in paths]
+        # The names become those of files, and some file systems ignore case.
         if len({name.casefold() for name in names}) == len(names):
             return names
-    return [f"{at}-{path[-1]}" for at, path in enumerate(paths, 1)]
+    return [f"{number}-{path[-1]}" for number, path in enumerate(paths, 1)]
 
 
 def _summary(grade: Grade) -> str:
+    """Returns the headline of the first failure, for a cell of a table."""
     failure = grade.first_failure
     return failure.report.partition("\n")[0] if failure else ""
 
@@ -245,6 +308,7 @@ def _score(result: Grade | TestResult) -> str:
 
 
 def _csv(grades: dict[str, Grade]) -> str:
+    """Returns a table with a row for each student, and a column for each test."""
     import csv
 
     def cell(text: str) -> str:
@@ -252,18 +316,20 @@ def _csv(grades: dict[str, Grade]) -> str:
         return f"'{text}" if text.startswith(tuple("=+-@\t\r")) else text
 
     out = io.StringIO()
-    table, tests = csv.writer(out, lineterminator="\n"), next(iter(grades.values())).tests
-    table.writerow(
-        ["student", "points", "max_points", *(cell(it.name) for it in tests), "first_failure"]
-    )
-    for name, it in grades.items():
-        numbers = (it.points, it.max_points, *(test.points for test in it.tests))
+    table = csv.writer(out, lineterminator="\n")
+    test_names = [cell(test.name) for test in next(iter(grades.values())).tests]
+    table.writerow(["student", "points", "max_points", *test_names, "first_failure"])
+
+    for student, grade in grades.items():
+        numbers = (grade.points, grade.max_points, *(test.points for test in grade.tests))
         points = ["refused" if number is None else f"{number:g}" for number in numbers]
-        table.writerow([cell(name), *points, cell(_summary(it))])
+        table.writerow([cell(student), *points, cell(_summary(grade))])
     return out.getvalue()
 
 
 def _json(grades: dict[str, Grade]) -> str:
+    """Returns all results as one line of JSON, with the schema "quorate/grades"."""
+
     def row(name: str, grade: Grade) -> dict[str, Any]:
         keys = ("name", "passed", "refused", "points", "max_points", "report")
         tests = [{key: getattr(test, key) for key in keys} for test in grade.tests]
@@ -275,11 +341,14 @@ def _json(grades: dict[str, Grade]) -> str:
 
 
 def _text(grades: dict[str, Grade]) -> str:
+    """Returns the table for a terminal. For a single solution, its report follows."""
     width = max(map(len, ["student", *grades]))
     lines = [f"{'student':{width}}  {'points':>9}  first failure"]
-    for name, grade in grades.items():
-        summary = "".join(it for it in _summary(grade) if it.isprintable())
-        lines.append(f"{name:{width}}  {_score(grade):>9}  {summary}".rstrip())
+    for student, grade in grades.items():
+        # The summary may quote the solution, whose control characters must not reach a terminal.
+        summary = "".join(character for character in _summary(grade) if character.isprintable())
+        lines.append(f"{student:{width}}  {_score(grade):>9}  {summary}".rstrip())
+
     if len(grades) == 1:
         lines += ["", _feedback(*grades.values()).rstrip()]
     return "\n".join(lines) + "\n"
@@ -287,30 +356,35 @@ def _text(grades: dict[str, Grade]) -> str:
 
 def _feedback(grade: Grade) -> str:
     """Returns a student's report: the points of each test, and each different failure once."""
-    lines = [f"{_score(it)}  {it.name}\n" for it in grade.tests]
-    failures = {it.report: it.name for it in reversed(grade.tests) if not it.passed}
-    lines += [f"\n== {name}\n\n{report.rstrip()}\n" for report, name in reversed(failures.items())]
+    lines = [f"{_score(test)}  {test.name}\n" for test in grade.tests]
+
+    # A report stands at the place of the last test that has it, under the name of the first.
+    first_test_with = {test.report: test.name for test in reversed(grade.tests) if not test.passed}
+    for report, name in reversed(first_test_with.items()):
+        lines.append(f"\n== {name}\n\n{report.rstrip()}\n")
     return "".join(lines)
 
 
 def _write_files(folder: Path, grades: dict[str, Grade]) -> None:
-    files = {"grades.csv": _csv(grades), "grades.json": _json(grades)}
-    for name, grade in grades.items():
-        files[f"students/{name}.txt"] = _feedback(grade)
-        files[f"students/{name}.results.json"] = json.dumps(grade.gradescope()) + "\n"
+    """Writes the tables, and each student's report, results and picture of a counterexample."""
+    files: dict[str, str | None] = {"grades.csv": _csv(grades), "grades.json": _json(grades)}
+    for student, grade in grades.items():
+        files[f"students/{student}.txt"] = _feedback(grade)
+        files[f"students/{student}.results.json"] = json.dumps(grade.gradescope()) + "\n"
         failure = grade.first_failure
-        files[f"students/{name}.svg"] = failure and failure.svg or ""
+        files[f"students/{student}.svg"] = failure.svg if failure else None
+
     for name, text in files.items():
         if text:
             (folder / name).write_text(text, encoding="utf-8", errors="replace")
         else:
+            # An earlier grading may have left the picture of a failure that is now repaired.
             (folder / name).unlink(missing_ok=True)
 
 
-def main(arguments: list[str]) -> int:
-    """Runs `quorate grade`."""
+def _parse_arguments(arguments: list[str]) -> Any:
+    """Returns the options of `quorate grade`, or exits with a message on their usage."""
     import argparse
-    import concurrent.futures
 
     parser = argparse.ArgumentParser(
         prog="quorate grade",
@@ -332,34 +406,59 @@ def main(arguments: list[str]) -> int:
     parser.add_argument(
         "--jobs", metavar="N", type=int, help="solutions at a time [default: one for each core]"
     )
+
     options = parser.parse_args(arguments)
     if options.format == "gradescope" and len(options.files) > 1:
         parser.error("Gradescope takes one solution at a time; --out writes a file for each")
     if options.jobs is not None and options.jobs < 1:
         parser.error("--jobs must be at least 1")
-    read = _read_and_try(options.assignment)
+    return options
+
+
+def _grade_all(
+    path: str, assignment: Assignment, files: list[str], jobs: int | None
+) -> dict[str, Grade]:
+    """Grades `jobs` solutions at a time, and returns the grades by the names of the students."""
+    import concurrent.futures
+
+    # Threads suffice, because each only waits for its worker.
+    pool = concurrent.futures.ThreadPoolExecutor(jobs or os.cpu_count())
+    grades = {}
     try:
+        results = pool.map(lambda file: _grade(path, assignment, file), files)
+        for student, result in zip(_students(files), results, strict=True):
+            grades[student] = result
+            if sys.stderr.isatty():
+                # The last line of progress is erased.
+                end = "\r" if len(grades) < len(files) else "\r\x1b[K"
+                print(f"graded {len(grades)} of {len(files)}", end=end, file=sys.stderr)
+    finally:
+        # Workers are in sessions of their own, so Ctrl-C does not reach them.
+        pool.shutdown(wait=False, cancel_futures=True)
+        for process in list(_running):
+            _kill(process)
+    return grades
+
+
+def main(arguments: list[str]) -> int:
+    """Runs `quorate grade`. Its exit code is 0 whatever the points are."""
+    options = _parse_arguments(arguments)
+    assignment = _read_and_try(options.assignment)
+
+    try:
+        # The folder is made first, so that a wrong path is reported before the long work.
         if options.out:
             (options.out / "students").mkdir(parents=True, exist_ok=True)
-        pool = concurrent.futures.ThreadPoolExecutor(options.jobs or os.cpu_count())
-        grades = {}
-        try:
-            results = pool.map(lambda file: _grade(options.assignment, read, file), options.files)
-            for name, result in zip(_students(options.files), results, strict=True):
-                grades[name] = result
-                if sys.stderr.isatty():
-                    end = "\r" if len(grades) < len(options.files) else "\r\x1b[K"
-                    print(f"graded {len(grades)} of {len(options.files)}", end=end, file=sys.stderr)
-        finally:
-            pool.shutdown(wait=False, cancel_futures=True)
-            for process in list(_running):
-                _kill(process)
+        grades = _grade_all(options.assignment, assignment, options.files, options.jobs)
         if options.out:
             _write_files(options.out, grades)
     except OSError as error:
         raise FileError(f"{error.filename} cannot be written: {error.strerror}") from None
+
     if options.format == "gradescope":
-        print(json.dumps(next(iter(grades.values())).gradescope()))
+        [only_grade] = grades.values()
+        print(json.dumps(only_grade.gradescope()))
     else:
-        print({"text": _text, "csv": _csv, "json": _json}[options.format](grades), end="")
+        table = {"text": _text, "csv": _csv, "json": _json}[options.format]
+        print(table(grades), end="")
     return 0

@@ -1,6 +1,11 @@
-"""Grades one solution, in a process of its own: `ASSIGNMENT SOLUTION RESULTS`.
+"""Grades one student's solution, in a process of its own: `ASSIGNMENT SOLUTION RESULTS`.
 
 It writes one line of JSON for each test, so that finished tests count if the process is killed.
+
+A test is *failed* if the solution is wrong, and *refused* if Quorate cannot check the solution as
+it is written. The *basics* are runs without faults that every solution must pass before it gets
+any points. An assignment with *properties* states its problem by a class of the teacher, from
+which the solution inherits.
 """
 
 from __future__ import annotations
@@ -22,6 +27,7 @@ from ._roles import Role, declared
 from ._subject import Subject
 from ._values import Value
 
+#: The best verdict that each command can give.
 _PASSING = {"check": "proved", "sweep": "no-violation", "run": "holds"}
 
 _NO_COIN = """not randomised: no run depends on the result of self.choose or self.common_coin
@@ -35,14 +41,18 @@ class Failed(Exception):
 
 
 def limit_resources(assignment: Assignment) -> None:
+    """Limits the CPU time, the memory and the files of this process, where the system can."""
     if sys.platform != "win32":
         import resource
 
-        seconds, size = math.ceil(assignment.seconds), assignment.megabytes * 1_000_000
-        limits = [(resource.RLIMIT_CPU, seconds), (resource.RLIMIT_CORE, 0)]
-        limits += [(resource.RLIMIT_FSIZE, 100_000_000)]
-        limits += [(resource.RLIMIT_DATA, size)] if sys.platform == "linux" else []
-        for kind, limit in limits:
+        limits = {
+            resource.RLIMIT_CPU: math.ceil(assignment.seconds),
+            resource.RLIMIT_CORE: 0,
+            resource.RLIMIT_FSIZE: 100_000_000,
+        }
+        if sys.platform == "linux":
+            limits[resource.RLIMIT_DATA] = assignment.megabytes * 1_000_000
+        for kind, limit in limits.items():
             resource.setrlimit(kind, (limit, limit))
 
 
@@ -63,89 +73,126 @@ def _with_stuck_coins(cls: Any) -> type:
 
 
 def _check_extends(cls: type, given: type) -> None:
-    """Fails unless a solution defines the abstract methods of `given`, and leaves it the rest."""
+    """Fails unless a solution defines the abstract methods of `given`, and leaves it the rest.
+
+    The teacher's class records what happens and judges it. A solution that replaced those methods,
+    or touched their private attributes, could pass without solving the problem.
+    """
     file = inspect.getfile(given)
     origin = f"{given.__name__} in {Path(file).name}"
     if not issubclass(cls, given):
         raise Failed(f"This assignment asks for a subclass of {origin}.", None)
-    uses = Inspection(cls).attributes
+
+    mentions = Inspection(cls).attributes
     for name, member in vars(given).items():
         is_replaced = inspect.getattr_static(cls, name) is not member
-        if name.startswith("_"):
-            is_taken = is_replaced or any(place[0] != file for place in uses[name])
-        else:
-            is_taken = is_replaced and hasattr(member, "__get__")
         if getattr(member, "__isabstractmethod__", False):
             if not is_replaced:
                 wanted = f"def {name}{inspect.signature(member)}"
                 raise Failed(f"{cls.__name__} lacks a method. Write {wanted}.", None)
-        elif is_taken and not name.startswith("__"):
+            continue
+
+        if name.startswith("__"):
+            continue
+        if name.startswith("_"):
+            is_taken = is_replaced or any(place[0] != file for place in mentions[name])
+        else:
+            # Public data may be replaced, but no method.
+            is_taken = is_replaced and hasattr(member, "__get__")
+        if is_taken:
             raise Failed(f"{name} belongs to {origin}. Take another name.", None)
+
     if declared(cls, Role).keys() - declared(given, Role).keys():
         raise Failed("A solution may not add processes with q.role.", None)
 
 
 class Grader:
+    """A loaded solution. The constructor and each method raise `Failed` if it is wrong."""
+
     def __init__(self, assignment: Assignment, file: str) -> None:
-        self.assignment, self.file = assignment, file
-        if given := assignment.properties:
+        self.assignment = assignment
+        self.file = file
+
+        given = assignment.properties
+        if given:
             # The solution imports the very class that the assignment has loaded.
             sys.modules[Path(inspect.getfile(given)).stem] = sys.modules[given.__module__]
         try:
             self.cls = load(file, None, prefer_subclass=True)
         except ProtocolError as error:
-            # An error with a context is Python's own, and no refusal.
-            raise (Failed(str(error), None) if error.__context__ else error) from None
+            # An error with a context is Python's own, such as a `SyntaxError`, and no refusal.
+            if error.__context__:
+                raise Failed(str(error), None) from None
+            raise
         if given:
             _check_extends(self.cls, given)
+
         subject = Subject(self.cls, file, {**assignment.overrides, "bound": "n > f"})
         if subject.in_rounds != assignment.in_rounds:
             base = "Rounds" if assignment.in_rounds else "Protocol"
             raise Failed(f"This assignment asks for a subclass of quorate.{base}.", None)
         if subject.has_own_lies:
-            message = (
-                "A solution may not choose its traitors' lies. Annotate the type of its messages."
-            )
-            raise Failed(str(ProtocolError(message, subject.head("lies"))), None)
+            message = "A solution may not choose its traitors' lies."
+            advice = "Annotate the type of its messages."
+            raise Failed(str(ProtocolError(f"{message} {advice}", subject.head("lies"))), None)
 
     def ask(self, command: str, options: dict[str, Any], passing: list[str]) -> tuple[Subject, Any]:
+        """Runs a command, whose verdict must be in `passing`. Returns its subject and its JSON."""
         overrides, options = self.assignment.question(options)
         subject = Subject(self.cls, self.file, overrides)
         verdict = _engine.ask(command, subject, options, as_commands=True)
-        report = verdict.json
-        if report["verdict"] not in passing:
-            wanted = "A violation was expected here.\n" if passing == ["violated"] else ""
+
+        expects_violation = passing == ["violated"]
+        if verdict.outcome not in passing:
+            wanted = "A violation was expected here.\n" if expects_violation else ""
             raise Failed(f"{wanted}{verdict}\n", verdict.svg)
-        cut_off = report.get("sweep", {}).get("unsettled") if command == "sweep" else 0
-        if cut_off and passing != ["violated"]:
-            raise Failed(f"inconclusive: some runs did not end\n\n{verdict}\n", None)
-        return subject, report
+
+        # A run that is cut off violates nothing, so a solution that never ends would pass a sweep.
+        if command == "sweep" and not expects_violation:
+            if verdict.json.get("sweep", {}).get("unsettled"):
+                raise Failed(f"inconclusive: some runs did not end\n\n{verdict}\n", None)
+        return subject, verdict.json
 
     def run_without_faults(self, test: Test, inputs: Any) -> tuple[Subject, Any]:
-        is_commanded = self.assignment.overrides["problem"] == "generals"
-        options = {
-            key: it for key, it in test.options.items() if key in ("n", "f", "values", "set")
-        }
-        inputs = inputs[:1] if is_commanded and isinstance(inputs, list) else inputs
+        """Makes one run in the size of a test, which must meet the requirements of the basics."""
+        kept = ("n", "f", "values", "set")
+        options = {key: value for key, value in test.options.items() if key in kept}
+
+        # Among generals, only the commander has an input.
+        if self.assignment.overrides["problem"] == "generals" and isinstance(inputs, list):
+            inputs = inputs[:1]
+        options["inputs"] = inputs
+        options["faults"] = "none"
         # With a budget, an endless handler is named before the process is out of time.
-        options |= {"inputs": inputs, "faults": "none", "budget": self.assignment.seconds / 2}
-        return self.ask("run", {**options, "require": self.assignment.basics}, ["holds"])
+        options["budget"] = self.assignment.seconds / 2
+        options["require"] = self.assignment.basics
+        return self.ask("run", options, ["holds"])
 
     def check_basics(self) -> None:
-        """Silence and a constant decision are safe, so they are ruled out first."""
+        """Rules out silence and a constant decision, which would pass every test of safety."""
         test = self.assignment.tests[0]
         for value in (0, 1):
             self.run_without_faults(test, [value] * test.options["n"])
 
     def check_limits(self, test: Test) -> None:
+        """Fails if a run without faults takes more rounds or messages than a test allows."""
         n = test.options["n"]
-        usual: list[Any] = [[0] * n, [1] * n, [process % 2 for process in range(n)]]
-        usual = [None] if self.assignment.properties else usual
-        for inputs in [test.options["inputs"]] if "inputs" in test.options else usual:
+        tried: list[Any]
+        if "inputs" in test.options:
+            tried = [test.options["inputs"]]
+        elif self.assignment.properties:
+            tried = [None]
+        else:
+            tried = [[0] * n, [1] * n, [process % 2 for process in range(n)]]
+
+        for inputs in tried:
             subject, report = self.run_without_faults(test, inputs)
+            # In rounds, all that the class asks for count, even if it decides earlier.
             rounds = subject.drivers[-1].rounds if subject.in_rounds else report["cost"]["rounds"]
-            costs = [(rounds, test.max_rounds, "rounds")]
-            costs += [(report["cost"]["messages"], test.max_messages, "messages")]
+            costs = [
+                (rounds, test.max_rounds, "rounds"),
+                (report["cost"]["messages"], test.max_messages, "messages"),
+            ]
             for used, limit, what in costs:
                 if limit is not None and used > limit:
                     text = f"too costly: {used} {what} without faults, and {limit} are allowed\n"
@@ -163,17 +210,24 @@ class Grader:
             raise Failed(_NO_COIN, None)
 
     def check(self, test: Test) -> None:
+        """Makes one test of the assignment."""
         if test.max_rounds is not None or test.max_messages is not None:
             self.check_limits(test)
-        passing = (
-            ["violated"] if test.expect == "violated" else [_PASSING[test.command], test.expect]
-        )
-        _, report = self.ask(test.command, test.options, [it for it in passing if it])
+
+        if test.expect == "violated":
+            passing = ["violated"]
+        elif test.expect:
+            passing = [_PASSING[test.command], test.expect]
+        else:
+            passing = [_PASSING[test.command]]
+        _, report = self.ask(test.command, test.options, passing)
+
         if test.is_randomised:
             self.check_coin(test, report["sweep"])
 
 
 def _result(error: Failed | Error) -> dict[str, Any]:
+    """Returns the result of a test that is not passed. An endless handler counts as failed."""
     if isinstance(error, Failed):
         return {"report": error.args[0], "svg": error.args[1]}
     if isinstance(error, UnfinishedError):
@@ -183,19 +237,24 @@ def _result(error: Failed | Error) -> dict[str, Any]:
 
 def results(assignment: Assignment, solution: str) -> Iterator[dict[str, Any]]:
     """Makes the tests in this process, and yields the result of each."""
-    # A problem of one's own has no basics. Its first test takes their place.
-    passed = 1 if assignment.properties else 0
     try:
         grader = Grader(assignment, solution)
+        # A problem that the teacher's class states has no basics. Its first test takes their place.
         if assignment.properties:
             grader.check(assignment.tests[0])
         else:
             grader.check_basics()
     except (Failed, Error) as error:
-        yield from [_result(error)] * len(assignment.tests)
+        for _ in assignment.tests:
+            yield _result(error)
         return
-    yield from [{"passed": True}] * passed
-    for test in assignment.tests[passed:]:
+
+    remaining = assignment.tests
+    if assignment.properties:
+        yield {"passed": True}
+        remaining = remaining[1:]
+
+    for test in remaining:
         try:
             grader.check(test)
             yield {"passed": True}
@@ -204,6 +263,7 @@ def results(assignment: Assignment, solution: str) -> Iterator[dict[str, Any]]:
 
 
 def main() -> None:
+    """Grades the solution that the command line names. `_grading.py` starts it."""
     assignment_file, solution, results_file = sys.argv[1:]
     assignment = read_assignment(assignment_file)
     limit_resources(assignment)

@@ -1,4 +1,15 @@
-"""Calls the handlers of a class, with the arguments that each of them takes."""
+"""Calls the handlers of a class with the arguments that each takes, and compares their results.
+
+Terms:
+
+- A `Call` is an event at one process, such as a message or a timer, in a given state. States and
+  messages are *frozen*: immutable trees, which can be *thawed* into Python objects.
+- An *effect* is a tuple that a handler records, such as `("send", to, message)`.
+- A handler that iterates over a set is run in several orders of it. The *join* of two such results
+  is one result that stands for both. In it, a list whose order has varied is marked as unordered,
+  so that later steps are run in the orders of that list too.
+- A *task* is an `async def` handler that has begun and not ended (`_tasks.py`).
+"""
 
 from __future__ import annotations
 
@@ -59,16 +70,19 @@ class Handlers(Group):
         settings: dict[str, Any],
         model: Sequence[Any],
     ) -> None:
-        #: The role of each process, and the value of each parameter.
-        self.roles, self.settings = [subject.members] * n, settings
-        values_of = dict(settings)
+        #: The value of each parameter.
+        self.settings = settings
+        #: The role of each process. The n processes of the class itself come first.
+        self.roles = [subject.members] * n
+
+        constants = dict(settings)
         for role in subject.roles:
-            names = tuple(Process(len(self.roles) + at) for at in range(role.count))
-            values_of[role.name] = names[0] if role.is_single else names
+            processes = tuple(Process(len(self.roles) + index) for index in range(role.count))
+            constants[role.name] = processes[0] if role.is_single else processes
             self.roles += [role] * role.count
         super().__init__(
             classes=[role.cls for role in self.roles],
-            constants={id(subject.constants[name]): it for name, it in values_of.items()},
+            constants={id(subject.constants[name]): value for name, value in constants.items()},
             codec=subject.codec,
             problem=subject.problem,
             in_rounds=subject.in_rounds,
@@ -81,122 +95,188 @@ class Handlers(Group):
             **Model(*model)._asdict(),
         )
         self.subject = subject
-        #: The class whose instances run the handlers, if it is not the declared one.
-        self.traced = subject.variables and with_footprints(subject.cls, subject.variables)
+        #: A subclass that notes which attributes a step uses, if a proof can make use of that.
+        self.traced: type | None = None
+        if subject.variables:
+            self.traced = with_footprints(subject.cls, subject.variables)
 
-    def join(self, one: Result, other: Result, is_exact: bool) -> Result:
+    def join(self, first: Result, second: Result, is_exact: bool) -> Result:
         """Returns a result that stands for both, or raises `Different`.
 
-        Unless it `is_exact`, the two may differ in the order of lists in states and messages.
+        If it `is_exact`, `first` must already stand for `second`. Otherwise the two may differ in
+        the order of lists in states and messages.
         """
-        if one[2] != other[2] or bool(one[3]) != bool(other[3]):
+        first_state, first_effects, first_draws, first_error = first
+        second_state, second_effects, second_draws, second_error = second
+        if first_draws != second_draws or bool(first_error) != bool(second_error):
             raise Different
-        if one == other or one[3]:
-            return one
-        state = one[0].join(other[0])
-        effects = self._join_effects(one[1], other[1], is_exact or self.subject.is_fifo)
-        if state is None or is_exact and (state, effects) != one[:2]:
+        # Two exceptions violate the same requirement, whatever their texts are.
+        if first == second or first_error:
+            return first
+
+        state = first_state.join(second_state)
+        is_fifo = is_exact or self.subject.is_fifo
+        effects = self._join_effects(first_effects, second_effects, is_fifo)
+        if state is None:
             raise Different
-        return state, effects, one[2], None
+        if is_exact and (state != first_state or effects != first_effects):
+            raise Different
+        return state, effects, first_draws, None
 
-    def _join_effects(self, one: _core.Frozen, other: _core.Frozen, is_fifo: bool) -> _core.Frozen:
-        """Joins effects. Only those of one timer, one FIFO link, or the outputs have an order."""
-        thaw, freeze = self.codec.thaw, self.codec.freeze
-        has_broadcast = any(thaw(it.parts()[0]) == "broadcast" for it in one.parts())
+    def _join_effects(
+        self, first: _core.Frozen, second: _core.Frozen, is_fifo: bool
+    ) -> _core.Frozen:
+        """Pairs the effects of two results, and returns their joins, or raises `Different`.
 
-        def channel(effect: _core.Frozen) -> tuple[str, Any]:
-            name, operand = thaw(effect.parts()[0]), effect.with_plain_ints().parts()[1:2]
-            if name in ("send", "broadcast"):
-                return "link", None if has_broadcast or self.in_rounds else operand
-            return ("timer", operand) if name.endswith("_timer") else ("output", None)
+        The order of two effects can be observed only if they are on one *channel*: one timer, one
+        FIFO link, or the outputs. So `for p in peers: self.send(p, m)` has one result, although
+        `peers` is a set.
+        """
+        thaw = self.codec.thaw
+        freeze = self.codec.freeze
+        # A broadcast is on every link, so beside it all links are treated as one.
+        has_broadcast = any(thaw(effect.parts()[0]) == "broadcast" for effect in first.parts())
+        has_one_link = has_broadcast or self.in_rounds
 
-        def join(ours: _core.Frozen, theirs: _core.Frozen, is_sent: bool) -> _core.Frozen | None:
-            if not is_sent:
-                return ours if ours.join(theirs) == ours else None
-            parts = tuple(map(_core.Frozen.join, ours.parts(), theirs.parts()))
-            return freeze(parts) if all(parts) else None
+        unmatched = collections.defaultdict(list)
+        for effect in second.parts():
+            unmatched[freeze(self._channel(effect, has_one_link))].append(effect)
 
-        unmatched, joined = collections.defaultdict(list), []
-        for effect in other.parts():
-            unmatched[freeze(channel(effect))].append(effect)
-        for effect in one.parts():
-            key = channel(effect)
-            is_sent, queue = key[0] == "link", unmatched[freeze(key)]
-            next_ones = queue if is_sent and not is_fifo else queue[:1]
-            joins = [join(effect, it, is_sent) for it in next_ones]
-            joined.append(effect if effect in joins else next(filter(None, joins), None))
-            if joined[-1] is None:
+        joined = []
+        for effect in first.parts():
+            channel = self._channel(effect, has_one_link)
+            is_message = channel[0] == "link"
+            queue = unmatched[freeze(channel)]
+            partners = queue if is_message and not is_fifo else queue[:1]
+            joins = [self._join_effect(effect, partner, is_message) for partner in partners]
+
+            # An equal partner is best, because any other makes some list unordered.
+            best = effect if effect in joins else next(filter(None, joins), None)
+            if best is None:
                 raise Different
-            del queue[joins.index(joined[-1])]
+            joined.append(best)
+            del queue[joins.index(best)]
+
         if any(unmatched.values()):
             raise Different
         return freeze(tuple(joined))
 
+    def _channel(self, effect: _core.Frozen, has_one_link: bool) -> tuple[str, Any]:
+        """Returns the kind of an effect's channel, and its receiver or the name of its timer."""
+        kind = self.codec.thaw(effect.parts()[0])
+        operand = effect.with_plain_ints().parts()[1:2]
+        if kind in ("send", "broadcast"):
+            return "link", None if has_one_link else operand
+        if kind in ("set_timer", "set_timer_between", "cancel_timer"):
+            return "timer", operand
+        return "output", None
+
+    def _join_effect(
+        self, effect: _core.Frozen, partner: _core.Frozen, is_message: bool
+    ) -> _core.Frozen | None:
+        """Returns the join of two effects, or `None`. Only a message may lose an order by that."""
+        if not is_message:
+            return effect if effect.join(partner) == effect else None
+
+        # The parts are joined one by one, so that the tuple of the effect keeps its own order.
+        parts = tuple(map(_core.Frozen.join, effect.parts(), partner.parts()))
+        return self.codec.freeze(parts) if all(parts) else None
+
     def invoke(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> None:
-        """Calls a handler. Its effects are recorded in its step."""
+        """Gives an event to a process: to a task that waits for it, or else to its handler.
+
+        The effects are recorded in the step of the process.
+        """
         if not self.subject.has_tasks:
             self._call_handler(call, process, arguments)
             return
+
         role = self.roles[call.me]
-        repeats = bool(self.repeatable_requests) and role.has_waiting_requests
-        repeats = repeats and self._may_restart(call.me)
-        tasks = process._quorate.tasks = Tasks(process, self.subject.programs, call.is_retry)
-        if repeats:
+        tasks = Tasks(process, self.subject.programs, call.is_retry)
+        process._quorate.tasks = tasks
+
+        # A request is an `on_input`. If a crash may leave one unfinished, it may be made again.
+        may_repeat = self.repeatable_requests > 0 and role.has_waiting_requests
+        repeats_requests = may_repeat and self._may_restart(call.me)
+        if repeats_requests:
             request = call._replace(handler="on_input")
             tasks.on_input = lambda given: self._call_handler(request, process, given)
+
         with tasks.running():
+            # The number of the boot tells a reply to this life from one to an earlier life.
             if call.handler == "start" and self._counts_boots(call.me):
                 vars(process)[INCARNATION] = vars(process).get(INCARNATION, 0) + 1
 
-            if call.handler == "on_input" and repeats:
+            if call.handler == "on_input" and repeats_requests:
                 tasks.accept(arguments)
             elif not tasks.take(call.handler, arguments):
                 result = self._call_handler(call, process, arguments)
                 if inspect.iscoroutine(result):
-                    tasks.begin(arguments[0] if call.handler == "action" else call.handler, result)
+                    name = arguments[0] if call.handler == "action" else call.handler
+                    tasks.begin(name, result)
 
-            if call.handler == "start" and repeats:
+            if call.handler == "start" and repeats_requests:
                 tasks.repeat_requests(inspect.iscoroutinefunction(role.cls.on_input))
 
     def _may_restart(self, me: int) -> bool:
-        role = self.roles[me]
-        may_restart = (
-            role.restarts or not any(it.restarts for it in self.roles) and (role.f or me < self.n)
-        )
-        return self.has_restarts and bool(may_restart)
+        """Returns true if the fault model of this check lets a process restart."""
+        if not self.has_restarts:
+            return False
+        if any(role.restarts for role in self.roles):
+            return self.roles[me].restarts
+
+        # No class declares restarts, so they come from an option. That applies to the n processes,
+        # and to the roles that may crash.
+        return me < self.n or self.roles[me].f > 0
 
     def _counts_boots(self, me: int) -> bool:
         """Returns true if a process may wait for replies, and may restart meanwhile."""
         return self._may_restart(me) and self.subject.coverage.makes_calls(self.roles[me])
 
     def _call_handler(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> Any:
+        """Calls the user's method for an event. Returns its coroutine if it is an `async def`."""
         step = process._quorate
+        role = self.roles[call.me]
         if call.handler == "start":
-            for name, value in self.roles[call.me].defaults.items():
+            for name, value in role.defaults.items():
                 setattr(process, name, value)
             process.__init__()
-        name, role = call.handler, self.roles[call.me]
+
+        name = call.handler
         if name == "action":
-            name, arguments = arguments[0], ()
+            name = arguments[0]
+            arguments = ()
         elif name == "on_input" and not role.has_inputs:
             step.refuse(f"p{call.me} has no on_input. Write - for its input.")
         elif name == "on_input" and not role.takes_value:
             arguments = ()
-        # An attribute may have the name of a handler.
+
+        # It is looked up in the class, because an attribute may have the name of a handler.
         handler = getattr(type(process), name)
-        if self.subject.only_counts and call.handler == "receive":
-            _threshold.receive(process, call.round, Inbox(arguments, step))
-        elif self.subject.only_counts and call.handler == "send":
-            if (message := _threshold.send(process, call.round)) is not None:
-                step.effects.append(("broadcast", step.message(message, self.subject.head("send"))))
-        elif call.handler == "receive":
-            handler(process, call.round, Inbox(arguments, step))
-        elif call.handler != "send":
+        if call.handler == "send":
+            self._send_in_round(handler, process, call.round)
+        elif call.handler != "receive":
             return handler(process, *arguments)
-        elif self.subject.sends_to_each:
-            sent = ((to, handler(process, call.round, to)) for to in self.processes)
-            place = self.subject.head("send")
-            sent = ((to, step.message(it, place)) for to, it in sent if it is not None)
-            step.effects.append(("send", Record(sent)))
-        elif (message := handler(process, call.round)) is not None:
-            step.effects.append(("broadcast", step.message(message, self.subject.head("send"))))
+        elif self.subject.only_counts:
+            _threshold.receive(process, call.round, Inbox(arguments, step))
+        else:
+            handler(process, call.round, Inbox(arguments, step))
+        return None
+
+    def _send_in_round(self, send: Any, process: Any, round: int) -> None:
+        """Records what the `send` of a `Rounds` returns as one effect. `None` is silence."""
+        step = process._quorate
+        subject = self.subject
+        if subject.sends_to_each and not subject.only_counts:
+            place = subject.head("send")
+            by_receiver = Record()
+            for to in self.processes:
+                message = send(process, round, to)
+                if message is not None:
+                    by_receiver[to] = step.message(message, place)
+            step.effects.append(("send", by_receiver))
+            return
+
+        message = _threshold.send(process, round) if subject.only_counts else send(process, round)
+        if message is not None:
+            step.effects.append(("broadcast", step.message(message, subject.head("send"))))

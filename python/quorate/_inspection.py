@@ -1,7 +1,15 @@
 """Reads the bytecode of a class, and of all that it calls, for what lies outside its state.
 
-Clocks, randomness and assignments to globals are refused at once. Mutable objects that handlers
-can reach are copied, so that a change is noticed after the step that makes it.
+The engines assume that a handler is a function of its attributes and its arguments. They run each
+distinct call once, in any order, for all processes. So anything else that a handler can read or
+change could make a verdict false:
+
+- Clocks, randomness and assignments to globals are *refused* at once, with a `ProtocolError`.
+- A mutable object that handlers can reach, such as a global list, is *shared*. It may be read. It
+  is copied here, so that a change is noticed after the step that makes it.
+
+To *visit* an object is to examine it and all that it refers to. Only the user's *own* code is read,
+and not that of Python or of installed libraries. This guards against accidents, and is no sandbox.
 """
 
 from __future__ import annotations
@@ -15,6 +23,7 @@ import functools
 import importlib
 import inspect
 import sys
+import traceback
 import types
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
@@ -49,12 +58,13 @@ _DESCRIPTORS = (property, classmethod, functools.cached_property, functools.part
 _UNIQUE_TYPES = (type(None), bool, type, enum.Enum)
 #: With these a handler can reach an attribute past `with_footprints`.
 _UNTRACED = ("__getattribute__", "__setattr__", "__delattr__", "__getstate__", "__dict__")
+#: It stands for an object on Python's stack that the bytecode does not reveal.
 _UNKNOWN = object()
 _KEEP = "Keep it in an attribute of self."
 
 
 class Use(NamedTuple):
-    """A name in a function."""
+    """Where the user's code names an object, and how an error message should call that object."""
 
     function: str
     name: str
@@ -62,8 +72,12 @@ class Use(NamedTuple):
 
 
 def _forbidden_module(module: Any) -> str | None:
-    prefixes = str(module).split(".")
-    return next((it for it in (prefixes[0], ".".join(prefixes[:2])) if it in _MODULES), None)
+    """Returns the key of `_MODULES` that a module, given by its name, is or is a part of."""
+    parts = str(module).split(".")
+    for prefix in (parts[0], ".".join(parts[:2])):
+        if prefix in _MODULES:
+            return prefix
+    return None
 
 
 def _changed(handler: str, name: str, place: Place) -> ProtocolError:
@@ -71,14 +85,29 @@ def _changed(handler: str, name: str, place: Place) -> ProtocolError:
 
 
 def instructions(code: types.CodeType) -> Iterator[tuple[dis.Instruction, Place]]:
-    """Yields the instructions of a function and of those nested in it."""
-    starts, line = dict(dis.findlinestarts(code)), code.co_firstlineno
+    """Yields the instructions of a function and of those nested in it, each with its line."""
+    line_starts = dict(dis.findlinestarts(code))
+    line = code.co_firstlineno
     for instruction in dis.get_instructions(code):
-        line = starts.get(instruction.offset) or line
+        line = line_starts.get(instruction.offset) or line
         yield instruction, (code.co_filename, line)
+
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
             yield from instructions(constant)
+
+
+def _files_of(classes: tuple[type, ...]) -> set[str]:
+    """Returns the files of all methods of some classes, but for this package's base classes."""
+    files = set()
+    for cls in classes:
+        for base in cls.__mro__:
+            for member in vars(base).values():
+                if not isinstance(member, types.FunctionType):
+                    continue
+                if not str(member.__module__).startswith(f"{__package__}._"):
+                    files.add(member.__code__.co_filename)
+    return files
 
 
 class Inspection:
@@ -88,15 +117,8 @@ class Inspection:
     """
 
     def __init__(self, *classes: type) -> None:
-        methods = (
-            member for cls in classes for base in cls.__mro__ for member in vars(base).values()
-        )
-        own = (method for method in methods if isinstance(method, types.FunctionType))
-        own = (
-            method for method in own if not str(method.__module__).startswith(f"{__package__}._")
-        )
         #: The files of the class, which are the user's even if they are installed.
-        self.files = {method.__code__.co_filename for method in own}
+        self.files = _files_of(classes)
         #: The lines that mention each attribute.
         self.attributes: dict[str, list[Place]] = collections.defaultdict(list)
         #: The attributes that some line assigns.
@@ -115,15 +137,20 @@ class Inspection:
         self.needs_exact_types = False
         #: Whether the code may reach an attribute without its class noticing, as `inspect` can.
         self.may_bypass_tracing = False
-        self._copies: list[tuple[Any, Any, Use]] = []
-        self._slots: list[tuple[Any, str, Any, Use]] = []
-        self._visited: dict[int, Any] = {}
         #: Whether the code has an `assert` or a `raise`.
         self.can_raise = False
+
+        #: Each shared container or namespace, with a shallow copy. Its parts have entries too.
+        self._copies: list[tuple[Any, Any, Use]] = []
+        #: Each shared object with slots, with the name and the value of one slot.
+        self._slots: list[tuple[Any, str, Any, Use]] = []
+        #: The objects by address. They are kept, so that no address is used again.
+        self._visited: dict[int, Any] = {}
         for cls in classes:
             self._visit(cls, Use("", cls.__name__, ("", 0)))
 
     def is_own(self, file: str) -> bool:
+        """Returns true for a file of the user's code."""
         # The methods that dataclasses generate come from "<string>".
         return file in self.files or not (is_library(file) or file == "<string>")
 
@@ -136,71 +163,91 @@ class Inspection:
         """Returns true for a class of the user, and false for one of Python or of a library."""
         return self._is_own_module(cls.__module__)
 
+    def user_frames(self, error: BaseException) -> list[traceback.FrameSummary]:
+        """Returns the frames of an exception that are in the user's code, the innermost last."""
+        frames = traceback.extract_tb(error.__traceback__)
+        return [frame for frame in frames if self.is_own(frame.filename)]
+
     def may_start_task(self, handler: Any) -> bool:
-        """Returns true if a function seems to call an `async def`, perhaps through others."""
-        reached = [
-            function
-            for function in self.functions
-            if function in (handler, inspect.unwrap(handler))
-        ]
+        """Returns true if a function seems to call an `async def`, perhaps through others.
+
+        Calls are followed by name, so it may also be true where no such call happens.
+        """
+        roots = (handler, inspect.unwrap(handler))
+        reached = [function for function in self.functions if function in roots]
         names: set[str] = set()
         for function in reached:
-            operands = (instruction.argval for instruction, _ in instructions(function.__code__))
-            names.update(operand for operand in operands if isinstance(operand, str))
+            for instruction, _ in instructions(function.__code__):
+                if isinstance(instruction.argval, str):
+                    names.add(instruction.argval)
+
+            # A decorator holds the function that it wraps in an outer variable.
             outer = {id(thing) for thing in closure(function).values()}
-            called = (
-                callee
-                for callee in self.functions
-                if callee.__name__ in names or id(callee) in outer
-            )
-            reached += [callee for callee in called if callee not in reached]
+            for callee in self.functions:
+                is_called = callee.__name__ in names or id(callee) in outer
+                if is_called and callee not in reached:
+                    reached.append(callee)
 
         # Any `async def` may be the one that is found under another name, or a computed one.
         candidates = self.functions if "spawn" in names else reached
         return any(candidate in self.coroutines for candidate in candidates)
 
     def check_shared(self, handler: str) -> None:
-        """Raises `ProtocolError` if an object outside the state has changed."""
+        """Raises `ProtocolError` if a shared object has changed. It runs after every step."""
         for thing, slot, saved, use in self._slots:
             if getattr(thing, slot, None) is not saved:
                 raise _changed(handler, use.name, use.place)
+
         for live, saved, use in self._copies:
             if live == saved:
                 continue
-            name, place = use.name, use.place
-            if isinstance(live, types.MappingProxyType):
-                # Python itself adds some attributes to a class.
-                keys = [key for key in {*live, *saved} if live.get(key) is not saved.get(key)]
-                keys = [key for key in keys if not key.startswith("__")]
-                if not keys:
-                    saved.update(live)
-                    continue
-                name, place = f"{name}.{keys[0]}", self.attributes.get(keys[0], [place])[0]
-            raise _changed(handler, name, place)
+            if not isinstance(live, types.MappingProxyType):
+                raise _changed(handler, use.name, use.place)
+
+            # It is the namespace of a class or a module, to which Python itself adds some names.
+            for key in {*live, *saved}:
+                if live.get(key) is not saved.get(key) and not key.startswith("__"):
+                    place = self.attributes.get(key, [use.place])[0]
+                    raise _changed(handler, f"{use.name}.{key}", place)
+            saved.update(live)
 
     def _visit(self, thing: Any, use: Use) -> None:
+        """Examines an object that a handler can reach, once, and then all that it refers to."""
+        # The first value of a durable attribute is frozen, so each process gets its own copy.
         if id(thing) in self._visited or isinstance(thing, int | str | None | Durable):
             return
         self._visited[id(thing)] = thing
-        self.needs_exact_types |= thing is type
+        if thing is type:
+            self.needs_exact_types = True
         self._refuse_forbidden(thing, use)
+
         if isinstance(thing, types.FunctionType):
             self._visit_function(thing, use)
         elif isinstance(thing, type):
             self._visit_class(thing, use)
         elif isinstance(thing, Iterator) and not hasattr(thing, "write"):
+            # Its position cannot be copied. A file such as `sys.stderr` is allowed, for printing.
             message = f"{use.function} uses {use.name}, an iterator that all processes share."
             raise ProtocolError(f"{message} Keep a counter in an attribute of self.", use.place)
         elif isinstance(thing, (*_CONTAINERS, tuple, frozenset, types.MappingProxyType)):
-            if isinstance(thing, _CONTAINERS):
-                self.shared[id(thing)] = (thing, use)
-                self._copies.append((thing, copy.copy(thing), use))
-            for part in [*thing, *(thing.values() if isinstance(thing, Mapping) else ())]:
-                self._visit(part, use)
+            self._visit_container(thing, use)
         elif not isinstance(thing, types.ModuleType):
             self._visit_instance(thing, use)
 
+    def _visit_container(self, container: Any, use: Use) -> None:
+        """Watches a container for changes if it is mutable, and visits its items."""
+        if isinstance(container, _CONTAINERS):
+            self.shared[id(container)] = (container, use)
+            self._copies.append((container, copy.copy(container), use))
+
+        parts = list(container)
+        if isinstance(container, Mapping):
+            parts += container.values()
+        for part in parts:
+            self._visit(part, use)
+
     def _visit_instance(self, thing: Any, use: Use) -> None:
+        """Visits an object that is no function, class, module or built-in container."""
         cls: type = type(thing)
         if self._is_own_module(cls.__module__) or cls is types.SimpleNamespace:
             self._visit(cls, use)
@@ -208,111 +255,154 @@ class Inspection:
             for slot in slots_of(cls):
                 self._slots.append((thing, slot, getattr(thing, slot, None), use))
                 self._visit(getattr(thing, slot, None), use)
+
             is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
-            if not (is_frozen and has_equality(cls) or isinstance(thing, enum.Enum)):
+            is_value = (is_frozen and has_equality(cls)) or isinstance(thing, enum.Enum)
+            if not is_value:
                 self.shared[id(thing)] = (thing, use)
+
         elif hasattr(thing, "cache_info"):
             code = getattr(inspect.unwrap(thing), "__code__", None)
             if code and self.is_own(code.co_filename):
                 message = f"The cache of {code.co_name} is state that all processes share."
                 place = (code.co_filename, code.co_firstlineno)
                 raise ProtocolError(f"{message} Remove it: no step is computed twice.", place)
+
         elif callable(thing) or isinstance(thing, _DESCRIPTORS):
+            # A bound method, a property or a partial function leads on to the user's code.
             for name in ("__wrapped__", "__func__", "__self__", "fget", "fset", "func", "args"):
                 self._visit(getattr(thing, name, None), use)
+
         elif any(hasattr(cls, name) for name in ("__setitem__", "add", "append", "put")):
+            # It is a library's container, in which a change could not be noticed.
             message = f"{use.name} is one {cls.__name__} for all processes."
             raise ProtocolError(f"{message[0].upper()}{message[1:]} {_KEEP}", use.place)
 
     def _visit_class(self, cls: type, use: Use) -> None:
+        """Visits the methods and the class attributes of each of the user's bases of a class."""
         for base in cls.__mro__:
             if not self._is_own_module(base.__module__):
                 continue
             self.classes.append(base)
+
+            # An enum fills caches in its namespace, so only its members are watched.
             is_enum = issubclass(base, enum.Enum)
-            for member in getattr(base, "__members__", {}).values() if is_enum else ():
-                self._visit(member, use)
-            if not is_enum:
-                self._copies.append(
-                    (vars(base), dict(vars(base)), use._replace(name=base.__name__))
-                )
+            if is_enum:
+                for member in getattr(base, "__members__", {}).values():
+                    self._visit(member, use)
+            else:
+                namespace = vars(base)
+                self._copies.append((namespace, dict(namespace), use._replace(name=base.__name__)))
+
             for name, member in list(vars(base).items()):
-                is_data = not (is_enum or name.startswith("__") or name in DECLARATIONS)
-                if (
-                    is_data
-                    and not name.startswith("_quorate_")
-                    or isinstance(member, types.FunctionType)
-                ):
+                is_reserved = name.startswith(("__", "_quorate_")) or name in DECLARATIONS
+                is_data = not is_enum and not is_reserved
+                if is_data or isinstance(member, types.FunctionType):
                     place = self.attributes.get(name, [use.place])[0]
                     self._visit(member, Use(use.function, f"{base.__name__}.{name}", place))
 
     def _refuse_forbidden(self, thing: Any, use: Use) -> None:
+        """Refuses a forbidden built-in function or module, and all that comes from one."""
+        # A `__hash__` method may call `hash`, as usual.
+        for name, advice in _BUILTINS.items():
+            if thing is getattr(builtins, name) and use.function != "__hash__":
+                raise ProtocolError(f"{use.function} uses {name}. {advice}", use.place)
+
+        modules: list[Any]
         if isinstance(thing, types.ModuleType):
-            modules: list[Any] = [thing.__name__]
-        else:
-            owner = getattr(thing, "__self__", None) if callable(thing) else None
-            defined_in = getattr(thing, "__module__", None) if callable(thing) else None
+            modules = [thing.__name__]
+        elif callable(thing):
+            # `random.choice` is a bound method, which is recognised by the class of its object.
+            owner = getattr(thing, "__self__", None)
+            defined_in = getattr(thing, "__module__", None)
             modules = [type(thing).__module__, defined_in, type(owner).__module__]
-            for name, advice in _BUILTINS.items():
-                if thing is getattr(builtins, name) and use.function != "__hash__":
-                    raise ProtocolError(f"{use.function} uses {name}. {advice}", use.place)
-        self.may_bypass_tracing |= "inspect" in modules
-        for module in filter(None, map(_forbidden_module, modules)):
-            user = use.function or use.name
-            raise ProtocolError(f"{user} uses {module.lstrip('_')}. {_MODULES[module]}", use.place)
+        else:
+            modules = [type(thing).__module__]
+
+        if "inspect" in modules:
+            self.may_bypass_tracing = True
+        for module in modules:
+            forbidden = _forbidden_module(module)
+            if forbidden:
+                message = f"{use.function or use.name} uses {forbidden.lstrip('_')}."
+                raise ProtocolError(f"{message} {_MODULES[forbidden]}", use.place)
 
     def _visit_function(self, function: types.FunctionType, use: Use) -> None:
-        code, name = function.__code__, function.__name__
+        """Visits what a function wraps. If it is the user's, visits its defaults and its code."""
+        code = function.__code__
+        name = function.__name__
         self._visit(getattr(function, "__wrapped__", None), use)
         if not self.is_own(code.co_filename):
             return
+
         self.functions.append(function)
-        self.coroutines += [function] if code.co_flags & inspect.CO_COROUTINE else []
+        if code.co_flags & inspect.CO_COROUTINE:
+            self.coroutines.append(function)
+
+        # If code names the function, it can also keep state in the function's attributes.
         if use.function:
             self._visit(vars(function), use._replace(name=f"an attribute of {name}"))
         head = (code.co_filename, code.co_firstlineno)
         for default in (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()):
             self._visit(default, Use(name, f"a default argument of {name}", head))
-        cells = closure(function)
-        module: Any = None
-        # The object that the last instruction has loaded, if it is known.
+
+        self._visit_code(function)
+
+    def _visit_code(self, function: types.FunctionType) -> None:
+        """Visits each global and outer variable that a function names, and notes its attributes."""
+        name = function.__name__
+        outer_variables = closure(function)
+        # The object that the last instruction has loaded, if it is known, and if it is a module.
         loaded: Any = _UNKNOWN
-        for instruction, place in instructions(code):
-            operation, target = instruction.opname, instruction.argval
-            self.can_raise |= operation == "RAISE_VARARGS"
-            self.may_bypass_tracing |= isinstance(target, str) and target in _UNTRACED
-            is_outer = "DEREF" in operation and target in code.co_freevars
-            if operation.startswith(("STORE", "DELETE")) and (is_outer or "GLOBAL" in operation):
-                kind = "outer variable" if is_outer else "global"
-                raise ProtocolError(f"{name} changes the {kind} {target}. {_KEEP}", place)
-            if operation == "IS_OP" and not (
-                isinstance(loaded, _UNIQUE_TYPES) or name.startswith("__")
-            ):
-                message = "A state is copied between steps, so `is` cannot tell its parts apart."
-                raise ProtocolError(f"{message} Write == or !=.", place)
-            thing, shown = None, f"the global {target}"
+        module: types.ModuleType | None = None
+
+        for instruction, place in instructions(function.__code__):
+            operation = instruction.opname
+            operand = instruction.argval
+            is_outer = "DEREF" in operation and operand in function.__code__.co_freevars
+            _refuse_instruction(name, instruction, is_outer, loaded, place)
+            if operation == "RAISE_VARARGS":
+                self.can_raise = True
+            if isinstance(operand, str) and operand in _UNTRACED:
+                self.may_bypass_tracing = True
+
+            # This finds the object that the instruction names, if it lies outside the function.
+            thing = None
             if operation == "LOAD_GLOBAL":
-                thing = function.__globals__.get(target, getattr(builtins, target, None))
+                thing = function.__globals__.get(operand, getattr(builtins, operand, None))
             elif is_outer:
-                thing, shown = cells.get(target), f"the outer variable {target}"
+                thing = outer_variables.get(operand)
             elif operation == "IMPORT_NAME":
-                self._visit_import(target, Use(name, target, place))
+                self._visit_import(operand, Use(name, operand, place))
             elif operation.endswith(("_ATTR", "_METHOD")):
-                self.attributes[target].append(place)
-                self.assigned |= {target} if operation == "STORE_ATTR" else set()
-                self.loaded |= {target} if operation.startswith("LOAD") else set()
-                is_unbound = loaded is dict and target != "fromkeys"
-                self.needs_exact_types |= is_unbound or target == "__class__"
-                thing = getattr(module, target, None) if module else None
+                self._note_attribute(instruction, loaded, place)
+                if module:
+                    thing = getattr(module, operand, None)
             if thing is not None:
-                self._visit_use(thing, Use(name, shown, place), module)
+                kind = "outer variable" if is_outer else "global"
+                self._visit_use(thing, Use(name, f"the {kind} {operand}", place), module)
+
             module = thing if isinstance(thing, types.ModuleType) else None
             if operation == "LOAD_ATTR" and isinstance(loaded, type):
-                loaded = getattr(loaded, target, _UNKNOWN)
+                loaded = getattr(loaded, operand, _UNKNOWN)
             elif operation == "LOAD_CONST":
-                loaded = target
+                loaded = operand
             elif operation != "EXTENDED_ARG":
                 loaded = _UNKNOWN if thing is None else thing
+
+    def _note_attribute(self, instruction: dis.Instruction, receiver: Any, place: Place) -> None:
+        """Records an instruction that reads, assigns or deletes an attribute of `receiver`."""
+        name = instruction.argval
+        self.attributes[name].append(place)
+        if instruction.opname == "STORE_ATTR":
+            self.assigned.add(name)
+        elif instruction.opname.startswith("LOAD"):
+            self.loaded.add(name)
+
+        # `dict.items(d)` would get past the subclass that notices reads of the order of `d`.
+        is_unbound_method = receiver is dict and name != "fromkeys"
+        if is_unbound_method or name == "__class__":
+            self.needs_exact_types = True
 
     def _visit_import(self, name: str, use: Use) -> None:
         """Visits all of a module that a function imports for itself."""
@@ -323,11 +413,21 @@ class Inspection:
             # The handler gets the same exception, if it comes so far.
             return
         self._visit_use(module, use, None)
-        for key, thing in list(vars(module).items()) if self._is_own_module(name) else ():
+        if not self._is_own_module(name):
+            return
+
+        # The module goes into a local variable, whose uses are not followed. So all of it counts.
+        for key, thing in list(vars(module).items()):
             if not key.startswith("__") and not isinstance(thing, types.ModuleType):
                 self._visit(thing, use._replace(name=f"{name}.{key}"))
 
     def _visit_use(self, thing: Any, use: Use, within: types.ModuleType | None) -> None:
+        """Visits an object that code names, either directly or as an attribute of a module
+        `within`.
+
+        A module of the user is watched for changes. What is within a library's module is only
+        compared with the forbidden names.
+        """
         self._refuse_forbidden(thing, use)
         is_module = isinstance(thing, types.ModuleType)
         if is_module and id(thing) not in self._visited and self._is_own_module(thing.__name__):
@@ -337,19 +437,42 @@ class Inspection:
             self._visit(thing, use)
 
 
+def _refuse_instruction(
+    function: str, instruction: dis.Instruction, is_outer: bool, loaded: Any, place: Place
+) -> None:
+    """Refuses an assignment to a variable outside the function, and a comparison by identity.
+
+    `is_outer` says if the operand is an outer variable. `loaded` is the right operand of an `is`.
+    """
+    operation = instruction.opname
+    if operation.startswith(("STORE", "DELETE")) and (is_outer or "GLOBAL" in operation):
+        kind = "outer variable" if is_outer else "global"
+        raise ProtocolError(f"{function} changes the {kind} {instruction.argval}. {_KEEP}", place)
+
+    # A special method such as `__eq__` may use `is` as a shortcut.
+    if operation == "IS_OP" and not (
+        isinstance(loaded, _UNIQUE_TYPES) or function.startswith("__")
+    ):
+        message = "A state is copied between steps, so `is` cannot tell its parts apart."
+        raise ProtocolError(f"{message} Write == or !=.", place)
+
+
 def closure(function: Any) -> dict[str, Any]:
     """Returns the outer variables of a function that have a value."""
     cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
-    return {name: cell.cell_contents for name, cell in cells if cell != types.CellType()}
+    empty = types.CellType()
+    return {name: cell.cell_contents for name, cell in cells if cell != empty}
 
 
 def returns_value(function: Any) -> bool:
     """Returns true if a function has a `return` with something other than `None`."""
-    own = list(dis.get_instructions(inspect.unwrap(function)))
-    for before, it in zip(own[:1] + own, own, strict=False):
-        source = it if it.opname == "RETURN_CONST" else before
-        if it.opname.startswith("RETURN") and (
-            "CONST" not in source.opname or source.argval is not None
-        ):
-            return True
+    previous = None
+    for instruction in dis.get_instructions(inspect.unwrap(function)):
+        if instruction.opname.startswith("RETURN"):
+            # `RETURN_CONST` carries its value. Otherwise the instruction before has loaded it.
+            is_direct = instruction.opname == "RETURN_CONST"
+            source = instruction if is_direct or previous is None else previous
+            if "CONST" not in source.opname or source.argval is not None:
+                return True
+        previous = instruction
     return False

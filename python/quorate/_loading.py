@@ -1,4 +1,9 @@
-"""Loads the protocol that `FILE.py` or `FILE.py:CLASS` names."""
+"""Loads the protocol that `FILE.py` or `FILE.py:CLASS` names.
+
+A file may define several subclasses of `Protocol`: the design itself, the classes of its *roles*
+(further processes that it declares with `q.role`), and base classes that they share. If the user
+names no class, and more than one could be meant, loading fails rather than guess.
+"""
 
 from __future__ import annotations
 
@@ -15,17 +20,25 @@ from ._roles import Role, declared
 
 
 def _execute(path: Path) -> types.ModuleType:
+    """Runs a file as a module. Raises `FileError` or `ProtocolError` if that fails."""
     try:
         source = path.read_bytes()
     except OSError as error:
         raise FileError(f"{path} cannot be read: {error.strerror}") from None
+
+    # A file such as queue.py must not replace the module of that name.
     is_taken = path.stem in sys.modules or path.stem in sys.stdlib_module_names
     module = types.ModuleType(f"{path.stem}_protocol" if is_taken else path.stem)
-    module.__file__ = file = os.path.abspath(path)
+    file = os.path.abspath(path)
+    module.__file__ = file
     sys.modules[module.__name__] = module
+
+    # The file may import its neighbours, but no __pycache__ is to appear beside them.
     sys.path.append(os.path.dirname(file))
     sys.dont_write_bytecode = True
+
     try:
+        # What the file prints must not get into the report.
         with contextlib.redirect_stdout(sys.stderr):
             exec(compile(source, file, "exec", dont_inherit=True), vars(module))
     except (Error, KeyboardInterrupt):
@@ -35,38 +48,56 @@ def _execute(path: Path) -> types.ModuleType:
         raise ProtocolError(f"SyntaxError: {error.msg}", place) from None
     except BaseException as error:
         frames = traceback.extract_tb(error.__traceback__)
-        line = next((it.lineno for it in reversed(frames) if it.filename == file), None)
+        line = next((frame.lineno for frame in reversed(frames) if frame.filename == file), None)
         message = f"The file cannot be loaded: {type(error).__name__}: {error}"
         raise ProtocolError(message, (file, line or 1)) from None
     return module
 
 
+def _candidates(classes: list[type]) -> list[type]:
+    """Returns those of a file's protocol classes that may be meant to be checked."""
+    # The class of a role, and each of its bases, is only a part of the design that declares it.
+    roles = [role.cls for cls in classes for role in declared(cls, Role).values()]
+    parts = {base for role in roles for base in role.__mro__}
+    classes = [cls for cls in classes if declared(cls, Role) or cls not in parts]
+    if len(classes) <= 1:
+        return classes
+
+    # A class with neither roles nor a handler for messages is taken for a shared base class.
+    if any(declared(cls, Role) for cls in classes):
+        return [cls for cls in classes if declared(cls, Role) or hasattr(cls, "on_message")]
+    complete = [cls for cls in classes if hasattr(cls, "receive") or hasattr(cls, "on_message")]
+    return complete or classes
+
+
 def load(file: str, name: str | None, prefer_subclass: bool = False) -> type:
     """Executes a file, and returns the class `name`, or else its only protocol.
 
-    With `prefer_subclass`, a class from which another inherits is not a candidate.
+    With `prefer_subclass`, a class from which another inherits is not a candidate. Raises
+    `FileError` if the file has no protocol, and `QuestionError` if `name` does not select one.
     """
     module = _execute(Path(file))
-    classes = {key: it for key, it in vars(module).items() if isinstance(it, type)}
-    classes = {key: it for key, it in classes.items() if issubclass(it, Rounds | Protocol)}
-    if name in classes:
-        return classes[name or ""]
-    own = list({it: None for it in classes.values() if it.__module__ == module.__name__})
-    roles = [role.cls for it in own for role in declared(it, Role).values()]
-    own = [it for it in own if declared(it, Role) or not any(it in role.__mro__ for role in roles)]
-    if len(own) > 1 and not any(declared(it, Role) for it in own):
-        own = [it for it in own if hasattr(it, "receive") or hasattr(it, "on_message")] or own
-    elif len(own) > 1:
-        own = [it for it in own if declared(it, Role) or hasattr(it, "on_message")]
+    classes: dict[str, type] = {}
+    for key, value in vars(module).items():
+        if isinstance(value, type) and issubclass(value, Rounds | Protocol):
+            classes[key] = value
+    if name is not None and name in classes:
+        return classes[name]
+
+    # An imported class is no candidate, and a class with two names counts once.
+    distinct = dict.fromkeys(classes.values())
+    candidates = _candidates([cls for cls in distinct if cls.__module__ == module.__name__])
     if prefer_subclass:
-        own = [it for it in own if not any(it in other.__mro__[1:] for other in own)]
-    if not own and "quorate_node" in vars(module):
+        bases = {base for cls in candidates for base in cls.__mro__[1:]}
+        candidates = [cls for cls in candidates if cls not in bases]
+
+    if not candidates and "quorate_node" in vars(module):
         raise FileError(f"{file} is an adapter: take `quorate check --node 'python3 {file}'`")
-    if not own:
+    if not candidates:
         raise FileError(f"{file} defines no subclass of quorate.Rounds or quorate.Protocol")
-    if name is None and len(own) == 1:
-        return own[0]
+    if name is None and len(candidates) == 1:
+        return candidates[0]
+
     problem = f"has no protocol {name}" if name else "has several protocols"
-    raise QuestionError(
-        f"{file} {problem}: take {' or '.join(f'{file}:{it.__name__}' for it in own)}"
-    )
+    choices = " or ".join(f"{file}:{cls.__name__}" for cls in candidates)
+    raise QuestionError(f"{file} {problem}: take {choices}")

@@ -1,10 +1,16 @@
 """Calls code on thawed objects, so that its result is right for every order of their containers.
 
-A dict is frozen without its order at first. Code that iterates over it is run in all its orders.
-If the results differ, the question is asked again, and the dicts of that holder keep their order.
-A holder is the name of an attribute, or `MESSAGES`.
+States and messages are stored *frozen*, as immutable trees, and are *thawed* into Python objects
+for each call. A tree forgets the order of its sets and dicts, so that states which differ only in
+that are searched once. This file makes that sound. The thawed containers are *watched*: they
+report if the code reads their order. Then the call is repeated in their other orders.
 
-A set has no order that could be kept. The results for its orders must have a join.
+- A dict does have an order in Python. If the results differ, the check starts again, and the dicts
+  of that *holder* keep their order from then on. A holder is an attribute, or `MESSAGES`.
+- A set has no order that could be kept. Its results must have a *join*, which is one result that
+  stands for all of them. Otherwise the class is refused with a `ProtocolError`.
+
+An *arrangement* picks an order for each container. The order 0 is that of thawing.
 """
 
 from __future__ import annotations
@@ -12,8 +18,8 @@ from __future__ import annotations
 import itertools
 import math
 import random
-from collections.abc import Callable, Iterator
-from typing import Any, Generic, TypeVar
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, Generic, NoReturn, TypeVar
 
 from . import _core, _watched
 from ._errors import Place, ProtocolError, caller
@@ -27,7 +33,8 @@ MESSAGES = ""
 DICT_ORDERS_MAX = 240
 
 #: If its sets have more orders than the first number, only the second number of them are tried.
-SET_ORDERS_MAX, SET_ORDERS_SAMPLED = 36, 8
+SET_ORDERS_MAX = 36
+SET_ORDERS_SAMPLED = 8
 
 #: The number of the order of some containers, by their position in the order of thawing.
 Arrangement = dict[int, int]
@@ -41,7 +48,7 @@ class Different(Exception):
 
 
 class Orders:
-    """The orders that are tried in one question."""
+    """The orders that are tried in one check."""
 
     def __init__(self, codec: _core.Codec, needs_exact_types: bool) -> None:
         self.codec = codec
@@ -64,10 +71,10 @@ class Orders:
         none is known. Raises `_core.OrderObserved`, which must reach the engines.
         """
 
-        def join(one: T, other: T, _: bool) -> T:
-            if key(one) != key(other):
+        def join(first: T, second: T, _: bool) -> T:
+            if key(first) != key(second):
                 raise Different
-            return one
+            return first
 
         return Trials(self, function, frozen, join).result(lambda: place)
 
@@ -78,30 +85,30 @@ class Trials(Generic[T]):
     def __init__(
         self, orders: Orders, function: Callable[[Any], T], frozen: _core.Frozen, join: Join[T]
     ) -> None:
-        self.orders, self.function, self.frozen, self.join = orders, function, frozen, join
-        #: The sizes of the containers that were read. What was made of a set counts as a set.
+        self.orders = orders
+        self.function = function
+        self.frozen = frozen
+        self.join = join
+        #: The sizes of the containers that were read, by their positions in the order of thawing.
+        #: What was made of a set, such as a list, counts as a set.
         self.dicts: dict[int, int] = {}
         self.sets: dict[int, int] = {}
         #: The holder of each, and the line that has read it last.
         self.readers: dict[int, tuple[str, Place | None]] = {}
+        #: Whether sets are left unwatched in the runs from now on.
         self.has_plain_sets = False
 
     def result(self, place: Callable[[], Place]) -> T:
         """Returns the join of all results. Its errors are those of `Orders.call`."""
+        # Usually the first run reads no order, and is the only one.
         result = self._in_all_orders_of_dicts({})
         for arrangement in _arrangements(self.sets, SET_ORDERS_MAX, self._sample):
             try:
                 result = self.join(result, self._in_all_orders_of_dicts(arrangement), False)
             except Different:
-                holders, lines = zip(*(self.readers[at] for at in arrangement), strict=True)
-                names = {f"self.{it}" if it else "a part of a message" for it in holders}
-                what = " or ".join(sorted(names))
-                raise ProtocolError(
-                    f"What this call stores, sends or returns depends on the order of {what}. "
-                    "That is the order of a set, which Python leaves open. "
-                    "Use sorted(), min() or max().",
-                    lines[0] or place(),
-                ) from None
+                raise self._depends_on_sets(arrangement, place) from None
+
+        # Code that asks for `type(x)` might treat a watched set otherwise than a real one.
         if self.orders.needs_exact_types:
             self.has_plain_sets = True
             try:
@@ -111,7 +118,20 @@ class Trials(Generic[T]):
                 raise ProtocolError(message, place()) from None
         return result
 
+    def _depends_on_sets(self, arrangement: Arrangement, place: Callable[[], Place]) -> Exception:
+        """Returns the error for a result that has changed with the order of these sets."""
+        holders, lines = zip(*(self.readers[position] for position in arrangement), strict=True)
+        names = {f"self.{holder}" if holder else "a part of a message" for holder in holders}
+        what = " or ".join(sorted(names))
+        return ProtocolError(
+            f"What this call stores, sends or returns depends on the order of {what}. "
+            "That is the order of a set, which Python leaves open. "
+            "Use sorted(), min() or max().",
+            lines[0] or place(),
+        )
+
     def _in_all_orders_of_dicts(self, of_sets: Arrangement) -> T:
+        """Returns the result for one arrangement of the sets. No dict's order may change it."""
         result = self._run(of_sets)
         for arrangement in _arrangements(self.dicts, DICT_ORDERS_MAX, self._keep_order):
             try:
@@ -120,44 +140,57 @@ class Trials(Generic[T]):
                 self._keep_order(arrangement)
         return result
 
-    def _keep_order(self, dicts: dict[int, int]) -> Any:
-        raise _core.OrderObserved(*(self.readers[at][0] for at in dicts))
+    def _keep_order(self, positions: Iterable[int]) -> NoReturn:
+        """Makes the check start again, with the holders of these dicts keeping their order."""
+        raise _core.OrderObserved(*(self.readers[position][0] for position in positions))
 
     def _sample(self, sizes: dict[int, int]) -> Iterator[Arrangement]:
+        """Yields the reverse order and some random ones. The verdict then says that it sampled."""
         self.orders.has_sampled = True
-        draw = random.Random(hash(self.frozen)).randrange
         yield dict.fromkeys(sizes, -1)
+
+        # The seed depends only on the call, so that a run can be repeated.
+        draw = random.Random(hash(self.frozen)).randrange
         for _ in range(SET_ORDERS_SAMPLED - 2):
-            yield {at: draw(math.factorial(size)) for at, size in sizes.items()}
+            yield {position: draw(math.factorial(size)) for position, size in sizes.items()}
 
     def _run(self, arrangement: Arrangement) -> T:
-        positions, orders = itertools.count(), self.orders
+        """Thaws the arguments in one arrangement, calls the function, and notes what it reads."""
+        orders = self.orders
+        positions = itertools.count()
 
         def arrange(container: Any, holder: str) -> Any:
-            at, cls = next(positions), type(container)
-            number = arrangement.get(at, 0)
+            """The codec calls it for each container whose order is unknown."""
+            position = next(positions)
+            cls = type(container)
+            number = arrangement.get(position, 0)
 
             def report(size: int = len(container), is_in_call: bool = True) -> int:
+                # If a holder keeps its order, a dict without one was made of a set.
                 can_keep = cls is dict and holder not in orders.codec.ordered
                 sizes = self.dicts if can_keep else self.sets
-                sizes[at] = max(size, sizes.get(at, 0))
-                self.readers[at] = holder, caller() if is_in_call else None
+                sizes[position] = max(size, sizes.get(position, 0))
+                self.readers[position] = holder, caller() if is_in_call else None
                 return number
 
+            # A set takes its order when it is read. Anything else is built in that order now.
             if cls in _watched.SETS:
                 if self.has_plain_sets:
                     return container
-                watched = _watched.SETS[cls]
+                watched_class = _watched.SETS[cls]
             else:
-                watched = None if orders.needs_exact_types else _watched.DICTS.get(cls)
-                items = container.items() if cls is dict else container
-                container = cls(_watched.permuted(items, number)) if number else container
-            if watched:
-                container = watched(container)
-                container._report = report
-            else:
+                if number:
+                    items = container.items() if cls is dict else container
+                    container = cls(_watched.permuted(items, number))
+                watched_class = None if orders.needs_exact_types else _watched.DICTS.get(cls)
+
+            if watched_class is None:
+                # A read of it would go unnoticed, so it counts as read.
                 report(is_in_call=False)
-            return container
+                return container
+            watched = watched_class(container)
+            watched._report = report
+            return watched
 
         return self.function(orders.codec.thaw(self.frozen, arrange))
 
@@ -176,5 +209,10 @@ def _arrangements(
         if math.prod(counts) > limit:
             yield from beyond(done)
             return
-        for numbers in filter(any, itertools.product(*map(range, counts))):
-            yield {at: number for at, number in zip(done, numbers, strict=True) if number}
+
+        for numbers in itertools.product(*map(range, counts)):
+            orders = zip(done, numbers, strict=True)
+            arrangement = {position: number for position, number in orders if number}
+            # The empty one is the order of thawing, which the caller has run already.
+            if arrangement:
+                yield arrangement

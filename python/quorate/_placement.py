@@ -1,7 +1,13 @@
 """Refuses a declaration that is misspelt, or that stands where nothing reads it.
 
-Python accepts any class attribute. So without these checks `link = "lossy"` would leave the links
+A *declaration* is a class attribute by which the user describes the model, such as `links`. Python
+accepts any class attribute. So without these checks `link = "lossy"` would leave the links
 reliable, and the verdict would answer another question than the one that was asked.
+
+The *subject* is the checked class with all that is known of it. A *role* is a class of further
+processes, and a *constant* is a role or a parameter. A *shipped* class comes with this package or
+with Python. The `inspection` says which attributes the user's code reads and assigns. An attribute
+that the code reads is the user's own, whatever its name is, and is mostly left alone.
 """
 
 from __future__ import annotations
@@ -65,23 +71,27 @@ _BOUNDS = ("max_crashes", "max_restarts", "max_timeouts", "max_losses", "max_lie
 
 def refuse_ignored_declarations(subject: Declaration) -> None:
     """Raises `ProtocolError` for the first declaration that would have no effect."""
-    for role in (subject.members, *subject.roles):
+    all_roles = (subject.members, *subject.roles)
+    for role in all_roles:
         for owner, name, value in _plain_attributes(role.cls):
             _check_place(subject, role, owner, name, value)
             _check_spelling(subject, role, owner, name, value)
 
     inspection = subject.inspection
-    for name in sorted({*_OF_NETWORK, "restarts"} & inspection.assigned - inspection.loaded):
-        message = f"{name} is a declaration, so to assign it in a handler has no effect."
-        advice = _advice_for(name, subject.cls)
-        raise ProtocolError(f"{message} {advice}", inspection.attributes[name][0])
+    never_read = inspection.assigned - inspection.loaded
+    for name in sorted(never_read):
+        if name in (*_OF_NETWORK, "restarts"):
+            message = f"{name} is a declaration, so to assign it in a handler has no effect."
+            advice = _advice_for(name, subject.cls)
+            raise ProtocolError(f"{message} {advice}", inspection.attributes[name][0])
 
+    # The remaining mistakes can be seen only in the source.
     bases = (base for cls in subject.classes for base in cls.__mro__)
     syntax = Syntax([base for base in bases if inspection.is_own_class(base)], inspection.functions)
     for role in subject.roles:
         _check_hidden_constants(subject, role)
         _check_hidden_attributes(subject, role, syntax)
-    for role in (subject.members, *subject.roles):
+    for role in all_roles:
         for base in role.cls.__mro__:
             if base in syntax.classes:
                 _check_repetitions(role, *syntax.classes[base])
@@ -111,66 +121,94 @@ def _refuse(owner: type, name: str, why: str, advice: str) -> NoReturn:
 
 
 def _advice_for(name: str, cls: type) -> str:
-    if name in _KEYWORDS:
-        keyword = f"{name}={'True' if name == 'restarts' else '1'}"
-        base = "Service" if issubclass(cls, Service) else "Protocol"
-        return f"Write it in the class statement, as in class {cls.__name__}(q.{base}, {keyword})."
-    return f"Write it in the body of {cls.__name__}."
+    """Says where the declaration `name` belongs, for it to apply to `cls`."""
+    if name not in _KEYWORDS:
+        return f"Write it in the body of {cls.__name__}."
+
+    keyword = "restarts=True" if name == "restarts" else f"{name}=1"
+    base = "Service" if issubclass(cls, Service) else "Protocol"
+    return f"Write it in the class statement, as in class {cls.__name__}(q.{base}, {keyword})."
 
 
 def _check_place(subject: Declaration, role: RoleClass, owner: type, name: str, value: Any) -> None:
     """Refuses a declaration with the right name in the wrong class, or in the wrong form."""
-    # An attribute that the code reads is the user's own, such as a counter of restarts.
-    is_own = name in subject.inspection.loaded
     if name in ("n", "f") and not subject.in_rounds:
         _refuse(owner, name, "does not set the size of the group", _advice_for(name, role.cls))
-    if name == "restarts" and not subject.in_rounds and not is_own and value != role.restarts:
-        _refuse(owner, name, "has no effect", _advice_for(name, role.cls))
-    if name in _BOUNDS and not is_own:
+    # An attribute that the code reads is the user's own, such as a counter of restarts.
+    if name in subject.inspection.loaded:
+        return
+
+    if name in _BOUNDS:
         option = name.replace("_", "-")
         _refuse(owner, name, "has no effect", f"Give the check --{option}, or {name}=.")
 
-    if is_own or name not in (*_OF_DESIGN, "restarts"):
-        return
-    if subject.in_rounds and name in (*_OF_NETWORK, "restarts"):
-        if value != getattr(subject, name, False):
+    # In each case below, a value that agrees with what holds anyway misleads nobody.
+    if subject.in_rounds:
+        if name in (*_OF_NETWORK, "restarts") and value != getattr(subject, name, False):
             advice = "Give the check that option, or write a subclass of q.Protocol."
             _refuse(owner, name, "has no effect in rounds", advice)
-    elif not role.is_group and name in _OF_DESIGN:
+    elif name == "restarts":
+        if value != role.restarts:
+            _refuse(owner, name, "has no effect", _advice_for(name, role.cls))
+    elif name in _OF_DESIGN and not role.is_group:
         # A role may repeat what the design says, for example if both have one base class.
-        agrees = value == getattr(subject.cls, name) or name == "problem" and value is None
+        agrees = value == getattr(subject.cls, name) or (name == "problem" and value is None)
         if not agrees:
             why = "has no effect in a role, because it holds for the whole design"
             _refuse(owner, name, why, _advice_for(name, subject.cls))
+
+
+def _shipped_settings(cls: type) -> set[str]:
+    """Returns the public data attributes of `Protocol`, and of the shipped bases of a class."""
+    names = set()
+    for base in (*cls.__mro__, *Protocol.__mro__):
+        if not _is_shipped(base):
+            continue
+        for name, member in vars(base).items():
+            if not name.startswith("_") and not hasattr(member, "__get__"):
+                names.add(name)
+    return names
 
 
 def _check_spelling(
     subject: Declaration, role: RoleClass, owner: type, name: str, value: Any
 ) -> None:
     """Refuses an attribute that no code mentions, and that looks like a declaration."""
-    shipped = (base for base in (*role.cls.__mro__, *Protocol.__mro__) if _is_shipped(base))
-    members = ((key, it) for base in shipped for key, it in vars(base).items())
-    known = {key for key, it in members if not key.startswith("_") and not hasattr(it, "__get__")}
-    is_plain = isinstance(value, str | int | float | list | tuple)
-    if name in {*known, *_KEYWORDS} or name in subject.inspection.attributes or not is_plain:
+    known = _shipped_settings(role.cls)
+    if name in known or name in _KEYWORDS or name in subject.inspection.attributes:
+        return
+    if not isinstance(value, str | int | float | list | tuple):
         return
 
+    # It may be betrayed by its spelling, by its meaning, or by its value.
     word = name.lower()
     near = difflib.get_close_matches(word, sorted({*known, "restarts"}), 1, 0.75)
-    by_value = _VALUES.get(value) if isinstance(value, str) else None
-    meant = next(iter(near), None) or _SYNONYMS.get(word) or by_value
+    if near:
+        meant = near[0]
+    elif word in _SYNONYMS:
+        meant = _SYNONYMS[word]
+    elif isinstance(value, str) and value in _VALUES:
+        meant = _VALUES[value]
+    else:
+        return
 
     # In `LINKS = "lossy"` with `links = LINKS` below it, the first is only a constant.
-    if meant and not (meant in vars(owner) and vars(owner)[meant] == value):
-        advice = f" {_advice_for(meant, role.cls)}" if meant in _KEYWORDS else ""
-        _refuse(owner, name, "is never read, so it has no effect", f"Did you mean {meant}?{advice}")
+    if meant in vars(owner) and vars(owner)[meant] == value:
+        return
+
+    advice = f"Did you mean {meant}?"
+    if meant in _KEYWORDS:
+        advice += f" {_advice_for(meant, role.cls)}"
+    _refuse(owner, name, "is never read, so it has no effect", advice)
 
 
 def _owner(cls: type, name: str) -> type:
+    """Returns the base of a class from which it has the attribute `name`."""
     return next(base for base in cls.__mro__ if name in vars(base))
 
 
 def _advice_for_role(role: RoleClass, name: str) -> str:
+    """Says how to give a role another value of its attribute `name`."""
     owner = _owner(role.cls, name)
     where = f"a subclass of {owner.__name__}" if _is_shipped(owner) else owner.__name__
     return f"Set {name} only in {where}, or take another name."
@@ -183,12 +221,12 @@ def _check_hidden_constants(subject: Declaration, role: RoleClass) -> None:
         is_inherited = any(vars(base).get(name) is constant for base in role.cls.__mro__)
         if is_inherited or name not in written(role.cls):
             continue
-        own = inspect.getattr_static(role.cls, name)
-        if inspect.isroutine(own):
+        hiding = inspect.getattr_static(role.cls, name)
+        if inspect.isroutine(hiding):
             continue
 
         # `log = q.role(Log)` is natural for a class with the state `log`, and nobody confuses them.
-        is_state = isinstance(own, Durable | property) or name in subject.inspection.assigned
+        is_state = isinstance(hiding, Durable | property) or name in subject.inspection.assigned
         why = f"is hidden from {role.name} by {_owner(role.cls, name).__name__}.{name}"
         if isinstance(constant, Parameter):
             _refuse(_owner(subject.cls, name), name, why, _advice_for_role(role, name))
@@ -197,51 +235,59 @@ def _check_hidden_constants(subject: Declaration, role: RoleClass) -> None:
 
 
 def _check_hidden_attributes(subject: Declaration, role: RoleClass, syntax: Syntax) -> None:
-    """Refuses an attribute of the checked class that seems meant to replace one of a role."""
+    """Refuses an attribute of the checked class that seems meant to replace one of a role.
+
+    An example is `duration_ms = 500` beside `lease = q.role(Lease)`: the lease would keep its own.
+    """
+    all_bases = {base for cls in subject.classes for base in cls.__mro__}
+    role_bases = all_bases - set(subject.cls.__mro__)
+    role_names = {declared_role.name for declared_role in subject.roles}
+
     for owner, name, value in _plain_attributes(subject.cls):
-        is_shared = name in written(role.cls) and owner not in role.cls.__mro__
-        if not is_shared or name in _DECLARED or isinstance(value, Constant | Durable):
+        is_in_both = name in written(role.cls) and owner not in role.cls.__mro__
+        if not is_in_both or name in _DECLARED or isinstance(value, Constant | Durable):
             continue
-        own = inspect.getattr_static(role.cls, name)
-        if name not in subject.inspection.loaded or type(own) is type(value) and own == value:
+        role_value = inspect.getattr_static(role.cls, name)
+        is_equal = type(role_value) is type(value) and role_value == value
+        if name not in subject.inspection.loaded or is_equal:
             continue
 
-        of_roles = {base for cls in subject.classes for base in cls.__mro__} - {
-            *subject.cls.__mro__
-        }
-        names = {role.name for role in subject.roles}
-        if owner in syntax.classes and syntax.is_only_attribute_of(name, of_roles, names):
+        # If the checked class reads the attribute itself, then each class simply has its own.
+        if owner in syntax.classes and syntax.is_only_attribute_of(name, role_bases, role_names):
             why = f"has no effect, because {role.name} reads its own {name}"
             _refuse(owner, name, why, _advice_for_role(role, name))
 
 
 def _check_repetitions(role: RoleClass, file: str, statement: ast.ClassDef) -> None:
     """Refuses a predicate, a handler or a declaration that a later one of its class replaces."""
-    called = {*HANDLERS, *role.methods, *dict(role.actions), "rounds", "send", "receive"}
+    handlers = {*HANDLERS, *role.methods, *dict(role.actions), "rounds", "send", "receive"}
+    # It has the line of each such definition that nothing has read since.
     lines: dict[str, int] = {}
     for node in statement.body:
         # What is read, as by `@name.setter` or `old = name`, is not lost.
-        for it in ast.walk(node):
-            if isinstance(it, ast.Name) and isinstance(it.ctx, ast.Load):
-                lines.pop(it.id, None)
+        for part in ast.walk(node):
+            if isinstance(part, ast.Name) and isinstance(part.ctx, ast.Load):
+                lines.pop(part.id, None)
 
-        names = []
-        if isinstance(node, Definition) and is_plain_function(node):
-            names = [node.name] if node.name in called or PREDICATE.fullmatch(node.name) else []
-        elif isinstance(node, ast.Assign | ast.AnnAssign) and node.value:
-            stored = (part for part in ast.walk(node) if isinstance(part, ast.Name))
-            names = [
-                target.id
-                for target in stored
-                if type(target.ctx) is ast.Store and target.id in _DECLARED
-            ]
-
-        for name in names:
+        for name in _significant_names(node, handlers):
             if name in lines:
                 message = f"{statement.name} has {name} twice, so line {lines[name]} has no effect."
                 advice = "Rename one." if PREDICATE.fullmatch(name) else "Join them, or remove one."
                 raise ProtocolError(f"{message} {advice}", (file, node.lineno))
             lines[name] = node.lineno
+
+
+def _significant_names(node: ast.stmt, handlers: set[str]) -> list[str]:
+    """Returns the handlers, predicates and declarations that a statement of a class defines."""
+    names = []
+    if isinstance(node, Definition) and is_plain_function(node):
+        if node.name in handlers or PREDICATE.fullmatch(node.name):
+            names.append(node.name)
+    elif isinstance(node, ast.Assign | ast.AnnAssign) and node.value:
+        for part in ast.walk(node):
+            if isinstance(part, ast.Name) and type(part.ctx) is ast.Store and part.id in _DECLARED:
+                names.append(part.id)
+    return names
 
 
 def _is_value(annotation: ast.expr) -> bool:
@@ -254,27 +300,38 @@ def _is_value(annotation: ast.expr) -> bool:
 
 
 def _check_annotations(role: RoleClass, file: str, statement: ast.ClassDef) -> None:
-    """Refuses a declaration with a colon in the place of its equals sign."""
+    """Refuses a declaration with a colon in the place of its equals sign: `links: "lossy"`."""
     for node in statement.body:
         if not isinstance(node, ast.AnnAssign) or node.value:
             continue
-        name, value = ast.unparse(node.target), node.annotation
-        is_meant = name in _DECLARED and _is_value(value)
-        is_meant |= isinstance(value, ast.Constant) and value.value in _VALUES
-        if isinstance(value, ast.Call):
-            is_meant = last_name(value) in ("durable", "parameter", "role")
-        elif name == "sequential" and name not in written(role.cls):
-            is_meant |= isinstance(value, ast.Name) and value.id not in ("type", "Any")
+        name = ast.unparse(node.target)
+        if not _is_meant_as_value(role, name, node.annotation):
+            continue
 
-        if is_meant:
-            message = f"{statement.name}.{name} is only an annotation, so it has no effect."
-            advice = f"Write {name} = {ast.unparse(value)}."
-            advice = _advice_for(name, role.cls) if name in _KEYWORDS else advice
-            raise ProtocolError(f"{message} {advice}", (file, node.lineno))
+        message = f"{statement.name}.{name} is only an annotation, so it has no effect."
+        if name in _KEYWORDS:
+            advice = _advice_for(name, role.cls)
+        else:
+            advice = f"Write {name} = {ast.unparse(node.annotation)}."
+        raise ProtocolError(f"{message} {advice}", (file, node.lineno))
+
+
+def _is_meant_as_value(role: RoleClass, name: str, annotation: ast.expr) -> bool:
+    """Returns true if `name: annotation` makes sense only as an assignment."""
+    match annotation:
+        case ast.Call():
+            return last_name(annotation) in ("durable", "parameter", "role")
+        case ast.Constant(value) if value in _VALUES:
+            return True
+        case ast.Name(class_name) if name == "sequential":
+            # Its value is a class, and so looks like a type.
+            return name not in written(role.cls) and class_name not in ("type", "Any")
+    return name in _DECLARED and _is_value(annotation)
 
 
 def _check_unknown_handlers(subject: Declaration, role: RoleClass, syntax: Syntax) -> None:
     """Refuses a method such as `on_restart`, which neither Quorate nor the user's code calls."""
+    # With `getattr(self, "on_" + kind)`, any such method may be called.
     if syntax.computes_names:
         return
 
@@ -283,15 +340,25 @@ def _check_unknown_handlers(subject: Declaration, role: RoleClass, syntax: Synta
         owner = _owner(role.cls, name)
         if not name.startswith("on_") or owner not in syntax.classes:
             continue
+
         file, statement = syntax.classes[owner]
         for node in statement.body:
             if isinstance(node, Definition) and node.name == name and is_plain_function(node):
-                handlers = "start, which runs at every boot, on_input, on_message and on_timer"
-                handlers = "start, send and receive" if subject.in_rounds else handlers
-                near = difflib.get_close_matches(name, HANDLERS, 1, 0.8)
-                advice = f"The handlers are {handlers}. Call it from one of them, or remove it."
-                advice = f"Did you mean {near[0]}?" if near else advice
+                advice = _advice_for_handler(name, subject.in_rounds)
                 raise ProtocolError(f"{name} is never called. {advice}", (file, node.lineno))
+
+
+def _advice_for_handler(name: str, in_rounds: bool) -> str:
+    """Names the handler that is spelt almost like `name`, or else all handlers."""
+    near = difflib.get_close_matches(name, HANDLERS, 1, 0.8)
+    if near:
+        return f"Did you mean {near[0]}?"
+
+    if in_rounds:
+        handlers = "start, send and receive"
+    else:
+        handlers = "start, which runs at every boot, on_input, on_message and on_timer"
+    return f"The handlers are {handlers}. Call it from one of them, or remove it."
 
 
 def _check_stray_functions(subject: Declaration, syntax: Syntax) -> None:

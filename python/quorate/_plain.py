@@ -1,8 +1,17 @@
-"""Repeats a run on plain Python objects, before it is shown.
+"""Repeats a run on plain Python objects before it is shown, so that no counterexample is an
+artefact.
 
-A process is one object from its boot to its crash, and a message is a deep copy of what was sent.
-Only what comes from outside is thawed: inputs, lies, timers and first durable values. States are
-frozen only to compare them with those of the engines. A handler that waits is a plain coroutine.
+The engines keep each state *frozen*, as an immutable tree, and *thaw* it into new objects for
+every step. They also run `async def` handlers as compiled state machines. If either changed what
+the code does, the user would be shown a run that the code does not have.
+
+In the repetition, a process is one object from its boot to its crash, a message is a deep copy of
+what was sent, and a handler that waits is a real coroutine. Only what comes from outside is thawed:
+inputs, lies, timers and first durable values. After each step, the state and the effects must be
+those of the engines, or else the class is refused.
+
+A frozen value *stands for* another if it is their `join`: they are equal, except perhaps for an
+order that the first leaves open.
 """
 
 from __future__ import annotations
@@ -16,12 +25,13 @@ from ._core import Frozen
 from ._driver import Driver
 from ._errors import Place, ProtocolError
 from ._handlers import Call, Result
-from ._objects import Record, attributes_of
+from ._objects import attributes_of
 from ._order import Different
 from ._tasks import DURABLE, FRAMES, close
 
 
 def _copy(thing: Any) -> Any:
+    """Returns a deep copy, as the network or the disk would make one."""
     try:
         return copy.deepcopy(thing)
     except (AttributeError, TypeError):
@@ -43,18 +53,23 @@ class _CopyingStep(Step):
 
     def copy_of(self, message: Frozen) -> Any:
         """Returns the copy for which a message of the engines stands."""
-        alike = (it for it in self.copies if message.join(it) == message)
-        return self.copies[message if message in self.copies else next(alike)]
+        if message in self.copies:
+            return self.copies[message]
+        for sent, copied in self.copies.items():
+            if message.join(sent) == message:
+                return copied
+        raise AssertionError("the effects of this step were found to be those of the engines")
 
 
 class PlainRun:
-    """The objects of one run, each under its process and what the engines take it for."""
+    """The objects of one run, each stored under its process and its frozen form in the engines."""
 
     def __init__(self) -> None:
-        #: Twins have one name, and may have one state.
+        #: It has lists, because twins (two copies of a traitor) have one name and may be equal.
         self.processes: dict[tuple[int, Frozen], list[Any]] = collections.defaultdict(list)
         #: The first step that has led to each state.
         self.origins: dict[tuple[int, Frozen], tuple[Call, Result]] = {}
+        #: The messages by their senders, and the values of durable attributes by their names.
         self.messages: dict[tuple[int, Frozen], Any] = {}
         self.stored: dict[tuple[int, str, Frozen], Any] = {}
         #: The coroutines of each object that has booted.
@@ -67,15 +82,20 @@ class PlainRun:
 
     def repeat(self, driver: Driver, fields: tuple[Any, ...], expected: Result) -> None:
         """Takes the next step, and raises an error if its result differs. `steps.rs` calls it."""
-        steps = [(call := Call(*fields), expected)]
-        # The engines may leave one state twice. A second object then lives the same life up to it.
+        call = Call(*fields)
+        steps = [(call, expected)]
+
+        # The engines may leave one state twice, but the first time has used up its object. So
+        # the steps that led to it are repeated, from a boot or from an object that is left.
         while call.handler != "start" and not self.processes[call.me, call.state]:
-            steps.append(self.origins[call.me, call.state])
-            call = steps[-1][0]
+            call, result = self.origins[call.me, call.state]
+            steps.append((call, result))
+
         for call, result in reversed(steps):
             self._take(driver, call, result)
 
     def _take(self, driver: Driver, call: Call, expected: Result) -> None:
+        """Runs one handler on the object that is in the call's state, and compares the result."""
         step = _CopyingStep(driver, call)
         if call.handler == "start":
             process = driver.process(self._disk(driver, call), step)
@@ -85,48 +105,70 @@ class PlainRun:
             process = self.processes[call.me, call.state].pop()
             step.coroutines = process._quorate.coroutines
             object.__setattr__(process, "_quorate", step)
+
         retry = call._replace(is_retry=driver.only_repeats_calls(call, expected))
-        result = driver.run(retry, process, self._arguments(driver, call), is_plain=True)
-        # A coroutine keeps its place and its variables to itself.
-        attributes = attributes_of(driver.codec, expected[0])
-        visible = Record(it for it in attributes.items() if it[0] != FRAMES)
-        comparable = (driver.codec.freeze(visible), *expected[1:])
+        actual = driver.run(retry, process, self._arguments(driver, call), is_plain=True)
+
+        # A real coroutine keeps its place and its variables to itself, so those are not compared.
+        state, effects, draws, exception = expected
+        visible = attributes_of(driver.codec, state)
+        visible.pop(FRAMES, None)
+        comparable = (driver.codec.freeze(visible), effects, draws, exception)
         try:
-            if driver.join(comparable, result, False) != comparable:
-                raise Different
+            is_same = driver.join(comparable, actual, False) == comparable
         except Different:
+            is_same = False
+        if not is_same:
             raise ProtocolError(
                 f"On plain Python objects, {call.handler} of p{call.me} does not do what it did on "
                 "a copy of the state. It may use only the values of its attributes and arguments.",
                 driver.subject.head(call.handler),
-            ) from None
-        if not expected[3]:
-            self.origins.setdefault((call.me, expected[0]), (call, expected))
+            )
+
+        if not exception:
+            self.origins.setdefault((call.me, state), (call, expected))
             self._keep(driver, step, process, expected)
 
     def _disk(self, driver: Driver, call: Call) -> dict[str, Any]:
+        """Returns the durable attributes at a boot: copies of what was stored, or first values."""
         return {
             name: _copy(self.stored.get((call.me, name, value), driver.codec.thaw(value)))
             for name, value in attributes_of(driver.codec, call.state).items()
         }
 
     def _arguments(self, driver: Driver, call: Call) -> Any:
+        """Returns the arguments of a handler, with copies of the messages that were really sent."""
+
         def delivered(pair: Frozen) -> tuple[Any, Any]:
-            sender, lie = driver.codec.thaw(pair)
-            return sender, _copy(self.messages.get((sender, pair.parts()[1]), lie))
+            # If no step has sent the message, it is a lie, and only its thawed form exists.
+            sender, thawed = driver.codec.thaw(pair)
+            frozen = pair.parts()[1]
+            return sender, _copy(self.messages.get((sender, frozen), thawed))
 
         if call.handler == "receive":
             return tuple(map(delivered, call.arguments.parts()))
-        return (delivered if call.handler == "on_message" else driver.codec.thaw)(call.arguments)
+        if call.handler == "on_message":
+            return delivered(call.arguments)
+        return driver.codec.thaw(call.arguments)
 
     def _keep(self, driver: Driver, step: _CopyingStep, process: Any, result: Result) -> None:
-        state, effects, *_ = result
+        """Keeps the process, its durable attributes and its messages for later steps."""
+        state, effects, _, _ = result
         self.processes[step.me, state].append(process)
+
         for name, value in attributes_of(driver.codec, state).items():
             if name in driver.roles[step.me].first_values or name in DURABLE:
                 self.stored[step.me, name, value] = _copy(vars(process)[name])
-        for kind, *operands in map(Frozen.parts, effects.parts()):
-            if (name := driver.codec.thaw(kind)) in ("send", "broadcast"):
-                is_table = name == "send" and driver.in_rounds
-                for message in operands[0].parts()[1::2] if is_table else operands[-1:]:
-                    self.messages[step.me, message] = step.copy_of(message)
+
+        for effect in effects.parts():
+            frozen_kind, *operands = effect.parts()
+            kind = driver.codec.thaw(frozen_kind)
+            if kind == "send" and driver.in_rounds:
+                # Its operand is a table, whose parts are receivers and messages in turn.
+                messages = operands[0].parts()[1::2]
+            elif kind in ("send", "broadcast"):
+                messages = operands[-1:]
+            else:
+                continue
+            for message in messages:
+                self.messages[step.me, message] = step.copy_of(message)

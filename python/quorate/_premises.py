@@ -6,6 +6,9 @@ only if its premise is true, so it is enough to know whether the conclusion has 
 
 An implication is read from left to right. `a or not b` says "if not a, then not b", and is tested
 even if b is never true, because b may well be what must never happen.
+
+`wanted` is the truth that an expression must have for the predicate to hold. All of this only adds
+a warning to a verdict: an implication that is not recognised is still checked as it is written.
 """
 
 from __future__ import annotations
@@ -47,7 +50,8 @@ Found = Iterator[Implication | Delegation]
 
 def is_connective(definition: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
     """Returns true for a function such as `implies`, which only joins its arguments."""
-    match definition.body[bool(ast.get_docstring(definition)) :]:
+    body = definition.body[1:] if ast.get_docstring(definition) else definition.body
+    match body:
         case [ast.Return(ast.expr() as result)]:
             logic = ast.BoolOp | ast.UnaryOp | ast.IfExp | ast.Name | ast.Constant | ast.Call
             parts = [part for part in ast.walk(result) if isinstance(part, ast.expr)]
@@ -56,7 +60,7 @@ def is_connective(definition: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
 
 
 def _never(test: ast.expr, value: bool) -> str:
-    """Says that a test never has a value."""
+    """Says in words that a test never has the truth `value`, without a double negation."""
     match test:
         case ast.UnaryOp(ast.Not(), operand):
             return _never(operand, not value)
@@ -84,7 +88,8 @@ class Reader:
     """Reads one function, which must return `wanted` and must not fail an assertion."""
 
     def __init__(self, definition: ast.FunctionDef | ast.AsyncFunctionDef, wanted: bool) -> None:
-        self._body, self._wanted = definition.body, wanted
+        self._body = definition.body
+        self._wanted = wanted
         nodes = [node for statement in self._body for node in own_nodes(statement)]
         targets = [
             node.id for node in nodes if isinstance(node, ast.Name) and type(node.ctx) is ast.Store
@@ -115,6 +120,7 @@ class Reader:
         return False
 
     def _fails(self, statements: list[ast.stmt]) -> bool:
+        """Returns true if a block ends by making the predicate fail, whatever the state is."""
         match statements[-1]:
             case ast.Raise():
                 return True
@@ -125,7 +131,8 @@ class Reader:
         return False
 
     def _block(self, statements: list[ast.stmt]) -> Found:
-        for at, statement in enumerate(statements):
+        """Reads statements. What a branch or a loop checks is the conclusion of its condition."""
+        for index, statement in enumerate(statements):
             match statement:
                 case ast.Assert(test):
                     yield from self._test(test, True)
@@ -134,7 +141,7 @@ class Reader:
                 case ast.Expr(ast.Call() as call):
                     yield from self._test(call, True)
                 case ast.If():
-                    yield from self._branches(statement, statements[at + 1 :])
+                    yield from self._branches(statement, statements[index + 1 :])
                 case ast.For(iter=items, body=body):
                     yield from self._guarded(body, f"{ast.unparse(items)} is always empty")
                 case ast.While(test, body):
@@ -151,17 +158,22 @@ class Reader:
                         yield from self._guarded(case.body, text)
 
     def _guarded(self, statements: list[ast.stmt], text: str) -> Found:
+        """Reads a block that runs only under a premise. `text` says that it is never true."""
         if self._checks(statements):
             yield Implication(ast.Module(statements, []), text)
         yield from self._block(statements)
 
     def _branches(self, statement: ast.If, rest: list[ast.stmt]) -> Found:
-        test, body = statement.test, statement.body
+        """Reads an `if`, after which the statements `rest` follow in its block."""
+        test = statement.test
+        body = statement.body
         if self._fails(body):
+            # `if test: return False` means the same as `assert not test`.
             yield from self._test(test, False)
         elif isinstance(body[-1], ast.Return | ast.Continue) and self._checks(rest):
             # After `if not self.acked: return True`, the rest of the block is the conclusion.
             yield Implication(ast.Module(rest, []), _never(test, False))
+
         yield from self._guarded(body, _never(test, True))
         yield from self._guarded(statement.orelse, _never(test, False))
 
@@ -169,52 +181,66 @@ class Reader:
         """Reads an expression that must have the truth `wanted`."""
         match test:
             case ast.Name(name) if name in self._values:
+                # The value is removed, so that it is read once, even if it mentions its own name.
                 yield from self._test(self._values.pop(name), wanted)
             case ast.UnaryOp(ast.Not(), operand):
                 yield from self._test(operand, not wanted)
+
+            # One operand suffices for a true `or` and a false `and`. Otherwise each is required.
             case ast.BoolOp(operator, operands) if isinstance(operator, ast.Or) == wanted:
                 yield from self._alternatives(operands, wanted)
             case ast.BoolOp(_, operands):
                 for operand in operands:
                     yield from self._test(operand, wanted)
-            case ast.IfExp(condition, one, other):
-                for value, branch in (True, one), (False, other):
+            case ast.IfExp(condition, if_true, if_false):
+                for truth, branch in ((True, if_true), (False, if_false)):
                     if _constant(branch) is None:
-                        yield Implication(branch, _never(condition, value))
+                        yield Implication(branch, _never(condition, truth))
                         yield from self._test(branch, wanted)
+
+            # A true `all` and a false `any` hold vacuously if there is no item.
             case ast.Call(ast.Name("all" | "any" as name), [ast.GeneratorExp() | ast.ListComp()]):
                 if (name == "all") == wanted:
                     yield from self._each(test.args[0], wanted)  # type: ignore[arg-type]
+
+            # These say that a collection of offenders is empty, as `len([...]) == 0` does.
             case ast.Call(ast.Name("bool" | "len" | "list" | "set" | "sorted"), [operand]):
                 yield from self._test(operand, wanted)
             case ast.Compare(left, [ast.Eq() | ast.NotEq() | ast.Gt() as operator], [right]):
-                if ast.unparse(right) in _EMPTY and isinstance(operator, ast.Eq) == wanted:
-                    if self._is_collection(left):
-                        yield from self._test(left, False)
+                must_be_equal = isinstance(operator, ast.Eq) == wanted
+                if must_be_equal and ast.unparse(right) in _EMPTY and self._is_collection(left):
+                    yield from self._test(left, False)
             case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp() if not wanted:
                 yield from self._offenders(test.generators)
+
             case ast.Call(ast.Name(name) | ast.Attribute(attr=name)):
                 yield Delegation(name, wanted, test)
 
     def _alternatives(self, operands: list[ast.expr], wanted: bool) -> Found:
         """Reads `a or b` that must be true, or `a and b` that must be false."""
-        # In `not a or not b or c` the premise is `a and b`. If all operands are denials, they
-        # exclude each other, and only the first is sure to be meant to happen. In `a or not b or c`
-        # the conclusion is c too.
-        denials = [_is_denial(operand) for operand in operands]
-        conclusions = (at for at in range(1, len(operands)) if denials[at - 1] and not denials[at])
-        count = next(conclusions, 1) if wanted else 1
-        operator = ast.Or() if wanted else ast.And()
-        premise = operands[0] if count == 1 else ast.BoolOp(operator, operands[:count])
+        # The conclusion is the first positive operand after a denial. So in `not a or not b or c`
+        # and in `a or not b or c` it is c. Without such an operand it is the second: denials then
+        # exclude each other, and only the first is sure to be meant to happen.
+        conclusion = 1
+        if wanted:
+            for index in range(1, len(operands)):
+                if _is_denial(operands[index - 1]) and not _is_denial(operands[index]):
+                    conclusion = index
+                    break
 
-        if _constant(operands[count]) is None:
-            yield Implication(operands[count], _never(premise, not wanted))
-        if count == len(operands) - 1:
-            yield from self._test(operands[count], wanted)
+        # The conclusion runs only if the operands before it have not settled the result.
+        before = operands[0] if conclusion == 1 else ast.BoolOp(ast.Or(), operands[:conclusion])
+        if _constant(operands[conclusion]) is None:
+            yield Implication(operands[conclusion], _never(before, not wanted))
+
+        # Only the last operand is required to have the truth `wanted` whenever it runs.
+        if conclusion == len(operands) - 1:
+            yield from self._test(operands[conclusion], wanted)
 
     def _is_collection(self, node: ast.expr) -> bool:
         """Returns true for a comprehension or a length, also if a variable holds it."""
-        match self._values.get(node.id) if isinstance(node, ast.Name) else node:
+        value = self._values.get(node.id) if isinstance(node, ast.Name) else node
+        match value:
             case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.Call(ast.Name("len")):
                 return True
         return False
@@ -229,11 +255,13 @@ class Reader:
         for generator in generators:
             in_order.append(generator.iter)
             for test in generator.ifs:
-                is_and = isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And)
-                parts = test.values if is_and else [test]  # type: ignore[attr-defined]
+                parts = [test]
+                if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And):
+                    parts = test.values
                 conditions += parts
                 in_order += parts
 
+        # Whatever is evaluated next after the first condition runs only if that is true.
         if len(conditions) > 1:
             conclusion = in_order[in_order.index(conditions[0]) + 1]
             yield Implication(conclusion, _never(conditions[0], True))

@@ -1,4 +1,24 @@
-"""The predicates of a class: invariants, liveness, final states, and what must be reachable."""
+"""The predicates of a class: the methods by which a user states what must hold.
+
+The name of a method gives its *kind*:
+
+- `invariant_x` holds in every state, and `reachable_x` in some state.
+- `leads_to_x` returns a *trigger* and a *response*: after the first, the second must come.
+- `eventually_always_x` holds from some time on.
+- `is_final` says in which states a run may end. Any other end is a deadlock.
+- `lemma_x` is an invariant that helps a proof for all ballots.
+
+A predicate takes `self`, and is then evaluated for each process, or it takes `processes`,
+`messages`, `outputs`, roles and parameters by name.
+
+The engines give it a *view* of the global state, which has only the attributes that it *reads*,
+and they cache its result by that view. Which ones it reads is first guessed from its code. If it
+asks for another, the guess is widened and the check starts again, so a wrong guess costs only time.
+
+A process that has crashed is *down*. It is missing from the lists of processes, and only its
+*disk*, which is its durable attributes, still exists. A *single* service is one that a predicate
+gets as an object, and not in a list. A *point* is a bit of code coverage (`_coverage.py`).
+"""
 
 from __future__ import annotations
 
@@ -7,7 +27,6 @@ import difflib
 import enum
 import functools
 import inspect
-import itertools
 import re
 import sys
 import textwrap
@@ -46,55 +65,85 @@ DOWN = "(down)"
 #: first two are its trigger and its response.
 Truth = tuple[bool, bool, str]
 
+#: The result in a state to which a predicate does not apply. For a leads-to, nothing is triggered.
+_NOT_TESTED: Truth = (False, True, "")
+
 #: Maps n, f and the settings to their driver.
 Drivers = Callable[[int, int, list[tuple[str, str]]], Driver]
 
 
 def read_properties(subject: Declaration, drivers: Drivers, given: type | None) -> list[Property]:
     """Returns the properties of all classes. In grading, only those of `given` count."""
-    holders = {it: it.cls for it in (subject.members, *subject.roles)}
+    classes: dict[RoleClass, type]
+    if subject.is_graded:
+        classes = {subject.members: given} if given else {}
+    else:
+        classes = {role: role.cls for role in (subject.members, *subject.roles)}
+
+    # Methods of one name in several classes are one property.
     methods: dict[str, dict[RoleClass, Any]] = {}
-    for role, cls in ({subject.members: given} if subject.is_graded else holders).items():
-        for name in dir(cls) if cls else ():
-            function = getattr(cls, name, None)
-            is_used = name in subject.inspection.attributes
-            is_property = isinstance(function, property | functools.cached_property)
-            if is_property and PREDICATE.fullmatch(name) and not is_used:
-                raise ProtocolError(f"{name} would not be checked. Write it without @property.")
-            if not callable(function) or name.startswith("__"):
-                continue
-            if is_used and not name.startswith("invariant") and _is_helper(function, subject):
-                continue
-            if PREDICATE.fullmatch(name):
-                methods.setdefault(name, {})[role] = function
-            elif not is_used and name not in dict(role.actions) and not subject.is_graded:
-                _refuse_near_miss(name, function, role)
+    for role, cls in classes.items():
+        for name in dir(cls):
+            member = getattr(cls, name, None)
+            if _is_predicate(name, member, role, subject):
+                methods.setdefault(name, {})[role] = member
+
     predicates = [function for functions in methods.values() for function in functions.values()]
     subject.coverage.refuse_always_true(predicates, in_handlers=not subject.is_graded)
-    properties = [Property(subject, drivers, *it) for it in methods.items()]
-    for one in properties:
-        if [it.name for it in properties].count(one.name) > 1:
-            raise ProtocolError(f"Two properties are called {one.name}. Rename one.", one.place)
-    subject.coverage.add_uncalled(
-        [
-            getattr(cls, name)
-            for cls in subject.classes
-            for name in dir(cls)
-            if PREDICATE.fullmatch(name)
-        ]
-    )
+
+    properties = [Property(subject, drivers, name, by_role) for name, by_role in methods.items()]
+    names = [stated.name for stated in properties]
+    for stated in properties:
+        if names.count(stated.name) > 1:
+            raise ProtocolError(
+                f"Two properties are called {stated.name}. Rename one.", stated.place
+            )
+
+    # What looks like a predicate is not reported as dead code, even if grading leaves it out.
+    lookalikes = []
+    for cls in subject.classes:
+        lookalikes += [getattr(cls, name) for name in dir(cls) if PREDICATE.fullmatch(name)]
+    subject.coverage.add_uncalled(lookalikes)
     subject.coverage.watch_exceptions(predicates)
     return properties
 
 
+def _is_predicate(name: str, member: Any, role: RoleClass, subject: Declaration) -> bool:
+    """Returns true if a member of a class is a predicate.
+
+    Raises `ProtocolError` if it seems meant as one, but would silently go unchecked.
+    """
+    has_predicate_name = bool(PREDICATE.fullmatch(name))
+    is_used = name in subject.inspection.attributes
+    is_property = isinstance(member, property | functools.cached_property)
+    if is_property and has_predicate_name and not is_used:
+        raise ProtocolError(f"{name} would not be checked. Write it without @property.")
+
+    if not callable(member) or name.startswith("__"):
+        return False
+    # A protocol may have an `is_final` of its own, but an invariant is never taken for a helper.
+    if is_used and not name.startswith("invariant") and _is_helper(member, subject):
+        return False
+    if has_predicate_name:
+        return True
+
+    if not is_used and name not in dict(role.actions) and not subject.is_graded:
+        _refuse_near_miss(name, member, role)
+    return False
+
+
 def _known_names(subject: Declaration) -> list[str]:
+    """Returns the parameters that a predicate can take, apart from `self`."""
     return ["processes", "messages", "outputs", *subject.constants]
 
 
 def _is_helper(function: Any, subject: Declaration) -> bool:
     """Returns true for a method with arguments of its own, such as `is_final(self, block)`."""
-    names = list(inspect.signature(function).parameters) if inspect.isfunction(function) else []
-    return names[:1] == ["self"] and not {*names[1:]} <= {*_known_names(subject)}
+    if not inspect.isfunction(function):
+        return False
+    names = list(inspect.signature(function).parameters)
+    known = _known_names(subject)
+    return names[:1] == ["self"] and any(name not in known for name in names[1:])
 
 
 def _refuse_near_miss(name: str, function: Any, role: RoleClass) -> None:
@@ -103,35 +152,61 @@ def _refuse_near_miss(name: str, function: Any, role: RoleClass) -> None:
         return
     if not role.has_inputs and difflib.get_close_matches(name, ["on_input"], cutoff=0.8):
         raise ProtocolError(f"{name} is never called. Did you mean on_input?", head(function))
-    words = [it.lower() for it in re.findall(r"[A-Z]?[a-z0-9]+|[A-Z]+", name)]
-    near = {it: _NEAR[to] for it in words for to in difflib.get_close_matches(it, _NEAR, 1, 0.85)}
-    if words[:1] != ["on"] and (near or "processes" in inspect.signature(function).parameters):
-        kind = next(iter(near.values()), "invariant")
-        rest = [it for it in words if it not in {*near, "to"} and kind != "is_final"]
-        message = f"{name} is never called, so nothing is required by it."
-        raise ProtocolError(f"{message} Did you mean {'_'.join([kind, *rest])}?", head(function))
+
+    # The name may be in snake case or in camel case. `_placement.py` looks at unknown handlers.
+    words = [word.lower() for word in re.findall(r"[A-Z]?[a-z0-9]+|[A-Z]+", name)]
+    if words[:1] == ["on"]:
+        return
+
+    kind_of_word = {}
+    for word in words:
+        near = difflib.get_close_matches(word, _NEAR, 1, 0.85)
+        if near:
+            kind_of_word[word] = _NEAR[near[0]]
+    if not kind_of_word and "processes" not in inspect.signature(function).parameters:
+        return
+
+    kind = next(iter(kind_of_word.values()), "invariant")
+    meant = [kind]
+    if kind != "is_final":
+        meant += [word for word in words if word not in kind_of_word and word != "to"]
+    message = f"{name} is never called, so nothing is required by it."
+    raise ProtocolError(f"{message} Did you mean {'_'.join(meant)}?", head(function))
 
 
 def _names_in(functions: list[Any], subject: Declaration) -> set[str]:
-    """Returns the names in some functions, and in those that they seem to call."""
+    """Returns the attributes and globals in some functions, and in those that they seem to call.
+
+    It is the first guess at what a predicate reads, and need not be complete.
+    """
     names: set[str] = set()
-    while functions:
-        function = inspect.unwrap(functions.pop())
-        codes = [getattr(getattr(function, "fget", function), "__code__", None)]
+    pending = list(functions)
+    while pending:
+        function = inspect.unwrap(pending.pop())
+        getter = getattr(function, "fget", function)
+        codes = [getattr(getter, "__code__", None)]
         for code in codes:
-            if isinstance(code, types.CodeType) and subject.inspection.is_own(code.co_filename):
-                codes.extend(code.co_consts)
-                for name in {*code.co_names} - names:
-                    names.add(name)
-                    functions.append(getattr(function, "__globals__", {}).get(name))
-                    functions += [getattr(it, name, None) for it in subject.classes]
+            if not isinstance(code, types.CodeType):
+                continue
+            if not subject.inspection.is_own(code.co_filename):
+                continue
+
+            # Lambdas and comprehensions are among the constants.
+            codes.extend(code.co_consts)
+            for name in set(code.co_names) - names:
+                names.add(name)
+                pending.append(getattr(function, "__globals__", {}).get(name))
+                pending += [getattr(cls, name, None) for cls in subject.classes]
     return {name for name in names if not name.startswith("__")}
 
 
 def _words_in(code: types.CodeType) -> list[str]:
-    """Returns the strings in a function, and in those nested in it."""
-    nested = (_words_in(it) for it in code.co_consts if isinstance(it, types.CodeType))
-    return [*(it for it in code.co_consts if isinstance(it, str)), *itertools.chain(*nested)]
+    """Returns the string constants of a function, and then those of the functions within it."""
+    words = [constant for constant in code.co_consts if isinstance(constant, str)]
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            words += _words_in(constant)
+    return words
 
 
 def _claim(kind: str, function: Any) -> str:
@@ -148,8 +223,11 @@ def _claim(kind: str, function: Any) -> str:
     return ""
 
 
-def _others(value: Any, words: list[str]) -> list[Any]:
-    """Returns values that a handler might put in the place of one, or else a foreign object."""
+def _alternatives(value: Any, words: list[str]) -> list[Any]:
+    """Returns values that a handler might put in the place of `value`, or else a foreign object.
+
+    `words` are the strings with which the predicate may compare it.
+    """
     match value:
         case bool():
             return [not value]
@@ -157,10 +235,14 @@ def _others(value: Any, words: list[str]) -> list[Any]:
             return list(type(value))
         case int() | float():
             return [value + 1]
-        case None | str():
-            return [True, *words] if value is None else [f"not {value}", *words]
-        case list() | tuple() | set() | frozenset() | dict() if not value:
-            kind = next(it for it in (list, tuple, set, frozenset, dict) if isinstance(value, it))
+        case None:
+            return [True, *words]
+        case str():
+            return [f"not {value}", *words]
+
+    # An empty container gets one item: the member 0, or the entry from 0 to 0.
+    for kind in (list, tuple, set, frozenset, dict):
+        if isinstance(value, kind) and not value:
             return [kind({0: 0})]
     return [object()]
 
@@ -169,7 +251,9 @@ class _Lost(BaseException):
     """A predicate reads an attribute that a crash has lost. No `except Exception` hides this."""
 
     def __init__(self, me: int, name: str) -> None:
-        self.me, self.name, self.place = me, name, caller()
+        self.me = me
+        self.name = name
+        self.place = caller()
 
 
 class Property:
@@ -178,60 +262,110 @@ class Property:
     def __init__(
         self, subject: Declaration, drivers: Drivers, method: str, functions: dict[RoleClass, Any]
     ) -> None:
-        self._subject, self._drivers = subject, drivers
-        self._method, self._functions = method, functions
-        first, matched = next(iter(functions.values())), PREDICATE.fullmatch(method)
+        self._subject = subject
+        self._drivers = drivers
+        self._method = method
+        self._functions = functions
+
+        first = next(iter(functions.values()))
+        matched = PREDICATE.fullmatch(method)
         assert matched
-        self.kind, self.place = matched[1] or method, head(first)
-        name = (matched[2] or method).replace("_", "-")
-        self.name = {"is_final": "no-deadlock", "reachable": f"never {name}"}.get(self.kind, name)
-        text = " ".join((first.__doc__ or "").partition("\n\n")[0].split()).rstrip(".")
-        text = text or _claim(self.kind, first)
-        self.text = text if text and self.kind not in ("is_final", "reachable") else None
-        self._parameters = {it: self._read_parameters(it) for it in functions.values()}
+        self.kind = matched[1] or method
+        self.place = head(first)
+        #: Its name and its description in a verdict.
+        self.name = self._requirement_name((matched[2] or method).replace("_", "-"))
+        self.text = self._description(first)
+
+        #: The names of the parameters of each function.
+        self._parameters = {
+            function: self._read_parameters(function) for function in functions.values()
+        }
         self._refuse_service_that_stays_down()
-        self._returning = {it for it in functions.values() if returns_value(it)}
-        #: Whether it has assertions that may never be reached, premises, or an `except`.
-        self._is_traced = any([subject.coverage.add_predicate(it) for it in functions.values()])
-        #: The points of its premises. A helper that predicates share has some for each of them.
-        self._premises = 0
-        if self.kind in ("invariant", "eventually_always") and not subject.is_graded:
-            for function in self._parameters:
-                self._premises |= subject.coverage.add_premises(self.name, function)
-        self._is_traced |= bool(self._premises)
-        self._is_traced |= any(map(subject.coverage.may_catch, self._parameters))
-        #: The point that says that it is sensitive, and whether it is, once that is known.
-        self._sensitivity = subject.coverage.add_sensitivity(self.name)
-        self._is_sensitive = None if self.kind in ("invariant", "eventually_always") else False
-        seen = {name for names in self._parameters.values() for name in names}
-        self.is_of_each = all("self" in names for names in self._parameters.values())
-        self.sees_messages, self.sees_outputs = "messages" in seen, "outputs" in seen
-        self.sees_others = any(it.name in seen for it in (subject.members, *subject.roles))
-        #: The classes whose processes are its `self` even while they are down.
-        self._outlived = {role for role in functions if self._outlives_self(role)}
-        #: Whether it is evaluated on the disk of a single service or of `self` that is down.
-        self.names_service = bool(self._outlived) or (
-            self.kind in ("invariant", "reachable")
-            and any(role.is_single and role.name in seen for role in subject.roles)
-        )
-        self._watch = listed_names(not subject.is_graded and subject.cls.watch or ())
-        is_on_disk = bool(self._watch) and {*self._watch} <= {*subject.durable_names}
-        self.sees_disks = is_on_disk and not self.is_of_each
-        #: The attributes that it is given, or `None` for all. They grow if it reads another.
-        self.reads: list[str] | None = self._watch or sorted(
-            _names_in([*self._parameters], subject)
-        )
-        self.reads = None if self.kind == "lemma" else self.reads
-        self._missed: set[str] = set()
+        #: The functions that state their condition by `return`, and not only by `assert`.
+        self._returning = {function for function in self._parameters if returns_value(function)}
+
+        self._add_points()
+        self._choose_view()
         self._views = {cls: self._view_class(cls) for cls in subject.classes}
         self._check()
+
+    def _requirement_name(self, name: str) -> str:
+        if self.kind == "is_final":
+            return "no-deadlock"
+        if self.kind == "reachable":
+            # The engines find the state as a counterexample to the opposite claim.
+            return f"never {name}"
+        return name
+
+    def _description(self, function: Any) -> str | None:
+        """Returns the first paragraph of the docstring, or else what the code claims, if known."""
+        if self.kind in ("is_final", "reachable"):
+            return None
+        paragraph = (function.__doc__ or "").partition("\n\n")[0]
+        text = " ".join(paragraph.split()).rstrip(".")
+        return text or _claim(self.kind, function) or None
+
+    def _add_points(self) -> None:
+        """Adds the points of coverage by which a verdict can say that it holds only vacuously."""
+        coverage = self._subject.coverage
+        states_condition = self.kind in ("invariant", "eventually_always")
+
+        has_guarded_assertions = False
+        for function in self._functions.values():
+            if coverage.add_predicate(function):
+                has_guarded_assertions = True
+
+        #: The points of its premises. A helper that predicates share has some for each of them.
+        self._premises = 0
+        if states_condition and not self._subject.is_graded:
+            for function in self._parameters:
+                self._premises |= coverage.add_premises(self.name, function)
+
+        #: Tracing is slow, so it is done only if there is a point or a hidden exception to find.
+        may_catch = any(map(coverage.may_catch, self._parameters))
+        self._is_traced = has_guarded_assertions or self._premises != 0 or may_catch
+
+        #: The point that says that one change of the state could make it fail.
+        self._sensitivity = coverage.add_sensitivity(self.name)
+        #: Whether that is so, or `None` until it has been tried.
+        self._is_sensitive = None if states_condition else False
+
+    def _choose_view(self) -> None:
+        """Decides which parts of a global state the engines give to it."""
+        subject = self._subject
+        taken = {name for names in self._parameters.values() for name in names}
+        self.is_of_each = all("self" in names for names in self._parameters.values())
+        self.sees_messages = "messages" in taken
+        self.sees_outputs = "outputs" in taken
+        self.sees_others = any(role.name in taken for role in (subject.members, *subject.roles))
+
+        #: The classes whose processes are its `self` even while they are down.
+        self._outlived = {role for role in self._functions if self._outlives_self(role)}
+        takes_service = any(role.is_single and role.name in taken for role in subject.roles)
+        is_about_states = self.kind in ("invariant", "reachable")
+        #: Whether it is evaluated on the disk of a single service or of `self` that is down.
+        self.names_service = bool(self._outlived) or (is_about_states and takes_service)
+
+        #: The attributes to which the class has restricted its predicates, if it has.
+        self._watch = [] if subject.is_graded else listed_names(subject.cls.watch or ())
+        is_on_disk = bool(self._watch) and set(self._watch) <= set(subject.durable_names)
+        #: Whether its lists of processes include those that are down.
+        self.sees_disks = is_on_disk and not self.is_of_each
+
+        #: The attributes that it is given, or `None` for all. They grow if it reads another.
+        self.reads: list[str] | None = None
+        if self.kind != "lemma":
+            self.reads = self._watch or sorted(_names_in(list(self._parameters), subject))
+        #: The attributes that it has asked for, and was not given.
+        self._missed: set[str] = set()
 
     def _outlives_self(self, role: RoleClass) -> bool:
         """Returns true if it ties a service, or the only process of a class, to other processes.
 
         Those can make it false after the crash of `self`, and perhaps only then.
         """
-        subject, names = self._subject, {*self._parameters[self._functions[role]]}
+        subject = self._subject
+        names = set(self._parameters[self._functions[role]])
         if self.kind not in ("invariant", "reachable") or "self" not in names or not subject.roles:
             return False
 
@@ -242,70 +376,91 @@ class Property:
 
     def _refuse_service_that_stays_down(self) -> None:
         """Refuses a predicate that would be switched off by the very crash that it is about."""
-        names = {name for parameters in self._parameters.values() for name in parameters}
-        is_live = self.kind in ("leads_to", "eventually_always", "is_final")
+        taken = {name for names in self._parameters.values() for name in names}
+        is_liveness = self.kind in ("leads_to", "eventually_always", "is_final")
         for role in self._subject.roles:
-            if is_live and role.is_single and role.f and role.name in names:
-                message = f"{self._method} would say nothing once {role.name} has crashed for good."
+            if not (role.is_single and role.f):
+                continue
+
+            message = f"{self._method} would say nothing once {role.name} has crashed for good."
+            if is_liveness and role.name in taken:
                 advice = "Leave that parameter out, or give the role the count 1 to get a list."
                 raise ProtocolError(f"{message} {advice}", self.place)
 
             # What a service says only of itself cannot become false while it is down.
-            own = self._parameters.get(self._functions.get(role), [])
-            others = {*own} - {"self", role.name, *self._subject.parameters}
-            if self.kind == "invariant" and role.is_single and role.f and "self" in own and others:
-                message = f"{self._method} would say nothing once {role.name} has crashed for good."
+            taken_by_service = self._parameters.get(self._functions.get(role), [])
+            others = set(taken_by_service) - {"self", role.name, *self._subject.parameters}
+            if self.kind == "invariant" and "self" in taken_by_service and others:
                 advice = f"Make it a staticmethod that takes {role.name} in place of self."
                 raise ProtocolError(f"{message} {advice}", self.place)
 
     def _read_parameters(self, function: Any) -> list[str]:
+        """Returns the names of a function's parameters, or refuses one that cannot be given."""
         refuse_coroutine(function, head(function))
         known = _known_names(self._subject)
         names = list(inspect.signature(function).parameters)
-        if not names or not {*names[names[0] == "self" :]} <= {*known}:
+        after_self = names[1:] if names[:1] == ["self"] else names
+        if not names or any(name not in known for name in after_self):
             message = f"{self._method} takes self, or any of these by name: {', '.join(known)}."
             raise ProtocolError(f"{message} Rename it if it is no predicate.", head(function))
         return names
 
     def _check(self) -> None:
+        """Refuses a predicate that could never fail, or that does not fit its class."""
         subject = self._subject
         if sys.flags.optimize:
             raise ProtocolError("python -O skips assert, so no invariant could fail. Leave it out.")
-        for function in {*self._parameters} - self._returning:
-            if self.kind not in ("leads_to", "reachable") and not subject.coverage.may_fail(
-                function
-            ):
-                message = f"{self._method} has neither return nor assert, so it cannot fail."
-                raise ProtocolError(f"{message} Put one before its condition.", head(function))
+        if self._may_assert():
+            for function in self._parameters:
+                if function not in self._returning and not subject.coverage.may_fail(function):
+                    message = f"{self._method} has neither return nor assert, so it cannot fail."
+                    raise ProtocolError(f"{message} Put one before its condition.", head(function))
+
+        # Only `self` could select among the functions of several classes.
         if len(self._parameters) > 1 and not self.is_of_each:
             message = f"Several classes define {self._method}. Give each self, or rename one."
             raise ProtocolError(message, self.place)
-        if self.kind == "lemma" and [*self._parameters.values()] != [["processes"]]:
+        if self.kind == "lemma" and list(self._parameters.values()) != [["processes"]]:
             message = f"{self._method} is about the states between ballots. Let it take processes."
             raise ProtocolError(message, self.place)
+
         if subject.in_rounds and self.sees_messages:
             message = "Between two rounds no message is in flight. Leave out messages."
             raise ProtocolError(message, self.place)
         if subject.in_rounds and self.kind == "is_final":
             message = "Rounds cannot deadlock. For the last state, write eventually_always."
             raise ProtocolError(message, self.place)
+
         for name in self._watch:
             if name not in subject.inspection.attributes and name not in subject.durable_names:
                 owner = subject.cls.__name__
                 raise ProtocolError(f"{owner}.watch names {name!r}, which is no attribute.")
 
+    def _may_assert(self) -> bool:
+        """Returns true if a failed assertion means that it is violated. Other kinds must return."""
+        return self.kind not in ("leads_to", "reachable")
+
     def _view_class(self, cls: type) -> type:
-        """Returns a subclass that notes each attribute that is read and was not given."""
-        methods = {it for it in dir(cls) if hasattr(inspect.getattr_static(cls, it), "__get__")}
+        """Returns the subclass whose instances the predicate gets in place of the processes.
+
+        It notes each attribute that is read and was not given, even if `hasattr` or a default in
+        the class would hide that. It also stops a read of what a crash has lost.
+        """
+        methods = {
+            name for name in dir(cls) if hasattr(inspect.getattr_static(cls, name), "__get__")
+        }
+        # These expose all attributes at once.
         methods -= {"__dict__", "__reduce_ex__", "__getstate__"}
 
         def is_volatile(name: str) -> bool:
             is_constant = hasattr(cls, name) and name not in self._subject.inspection.assigned
-            return name == "__dict__" or not (is_constant or name in methods or name[0] == "(")
+            is_of_package = name[0] == "("
+            return name == "__dict__" or not (is_constant or name in methods or is_of_package)
 
         def get(process: Any, name: str) -> Any:
             if self.reads is not None and name not in self.reads and name not in methods:
                 self._missed.add(name)
+
             attributes = object.__getattribute__(process, "__dict__")
             if DOWN in attributes and name not in attributes and is_volatile(name):
                 raise _Lost(process._quorate.me, name)
@@ -315,37 +470,48 @@ class Property:
 
     def widen(self) -> bool:
         """Gives it the attributes that it has missed. Returns true if there were any."""
-        missed, self._missed = self._missed, set()
-        if missed and self.reads is not None:
-            reads_all = any(name.startswith("__") for name in missed)
-            self.reads = None if reads_all else [*self.reads, *missed]
-        return bool(missed)
+        missed = self._missed
+        if not missed:
+            return False
+
+        self._missed = set()
+        if any(name.startswith("__") for name in missed):
+            # Through `__dict__` and the like, it can read every attribute.
+            self.reads = None
+        elif self.reads is not None:
+            self.reads = [*self.reads, *missed]
+        return True
 
     def evaluate(
         self, n: int, f: int, settings: Any, who: int | None, view: _core.Frozen
     ) -> tuple[Truth, bytes]:
-        """Evaluates the predicate in a global state, for one process or for all.
+        """Evaluates the predicate on a view, for the process `who`, or once for all processes.
 
-        Returns its truth, and the points of coverage of its assertions.
+        Returns its truth, and the points that it has covered. `properties.rs` calls it.
         """
-        judge = functools.partial(self._truth, self._drivers(n, f, settings), who)
+        driver = self._drivers(n, f, settings)
+        truth_of = functools.partial(self._truth, driver, who)
         try:
+            # The order of a set may change the text of a violation, but not the two truth values.
             truth, points = self._subject.orders.call(
-                judge, view, self.place, key=lambda it: it[0][:2]
+                truth_of, view, self.place, key=lambda result: result[0][:2]
             )
         finally:
+            # After a missed attribute, neither a result nor an exception means anything.
             if self._missed and self._watch:
                 message = f"{self._method} reads {min(self._missed)}."
                 raise ProtocolError(f"{message} Add it to watch, or remove watch.", self.place)
             if self._missed:
-                # This makes the engines ask again, as for a dict. `widen` is called before that.
+                # This makes the check start again, as for a dict. `widen` is called before that.
                 raise _core.OrderObserved
         self._subject.inspection.check_shared(self._method)
-        if self._is_sensitive is None and truth[0] and truth[1]:
-            self._is_sensitive = self._fails_after_one_change(
-                self._drivers(n, f, settings), who, view
-            )
-        return truth, as_bytes(points | self._sensitivity * bool(self._is_sensitive))
+
+        is_tested, holds, _ = truth
+        if self._is_sensitive is None and is_tested and holds:
+            self._is_sensitive = self._fails_after_one_change(driver, who, view)
+        if self._is_sensitive:
+            points |= self._sensitivity
+        return truth, as_bytes(points)
 
     def _fails_after_one_change(self, driver: Driver, who: int | None, view: _core.Frozen) -> bool:
         """Returns true if one other value of one attribute, or one output, makes it fail.
@@ -353,54 +519,66 @@ class Property:
         Only such an invariant says something about attributes that never change.
         """
         states, messages, outputs = driver.codec.thaw(view)
-        codes = (getattr(inspect.unwrap(it), "__code__", None) for it in self._parameters)
-        words = [word for code in codes if code for word in _words_in(code)]
-        changed = [
-            ([*states[:me], {**state, name: other}, *states[me + 1 :]], messages, outputs)
-            for me, state in enumerate(states)
-            for name, value in (state or {}).items()
-            if name != DOWN
-            for other in _others(value, words)
-        ]
-        changed += [(states, messages, [(Process(0), ""), *outputs])] if self.sees_outputs else []
+        words = []
+        for function in self._parameters:
+            code = getattr(inspect.unwrap(function), "__code__", None)
+            if code:
+                words += _words_in(code)
+
+        changed_views = []
+        for me, attributes in enumerate(states):
+            for name, value in (attributes or {}).items():
+                if name == DOWN:
+                    continue
+                for alternative in _alternatives(value, words):
+                    changed_states = list(states)
+                    changed_states[me] = {**attributes, name: alternative}
+                    changed_views.append((changed_states, messages, outputs))
+        if self.sees_outputs:
+            changed_views.append((states, messages, [(Process(0), ""), *outputs]))
+
         try:
-            return any(not self._truth(driver, who, it)[0][1] for it in changed)
+            for changed_view in changed_views:
+                (_, holds, _), _ = self._truth(driver, who, changed_view)
+                if not holds:
+                    return True
+            return False
         except Exception:
+            # It has stumbled over the changed value, so it does depend on it.
             return True
         finally:
+            # These states are made up, so what it has read in them must not widen its view.
             self._missed.clear()
 
     def _truth(self, driver: Driver, who: int | None, view: Any) -> tuple[Truth, int]:
+        """Calls the predicate once, on a thawed view. Returns its truth and its points."""
         states, messages, outputs = view
         if len(messages) > MESSAGES_MAX * len(states) and not self._subject.is_graded:
             message = f"{self._method} gets {len(messages):,} messages, which seem to multiply."
             raise ProtocolError(f"{message} Bound them, or leave out messages.", self.place)
+
         given = {**driver.settings, "messages": list(messages), "outputs": list(outputs)}
-        given |= {role.name: [] for role in driver.roles}
-        steps = []
-        for me, (role, attributes) in enumerate(zip(driver.roles, states, strict=True)):
-            if role.is_single and self.names_service or me == who and role in self._outlived:
-                # An invariant is never skipped because a service that it is about is down.
-                attributes = {DOWN: None} if attributes is None else attributes
-            elif attributes is not None and DOWN in attributes:
+        steps = self._add_processes(given, driver, who, states)
+
+        # A predicate with `self` says nothing of a process that is down, or of another class.
+        if who is None:
+            function = next(iter(self._functions.values()))
+        elif "self" in given and driver.roles[who] in self._functions:
+            function = self._functions[driver.roles[who]]
+        else:
+            return _NOT_TESTED, 0
+
+        parameters = self._parameters[function]
+        for role in driver.roles:
+            if not role.is_single or role.name not in parameters:
                 continue
-            if attributes is not None:
-                steps.append(Step(driver, self._method, me, ()))
-                process = driver.process(attributes, steps[-1], self._views[role.cls])
-                given[role.name].append(process)
-                given |= {"self": process} if me == who else {}
-        if who is not None and ("self" not in given or driver.roles[who] not in self._functions):
-            return (False, True, ""), 0
-        function = self._functions[
-            next(iter(self._functions)) if who is None else driver.roles[who]
-        ]
-        single = {it.name for it in driver.roles if it.is_single} & {*self._parameters[function]}
-        if not all(given[name] for name in single):
-            # Liveness waits for the restart, which is sure to come: it was refused otherwise.
-            assert not self.names_service
-            return (False, True, ""), 0
-        given |= {name: given[name][0] for name in single}
-        arguments = [given[name] for name in self._parameters[function]]
+            if not given[role.name]:
+                # Liveness waits for the restart, which is sure to come: it was refused otherwise.
+                assert not self.names_service
+                return _NOT_TESTED, 0
+            [given[role.name]] = given[role.name]
+        arguments = [given[name] for name in parameters]
+
         coverage = self._subject.coverage
         mistakes: Mistakes = {}
         with self._subject.refusing_exceptions(self._method):
@@ -410,20 +588,60 @@ class Property:
                         self._call, function, arguments, mistakes=mistakes
                     )
                 else:
-                    truth, points = self._call(function, arguments), 0
+                    truth = self._call(function, arguments)
+                    points = 0
             except _Lost as lost:
                 self._refuse_if_lost_for_good(driver, lost)
                 # The service can restart in this very state, while no other process takes a step.
                 # The predicate is evaluated then, so no counterexample is lost.
-                return (False, True, ""), 0
+                return _NOT_TESTED, 0
+
         if any(step.effects or step.draws for step in steps):
             raise ProtocolError(f"{self._method} may only read, not send or choose.", self.place)
+        if mistakes:
+            self._refuse_hidden(mistakes, holds=truth[1])
+
+        # A helper that this predicate has run is not thereby exercised by the protocol, nor is a
+        # premise of another predicate that shares the helper.
+        foreign_premises = coverage.premises & ~self._premises
+        return truth, points & ~coverage.of_handlers & ~foreign_premises
+
+    def _add_processes(
+        self, given: dict[str, Any], driver: Driver, who: int | None, states: Any
+    ) -> list[Step]:
+        """Adds `self` and the list of each role's processes to the arguments in `given`.
+
+        Returns the steps of those objects, which record whatever the predicate makes them do.
+        """
+        for role in driver.roles:
+            given[role.name] = []
+
+        steps = []
+        for me, (role, attributes) in enumerate(zip(driver.roles, states, strict=True)):
+            is_named_service = role.is_single and self.names_service
+            if is_named_service or (me == who and role in self._outlived):
+                # An invariant is never skipped because a service that it is about is down.
+                if attributes is None:
+                    attributes = {DOWN: None}
+            elif attributes is None or DOWN in attributes:
+                continue
+
+            step = Step(driver, self._method, me, ())
+            process = driver.process(attributes, step, self._views[role.cls])
+            steps.append(step)
+            given[role.name].append(process)
+            if me == who:
+                given["self"] = process
+        return steps
+
+    def _refuse_hidden(self, mistakes: Mistakes, holds: bool) -> None:
+        """Refuses a bug or a failed assertion that an `except` within the predicate has hidden."""
+        is_violated = not holds and self._may_assert()
         for mistake, place in mistakes.items():
-            is_violation = not truth[1] and self.kind not in ("leads_to", "reachable")
-            if place and not (is_violation and isinstance(mistake, AssertionError)):
+            # The assertion by which a violation is reported has not been hidden.
+            is_reported = is_violated and isinstance(mistake, AssertionError)
+            if place and not is_reported:
                 raise hidden_mistake(mistake, place)
-        of_others = coverage.premises & ~self._premises
-        return truth, points & ~coverage.of_handlers & ~of_others
 
     def _refuse_if_lost_for_good(self, driver: Driver, lost: _Lost) -> None:
         """Refuses to guess an attribute of a service that may never come back."""
@@ -431,7 +649,8 @@ class Property:
         if not role.is_single:
             # This is `self`. What a client, or one of several, has only in memory ends with it.
             is_only_service = issubclass(role.cls, Service) and driver.roles.count(role) == 1
-            if not (is_only_service and (driver.f if role.is_group else role.f)):
+            lasting_crashes = driver.f if role.is_group else role.f
+            if not (is_only_service and lasting_crashes):
                 return
             raise ProtocolError(
                 f"{self._method} reads self.{lost.name}, which is lost once {role.cls.__name__} "
@@ -450,27 +669,39 @@ class Property:
         )
 
     def _call(self, function: Any, arguments: list[Any]) -> Truth:
-        may_assert = self.kind not in ("leads_to", "reachable")
+        """Calls the user's function, and reads its result or its failed assertion as a truth."""
         try:
             result = function(*arguments)
         except AssertionError as error:
-            if not may_assert:
+            if not self._may_assert():
                 raise
-            line = traceback.extract_tb(error.__traceback__)[-1]
-            first = str(error).partition("\n")[0]
-            source = re.sub(r"^def .*?\): ", "", line.line or "")
-            return True, False, first or source or f"the assertion in line {line.lineno} fails"
+            return True, False, _failed_assertion(error)
+
+        # Only real bools count, because most other objects are true whatever they hold.
         match self.kind, result:
             case "leads_to", (bool(trigger), bool(response)):
                 return trigger, response, ""
             case "leads_to", _:
                 advice = "Return two bools: whenever the first is true, the second must follow."
-            case kind, bool():
-                return True, result != (kind == "reachable"), f"{self._method} returned {result}"
-            case _, None if may_assert and function not in self._returning:
+            case "reachable", bool():
+                # Its requirement is that the state is never reached.
+                return True, not result, f"{self._method} returned {result}"
+            case "reachable", _:
+                advice = "Always return True or False."
+            case _, bool():
+                return True, result, f"{self._method} returned {result}"
+            case _, None if function not in self._returning:
+                # It has only assertions, and all have passed.
                 return True, True, ""
             case _:
-                advice = (
-                    f"{'Use assert, or always' if may_assert else 'Always'} return True or False."
-                )
+                advice = "Use assert, or always return True or False."
         raise ProtocolError(f"{self._method} returned {result!r}. {advice}", head(function))
+
+
+def _failed_assertion(error: AssertionError) -> str:
+    """Returns the message of an assertion, or else its code, or else the number of its line."""
+    message = str(error).partition("\n")[0]
+    frame = traceback.extract_tb(error.__traceback__)[-1]
+    # A short predicate may be on the line of its `def`.
+    code = re.sub(r"^def .*?\): ", "", frame.line or "")
+    return message or code or f"the assertion in line {frame.lineno} fails"

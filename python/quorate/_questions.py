@@ -1,4 +1,8 @@
-"""The functions `check`, `sweep`, `run`, `replay` and `judge`."""
+"""The public functions `check`, `sweep`, `run`, `replay` and `judge`.
+
+Each does what the command of the same name does, takes that command's options as keywords, and
+returns a `Verdict`. A *trace* is a saved run, with one JSON object on each line.
+"""
 
 from __future__ import annotations
 
@@ -22,12 +26,16 @@ Examined = type[Rounds] | type[Protocol] | str
 
 
 def _ask(method: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict:
+    """Does a "check", "sweep" or "run". A class is read and validated first."""
     if isinstance(protocol, str):
         return ask(method, protocol, options)
+
+    # `protocol` may be any object. `Subject` then says what is wrong with it.
     name = getattr(protocol, "__name__", "")
-    file = getattr(sys.modules.get(getattr(protocol, "__module__", "")), "__file__", None)
+    module = sys.modules.get(getattr(protocol, "__module__", ""))
+    file = getattr(module, "__file__", None)
     if file and options.get("certificate") and options.get("rounds") == "any":
-        # The verifier runs the class again, and so has to find it.
+        # The verifier of the certificate runs the class again, and so has to find its file.
         name = f"{file}:{name}"
     return ask(method, Subject(protocol, name), options)
 
@@ -35,8 +43,13 @@ def _ask(method: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict
 def check(
     protocol: Examined, n: int | None = None, f: int | None = None, **options: Any
 ) -> Verdict:
-    """Searches all runs of `n` processes of which `f` may fail, for a shortest violation.
+    """Searches all runs of `n` processes of which `f` may fail, for a shortest counterexample.
 
+    `protocol` is a subclass of `Rounds` or `Protocol`, or the name of a built-in protocol such as
+    "paxos". Read the result with `.proved` and `.violated`, or print it:
+
+    >>> check("flood-set", n=4, f=2, rounds=2).violated
+    ['agreement']
     The keyword arguments are the options of `quorate check`, such as `values=3`, `rounds=2`,
     `inputs="0,1,-"`, `require=["termination"]`, `max_crashes=1`, `max_restarts=1`,
     `max_timeouts=2`, `links="lossy"`, `budget="30s"` and `svg="run.svg"`. For a
@@ -80,19 +93,25 @@ def _protocol_of(path: str | os.PathLike[str]) -> str:
 
 
 def replay(protocol: Examined, run: Verdict | str | os.PathLike[str], **options: Any) -> Verdict:
-    """Repeats the run of a verdict, or one that the option `trace` has saved, event by event.
+    """Repeats the run of a verdict, or a file that the option `trace` has saved, event by event.
 
-    Raises `FileError` if the protocol no longer makes that run.
+    The only keywords are those for the output: `svg`, `html`, `trace`, `quiet` and `verbose`.
+    Raises `QuestionError` for any other, or for a verdict without a run. Raises `FileError` if the
+    file is not a trace, or if the protocol no longer makes that run.
     """
     if isinstance(run, Verdict):
         if run.trace is None:
             raise QuestionError("this verdict shows no run")
         with tempfile.TemporaryDirectory() as folder:
-            (path := Path(folder, "run.jsonl")).write_text(run.trace, encoding="utf-8")
+            path = Path(folder, "run.jsonl")
+            path.write_text(run.trace, encoding="utf-8")
             return replay(protocol, path, **options)
-    output, file = Output(as_commands=True), os.fspath(run)
-    if others := output.take(options):
-        raise QuestionError(f"a run is repeated as it was: leave out {', '.join(others)}")
+
+    file = os.fspath(run)
+    output = Output(as_commands=True)
+    unexpected = output.take(options)
+    if unexpected:
+        raise QuestionError(f"a run is repeated as it was: leave out {', '.join(unexpected)}")
     subject = None if isinstance(protocol, str) else Subject(protocol, _protocol_of(run))
     return verdict_of(subject, lambda engine: engine.replay(file, output))
 
@@ -111,29 +130,35 @@ def judge(history: Iterable[Mapping[str, Any] | Sequence[Any]], **options: Any) 
 
     Raises `QuestionError` for an invalid option or event.
     """
-    lines = []
-    for number, event in enumerate(history, 1):
-        try:
-            keys = ("process", "type", "f", "value")
-            fields = dict(event if isinstance(event, Mapping) else zip(keys, event, strict=True))
-            lines.append(json.dumps(fields, default=_set_as_list, allow_nan=False) + "\n")
-        except (TypeError, ValueError):
-            message = (
-                f"event {number} is {event!r}: write (process, type, f, value), with plain data"
-            )
-            raise QuestionError(message) from None
+    text = "".join(_event_as_line(number, event) for number, event in enumerate(history, 1))
     if "initial" in options and options["initial"] != "unknown":
         options["initial"] = json.dumps(options["initial"], default=_set_as_list)
     if isinstance(options.get("budget"), int | float):
         options["budget"] = f"{options['budget']}s"
-    text, given = "".join(lines), json.dumps(options, default=str)
+    encoded = json.dumps(options, default=str)
+
     try:
-        return Verdict(*supervise(lambda: _core.judge(text, given), _core.Engine(None)))
+        return Verdict(*supervise(lambda: _core.judge(text, encoded), _core.Engine(None)))
     except FileError as error:
+        # The command reads a history from a file, but here it is an argument.
         raise QuestionError(str(error)) from None
 
 
+def _event_as_line(number: int, event: Mapping[str, Any] | Sequence[Any]) -> str:
+    """Returns an event of a history as a line of JSON, or raises `QuestionError`."""
+    try:
+        if isinstance(event, Mapping):
+            fields = dict(event)
+        else:
+            fields = dict(zip(("process", "type", "f", "value"), event, strict=True))
+        return json.dumps(fields, default=_set_as_list, allow_nan=False) + "\n"
+    except (TypeError, ValueError):
+        message = f"event {number} is {event!r}: write (process, type, f, value), with plain data"
+        raise QuestionError(message) from None
+
+
 def _set_as_list(value: Any) -> list[Any]:
+    """Lets `json.dumps` write a set. It expects a `TypeError` for any other object."""
     if not isinstance(value, set | frozenset):
         raise TypeError
     return sorted(value)

@@ -1,4 +1,16 @@
-"""Presents a class and its properties to the engines."""
+"""The object through which the engines, written in Rust, use a Python class during one check.
+
+Terms:
+
+- The *subject* is the user's class, with its declarations, its predicates and its drivers.
+- A *driver* runs the handlers for one size (n and f) and one setting of the parameters. A check
+  may try several of those, and so may make several drivers.
+- A *holder* is an attribute, or the messages. The dicts in it are stored without their order,
+  which merges states, until some code turns out to depend on that order (`_order.py`).
+
+A check starts again if it finds that it has simplified too much. The drivers of the abandoned
+attempt are then forgotten, because the verdict does not rest on them.
+"""
 
 from __future__ import annotations
 
@@ -21,12 +33,16 @@ class Subject(Declaration):
         super().__init__(cls, name, overrides)
         #: Maps the names of the values to the automaton. `automaton.rs` calls it.
         self.automaton = functools.partial(automaton, self) if self.only_counts else None
-        stated = read_properties(self, self._driver_of, self._overrides.get("properties"))
-        self.properties = [one for one in stated if one.kind != "lemma"]
-        self.lemmas = [one for one in stated if one.kind == "lemma"]
+
+        predicates = read_properties(self, self._driver_of, self._overrides.get("properties"))
+        self.properties = [predicate for predicate in predicates if predicate.kind != "lemma"]
+        self.lemmas = [predicate for predicate in predicates if predicate.kind == "lemma"]
         self.code_points = self.coverage.points
+
+        # A class may state all that it requires by assertions in its handlers.
         if not (self.promises or self.properties) and self.inspection.can_raise:
             self.promises = ["no-exception"]
+
         self.drivers: list[Driver] = []
         #: The traceback of the exception that the verdict shows.
         self.traceback: str | None = None
@@ -34,57 +50,95 @@ class Subject(Declaration):
     def driver(
         self, n: int, f: int, values: int, rounds: int | None, settings: Any, model: Any
     ) -> Driver:
-        self.drivers.append(Driver(self, n, f, values, rounds, None, self._read(settings), model))
-        return self.drivers[-1]
+        """Makes a driver, and keeps it for the audit in `conclude`. `entry.rs` calls it."""
+        driver = Driver(self, n, f, values, rounds, None, self._parameter_values(settings), model)
+        self.drivers.append(driver)
+        return driver
 
-    def _read(self, settings: list[tuple[str, str]]) -> dict[str, Any]:
+    def _parameter_values(self, settings: list[tuple[str, str]]) -> dict[str, Any]:
+        """Returns the value of each parameter, given the names and the texts of `--set`."""
+        texts = dict(settings)
         return {
-            name: it.read(name, dict(settings).get(name)) for name, it in self.parameters.items()
+            name: parameter.read(name, texts.get(name))
+            for name, parameter in self.parameters.items()
         }
 
     def _driver_of(self, n: int, f: int, settings: list[tuple[str, str]]) -> Driver:
-        key = (n, f, self._read(settings))
-        return next(it for it in reversed(self.drivers) if (it.n, it.f, it.settings) == key)
+        """Returns the latest driver with this size and these settings, for a predicate."""
+        values = self._parameter_values(settings)
+        for driver in reversed(self.drivers):
+            if driver.n == n and driver.f == f and driver.settings == values:
+                return driver
+        raise AssertionError("a predicate is evaluated only on states that a driver has made")
 
     def keep_order(self, holders: list[str]) -> bool:
-        """Prepares to ask again, with these dicts in order and with all that predicates read.
+        """Prepares to check again, after a simplification has turned out to be unsound.
 
-        Returns false if nothing of that is new. `class.rs` calls it.
+        From now on the dicts of these holders keep their order, and each predicate gets the
+        attributes that it has missed. Returns false if nothing of that is new, so that another
+        attempt would fail in the same way. `class.rs` calls it.
         """
-        widened = [it for it in self.properties if it.widen()]
-        if not widened and self.codec.ordered.issuperset(holders):
+        has_widened = False
+        for predicate in self.properties:
+            if predicate.widen():
+                has_widened = True
+        if not has_widened and self.codec.ordered.issuperset(holders):
             return False
+
         self.codec.ordered.update(holders)
         self.drivers.clear()
+        # The first values of durable attributes were frozen without their order.
         self._read_durable()
         return True
 
     def assume(self, rule: int) -> None:
-        """Prepares to ask again, without doubting a rule of the model. `class.rs` calls it."""
+        """Prepares to check again, without testing the assumption with this index.
+
+        `class.rs` calls it if the class cannot be checked once that assumption is dropped.
+        """
         self.assumes.append(rule)
         self.drivers.clear()
 
     def conclude(
         self, outcome: str, counter: tuple[str, int] | None, raised: str | None
     ) -> list[str]:
-        """Checks what a verdict rests on, and returns further notes. `class.rs` calls it.
+        """Audits the drivers after a check, and returns further notes. `class.rs` calls it.
 
-        `counter` is the attribute with the most values. `raised` is the witness of an exception.
+        `counter` is the attribute that has had the most values, with their number. `raised` says
+        why `no-exception` is violated, if it is. Raises `ProtocolError` if an audit fails.
         """
+        is_violated = outcome == "violated"
         for driver in self.drivers:
-            driver.audit(outcome == "violated")
+            driver.audit(is_violated)
+
         notes = []
-        if outcome == "inconclusive" and counter and counter[1] >= SUSPICIOUS_COUNTS:
-            notes.append(growth_error(self, counter[0], "values", counter[1]).message)
-        if self.has_lied and outcome != "violated":
+        if outcome == "inconclusive" and counter:
+            attribute, count = counter
+            if count >= SUSPICIOUS_COUNTS:
+                notes.append(growth_error(self, attribute, "values", count).message)
+
+        # A counterexample stands whatever was left out of the search.
+        if not is_violated:
+            notes += self._limits_of_search()
+
+        self.traceback = None
+        for summary, traceback in self.tracebacks.items():
+            if raised and summary in raised:
+                self.traceback = traceback
+                notes.append(traceback)
+                break
+        return notes
+
+    def _limits_of_search(self) -> list[str]:
+        """Returns a sentence for each way in which the package has tried less than all."""
+        notes = []
+        if self.has_lied:
             if self.only_counts:
                 notes.append("Traitors sent only what messages() returns.")
             elif self.has_own_lies:
                 notes.append("Traitors sent only what lies() returns.")
             elif self.is_signed:
                 notes.append("Traitors made chains of up to f + 1 signatures.")
-        if self.orders.has_sampled and outcome != "violated":
+        if self.orders.has_sampled:
             notes.append("Some sets had too many orders to try them all. sorted() gives them one.")
-        shown = (it for text, it in self.tracebacks.items() if raised and text in raised)
-        self.traceback = next(shown, None)
-        return [*notes, self.traceback] if self.traceback else notes
+        return notes

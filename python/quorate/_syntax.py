@@ -1,4 +1,9 @@
-"""The syntax trees of the user's files, for what leaves no trace in a class once it is defined."""
+"""The syntax trees of the user's files, for mistakes that leave no trace in a finished class.
+
+For example, a method that is defined twice, or a predicate that its indentation has put outside
+of the class, cannot be seen in the class object. `_placement.py` refuses those with the facts
+that are collected here. Nothing here affects which runs are searched.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +27,11 @@ _REFLECTION = {
 
 def last_name(node: ast.AST) -> str | None:
     """Returns "action" for `action`, `q.action` and `q.action(fair=True)`."""
-    node = node.func if isinstance(node, ast.Call) else node
-    return node.id if isinstance(node, ast.Name) else getattr(node, "attr", None)
+    if isinstance(node, ast.Call):
+        node = node.func
+    if isinstance(node, ast.Name):
+        return node.id
+    return getattr(node, "attr", None)
 
 
 def is_plain_function(node: Definition) -> bool:
@@ -34,6 +42,7 @@ def is_plain_function(node: Definition) -> bool:
 
 @functools.lru_cache(maxsize=32)
 def _parse(source: str) -> ast.Module:
+    """Returns the tree of a file, or an empty one if the file is no longer valid Python."""
     try:
         # Python has given its warnings when it compiled the file.
         with warnings.catch_warnings():
@@ -44,12 +53,12 @@ def _parse(source: str) -> ast.Module:
 
 
 def _line_of_method(cls: type) -> tuple[str, int] | None:
-    """Returns a line within a mixin, whose statement has not been noted."""
-    functions = (getattr(member, "__func__", member) for member in vars(cls).values())
-    codes = (
-        function.__code__ for function in functions if isinstance(function, types.FunctionType)
-    )
-    return next(((code.co_filename, code.co_firstlineno) for code in codes), None)
+    """Returns a line within a mixin. Only the statements of protocol classes are recorded."""
+    for member in vars(cls).values():
+        function = getattr(member, "__func__", member)
+        if isinstance(function, types.FunctionType):
+            return function.__code__.co_filename, function.__code__.co_firstlineno
+    return None
 
 
 class Syntax:
@@ -69,8 +78,12 @@ class Syntax:
         #: For each attribute, what stands before its dot, and the class in which that is written.
         self._attributes: dict[str, list[tuple[str | None, type | None]]] = {}
 
-        places = ((cls, line_of_class(cls) or _line_of_method(cls)) for cls in classes)
-        self._places = {cls: place for cls, place in places if place}
+        #: A line within each class, by which its statement is told from others of its name.
+        self._places: dict[type, tuple[str, int]] = {}
+        for cls in classes:
+            place = line_of_class(cls) or _line_of_method(cls)
+            if place:
+                self._places[cls] = place
         files = {function.__code__.co_filename for function in functions}
         for file in sorted(files | {file for file, _ in self._places.values()}):
             linecache.checkcache(file)
@@ -80,40 +93,56 @@ class Syntax:
         self.mentioned = {*self.variables, *self._attributes}
 
     def _read(self, file: str, tree: ast.Module) -> None:
+        """Adds the classes, the functions and the names of one file, breadth first."""
         # Each node comes with the class around it, and whether it is directly in that class.
-        nodes: list[tuple[ast.AST, ast.ClassDef | None, bool]] = [(tree, None, False)]
-        known: dict[ast.ClassDef | None, type] = {}
-        harmless: set[ast.AST] = set()
-        for node, around, is_member in nodes:
+        queue: list[tuple[ast.AST, ast.ClassDef | None, bool]] = [(tree, None, False)]
+        class_of: dict[ast.ClassDef | None, type] = {}
+        # `getattr(x, "name")` spells out its name, which is then found as a string.
+        literal_lookups: set[ast.AST] = set()
+
+        for node, around, is_member in queue:
             match node:
                 case ast.ClassDef():
-                    around, is_member = node, True
-                    for cls, place in self._places.items():
-                        is_here = node.lineno <= place[1] <= (node.end_lineno or 0)
-                        if place[0] == file and cls.__name__ == node.name and is_here:
-                            self.classes[cls], known[node] = (file, node), cls
+                    around = node
+                    is_member = True
+                    for cls in self._classes_defined_by(file, node):
+                        self.classes[cls] = (file, node)
+                        class_of[node] = cls
                 case ast.FunctionDef() | ast.AsyncFunctionDef():
                     if is_member:
                         self.methods.add((file, node.name))
-                    elif around is None or around in known:
+                    elif around is None or around in class_of:
                         self.free_functions.append((file, node))
                     is_member = False
                 case ast.Call(ast.Name("getattr") as function, [_, ast.Constant(), *_]):
-                    harmless.add(function)
+                    literal_lookups.add(function)
                 case ast.Name(name, ast.Load()) | ast.alias(name) | ast.Constant(str(name)):
                     self.variables.add(name)
-                    self.computes_names |= name in _REFLECTION and node not in harmless
+                    if name in _REFLECTION and node not in literal_lookups:
+                        self.computes_names = True
                 case ast.Attribute(value, name):
-                    before = value.id if isinstance(value, ast.Name) else None
-                    self._attributes.setdefault(name, []).append((before, known.get(around)))
-                    self.computes_names |= name in _REFLECTION
-            nodes += [(child, around, is_member) for child in ast.iter_child_nodes(node)]
+                    receiver = value.id if isinstance(value, ast.Name) else None
+                    self._attributes.setdefault(name, []).append((receiver, class_of.get(around)))
+                    if name in _REFLECTION:
+                        self.computes_names = True
+            queue += [(child, around, is_member) for child in ast.iter_child_nodes(node)]
+
+    def _classes_defined_by(self, file: str, statement: ast.ClassDef) -> list[type]:
+        """Returns the given classes that come from a statement. A factory may make several."""
+        classes = []
+        for cls, (class_file, line) in self._places.items():
+            is_within = statement.lineno <= line <= (statement.end_lineno or 0)
+            if class_file == file and cls.__name__ == statement.name and is_within:
+                classes.append(cls)
+        return classes
 
     def is_only_attribute_of(self, name: str, classes: set[type], variables: set[str]) -> bool:
-        """Returns true if a name occurs only after `self.` in `classes`, and after `variables`."""
+        """Returns true if a name occurs only as `self.name` in `classes`, or after `variables`."""
         if name in self.variables:
             return False
-        return all(
-            before in variables or before == "self" and cls in classes
-            for before, cls in self._attributes.get(name, [])
-        )
+
+        for receiver, cls in self._attributes.get(name, []):
+            is_in_class = receiver == "self" and cls in classes
+            if not is_in_class and receiver not in variables:
+                return False
+        return True

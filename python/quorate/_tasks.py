@@ -1,8 +1,15 @@
-"""The handlers of one process that wait, and the calls between processes.
+"""The handlers of one process that wait, and the remote calls between processes.
 
-A *task* is one execution of an `async def` handler. Between two steps the tasks are attributes of
-their process, with names in parentheses, which no picture shows. A call is a `Request` and a
-`Reply`, which are ordinary messages.
+Terms:
+
+- A *step* is what a process does for one event: a message, a timer, an input or an action.
+- A *task* is one execution of an `async def` handler, which may span many steps. It has a *stack*
+  (`_continuations.py`), and a `Wait` that says which event lets it go on. Between two steps, both
+  are attributes of the process. Their names are in parentheses, and no report shows them.
+- A *call* of a service is a `Request` and a `Reply`, which are ordinary messages. So the network
+  can delay, lose and duplicate them like any other.
+- A *request* in lower case is an `on_input`. A client may make it again after a crash.
+- In a *plain run*, which repeats a counterexample, the stacks are real coroutines (`_plain.py`).
 
 A reply must not be taken for that of another call, and yet equal situations must be equal states.
 So a call takes the least number that no request or reply in flight can have (decision 0067).
@@ -10,11 +17,9 @@ So a call takes the least number that no request or reply in flight can have (de
 
 from __future__ import annotations
 
-import collections
 import contextlib
 import difflib
 import inspect
-import itertools
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
@@ -49,6 +54,9 @@ STREAK = "(streak)"
 #: other for ever would stop the clock, and no timer would fire.
 STREAK_MAX = 32
 
+#: The name of the action by which a task goes on is this, followed by the name of the task.
+_RESUME = "resume "
+
 
 class Request(NamedTuple):
     """A call of a method. Its `number` is `None` if no reply is wanted."""
@@ -68,7 +76,8 @@ class Reply(NamedTuple):
 
 
 # `tree.rs` writes the labels of the messages with these names.
-Request.__name__, Reply.__name__ = "(request)", "(reply)"
+Request.__name__ = "(request)"
+Reply.__name__ = "(reply)"
 
 
 class Origin(NamedTuple):
@@ -84,14 +93,17 @@ class Wait(NamedTuple):
 
     #: The kind of its `Awaitable`, or "spawn" for a task that has not begun.
     kind: str
+    #: The call that the task serves, if it is a method of a service.
     origin: Origin | None
     #: The receiver and the number of each call.
     calls: tuple[tuple[Any, Any], ...] = ()
+    #: The number of results that end the wait.
     needed: int = 0
     #: The index and the result of each call that has returned, in the order of the calls.
     results: tuple[tuple[int, Any], ...] = ()
     #: The indices of the calls that have raised an exception.
     failed: frozenset[int] = frozenset()
+    #: Whether the timer of a sleep or of a timeout is running.
     has_timer: bool = False
     #: The calls themselves, if they may be sent again under the same numbers.
     repeatable: Any = None
@@ -104,14 +116,15 @@ class Wait(NamedTuple):
     def open_calls(self) -> dict[tuple[Any, Any], int]:
         """Returns the calls that have no reply yet, each with its index."""
         answered = {*dict(self.results), *self.failed}
-        return {call: at for at, call in enumerate(self.calls) if at not in answered}
+        return {call: index for index, call in enumerate(self.calls) if index not in answered}
 
 
 class _Native:
     """A coroutine of Python with the methods of a `Continuation`, for a run on plain objects."""
 
     def __init__(self, coroutine: Any) -> None:
-        self.coroutine, self._awaited = coroutine, None
+        self.coroutine = coroutine
+        self._awaited = None
 
     def send(self, value: Any) -> Any:
         self._awaited = self.coroutine.send(value)
@@ -132,19 +145,28 @@ class _Native:
 
 
 def _timer(name: str, kind: str) -> str:
+    """Returns the name of the timer that ends a task's sleep or timeout. Reports show it."""
     return f"{name} wakes" if kind == "sleep" else f"{name} times out"
 
 
 def _due_timer(name: str) -> str:
+    """Returns the name of the timer of no duration by which a task goes on under synchrony."""
     return f"{name} goes on"
 
 
 class Tasks:
-    """The tasks of one process during one step."""
+    """The tasks of one process during one step.
+
+    The constructor takes them out of the attributes of the process, so the handler does not see
+    them. `running` puts them back.
+    """
 
     def __init__(self, process: Any, programs: Programs, is_retry: bool) -> None:
-        self.process, self._programs = process, programs
+        self.process = process
         self.step: Step = process._quorate
+        self._programs = programs
+
+        # The constants at the top of this file explain these.
         self._attributes: dict[str, Any] = object.__getattribute__(process, "__dict__")
         self.waits: dict[str, Wait] = dict(self._attributes.pop(WAITING, {}))
         self._abandoned = set(self._attributes.pop(ABANDONED, ()))
@@ -153,6 +175,7 @@ class Tasks:
         self._streak: int = self._attributes.pop(STREAK, 0)
         self._attributes.pop(RESUMABLE, None)
         self._accepted, self._unfinished = self._attributes.get(REQUESTS, (0, ()))
+
         #: The `request` of the task that is running.
         self._request: tuple[Any, ...] | None = None
         #: Calls `on_input` with some arguments. It is set if unfinished requests are made again.
@@ -163,16 +186,22 @@ class Tasks:
         self.unawaited: list[Awaitable] = []
         #: Whether calls that have just timed out may be sent again under their numbers.
         self._is_retry = is_retry
+        #: If so, the wait that has timed out, until the next wait begins.
         self._timed_out: Wait | None = None
         #: Whether the step is a reply for which nothing waits.
         self.has_ignored_reply = False
+
+        #: The stack of each task. A plain run has kept its coroutines from the step before.
         self._stacks: dict[str, Any] = self.step.coroutines
         if self._stacks is None:
-            frames = _references.resolved(process, self._attributes.pop(FRAMES, {}))
-            self._stacks = {
-                name: Continuation(programs, [Frame(programs.by_name[a], b, c) for a, b, c in all])
-                for name, all in frames.items()
-            }
+            self._stacks = {}
+            stored = _references.resolved(process, self._attributes.pop(FRAMES, {}))
+            for task, stack in stored.items():
+                frames = [
+                    Frame(programs.by_name[program], place, variables)
+                    for program, place, variables in stack
+                ]
+                self._stacks[task] = Continuation(programs, frames)
 
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:
@@ -180,11 +209,10 @@ class Tasks:
         token = running.set(self)
         try:
             yield
-            for forgotten in self.unawaited:
+            if self.unawaited:
+                message = "This is never awaited, so it does nothing."
                 advice = "Write await before it, or q.spawn(...) around a call that needs no reply."
-                self.step.refuse(
-                    f"This is never awaited, so it does nothing. {advice}", forgotten.place
-                )
+                self.step.refuse(f"{message} {advice}", self.unawaited[0].place)
             resumable = self._schedule()
         except ProtocolError as error:
             self.step.refusal = self.step.refusal or error
@@ -192,22 +220,34 @@ class Tasks:
         finally:
             running.reset(token)
 
+        self._store(resumable)
+
+    def _store(self, resumable: list[str]) -> None:
+        """Writes the tasks into the attributes, in one form for all equal situations."""
         if self._accepted:
             self._attributes[REQUESTS] = self._accepted, tuple(sorted(self._open_requests()))
+
         open_calls = {call for wait in self.waits.values() for call in wait.open_calls()}
-        own = {
+        hidden = {
             WAITING: Record(self.waits),
-            RESUMABLE: tuple(f"resume {name}" for name in sorted(resumable)),
+            RESUMABLE: tuple(_RESUME + name for name in sorted(resumable)),
             ABANDONED: tuple(sorted(self._abandoned)),
             REPEATED: tuple(sorted(self._repeated & open_calls)),
             COUNTER: self._counter,
             STREAK: self._streak,
         }
         if self.step.coroutines is None:
-            stacks = ((name, it.frames) for name, it in self._stacks.items())
-            frames = {name: [(a.name, b, c) for a, b, c in all] for name, all in stacks}
-            own[FRAMES] = _references.encoded(self.process, frames)
-        self._attributes.update((name, it) for name, it in own.items() if it)
+            frames = {}
+            for task, stack in self._stacks.items():
+                frames[task] = [
+                    (program.name, place, variables) for program, place, variables in stack.frames
+                ]
+            hidden[FRAMES] = _references.encoded(self.process, frames)
+
+        # What is empty is left out, so a process that is done equals one that has never waited.
+        for name, value in hidden.items():
+            if value:
+                self._attributes[name] = value
 
     def _schedule(self) -> list[str]:
         """Lets the tasks go on that wait for no message and no time.
@@ -217,8 +257,8 @@ class Tasks:
         It keeps its action, because a bound on timeouts may keep that timer from firing. Either
         way it takes a step of its own, so predicates see the state between.
         """
-        prompt = [name for name, it in self.waits.items() if it.kind in ("until", "spawn")]
-        pausing = [name for name, it in self.waits.items() if it.kind == "pause"]
+        prompt = [name for name, wait in self.waits.items() if wait.kind in ("until", "spawn")]
+        pausing = [name for name, wait in self.waits.items() if wait.kind == "pause"]
         if not self.step.group.is_synchronous:
             return prompt + pausing
 
@@ -241,50 +281,71 @@ class Tasks:
 
     def method_of(self, process: int, name: str) -> Any:
         """Returns the method that a call names, or raises `AttributeError`."""
-        self.step.process(process)
+        self.step.process(process)  # This raises `ValueError` if there is no such process.
         role = self.step.group.roles[process]  # type: ignore[attr-defined]
         if name in role.methods:
             return getattr(role.cls, name)
+
         near = difflib.get_close_matches(name, role.methods, 1)
-        advice = "Only the public methods of a q.Service can be called, and no attribute be read"
-        advice = f"Did you mean {near[0]}?" if near else advice
+        if near:
+            advice = f"Did you mean {near[0]}?"
+        else:
+            advice = (
+                "Only the public methods of a q.Service can be called, and no attribute be read"
+            )
         raise AttributeError(f"{role.cls.__name__} has no method {name} for others. {advice}")
 
     def take(self, handler: str, arguments: tuple[Any, ...]) -> bool:
-        """Handles an event that is meant for the tasks. Returns false for any other."""
-        event = arguments[-1] if arguments else None
-        if handler == "on_message" and type(event) is Request:
-            self._serve(arguments[0], event)
-        elif handler == "on_message" and type(event) is Reply:
-            self._receive(arguments[0], event)
-        elif handler == "action" and (name := str(event).removeprefix("resume ")) != event:
-            if self._is_ready(name):
-                self._go_on(name)
-        elif handler == "action":
-            # An action does not begin again while it waits.
-            return event in self.waits
-        elif handler == "on_timer" and (due := self._due_task(event)):
-            self.waits[due] = self.waits[due]._replace(is_due=False)
-            # Another step of the same instant may have made the condition false again.
-            if self._is_ready(due):
-                self._go_on(due)
-        else:
-            timers = {
-                _timer(name, it.kind): name for name, it in self.waits.items() if it.has_timer
-            }
-            if handler != "on_timer" or type(event) is not str or event not in timers:
-                return False
-            self._expire(timers[event])
+        """Handles an event that is meant for the tasks. Returns false if it is for `handler`."""
+        if handler == "on_message":
+            return self._take_message(*arguments)
+        if handler == "action":
+            return self._take_action(*arguments)
+        if handler == "on_timer":
+            return self._take_timer(*arguments)
+        return False
+
+    def _take_message(self, sender: Any, message: Any) -> bool:
+        if type(message) is Request:
+            self._serve(sender, message)
+            return True
+        if type(message) is Reply:
+            self._receive(sender, message)
+            return True
+        return False
+
+    def _take_action(self, action: str) -> bool:
+        if not action.startswith(_RESUME):
+            # A user's action does not begin again while it waits, so it is taken and does nothing.
+            return action in self.waits
+
+        # If the task is not ready, nothing changes, and so the action counts as disabled.
+        name = action.removeprefix(_RESUME)
+        if self._is_ready(name):
+            self._go_on(name)
         return True
 
+    def _take_timer(self, timer: Any) -> bool:
+        if type(timer) is not str:
+            return False
+
+        for name, wait in self.waits.items():
+            if wait.is_due and timer == _due_timer(name):
+                self.waits[name] = wait._replace(is_due=False)
+                # Another step of the same instant may have made the condition false again.
+                if self._is_ready(name):
+                    self._go_on(name)
+                return True
+            if wait.has_timer and timer == _timer(name, wait.kind):
+                self._expire(name)
+                return True
+        return False
+
     def _go_on(self, name: str) -> None:
+        """Resumes a task that is ready, and counts that towards `STREAK_MAX`."""
         if self.step.group.is_synchronous:
             self._streak = min(self._streak + 1, STREAK_MAX)
         self._resume(name, None, None)
-
-    def _due_task(self, timer: Any) -> str | None:
-        due = {_due_timer(name): name for name, wait in self.waits.items() if wait.is_due}
-        return due.get(timer) if type(timer) is str else None
 
     def accept(self, arguments: tuple[Any, ...]) -> None:
         """Begins a request that is to be made again if a crash leaves it unfinished."""
@@ -293,14 +354,19 @@ class Tasks:
         if self._accepted >= self.step.group.repeatable_requests:
             return
 
-        taken = self._open_requests()
-        request = next(
-            (arguments, number) for number in itertools.count() if (arguments, number) not in taken
-        )
+        # Requests with equal arguments are told apart by the least number that is free.
+        open_requests = self._open_requests()
+        number = 0
+        while (arguments, number) in open_requests:
+            number += 1
+        request = (arguments, number)
+
         self._begin_request(request)
-        self._accepted += request in self._open_requests()
+        if request in self._open_requests():
+            self._accepted += 1
 
     def _begin_request(self, request: tuple[Any, ...]) -> None:
+        """Calls `on_input`. Each task that this starts is marked as working on `request`."""
         self._request = request
         result = self.on_input(request[0])
         if inspect.iscoroutine(result):
@@ -308,8 +374,11 @@ class Tasks:
 
     def _open_requests(self) -> list[tuple[Any, ...]]:
         """Returns the unfinished requests, each once, however many tasks work on it."""
-        requests = [wait.request for wait in self.waits.values() if wait.request is not None]
-        return [it for at, it in enumerate(requests) if it not in requests[:at]]
+        requests = []
+        for wait in self.waits.values():
+            if wait.request is not None and wait.request not in requests:
+                requests.append(wait.request)
+        return requests
 
     def repeat_requests(self, is_async: bool) -> None:
         """Lets each request that the last crash has left unfinished begin again, at any time."""
@@ -326,35 +395,47 @@ class Tasks:
         self._run(self._add(name, coroutine), None, None)
 
     def spawn(self, coroutine: Any) -> None:
+        """Adds a task that begins in a later step."""
         name = self._add(coroutine.__name__, coroutine)
         self.waits[name] = Wait("spawn", None, request=self._request)
 
     def _free_name(self, handler: str) -> str:
-        names = itertools.chain([handler], (f"{handler} {at}" for at in itertools.count(2)))
-        return next(name for name in names if name not in self._stacks and name not in self.waits)
+        """Returns the first of "handler", "handler 2", "handler 3", ... that no task has."""
+        name = handler
+        number = 1
+        while name in self._stacks or name in self.waits:
+            number += 1
+            name = f"{handler} {number}"
+        return name
 
     def _add(self, handler: str, coroutine: Any) -> str:
+        """Makes the stack of a task from a coroutine that has not begun. Returns its name."""
         name = self._free_name(handler)
         if self.step.coroutines is None:
-            self._stacks[name] = Continuation(
-                self._programs, [self._programs.first_frame(coroutine)]
-            )
+            frame = self._programs.first_frame(coroutine)
+            self._stacks[name] = Continuation(self._programs, [frame])
         else:
             self._stacks[name] = _Native(coroutine)
         return name
 
     def send_without_reply(self, call: tuple[Any, str, tuple[Any, ...]]) -> None:
-        Protocol.send(self.process, call[0], Request(None, *call[1:]))
+        """Sends a call that has no number, so that the service sends no reply."""
+        receiver, method, arguments = call
+        Protocol.send(self.process, receiver, Request(None, method, arguments))
 
     def _serve(self, caller: Any, request: Request) -> None:
+        """Runs the method that another process calls. An `async def` becomes a task."""
         self.origin = Origin(caller, request.number, request.method)
         try:
             result = getattr(type(self.process), request.method)(self.process, *request.arguments)
         except BaseException as error:
-            return self._finish(None, error)
+            self._finish(None, error)
+            return
+
         if inspect.iscoroutine(result):
-            return self.begin(request.method, result)
-        self._finish(result, None)
+            self.begin(request.method, result)
+        else:
+            self._finish(result, None)
 
     def _finish(self, result: Any, error: BaseException | None) -> None:
         """Ends a task or an atomic method. Only an exception of the user's own class is a reply."""
@@ -373,168 +454,261 @@ class Tasks:
             Protocol.send(self.process, origin.caller, reply)
 
     def _receive(self, sender: Any, reply: Reply) -> None:
+        """Gives a reply to the task that waits for it, and resumes that if its wait is over."""
         call = (sender, reply.number)
+        # The reply is no longer in flight, so its number is free again.
         self._abandoned.discard(call)
-        name = next((name for name, it in self.waits.items() if call in it.open_calls()), None)
-        is_repeated = name is not None and call in self._repeated
-        # The reply may be one to an earlier attempt, and the adversary says whether it is.
-        if name is None or is_repeated and Protocol.any_of(self.process, [False, True]):
+
+        name = next((name for name, wait in self.waits.items() if call in wait.open_calls()), None)
+        if name is None:
             self.has_ignored_reply = True
             return
+
+        # Several attempts share this number. A real client would drop a reply to an earlier one,
+        # so the search must try that too.
+        if call in self._repeated and Protocol.any_of(self.process, [False, True]):
+            self.has_ignored_reply = True
+            return
+
         wait = self.waits[name]
-        at = wait.open_calls()[call]
+        index = wait.open_calls()[call]
         if reply.error is None:
-            results = sorted([*wait.results, (at, reply.result)], key=lambda it: it[0])
-            wait = self.waits[name] = wait._replace(results=tuple(results))
+            # They are sorted, so that the order of arrival makes no further states.
+            results = sorted([*wait.results, (index, reply.result)], key=lambda pair: pair[0])
+            wait = wait._replace(results=tuple(results))
         else:
-            wait = self.waits[name] = wait._replace(failed=wait.failed | {at})
-        if len(wait.results) == wait.needed or len(wait.calls) - len(wait.failed) < wait.needed:
+            wait = wait._replace(failed=wait.failed | {index})
+        self.waits[name] = wait
+
+        has_enough = len(wait.results) == wait.needed
+        is_hopeless = len(wait.calls) - len(wait.failed) < wait.needed
+        if has_enough or is_hopeless:
+            assert is_hopeless == (reply.error is not None), "only this reply can have ended it"
             self._resume(name, _result(wait), reply.error)
 
     def _expire(self, name: str) -> None:
-        wait = self.waits[name] = self.waits[name]._replace(has_timer=False)
+        """Resumes a task whose timer has fired. Any wait but a sleep raises `TimeoutError`."""
+        wait = self.waits[name]._replace(has_timer=False)
+        self.waits[name] = wait
         self._timed_out = wait if self._is_retry else None
         self._resume(name, None, None if wait.kind == "sleep" else TimeoutError())
 
     def _resume(self, name: str, value: Any, error: BaseException | None) -> None:
+        """Ends the wait of a task. Its `await` raises `error` if there is one, or gives `value`."""
         wait = self.waits.pop(name)
         if wait.has_timer:
             Protocol.cancel_timer(self.process, _timer(name, wait.kind))
         if wait.is_due:
             Protocol.cancel_timer(self.process, _due_timer(name))
-        if not self.step.group.has_duplicates:
-            self._abandoned.update(wait.open_calls())
-        self.origin, self._request = wait.origin, wait.request
+        self._abandon(wait)
+
+        self.origin = wait.origin
+        self._request = wait.request
         if name in self._stacks:
             self._run(name, value, error)
         else:
+            # Only a plain `on_input` that is made again after a crash waits without a stack.
             assert wait.request is not None
             self._begin_request(wait.request)
 
+    def _abandon(self, wait: Wait) -> None:
+        """Reserves the numbers of the unanswered calls of a wait, until their replies have come."""
+        # On links that duplicate, no number is ever used again.
+        if not self.step.group.has_duplicates:
+            self._abandoned.update(wait.open_calls())
+
     def _run(self, name: str, value: Any, error: BaseException | None) -> None:
+        """Runs a task until it ends, or until it comes to an `await` at which it must wait."""
         stack = self._stacks[name]
         while True:
             try:
                 awaited = stack.send(value) if error is None else stack.throw(error)
             except StopIteration as end:
                 del self._stacks[name]
-                return self._finish(end.value, None)
+                self._finish(end.value, None)
+                return
             except BaseException as raised:
                 del self._stacks[name]
-                return self._finish(None, raised)
-            if type(awaited) is not Awaitable:
-                message = (
-                    "A handler can await only its own methods, calls of services, and q.until,"
-                )
-                self.step.refuse(
-                    f"{message} q.sleep, q.timeout, q.gather and q.quorum.", stack.place()
-                )
-            awaited.use()
-            if awaited.kind == "until" and not stack.is_repeatable():
-                message = "Write the condition where it is awaited: await q.until(lambda: ...)."
-                self.step.refuse(message, awaited.place)
+                self._finish(None, raised)
+                return
+
+            self._use(awaited, stack)
             wait = self._send_calls(awaited)
-            is_counted = awaited.kind in ("gather", "quorum")
-            if not (
-                is_counted and not wait.needed or awaited.kind == "until" and self._holds(awaited)
-            ):
+            if not self._is_over_at_once(awaited):
                 break
-            if not self.step.group.has_duplicates:
-                self._abandoned.update(wait.calls)
-            value, error = _result(wait), None
+            self._abandon(wait)
+            value = _result(wait)
+            error = None
+
         if awaited.ms is not None:
             Protocol.set_timer(self.process, _timer(name, wait.kind), awaited.ms)
         self.waits[name] = wait
 
+    def _use(self, awaited: Any, stack: Any) -> None:
+        """Notes that something is awaited, and refuses it if no state could hold that wait."""
+        if type(awaited) is not Awaitable:
+            self.step.refuse(
+                "A handler can await only its own methods, calls of services, and q.until, "
+                "q.sleep, q.timeout, q.gather and q.quorum.",
+                stack.place(),
+            )
+        awaited.use()
+        if awaited.kind == "until" and not stack.is_repeatable():
+            message = "Write the condition where it is awaited: await q.until(lambda: ...)."
+            self.step.refuse(message, awaited.place)
+
+    def _is_over_at_once(self, awaited: Awaitable) -> bool:
+        """Returns true if a wait needs no reply, or if its condition holds already."""
+        if awaited.kind in ("gather", "quorum"):
+            return awaited.needed == 0
+        return awaited.kind == "until" and self._holds(awaited)
+
     def _awaited(self, name: str) -> Any:
+        """Makes the `q.until` of a task anew, since its condition is a function and not stored."""
         awaited = self._stacks[name].awaited()
+        # It is being awaited already, so it must not be reported as forgotten.
         self.unawaited.clear()
         return awaited
 
     def _holds(self, awaited: Any) -> bool:
-        before = len(self.step.effects), len(self.step.draws), self._frozen_attributes()
+        """Evaluates a condition. That may happen any number of times, so it must have no effect."""
+        before = self._snapshot()
         holds = bool(awaited.condition())
-        if before != (len(self.step.effects), len(self.step.draws), self._frozen_attributes()):
-            self.step.refuse(
-                "A condition may only read, not change, send or choose.", awaited.place
-            )
+        if self._snapshot() != before:
+            message = "A condition may only read, not change, send or choose."
+            self.step.refuse(message, awaited.place)
         return holds
 
-    def _frozen_attributes(self) -> Any:
-        with contextlib.suppress(Unfreezable, _core.TooDeep):
-            return self.step.group.codec.freeze(Record(self._attributes))
+    def _snapshot(self) -> Any:
+        """Returns a value that changes with the attributes, and with every effect or choice."""
+        try:
+            attributes = self.step.group.codec.freeze(Record(self._attributes))
+        except (Unfreezable, _core.TooDeep):
+            # If that is still so at the end of the step, the driver reports it with its line.
+            attributes = None
+        return len(self.step.effects), len(self.step.draws), attributes
 
     def _send_calls(self, awaited: Awaitable) -> Wait:
+        """Numbers and sends the calls of an awaitable, if it has any. Returns the wait for it."""
+        step = self.step
+        has_timer = awaited.ms is not None
+
+        # A copy of the calls is kept, so that a retry after the timeout can be recognised.
+        repeatable = None
+        if has_timer and awaited.calls and step.group.merges_retries:
+            repeatable = step.group.codec.thaw(step.freeze("call", awaited.calls, awaited.place))
+
+        # If the first wait after a timeout makes the same calls, they keep their numbers. So a
+        # loop of retries has finitely many states (see `Driver.only_repeats_calls`).
+        timed_out = self._timed_out
+        self._timed_out = None
         calls: list[tuple[Any, Any]] = []
-        has_timer, repeatable = awaited.ms is not None, None
-        if has_timer and awaited.calls and self.step.group.merges_retries:
-            frozen = self.step.freeze("call", awaited.calls, awaited.place)
-            repeatable = self.step.group.codec.thaw(frozen)
-        old, self._timed_out = self._timed_out, None
-        is_repeat = old is not None and repeatable is not None and old.repeatable == repeatable
-        for at, (to, method, arguments) in enumerate(awaited.calls):
-            calls.append(old.calls[at] if old and is_repeat else (to, self._new_number(to, calls)))
-            request = self.step.message(Request(calls[-1][1], method, arguments), awaited.place, to)
-            self.step.effects.append(("send", to, request))
-        self._repeated.update(calls if is_repeat else ())
-        wait = Wait(awaited.kind, self.origin, tuple(calls), awaited.needed)
-        return wait._replace(has_timer=has_timer, repeatable=repeatable, request=self._request)
+        if timed_out is not None and repeatable is not None and timed_out.repeatable == repeatable:
+            calls += timed_out.calls
+            self._repeated.update(calls)
+        else:
+            for to, _, _ in awaited.calls:
+                calls.append((to, self._new_number(to, calls)))
+
+        for (to, method, arguments), (_, number) in zip(awaited.calls, calls, strict=True):
+            request = step.message(Request(number, method, arguments), awaited.place, to)
+            step.effects.append(("send", to, request))
+
+        return Wait(
+            awaited.kind,
+            self.origin,
+            tuple(calls),
+            awaited.needed,
+            has_timer=has_timer,
+            repeatable=repeatable,
+            request=self._request,
+        )
 
     def _new_number(self, to: Any, taken: list[tuple[Any, Any]]) -> Any:
-        life = self._attributes.get(INCARNATION, 0)
+        """Returns a number for a call to `to` that no reply in flight can have.
+
+        It is a pair whose first part counts the boots, since replies may outlive a crash. `taken`
+        has the earlier calls of the same wait.
+        """
+        boot = self._attributes.get(INCARNATION, 0)
         if self.step.group.has_duplicates:
+            # A duplicate of any earlier reply may still come.
             self._counter += 1
-            return life, self._counter
-        waiting = (it for wait in self.waits.values() for it in wait.calls)
-        used = {*taken, *self._abandoned, *waiting}
-        return next((life, it) for it in itertools.count() if (to, (life, it)) not in used)
+            return boot, self._counter
+
+        used = {*taken, *self._abandoned}
+        for wait in self.waits.values():
+            used.update(wait.calls)
+        number = 0
+        while (to, (boot, number)) in used:
+            number += 1
+        return boot, number
 
 
 def _result(wait: Wait) -> Any:
     """Returns the value of an `await` whose replies have come."""
     if wait.kind == "quorum":
-        return {wait.calls[at][0]: result for at, result in wait.results}
+        return {wait.calls[index][0]: result for index, result in wait.results}
+
     results = [result for _, result in wait.results]
-    return results if wait.kind == "gather" else next(iter(results), None)
+    if wait.kind == "gather":
+        return results
+    return results[0] if results else None
 
 
 def close(stacks: dict[str, _Native]) -> None:
     """Ends the coroutines of a run on plain objects. What their `finally` blocks do is ignored."""
     for stack in stacks.values():
+        # A `finally` block may wait again, and then the coroutine must be closed once more.
         for _ in range(100):
             with contextlib.suppress(BaseException):
                 stack.coroutine.close()
 
 
+def _kept_variables(attributes: dict[str, Any]) -> Iterator[tuple[str, int, str, Any]]:
+    """Yields the program, the place, the name and the value of each variable of each task."""
+    for stack in attributes.get(FRAMES, {}).values():
+        for program, place, variables in stack:
+            for name, value in variables.items():
+                yield program, place, name, value
+
+
 def is_pending(error: BaseException, attributes: dict[str, Any]) -> bool:
     """Returns true if a task keeps an exception while it waits, as in a `finally` block."""
-    frames = (frame for stack in attributes.get(FRAMES, {}).values() for frame in stack)
-    return any(value is error for frame in frames for value in frame[2].values())
+    return any(value is error for *_, value in _kept_variables(attributes))
 
 
 def unfreezable_variable(
     codec: _core.Codec, programs: Programs, attributes: dict[str, Any]
 ) -> ProtocolError | None:
     """Explains which variable of a task cannot be kept in a state, if one is at fault."""
-    kept: collections.deque[Any] = collections.deque()
-    kept.append(Record({name: it for name, it in attributes.items() if name != FRAMES}))
-    frames = (frame for stack in attributes.get(FRAMES, {}).values() for frame in stack)
-    variables = ((it[:2], *pair) for it in frames for pair in it[2].items())
-    for (name, at), variable, value in itertools.chain([((None, 0), "", None)], variables):
+
+    def error_of(things: list[Any]) -> Exception | None:
         try:
-            kept.append(value)
-            codec.freeze(tuple(kept), True)
+            codec.freeze(tuple(things), True)
         except (Unfreezable, _core.Aliased, _core.TooDeep) as error:
-            if name is None:
-                return None
-            program = programs.by_name[name]
-            what = "A value that this line needs" if variable.startswith("_quorate") else variable
-            if isinstance(error, Unfreezable):
-                why = f"holds {error.what}. {error.advice}"
-            elif isinstance(error, _core.Aliased):
-                why = f"shares a {type(error.args[0]).__name__} with something else. Copy that."
-            else:
-                why = "is nested ever more deeply."
-            place = (program.code.co_filename, program.places[at].line)
-            return ProtocolError(f"{what} is kept during this wait, and {why}", place)
+            return error
+        return None
+
+    kept: list[Any] = [Record(item for item in attributes.items() if item[0] != FRAMES)]
+    if error_of(kept) is not None:
+        return None
+
+    # The variables are added one by one, because the fault may be an alias between two of them.
+    for program_name, place, variable, value in _kept_variables(attributes):
+        kept.append(value)
+        error = error_of(kept)
+        if error is None:
+            continue
+
+        if isinstance(error, Unfreezable):
+            why = f"holds {error.what}. {error.advice}"
+        elif isinstance(error, _core.Aliased):
+            why = f"shares a {type(error.args[0]).__name__} with something else. Copy that."
+        else:
+            why = "is nested ever more deeply."
+        what = "A value that this line needs" if variable.startswith("_quorate") else variable
+        program = programs.by_name[program_name]
+        line = (program.code.co_filename, program.places[place].line)
+        return ProtocolError(f"{what} is kept during this wait, and {why}", line)
     return None

@@ -1,4 +1,13 @@
-"""Protocols in rounds that only count their messages, and can be proved for all n and f."""
+"""Protocols in rounds that only count their messages, and can be proved for all n and f.
+
+The rounds form *phases* of equal length, and a *step* is the number of a round within its phase.
+In the last round of a phase, only one process may be allowed to send: that phase's *king*. The
+*alphabet* of a step is the list of the messages that can be sent in it.
+
+The same handlers run in two ways. In a check of one size, their counts are numbers. In a proof for
+all sizes, the group has an *oracle*, and the counts are unknowns (`_counts.py`). The functions here
+translate between those handlers and the ordinary `send` and `receive` of `Rounds`.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +15,7 @@ from collections.abc import Iterable
 from typing import Any, ClassVar, NoReturn
 
 from ._api import READS_ME, Inbox, Rounds, given
-from ._counts import IS_KING, PHASE, Count, F, N, Votes
+from ._counts import IS_KING, PHASE, VOTES_KIND, Count, F, N, Votes
 from ._errors import ProtocolError
 from ._values import Value
 
@@ -20,7 +29,7 @@ class ThresholdRounds(Rounds):
     - `receive(self, step, votes)` changes attributes, and may call `self.decide`.
 
     `step` is the number of the round within its phase, from 0. `self.n`, `self.f` and the numbers
-    in `votes` are of the type `Count`. No process has a name.
+    in `votes` are of the type `Count`. No process has a name, so `self.me` raises `ProtocolError`.
     """
 
     __slots__ = ()
@@ -61,6 +70,7 @@ class ThresholdRounds(Rounds):
         self._quorate.refuse("In ThresholdRounds, use votes.is_last.")
 
     def rounds(self) -> int:
+        """Returns the number of rounds for one size. Define `phases` instead of this."""
         group = self._quorate.read_size("self.rounds()")
         linear, divisor = (Count(0) + self.phases())._integral()
         if divisor != 1 or linear["constant"] < 1:
@@ -69,9 +79,13 @@ class ThresholdRounds(Rounds):
         return int(linear["constant"]) * self.phase_rounds
 
     def lies(self, round: int, to: int) -> list[Any]:
+        """Returns what a traitor can send in a round. Define `messages` instead of this."""
         self._quorate.read_size("self.lies()")
         step, king = _locate(self, round)
-        return alphabet(self, step) if king in (None, self._quorate.me) else []
+        # In a king's round, the receivers ignore all other senders.
+        if king is not None and king != self._quorate.me:
+            return []
+        return alphabet(self, step)
 
 
 def check_class(cls: Any, problem: str) -> None:
@@ -80,6 +94,8 @@ def check_class(cls: Any, problem: str) -> None:
         raise ProtocolError(f"ThresholdRounds is for consensus, not {problem}. Use Rounds.")
     if type(cls.phase_rounds) is not int or not 0 < cls.phase_rounds <= 100:
         raise ProtocolError(f"{cls.__name__}.phase_rounds must be an int from 1 to 100.")
+
+    # A proof for all sizes would not see a replacement of these, but a check of one size would.
     for name, instead in (("rounds", "phases"), ("lies", "messages")):
         if getattr(cls, name) is not getattr(ThresholdRounds, name):
             raise ProtocolError(f"In ThresholdRounds, define {instead} instead of {name}.")
@@ -89,8 +105,10 @@ def check_class(cls: Any, problem: str) -> None:
 
 
 def alphabet(process: Any, step: int) -> list[Any]:
-    """Returns the distinct messages of a step. They do not depend on the state."""
-    blank, messages = process._quorate.group.blank(process._quorate), []
+    """Returns the distinct messages of a step."""
+    # They must not depend on the state, so they are asked of a process that has none.
+    blank = process._quorate.group.blank(process._quorate)
+    messages = []
     for message in type(process).messages(blank, step):
         if message is not None and message not in messages:
             messages.append(message)
@@ -103,34 +121,47 @@ def _locate(process: Any, round: int) -> tuple[int, int | None]:
     phase, step = divmod(round - 1, cls.phase_rounds)
     if not cls.has_king or step < cls.phase_rounds - 1:
         return step, None
+
+    # The callers compare the king with this process, so their result is not one for all processes.
     process._quorate.reads |= READS_ME
     return step, phase % (process._quorate.group.f + 1)
 
 
 def send(process: Any, round: int) -> Any:
     """Calls the handler `send`, unless it is the round of another process as king."""
-    (step, king), current = _locate(process, round), process._quorate
-    if king not in (None, current.me) and not current.group.oracle:
+    step, king = _locate(process, round)
+    execution = process._quorate
+    # A proof for all sizes wants to know what each state would send if it were the king's.
+    if king is not None and king != execution.me and not execution.group.oracle:
         return None
+
     message = type(process).send(process, step)
+    # A message outside the alphabet would not be counted, nor could a traitor send it.
     if message is not None and message not in alphabet(process, step):
-        current.refuse(f"send returned {message!r}, which messages({step}) does not list.")
+        execution.refuse(f"send returned {message!r}, which messages({step}) does not list.")
     return message
 
 
 def receive(process: Any, round: int, inbox: Inbox) -> None:
     """Counts the messages of a round, and calls the handler `receive`."""
-    (step, king), current, cls = _locate(process, round), process._quorate, type(process)
-    messages, oracle = alphabet(process, step), current.group.oracle
+    cls = type(process)
+    step, king = _locate(process, round)
+    execution = process._quorate
+    messages = alphabet(process, step)
+
+    oracle = execution.group.oracle
     if oracle:
-        counts = [oracle.unknown((4, "count", at)) for at in range(len(messages))]
+        # This run stands for the step in every phase, for any votes, and for the king or not.
+        counts = [oracle.unknown((VOTES_KIND, "count", index)) for index in range(len(messages))]
         number = oracle.unknown(PHASE) * cls.phase_rounds + step + 1
-        blank = current.group.blank(current)
+        blank = execution.group.blank(execution)
         last = Count(0) + cls.phases(blank) * cls.phase_rounds
         is_king = Count(0) if king is None else oracle.unknown(IS_KING)
     else:
         received = list(inbox.values()) if king is None else [inbox.get(king)]
         counts = [Count(received.count(message)) for message in messages]
-        number, last = Count(round), Count(current.group.last)
-        is_king = Count(int(king == current.me))
+        number = Count(round)
+        last = Count(execution.group.last)
+        is_king = Count(1 if king == execution.me else 0)
+
     cls.receive(process, step, Votes(zip(messages, counts, strict=True), number, last, is_king))

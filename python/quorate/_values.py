@@ -1,4 +1,8 @@
-"""The values that states and messages are made of."""
+"""The types that states and messages are made of: processes, values, messages and signatures.
+
+`Process` and `Value` are subclasses of `int`. Their type tells the engines which numbers they may
+rename when they look for symmetry, and which numbers a traitor can put into a message.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +26,8 @@ Small = TypeVar("Small", bound="_SmallInt")
 
 
 class _SmallInt(int):
+    """An `int` that fits in the 16 bits of the engines. They keep 65535 for "no value"."""
+
     __slots__ = ()
 
     def __new__(cls: type[Small], number: int) -> Small:
@@ -86,7 +92,7 @@ class Signed(Generic[T]):
 
 
 def signed(body: Any, signers: tuple[Process, ...]) -> Signed[Any]:
-    """Makes any chain. It is for the package alone."""
+    """Makes a chain with any signers, past the constructor. Only the package may call it."""
     chain: Signed[Any] = object.__new__(Signed)
     vars(chain).update(body=body, signers=signers)
     return chain

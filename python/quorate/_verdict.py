@@ -1,4 +1,8 @@
-"""The result of a question, and how it shows itself in a notebook."""
+"""The result of a check, a sweep or a run, and how it shows itself in a notebook.
+
+The engines hand over a report both as text and as JSON. Every property of a `Verdict` reads the
+JSON, and the text is only shown. A *requirement* is a property that is checked, such as agreement.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +51,9 @@ class Verdict:
         listing: str | None = None,
         traceback: str | None = None,
     ) -> None:
-        self._text, self._page, self._listing = text, page, listing
+        self._text = text
+        self._page = page
+        self._listing = listing
         latest[:] = [self]
         #: The report, as the object that `--format json` prints.
         self.json: dict[str, Any] = json.loads(data)
@@ -130,6 +136,7 @@ class Verdict:
     @property
     def events(self) -> list[dict[str, Any]]:
         """The events of the run that is shown, in order."""
+        # The first and the last line of a trace are no events.
         return [json.loads(line) for line in (self.trace or "").splitlines()[1:-1]]
 
     def steps(self) -> Page:
@@ -145,11 +152,13 @@ class Verdict:
         return self._text.rstrip()
 
     def _repr_html_(self) -> str:
+        """Shows the headline, the picture and the steps in a notebook, with the rest folded."""
         headline, _, rest = self._text.partition("\n\n")
         word = self.outcome if headline.startswith(self.outcome) else ""
         details = headline.removeprefix(word)
         colour = _COLOURS.get(self.outcome, "#1a7f37")
         pre = '<pre style="white-space: pre-wrap">'
+
         parts = [f'{pre}<b style="color: {colour}">{word}</b>{html.escape(details)}</pre>']
         if self.traceback:
             parts.append(f"{pre}{html.escape(self.traceback)}</pre>")

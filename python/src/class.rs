@@ -1,4 +1,16 @@
-//! Asks the library about a Python class, and checks what the verdict rests on.
+//! Runs a check of a Python class in the library, and verifies what the verdict rests on.
+//!
+//! Terms:
+//!
+//! - The *entry* is the class as a protocol of the library's catalogue.
+//! - The *session* holds the first exception that Python has raised during the check. That stops
+//!   the session, and the result of a stopped session is always discarded.
+//! - A *holder* is an attribute, or the messages. Its dicts are stored without their order, until
+//!   some code turns out to depend on that (`_order.py`). The check then starts again.
+//! - After a proof, the library *doubts* each assumption: it checks again without it.
+//!
+//! Before a verdict is returned, the Python side audits its steps, and each run that is shown is
+//! repeated on plain Python objects (`_plain.py`).
 
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -29,16 +41,22 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 /// The session of the latest question. The package asks one at a time.
 static LATEST: Mutex<Weak<Session>> = Mutex::new(Weak::new());
 
+/// Records the progress of the engines, and tells them to end if the session has stopped.
 fn on_progress(progress: Progress) -> ControlFlow<()> {
     let Some(session) = lock(&LATEST).upgrade() else { return ControlFlow::Continue(()) };
+
     *lock(&session.progress) = progress.to_string();
     if let Progress::Doubt(rule) = progress {
         *lock(&session.doubted) = Some(rule);
     }
+
     if session.is_stopped() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
 }
 
-/// The handlers of a stopped session all fail, which can make an engine panic.
+/// Keeps a panic from being printed if the session has stopped.
+///
+/// The handlers of such a session all fail, which can make an engine panic. The user should see
+/// only the error that has stopped it.
 fn hide_panics_of_stopped_sessions() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
@@ -60,13 +78,19 @@ pub(crate) fn in_session<T>(
     quorate::set_progress_handler(on_progress);
     hide_panics_of_stopped_sessions();
     let result = catch_unwind(AssertUnwindSafe(work));
-    match (session.take_error(), result) {
-        (Some(error), _) => Err(error.into()),
-        _ if session.is_stopped() => {
-            Err(Error::Unfinished("the question was stopped".into()).into())
-        }
-        (None, Ok(result)) => Ok(result?),
-        (None, Err(_)) => Err(Error::Defect("an engine has panicked".into()).into()),
+
+    // Since the stop, the engines have been given failing handlers. So their result, which may
+    // even be a violation, says nothing about the class.
+    if let Some(error) = session.take_error() {
+        return Err(error.into());
+    }
+    if session.is_stopped() {
+        return Err(Error::Unfinished("the question was stopped".into()).into());
+    }
+
+    match result {
+        Ok(result) => Ok(result?),
+        Err(_) => Err(Error::Defect("an engine has panicked".into()).into()),
     }
 }
 
@@ -78,6 +102,7 @@ pub(crate) struct Class {
 }
 
 impl Class {
+    /// Makes a new entry, with no cached steps, from what the subject now declares.
     pub(crate) fn entry(&self) -> PyResult<CatalogueEntry> {
         Python::attach(|py| entry(&self.session, self.subject.bind(py)))
     }
@@ -93,19 +118,25 @@ impl Class {
             let text = "a Python object has no layout in bits: leave out flips and protect";
             return Err(Error::question(text).into());
         }
+
         self.session.must_be_finite.store(question.method == Method::Check, Ordering::Relaxed);
         // Handlers take turns on Python's lock, so more threads seldom help.
         question.budget.threads.get_or_insert(1);
+
+        // A script may name a lie by a number that exists only if dicts have their order.
         let mut catalogue = catalogue.clone();
-        // The number of a lie may stand for any order of a dict.
         let is_numbered =
             |event: &Event| matches!(event, Event::Lie { content: Lie::Index(_), .. });
         if question.script.iter().any(is_numbered) {
             self.keep_order(&mut catalogue, vec![MESSAGES.into()])?;
         }
+
         self.answer(catalogue, question.model.fifo, |catalogue| {
-            let (catalogue, question) = (catalogue.clone(), question.clone());
-            let (budget, resources) = (question.budget.clone(), Resources::start());
+            // The watchdog may abandon the thread, so that gets copies of all that it uses.
+            let catalogue = catalogue.clone();
+            let question = question.clone();
+            let budget = question.budget.clone();
+            let resources = Resources::start();
             let ask = move || ask_unwatched(&catalogue, &question);
             // Attaching once keeps the thread's state in Python. Otherwise each step makes one.
             let watched = watch(
@@ -116,6 +147,7 @@ impl Class {
         })
     }
 
+    /// Repeats a saved run, and returns what [`Self::ask`] does.
     pub(crate) fn replay(
         &self,
         catalogue: &Catalogue,
@@ -134,11 +166,8 @@ impl Class {
         let mut catalogue = catalogue.clone();
         loop {
             let answer = in_session(&self.session, || file.verify(&catalogue));
-            let holders =
-                answer.as_ref().err().filter(|failure| matches!(failure, Failure::Python(_)));
-            let Some(holders) = holders.and_then(|failure| self.needing_order(failure)) else {
-                return answer;
-            };
+            let Err(failure @ Failure::Python(_)) = &answer else { return answer };
+            let Some(holders) = self.needing_order(failure) else { return answer };
             if !self.keep_order(&mut catalogue, holders)? {
                 return answer;
             }
@@ -146,53 +175,73 @@ impl Class {
     }
 
     /// Does `work`, and begins anew whenever further dicts turn out to need their order, or a class
-    /// turns out to be impossible to check without a rule of the model.
+    /// turns out to be impossible to check without an assumption.
     fn answer(
         &self,
         mut catalogue: Catalogue,
         is_fifo: bool,
         work: impl Fn(&Catalogue) -> quorate::Result<Verdict>,
     ) -> Result<(Verdict, Vec<String>), Failure> {
+        // On FIFO links, the order in which a handler sends its messages must not be ignored.
         if is_fifo {
             Python::attach(|py| self.subject.setattr(py, "is_fifo", true))?;
         }
+
         loop {
-            let answer = self.supervised(|| work(&catalogue)).and_then(|verdict| {
-                *lock(&self.session.doubted) = None;
-                let notes = self.conclude(&verdict)?;
-                let reached = verdict.notes.iter().filter_map(|note| match note {
-                    Note::Reached { trace, .. } => trace.as_deref(),
-                    _ => None,
-                });
-                for trace in verdict.trace().into_iter().chain(reached) {
-                    self.repeat(&catalogue, trace)?;
+            let answer = self.attempt(&catalogue, &work);
+            let doubted = lock(&self.session.doubted).take();
+            let Err(failure) = &answer else { return answer };
+
+            if let Some(holders) = self.needing_order(failure) {
+                if !self.keep_order(&mut catalogue, holders)? {
+                    return answer;
                 }
-                Ok((verdict, notes))
-            });
-            let (Err(failure), doubted) = (&answer, lock(&self.session.doubted).take()) else {
-                return answer;
-            };
-            let is_renewed = match (self.needing_order(failure), doubted) {
-                (Some(holders), _) => self.keep_order(&mut catalogue, holders)?,
-                (None, Some(rule)) => is_refusal(failure) && self.assume(&mut catalogue, rule)?,
-                (None, None) => false,
-            };
-            if !is_renewed {
+            } else if let Some(rule) = doubted
+                && is_refusal(failure)
+            {
+                // The class was refused only in a model that it has not asked for.
+                self.assume(&mut catalogue, rule)?;
+            } else {
                 return answer;
             }
         }
     }
 
-    /// Renews the entry, so that a rule is assumed and not doubted. Returns true.
-    fn assume(&self, catalogue: &mut Catalogue, rule: Assumption) -> PyResult<bool> {
-        let index = Assumption::ALL.iter().position(|other| *other == rule);
-        Python::attach(|py| self.subject.call_method1(py, "assume", (index,)))?;
-        self.session.resume();
-        catalogue.add(self.entry()?);
-        Ok(true)
+    /// Does `work` once, and verifies its verdict. Returns that with the notes of the class.
+    fn attempt(
+        &self,
+        catalogue: &Catalogue,
+        work: impl Fn(&Catalogue) -> quorate::Result<Verdict>,
+    ) -> Result<(Verdict, Vec<String>), Failure> {
+        let verdict = self.supervised(|| work(catalogue))?;
+        // A failure from here on is not due to an assumption that was dropped.
+        *lock(&self.session.doubted) = None;
+        let notes = self.conclude(&verdict)?;
+
+        if let Some(trace) = verdict.trace() {
+            self.repeat(catalogue, trace)?;
+        }
+        for note in &verdict.notes {
+            if let Note::Reached { trace: Some(trace), .. } = note {
+                self.repeat(catalogue, trace)?;
+            }
+        }
+        Ok((verdict, notes))
     }
 
-    /// Returns the holders of the dicts whose order may avoid a failure.
+    /// Renews the entry, so that a rule is assumed and no longer doubted.
+    fn assume(&self, catalogue: &mut Catalogue, rule: Assumption) -> PyResult<()> {
+        let index = Assumption::ALL.iter().position(|known| *known == rule);
+        Python::attach(|py| self.subject.call_method1(py, "assume", (index,)))?;
+
+        self.session.resume();
+        catalogue.add(self.entry()?);
+        Ok(())
+    }
+
+    /// Returns the holders of the dicts whose order may avoid a failure, or `None` if no order can.
+    ///
+    /// The list is empty if a predicate has asked for an attribute that it was not given.
     fn needing_order(&self, failure: &Failure) -> Option<Vec<String>> {
         match failure {
             Failure::Python(error) => Python::attach(|py| {
@@ -217,6 +266,7 @@ impl Class {
         Ok(is_new)
     }
 
+    /// Does `work` in the session. If it is given up, the handlers that still run are cancelled.
     fn supervised(
         &self,
         work: impl FnOnce() -> quorate::Result<Verdict>,
@@ -232,36 +282,52 @@ impl Class {
         let run = Python::attach(|py| {
             py.import("quorate._plain")?.call_method0("PlainRun").map(Bound::unbind)
         })?;
+
+        // While it is set, the table of steps hands it each step that the replay takes.
         *lock(&self.session.plain_run) = Some(Arc::new(run));
         let repeated = self.supervised(|| quorate::replay(catalogue, trace));
         let run = lock(&self.session.plain_run).take();
+
         // A handler that does not return may keep Python's lock for ever.
-        if let Some(run) = run.filter(|_| !matches!(repeated, Err(Failure::Library(_)))) {
+        let may_be_stuck = matches!(repeated, Err(Failure::Library(_)));
+        if let Some(run) = run
+            && !may_be_stuck
+        {
             Python::attach(|py| run.call_method0(py, "close"))?;
         }
         repeated.map(drop)
     }
 
-    /// Checks what a verdict rests on, and returns the notes that only a class has.
+    /// Lets the subject audit what a verdict rests on. Returns the notes that only a class has.
     fn conclude(&self, verdict: &Verdict) -> PyResult<Vec<String>> {
         let raised =
             verdict.requirements.iter().find(|judged| judged.required.name == "no-exception");
         let because = raised.and_then(|judged| Some(&judged.witness.as_ref()?.because));
         let facts = (verdict.outcome.word(), self.session.largest_counter(), because);
-        let own: Vec<String> =
+        let notes_of_subject: Vec<String> =
             Python::attach(|py| self.subject.call_method1(py, "conclude", facts)?.extract(py))?;
-        let translated = verdict.notes.iter().filter_map(|note| match note {
-            Note::GivenUp(_) => Some("Protocol::recovery_ticks is the class attribute recovery_ms"),
-            Note::RoundsUnreached => Some("Protocol::round is self.round"),
-            _ => None,
-        });
-        Ok(translated.map(|text| format!("In Python, {text}.")).chain(own).collect())
+
+        // Some notes of the library name items of its Rust trait.
+        let mut notes = Vec::new();
+        for note in &verdict.notes {
+            let translation = match note {
+                Note::GivenUp(_) => "Protocol::recovery_ticks is the class attribute recovery_ms",
+                Note::RoundsUnreached => "Protocol::round is self.round",
+                _ => continue,
+            };
+            notes.push(format!("In Python, {translation}."));
+        }
+        notes.extend(notes_of_subject);
+        Ok(notes)
     }
 
     /// Cancels the handlers that still run. Python's error has the line at which one was.
     fn give_up(&self, why: String) -> Failure {
         self.session.stop();
-        let ((sender, raised), text) = (mpsc::channel(), why.clone());
+
+        // Python's lock may never be free again, so another thread waits for it.
+        let (sender, raised) = mpsc::channel();
+        let text = why.clone();
         let cancel = |py: Python<'_>| {
             py.import("quorate._engine")?.call_method1("refuse_endless", (text,)).map(drop)
         };
@@ -280,6 +346,7 @@ fn is_refusal(failure: &Failure) -> bool {
     code.is_ok_and(|code| code == exit::FILE)
 }
 
+/// Returns true if a check would flip bits of a state or of a message.
 fn flips_bits(Question { model, script, .. }: &Question) -> bool {
     let is_flip = |event: &Event| match event {
         Event::Traitor { strategy, .. } => *strategy == Strategy::Flip,

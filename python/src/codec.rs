@@ -1,6 +1,16 @@
 //! Freezes Python objects into trees, and thaws trees into new Python objects.
 //!
-//! The built-in types are handled here. For all others the package's `_objects.py` is called.
+//! A [`Tree`] is an immutable copy of an object, which the engines can compare and hash without
+//! Python. The built-in types are handled here. Any other object is *reduced* by `_objects.py` to
+//! the name of its class and a content, and is *restored* from those.
+//!
+//! A thawed object must behave like the one that was frozen. Two things could break that:
+//!
+//! - A tree cannot say that two of its parts are one object. So a state in which a mutable object
+//!   occurs twice, or which holds one that all processes share, is refused as `Aliased`.
+//! - A tree forgets the order of sets, and of dicts unless their *holder* (the attribute that they
+//!   are in) keeps it. So thawing lets `_order.py` put a *watched* container in the place of each,
+//!   which reports if code reads its order.
 
 use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
@@ -46,16 +56,19 @@ impl Frozen {
         Self(Tree::Class(Class::new(key, &fields, &members).into()))
     }
 
+    /// Returns the children. Those of a dict are its keys and values in turn.
     fn parts(&self) -> Vec<Self> {
         self.0.children().iter().cloned().map(Self).collect()
     }
 
+    /// See [`Tree::with_plain_ints`].
     fn with_plain_ints(&self) -> Self {
         Self(self.0.with_plain_ints())
     }
 
-    fn join(&self, other: &Self) -> Option<Self> {
-        self.0.join(&other.0).map(Self)
+    /// See [`Tree::join`].
+    fn join(&self, partner: &Self) -> Option<Self> {
+        self.0.join(&partner.0).map(Self)
     }
 }
 
@@ -100,7 +113,7 @@ pub(crate) struct Codec {
     shared: FxHashSet<usize>,
 }
 
-/// The one walk over Python objects.
+/// The state of one walk over Python objects.
 struct Freezer<'c, 'py> {
     codec: &'c Codec,
     /// The addresses of the mutable objects met so far, or `None` if they may occur twice.
@@ -113,34 +126,39 @@ struct Freezer<'c, 'py> {
 
 impl<'c, 'py> Freezer<'c, 'py> {
     fn new(py: Python<'py>, codec: &'c Codec, is_state: bool) -> PyResult<Self> {
+        // Whatever is outside of every attribute belongs to the messages.
         let keeps_order = codec.ordered.bind(py).contains(MESSAGES)?;
-        Ok(Self {
-            codec,
-            seen: is_state.then(FxHashSet::default),
-            visited: Vec::new(),
-            keeps_order,
-        })
+        let seen = if is_state { Some(FxHashSet::default()) } else { None };
+        Ok(Self { codec, seen, visited: Vec::new(), keeps_order })
     }
 
+    /// Freezes attributes by name. Each of them is the holder of the dicts within it.
     fn record(&mut self, record: &Bound<'py, PyDict>, depth: usize) -> PyResult<Tree> {
-        let (outer, mut children) = (self.keeps_order, Vec::new());
+        let outer_keeps_order = self.keeps_order;
+        let mut children = Vec::new();
         for (name, value) in record {
             self.keeps_order = self.codec.ordered.bind(record.py()).contains(&name)?;
-            children.extend([self.freeze(&name, depth + 1)?, self.freeze(&value, depth + 1)?]);
+            children.push(self.freeze(&name, depth + 1)?);
+            children.push(self.freeze(&value, depth + 1)?);
         }
-        self.keeps_order = outer;
+
+        self.keeps_order = outer_keeps_order;
         Ok(Tree::node(Kind::Record, children))
     }
 
+    /// Fails if a mutable object of a state has been met before, or is shared by all processes.
     fn note_mutable(&mut self, object: &Bound<'py, PyAny>) -> PyResult<()> {
+        let Some(seen) = &mut self.seen else { return Ok(()) };
+
         let address = object.as_ptr() as usize;
-        let is_shared = self.codec.shared.contains(&address);
-        match self.seen.as_mut().is_some_and(|seen| is_shared || !seen.insert(address)) {
-            true => Err(Aliased::new_err((object.clone().unbind(),))),
-            false => Ok(()),
+        if self.codec.shared.contains(&address) || !seen.insert(address) {
+            return Err(Aliased::new_err((object.clone().unbind(),)));
         }
+        Ok(())
     }
 
+    /// Freezes the items of a container. The limit on depth also ends an object that contains
+    /// itself.
     fn node(
         &mut self,
         kind: Kind,
@@ -154,6 +172,11 @@ impl<'c, 'py> Freezer<'c, 'py> {
         Ok(Tree::node(kind, children.collect::<PyResult<_>>()?))
     }
 
+    /// Freezes any object.
+    ///
+    /// Only exact types are recognised, because a subclass may behave differently. What is not
+    /// recognised goes to `_objects.py`, as does a value that no leaf can hold, such as a huge
+    /// `int`.
     fn freeze(&mut self, object: &Bound<'py, PyAny>, depth: usize) -> PyResult<Tree> {
         let Codec {
             process,
@@ -169,6 +192,7 @@ impl<'c, 'py> Freezer<'c, 'py> {
             Ok(copy.cast_into::<PySet>()?.into_iter())
         };
         self.visited.push(object.clone());
+
         if object.is_none() {
             return Ok(Tree::None);
         } else if let Ok(text) = object.cast_exact::<PyString>() {
@@ -214,16 +238,34 @@ impl<'c, 'py> Freezer<'c, 'py> {
         } else if let Ok(frozen) = object.cast_exact::<Frozen>() {
             return Ok(frozen.get().0.clone());
         }
+
+        self.reduce(object, depth)
+    }
+
+    /// Freezes an object that `_objects.py` takes apart. That raises an error if it cannot.
+    fn reduce(&mut self, object: &Bound<'py, PyAny>, depth: usize) -> PyResult<Tree> {
         let reduced = self.codec.reduce.bind(object.py()).call1((object, self.keeps_order))?;
         let (name, content, is_mutable): (Bound<'_, PyAny>, Bound<'_, PyAny>, bool) =
             reduced.extract()?;
         if is_mutable {
             self.note_mutable(object)?;
         }
-        match name.is_none() {
-            true => self.freeze(&content, depth),
-            false => self.node(Kind::Object, [name, content].into_iter(), depth),
+
+        // Without the name of a class, the content stands for the object.
+        if name.is_none() {
+            return self.freeze(&content, depth);
         }
+        self.node(Kind::Object, [name, content].into_iter(), depth)
+    }
+}
+
+/// Returns true if the original of a container may have had another order than its tree.
+fn has_unknown_order(kind: Kind, tree: &Tree) -> bool {
+    match kind {
+        // Even a small set counts, because items that a handler adds have no known place in it.
+        Kind::Set | Kind::FrozenSet | Kind::UnorderedTuple | Kind::UnorderedList => true,
+        Kind::Dict => tree.entries().len() > 1,
+        Kind::Tuple | Kind::List | Kind::Record | Kind::OrderedDict | Kind::Object => false,
     }
 }
 
@@ -231,45 +273,41 @@ impl<'c, 'py> Freezer<'c, 'py> {
 struct Thawer<'c, 'py> {
     codec: &'c Codec,
     py: Python<'py>,
+    /// Maps a container whose order is unknown, and its holder, to the one that takes its place.
     arrange: Option<Bound<'py, PyAny>>,
 }
 
 impl<'py> Thawer<'_, 'py> {
+    /// Makes a new object of a tree that is within the attribute `holder`.
     fn thaw(&self, tree: &Tree, holder: &str) -> PyResult<Bound<'py, PyAny>> {
         let Self { codec, py, .. } = *self;
-        match (tree, tree.kind()) {
-            (Tree::Bool(truth), _) => truth.into_bound_py_any(py),
-            (Tree::Int(number), _) => number.into_bound_py_any(py),
-            (Tree::Process(process), _) => codec.process.instance(py, process.0),
-            (Tree::Value(value), _) => codec.value.instance(py, value.0),
-            (Tree::Ballot(key), _) => codec.ballots.1.bind(py).call1((key,)),
-            (Tree::Float(bits), _) => f64::from_bits(*bits).into_bound_py_any(py),
-            (Tree::Text(_) | Tree::Class(_), _) => Ok(PyString::intern(py, tree.text()).into_any()),
-            (_, None) => Ok(py.None().into_bound(py)),
-            (_, Some(kind)) => {
-                let object = self.container(kind, tree, holder)?;
-                let is_unordered = match kind {
-                    Kind::Set | Kind::FrozenSet | Kind::UnorderedTuple | Kind::UnorderedList => {
-                        true
-                    }
-                    Kind::Dict => tree.entries().len() > 1,
-                    Kind::Tuple | Kind::List | Kind::Record | Kind::OrderedDict | Kind::Object => {
-                        false
-                    }
-                };
+        match tree {
+            Tree::None => Ok(py.None().into_bound(py)),
+            Tree::Bool(truth) => truth.into_bound_py_any(py),
+            Tree::Int(number) => number.into_bound_py_any(py),
+            Tree::Process(process) => codec.process.instance(py, process.0),
+            Tree::Value(value) => codec.value.instance(py, value.0),
+            Tree::Ballot(key) => codec.ballots.1.bind(py).call1((key,)),
+            Tree::Float(bits) => f64::from_bits(*bits).into_bound_py_any(py),
+            Tree::Text(_) | Tree::Class(_) => Ok(PyString::intern(py, tree.text()).into_any()),
+            Tree::Node(node) => {
+                let object = self.container(node.kind(), tree, holder)?;
                 match &self.arrange {
-                    Some(arrange) if is_unordered => arrange.call1((object, holder)),
+                    Some(arrange) if has_unknown_order(node.kind(), tree) => {
+                        arrange.call1((object, holder))
+                    }
                     _ => Ok(object),
                 }
             }
         }
     }
 
+    /// Makes the container or the instance for a tree with children, in the order of those.
     fn container(&self, kind: Kind, tree: &Tree, holder: &str) -> PyResult<Bound<'py, PyAny>> {
         let Self { codec, py, .. } = *self;
         let children = || {
-            let all = tree.children().iter().map(|child| self.thaw(child, holder));
-            all.collect::<PyResult<Vec<_>>>()
+            let thawed = tree.children().iter().map(|child| self.thaw(child, holder));
+            thawed.collect::<PyResult<Vec<_>>>()
         };
         Ok(match kind {
             Kind::Tuple | Kind::UnorderedTuple => PyTuple::new(py, children()?)?.into_any(),
@@ -301,8 +339,10 @@ impl Codec {
         shared: Vec<usize>,
     ) -> PyResult<Self> {
         let ordered = PySet::empty(ints[0].py())?.unbind();
-        let [process, value] = ints.map(IntClass::new);
-        let (process, value, shared) = (process?, value?, shared.into_iter().collect());
+        let [process_class, value_class] = ints;
+        let process = IntClass::new(process_class)?;
+        let value = IntClass::new(value_class)?;
+        let shared = shared.into_iter().collect();
         Ok(Self { process, value, ballots, containers, ordered, reduce, restore, shared })
     }
 
@@ -316,6 +356,7 @@ impl Codec {
     fn walk<'py>(&self, object: &Bound<'py, PyAny>) -> PyResult<Vec<Bound<'py, PyAny>>> {
         let mut freezer = Freezer::new(object.py(), self, false)?;
         match freezer.freeze(object, 0) {
+            // What is no `Exception`, such as the cancellation of a handler, must get through.
             Err(error) if !error.is_instance_of::<PyException>(object.py()) => Err(error),
             _ => Ok(freezer.visited),
         }

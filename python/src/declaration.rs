@@ -1,4 +1,9 @@
 //! What a Python class declares, and its description in the catalogue.
+//!
+//! Each struct here is read from the attributes of a Python object, by the names of its fields. The
+//! *members* are the n processes of the class itself. A *role* is a set of further processes of
+//! another class, which are numbered after them. A *point* is a bit of code coverage, and a
+//! *footprint* has a bit for each attribute that a step has read or set.
 
 use pyo3::prelude::*;
 use quorate::CodePoint;
@@ -75,14 +80,17 @@ pub(crate) struct Point {
 
 impl Point {
     pub(crate) fn to_catalogue(&self) -> CodePoint {
-        let (text, Self { line, function, .. }) = (self.text.clone(), self);
+        let text = self.text.clone();
         match &*self.kind {
             "function" => CodePoint::Function(text),
             "change" => CodePoint::Change(text),
             "sensitive" => CodePoint::Sensitive(text),
             "premise" => CodePoint::Premise { property: self.predicate.clone(), text },
             "mention" => CodePoint::Mention(text),
-            _ => CodePoint::Statement { function: *function, file: text, line: *line },
+            kind => {
+                debug_assert_eq!(kind, "statement");
+                CodePoint::Statement { function: self.function, file: text, line: self.line }
+            }
         }
     }
 }
@@ -109,21 +117,30 @@ pub(crate) struct Role {
 const DURABLE: [&str; 2] = ["(incarnation)", "(requests)"];
 
 impl Role {
+    /// Returns true if the attribute with this name survives a crash.
     pub(crate) fn is_durable(&self, name: &Tree) -> bool {
         DURABLE.contains(&name.text()) || self.durable.get().0.attribute(name.text()).is_some()
     }
 
     fn to_kernel(&self) -> quorate::kernel::Role {
-        let Self { count, f, restarts, .. } = *self;
-        let (name, singular) = (leak(&self.name), leak(&self.singular));
-        quorate::kernel::Role { name, count, inputs: self.inputs(), singular, f, restarts }
+        quorate::kernel::Role {
+            name: leak(&self.name),
+            singular: leak(&self.singular),
+            count: self.count,
+            inputs: self.inputs(),
+            f: self.f,
+            restarts: self.restarts,
+        }
     }
 
+    /// Says whether its processes get inputs, and whether a check must try different values.
     fn inputs(&self) -> Inputs {
-        match (self.has_inputs, self.reads_inputs) {
-            (false, _) => Inputs::None,
-            (true, false) => Inputs::Unread,
-            (true, true) => Inputs::Values,
+        if !self.has_inputs {
+            Inputs::None
+        } else if self.reads_inputs {
+            Inputs::Values
+        } else {
+            Inputs::Unread
         }
     }
 }
@@ -152,83 +169,141 @@ pub(crate) struct Property {
 }
 
 impl Declaration {
-    /// Returns the bit of an attribute in a footprint, as `_ballots.py` has it.
+    /// Returns the bit of an attribute in a footprint, as `_ballots.py` has it. The last bit stands
+    /// for all attributes that have none of their own.
     pub(crate) fn variable(&self, name: &Tree) -> u64 {
-        let at = self.variables.iter().position(|own| own == name.text());
-        1 << at.unwrap_or(usize::MAX).min(Footprint::VARIABLES as usize - 1)
+        let last = Footprint::VARIABLES as usize - 1;
+        let index = self.variables.iter().position(|variable| variable == name.text());
+        1 << index.unwrap_or(last).min(last)
     }
 
-    /// Adds the points of the attributes that differ between two dictionaries. An attribute that no
-    /// line assigns by its name may be any of them.
+    /// Adds the points of the attributes that differ between two dictionaries.
     pub(crate) fn cover_changes(&self, before: &Tree, after: &Tree, points: &mut Vec<u64>) {
-        let fields = self.code_points.iter().take_while(|point| point.kind == "change");
-        let missing = |one: &'_ Tree, other: &'_ Tree| {
-            Vec::from_iter(
-                one.entries()
-                    .iter()
-                    .filter(|[name, value]| other.attribute(name.text()) != Some(value))
-                    .map(|[name, _]| name.clone()),
-            )
-        };
-        let changed = [missing(before, after), missing(after, before)].concat();
-        for name in changed.iter().filter(|name| !name.is_reserved()) {
-            let known = fields.clone().position(|point| point.text == name.text());
-            for at in known.map_or_else(|| 0..fields.clone().count(), |at| at..at + 1) {
-                points.resize(points.len().max(at / 64 + 1), 0);
-                points[at / 64] |= 1 << (at % 64);
+        // `_coverage.py` puts the points of changes first.
+        let count = self.code_points.iter().take_while(|point| point.kind == "change").count();
+        let changes = &self.code_points[..count];
+
+        // Both directions are compared, so that added and deleted attributes are found too.
+        for (state, counterpart) in [(before, after), (after, before)] {
+            for [name, value] in state.entries() {
+                if name.is_reserved() || counterpart.attribute(name.text()) == Some(value) {
+                    continue;
+                }
+
+                // An attribute that no line assigns by its name may be any of them.
+                let indices = match changes.iter().position(|point| point.text == name.text()) {
+                    Some(index) => index..index + 1,
+                    None => 0..count,
+                };
+                for index in indices {
+                    points.resize(points.len().max(index / 64 + 1), 0);
+                    points[index / 64] |= 1 << (index % 64);
+                }
             }
         }
     }
 
+    /// Returns the role of a process, where `members` is the group without the roles.
     pub(crate) fn role_of(&self, who: Process, members: Group) -> &Role {
-        let mut others =
-            self.roles.iter().flat_map(|role| std::iter::repeat_n(role, role.count.into()));
-        who.0.checked_sub(members.n).and_then(|at| others.nth(at.into())).unwrap_or(&self.members)
-    }
-
-    pub(crate) fn parameters(&self) -> &'static [Parameter] {
-        let own = self.parameter_texts.iter().map(|(key, values)| Parameter {
-            key: leak(key),
-            values: Vec::from_iter(values.iter().map(|value| leak(value))).leak(),
-            text: "a parameter of the class",
-        });
-        let repeat = self.has_waiting_requests.then_some(Parameter {
-            key: REPEAT_REQUESTS,
-            values: if self.repeat_requests { &["1", "0"] } else { &["0", "1"] },
-            text: "whether a request that a crash leaves unfinished is made again",
-        });
-        Vec::from_iter(own.chain(self.has_many_inputs.then_some(EACH)).chain(repeat)).leak()
-    }
-
-    pub(crate) fn description(&self) -> Description {
-        let (usual, k) = (Description::new(leak(&self.name)), u32::from(self.resilience));
-        let Role { count: n, f, .. } = self.members;
-        let size = (n > 0).then_some(Group { n, f });
-        let bound = match k {
-            _ if self.faults == Faults::None.name() => Resilience::NO_FAULT,
-            1 if size.is_some() && !self.roles.is_empty() => {
-                Resilience::new("n >= f", |group| group.n >= group.f)
+        let mut first = members.n;
+        for role in &self.roles {
+            if (first..first + role.count).contains(&who.0) {
+                return role;
             }
-            1 => Resilience::ANY,
-            k => Resilience::new(format!("n > {k}f"), move |group| {
-                u32::from(group.n) > k * u32::from(group.f)
-            }),
-        };
-        let promises = self.promises.iter().map(|name| leak(name)).collect::<Vec<_>>().leak();
-        let in_every_model = |name: &&'static str| {
-            let claim = Claim::new(name, Faults::Byzantine, Resilience::ANY);
-            claim.timed(Timing::Asynchronous).over(Links::Lossy).with_restarts()
-        };
-        let parameters = self.parameters();
-        // Nobody claims that a class is right for both values of a rule of the model.
-        let claimed = parameters.iter().filter(|parameter| parameter.key != REPEAT_REQUESTS);
-        let ranges =
-            claimed.map(|parameter| match parameter.key == EACH.key && !self.has_own_problem {
-                true => (parameter.key, &["2", "3"][..]),
-                false => (parameter.key, &parameter.values[1..]),
+            first += role.count;
+        }
+        &self.members
+    }
+
+    /// Returns what `--set` accepts: the parameters of the class, and those that Quorate adds.
+    pub(crate) fn parameters(&self) -> &'static [Parameter] {
+        let mut parameters = Vec::new();
+        for (key, values) in &self.parameter_texts {
+            parameters.push(Parameter {
+                key: leak(key),
+                values: Vec::from_iter(values.iter().map(|value| leak(value))).leak(),
+                text: "a parameter of the class",
             });
+        }
+
+        if self.has_many_inputs {
+            parameters.push(EACH);
+        }
+        if self.has_waiting_requests {
+            parameters.push(Parameter {
+                key: REPEAT_REQUESTS,
+                values: if self.repeat_requests { &["1", "0"] } else { &["0", "1"] },
+                text: "whether a request that a crash leaves unfinished is made again",
+            });
+        }
+        parameters.leak()
+    }
+
+    /// Returns, for each parameter, the values beside its default that a plain check tries too.
+    fn ranges(&self, parameters: &[Parameter]) -> Vec<(&'static str, &'static [&'static str])> {
+        let mut ranges = Vec::new();
+        for parameter in parameters {
+            // Nobody claims that a class is right for both values of a rule of the model.
+            if parameter.key == REPEAT_REQUESTS {
+                continue;
+            }
+
+            // A named problem, such as a log, is meant for any number of inputs.
+            if parameter.key == EACH.key && !self.has_own_problem {
+                ranges.push((parameter.key, &["2", "3"][..]));
+            } else if parameter.values.len() > 1 {
+                ranges.push((parameter.key, &parameter.values[1..]));
+            }
+        }
+        ranges
+    }
+
+    /// Returns the sizes for which the class is meant to work.
+    fn bound(&self) -> Resilience {
+        if self.faults == Faults::None.name() {
+            return Resilience::NO_FAULT;
+        }
+
+        let k = u32::from(self.resilience);
+        if k != 1 {
+            return Resilience::new(format!("n > {k}f"), move |group| {
+                u32::from(group.n) > k * u32::from(group.f)
+            });
+        }
+
+        // Beside roles, all members may fail, as a single coordinator may.
+        if self.members.count > 0 && !self.roles.is_empty() {
+            return Resilience::new("n >= f", |group| group.n >= group.f);
+        }
+        Resilience::ANY
+    }
+
+    /// Returns what the catalogue says of the class: its model, its size and its promises.
+    pub(crate) fn description(&self) -> Description {
+        let usual = Description::new(leak(&self.name));
+        let promises: &'static [&'static str] =
+            self.promises.iter().map(|name| leak(name)).collect::<Vec<_>>().leak();
+        let parameters = self.parameters();
+
+        // An assignment requires its promises in whichever model a test names.
+        let mut claims = Vec::new();
+        if self.is_graded {
+            for &name in promises {
+                let claim = Claim::new(name, Faults::Byzantine, Resilience::ANY);
+                claims.push(claim.timed(Timing::Asynchronous).over(Links::Lossy).with_restarts());
+            }
+        }
+
+        let Role { count: n, f, .. } = self.members;
+        let size = if n > 0 { Some(Group { n, f }) } else { None };
+
+        // The requirements of a named problem speak of the inputs, even if no handler reads them.
+        let is_design = self.has_own_problem && !self.in_rounds;
+        let inputs = if is_design { self.members.inputs() } else { usual.inputs };
+        let is_commit = self.problem == AtomicCommitment::NAME;
+
         Description {
-            claims: promises.iter().filter(|_| self.is_graded).map(in_every_model).collect(),
+            claims: claims.into_iter().collect(),
             title: leak(&self.title),
             faults: Faults::from_word(&self.faults).unwrap_or(usual.faults),
             timing: Timing::from_word(&self.timing).unwrap_or(usual.timing),
@@ -237,23 +312,19 @@ impl Declaration {
             fifo: self.fifo,
             queues_self_messages: self.queue_self_messages,
             optional_requests: self.optional_requests,
-            assumes: Vec::from_iter(self.assumes.iter().map(|at| Assumption::ALL[*at])).leak(),
-            ranges: Vec::from_iter(ranges.filter(|range| !range.1.is_empty())).leak(),
+            assumes: Vec::from_iter(self.assumes.iter().map(|index| Assumption::ALL[*index]))
+                .leak(),
+            ranges: self.ranges(parameters).leak(),
             roles: Vec::from_iter(self.roles.iter().map(Role::to_kernel)).leak(),
             size,
             singular: leak(&self.members.singular),
-            inputs: if self.has_own_problem && !self.in_rounds {
-                self.members.inputs()
-            } else {
-                usual.inputs
-            },
+            inputs,
             restarts: self.members.restarts,
-            bound,
+            bound: self.bound(),
             promises,
             parameters,
             one_input: self.problem == Generals::NAME,
-            default_input: (self.problem == AtomicCommitment::NAME)
-                .then_some(AtomicCommitment::COMMIT),
+            default_input: if is_commit { Some(AtomicCommitment::COMMIT) } else { None },
             ..usual
         }
     }

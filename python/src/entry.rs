@@ -1,4 +1,9 @@
-//! Makes a catalogue entry of a Python class.
+//! Makes a catalogue entry of a Python class, so that every engine can run it like a built-in
+//! protocol.
+//!
+//! The engines *configure* a protocol for each *setup* that they try: a size, a fault model and the
+//! values of parameters. Here that makes a *driver* (`_driver.py`), which runs the handlers, and a
+//! table that caches their steps.
 
 use std::sync::{Arc, Mutex};
 
@@ -14,8 +19,7 @@ use quorate::problems::{
 };
 
 use crate::automaton::symbolic_code;
-use crate::declaration::Property;
-use crate::declaration::{Declaration, EACH, Point};
+use crate::declaration::{Declaration, EACH, Point, Property};
 use crate::problems::PythonProblem;
 use crate::rounds::RoundsConfig;
 use crate::sequential::Object;
@@ -29,81 +33,103 @@ use crate::tree::Tree;
 const HANDLER_COST: u64 = 16;
 
 /// A class and the session in which it is examined.
-type Subject = (Arc<Session>, Arc<Declaration>);
+#[derive(Clone)]
+struct Subject {
+    session: Arc<Session>,
+    declaration: Arc<Declaration>,
+}
 
-/// Returns the function that configures a class. Equal setups share one table of steps. `finish`
-/// also gets the number of rounds.
+/// The fields of a `Model` of `_handlers.py`: whether links duplicate, processes restart, retries
+/// are merged and timing is synchronous, and the number of requests that may be made again.
+type Model = (bool, bool, bool, bool, u64);
+
+/// Returns what the handlers of a class must know of the fault model of a setup.
+fn model_of(declaration: &Declaration, setup: &Setup) -> Result<Model, String> {
+    let requests = setup.number(EACH.key, 1, 1, 100)?;
+    let repeats = setup.number(REPEAT_REQUESTS, declaration.repeat_requests.into(), 0, 1)? == 1;
+
+    // Only handlers that wait depend on the model. Other classes share their steps among models.
+    if !declaration.has_tasks {
+        return Ok((false, false, false, false, 0));
+    }
+
+    let merges_retries = setup.duplicates && setup.asynchronous;
+    let repeatable = if repeats && setup.restarts { requests } else { 0 };
+    Ok((setup.duplicates, setup.restarts, merges_retries, setup.synchronous, repeatable))
+}
+
+/// Returns the function that configures a class. `finish` gets the table and the number of rounds.
 fn configure<C: Send + Sync + 'static>(
     subject: &Subject,
     finish: fn(StepTable, u16) -> C,
 ) -> impl Fn(&Setup) -> Result<ByAddress<C>, String> + Send + Sync + 'static {
-    let (subject, known) = (subject.clone(), Mutex::new(Vec::new()));
-    let parameters = subject.1.parameters();
-    move |setup| {
-        let (session, declaration) = &subject;
-        setup.check_known(parameters)?;
-        let requests = setup.number(EACH.key, 1, 1, 100)?;
-        let repeats = setup.number(REPEAT_REQUESTS, declaration.repeat_requests.into(), 0, 1)? == 1;
-        let mut own = setup.settings.clone();
-        own.retain(|(key, _)| key != EACH.key && key != REPEAT_REQUESTS);
+    let Subject { session, declaration } = subject.clone();
+    let parameters = declaration.parameters();
+    let configured = Mutex::new(Vec::new());
 
-        // Only handlers that wait depend on the model. Other classes share their steps among
-        // models.
-        let model = if declaration.has_tasks {
-            let merges_retries = setup.duplicates && setup.asynchronous;
-            let repeatable = if repeats && setup.restarts { requests } else { 0 };
-            (setup.duplicates, setup.restarts, merges_retries, setup.synchronous, repeatable)
-        } else {
-            (false, false, false, false, 0)
-        };
-        let key = (setup.group.n, setup.group.f, setup.domain.size, setup.rounds, own, model);
-        if let Some((_, config)) = lock(&known).iter().find(|(other, _)| *other == key) {
+    move |setup| {
+        setup.check_known(parameters)?;
+        let model = model_of(&declaration, setup)?;
+        let mut settings = setup.settings.clone();
+        settings.retain(|(key, _)| key != EACH.key && key != REPEAT_REQUESTS);
+
+        // The key is all that the driver is told. So setups with equal keys have the same steps,
+        // and can share one table.
+        let key = (setup.group.n, setup.group.f, setup.domain.size, setup.rounds, settings, model);
+        if let Some((_, config)) = lock(&configured).iter().find(|(known, _)| *known == key) {
             return Ok(ByAddress::clone(config));
         }
+
         let made = session.call(|py| {
             let driver = declaration.driver.bind(py).call1(key.clone())?;
             Ok((driver.getattr("rounds")?.extract()?, driver.unbind()))
         });
         let (rounds, driver) = made.ok_or("the question was stopped")?;
-        let table = StepTable::new(subject.clone(), setup, driver);
+        let table = StepTable::new(Arc::clone(&session), Arc::clone(&declaration), setup, driver);
+
         let config = ByAddress(Arc::new(finish(table, rounds)));
-        lock(&known).push((key, config.clone()));
+        lock(&configured).push((key, config.clone()));
         Ok(config)
     }
 }
 
+/// Adds the predicates of the class to the requirements of its entry.
 fn with_properties<Q: PythonProblem>(
     mut entry: CatalogueEntry,
     subject: &Subject,
-    all: Vec<Property>,
+    properties: Vec<Property>,
 ) -> CatalogueEntry {
     let nonmembers = entry.descriptor.nonmembers();
-    for one in all {
-        entry.require_property(one.into_kernel::<Q>(Arc::clone(&subject.0), nonmembers));
+    for property in properties {
+        entry.require_property(property.into_kernel::<Q>(Arc::clone(&subject.session), nonmembers));
     }
     entry
 }
 
-fn on_a_network<Q: PythonProblem>(subject: &Subject, all: Vec<Property>) -> CatalogueEntry {
+/// Returns the entry of a subclass of `quorate.Protocol` that solves the problem `Q`.
+fn on_a_network<Q: PythonProblem>(subject: &Subject, properties: Vec<Property>) -> CatalogueEntry {
     let configure = configure(subject, |table, _| table);
-    let entry = CatalogueEntry::of::<Attributes<Q>>(subject.1.description(), configure);
-    with_properties::<Q>(entry, subject, all)
+    let entry = CatalogueEntry::of::<Attributes<Q>>(subject.declaration.description(), configure);
+    with_properties::<Q>(entry, subject, properties)
 }
 
-fn in_either_model<Q>(subject: &Subject, all: Vec<Property>) -> CatalogueEntry
+/// Returns the entry of a class for a problem that a subclass of `quorate.Rounds` can solve too.
+fn in_either_model<Q>(subject: &Subject, properties: Vec<Property>) -> CatalogueEntry
 where
     Q: PythonProblem + Problem<Input = Value>,
 {
-    if !subject.1.in_rounds {
-        return on_a_network::<Q>(subject, all);
+    if !subject.declaration.in_rounds {
+        return on_a_network::<Q>(subject, properties);
     }
+
     let configure = configure(subject, |table, rounds| RoundsConfig {
         table,
         rounds,
         symmetry: Mutex::default(),
     });
-    let entry = CatalogueEntry::of_rounds::<Attributes<Q>>(subject.1.description(), configure);
-    with_properties::<Q>(entry, subject, all)
+    let description = subject.declaration.description();
+    let entry = CatalogueEntry::of_rounds::<Attributes<Q>>(description, configure);
+    with_properties::<Q>(entry, subject, properties)
 }
 
 /// Returns the entry of a `Subject` of `_subject.py`.
@@ -113,8 +139,10 @@ pub(crate) fn entry(
 ) -> PyResult<CatalogueEntry> {
     let properties = subject.getattr("properties")?.extract()?;
     let extract: Option<Py<PyAny>> = subject.getattr("automaton")?.extract()?;
-    let subject: Subject = (Arc::clone(session), Arc::new(subject.extract()?));
-    let make = match subject.1.problem.as_str() {
+    let declaration: Arc<Declaration> = Arc::new(subject.extract()?);
+    let subject = Subject { session: Arc::clone(session), declaration: Arc::clone(&declaration) };
+
+    let make = match declaration.problem.as_str() {
         Consensus::NAME => in_either_model::<Consensus>,
         Generals::NAME => in_either_model::<Generals>,
         AtomicCommitment::NAME => in_either_model::<AtomicCommitment>,
@@ -127,12 +155,13 @@ pub(crate) fn entry(
         Multicast::NAME => on_a_network::<Multicast>,
         FailureDetection::NAME => on_a_network::<FailureDetection>,
         <ReplicatedLog>::NAME => on_a_network::<ReplicatedLog>,
-        other => return Err(PyValueError::new_err(format!("{other} is no problem"))),
+        unknown => return Err(PyValueError::new_err(format!("{unknown} is not a known problem"))),
     };
+
     let mut entry = make(&subject, properties);
-    entry.code_points = subject.1.code_points.iter().map(Point::to_catalogue).collect();
-    entry.guarantees = subject.1.guarantees.iter().cloned().collect();
-    entry.descriptor.signed = subject.1.is_signed;
+    entry.code_points = declaration.code_points.iter().map(Point::to_catalogue).collect();
+    entry.guarantees = declaration.guarantees.iter().cloned().collect();
+    entry.descriptor.signed = declaration.is_signed;
     entry.code.no_panic = Requirement::no_exception;
     entry.capabilities.handler_cost = HANDLER_COST;
     entry.code.symbolic = extract.map(|extract| symbolic_code(Arc::clone(session), extract));

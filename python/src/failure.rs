@@ -1,4 +1,7 @@
-//! Converts between the errors of the library, of the program and of Python.
+//! Converts between the errors of the library, of the command-line program and of Python.
+//!
+//! All three are classified by the exit code of the program. The package's exceptions carry theirs
+//! in the attribute `exit_code`.
 
 use pyo3::prelude::*;
 use quorate::Error;
@@ -26,9 +29,11 @@ impl From<PyErr> for Failure {
 pub(crate) fn exception(error: impl Into<quorate_commands::Failure>) -> PyErr {
     let CommandError { code, text } = error.into().0;
     Python::attach(|py| {
-        let made =
-            py.import("quorate._errors").and_then(|it| it.call_method1("from_core", (code, text)));
-        made.map_or_else(|error| error, PyErr::from_value)
+        let module = py.import("quorate._errors");
+        match module.and_then(|module| module.call_method1("from_core", (code, text))) {
+            Ok(exception) => PyErr::from_value(exception),
+            Err(error) => error,
+        }
     })
 }
 
@@ -46,8 +51,14 @@ impl From<Failure> for quorate_commands::Failure {
         match failure {
             Failure::Library(error) => error.into(),
             Failure::Python(error) => Python::attach(|py| {
-                let code = error.value(py).getattr("exit_code").and_then(|code| code.extract());
-                let code = code.inspect_err(|_| error.display(py)).unwrap_or(exit::INTERNAL);
+                let stated = error.value(py).getattr("exit_code").and_then(|code| code.extract());
+                let code = if let Ok(code) = stated {
+                    code
+                } else {
+                    // The package has not meant to raise it, so its traceback is worth showing.
+                    error.display(py);
+                    exit::INTERNAL
+                };
                 Self(CommandError { code, text: error.value(py).to_string() })
             }),
         }

@@ -1,4 +1,7 @@
-//! What the functions `check`, `sweep`, `run` and `replay` call: keywords in, and a verdict out.
+//! What the Python functions `check`, `sweep`, `run` and `replay` call: keywords in, a verdict out.
+//!
+//! A keyword such as `max_crashes=1` is the option `--max-crashes 1` of the command, and is read by
+//! the same code. The engines work without Python's lock, and take it only to call a handler.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -32,11 +35,10 @@ struct Output {
 
 impl Output {
     fn args(&self) -> OutputArgs {
-        let [svg, html, trace] = [&self.svg, &self.html, &self.trace].map(Clone::clone);
         OutputArgs {
-            svg,
-            html,
-            trace,
+            svg: self.svg.clone(),
+            html: self.html.clone(),
+            trace: self.trace.clone(),
             quiet: self.quiet,
             verbose: self.verbose,
             ..OutputArgs::default()
@@ -66,9 +68,11 @@ pub(crate) struct Engine {
 
 #[pymethods]
 impl Engine {
+    /// Makes an engine for the built-in protocols, and for the class of `subject` if there is one.
     #[new]
     fn new(subject: Option<Py<PyAny>>) -> PyResult<Self> {
-        let (session, mut catalogue) = (Arc::default(), quorate_built_in::catalogue().clone());
+        let session = Arc::default();
+        let mut catalogue = quorate_built_in::catalogue().clone();
         let class = subject.map(|subject| Class { session: Arc::clone(&session), subject });
         if let Some(class) = &class {
             catalogue.add(class.entry()?);
@@ -118,10 +122,12 @@ impl Engine {
         })
     }
 
+    /// Makes a running `ask` or `replay` fail soon. Another thread calls it.
     fn stop(&self) {
         self.session.stop();
     }
 
+    /// Returns the latest line of progress. Another thread calls it.
     fn progress(&self) -> String {
         lock(&self.session.progress).clone()
     }
@@ -135,15 +141,22 @@ impl Engine {
         notes: Vec<String>,
         output: &Output,
     ) -> Result<Forms, quorate_commands::Failure> {
-        let (mut answer, trace) = (Answer::new(verdict), verdict.trace());
+        let mut answer = Answer::new(verdict);
         answer.notes = notes;
         write_outputs(verdict, &output.args())?;
+
+        // The JSON always has command lines. The text has calls of the package, in which a class
+        // is a variable and a built-in protocol is a string.
         let data = answer.json().to_string();
-        match &self.class {
-            _ if output.as_commands => {}
-            Some(_) => answer.spell_with(|question| call(question, str::to_string)),
-            None => answer.spell_with(|question| call(question, |name| json!(name).to_string())),
+        if !output.as_commands {
+            if self.class.is_some() {
+                answer.spell_with(|question| call(question, str::to_string));
+            } else {
+                answer.spell_with(|question| call(question, |name| json!(name).to_string()));
+            }
         }
+
+        let trace = verdict.trace();
         Ok(Forms {
             text: answer.text(&output.args(), false),
             data,
@@ -155,10 +168,12 @@ impl Engine {
     }
 }
 
+/// Returns the name of an option in Python, such as `max_crashes`.
 fn keyword(key: &Key) -> String {
     key.name.replace('-', "_")
 }
 
+/// Reads a check of the protocol or scenario `name`, with the keywords of a JSON object.
 fn read(
     catalogue: &Catalogue,
     method: &str,
@@ -169,7 +184,9 @@ fn read(
     let mut entries = Vec::new();
     for (given, value) in keywords {
         let key = given.replace('_', "-");
-        if key == "protocol" || key != "script" && Key::find(&key).is_err() {
+        // The protocol is a positional argument, and a script is no option of the command.
+        let is_keyword = key == "script" || (key != "protocol" && Key::find(&key).is_ok());
+        if !is_keyword {
             let known: Vec<String> =
                 KEYS.iter().map(keyword).filter(|name| *name != given).collect();
             let near = hint(&given, known.iter().map(String::as_str));

@@ -1,8 +1,13 @@
 //! The extension module `quorate._core`: Python classes on Quorate's engines (decision 0046).
 //!
-//! `tree` and `codec` freeze states and messages. `steps` calls each distinct step once, `rounds`
-//! and `protocol` give the steps to the engines, and `symmetry` checks them in rounds. `class` asks
-//! the library, for the command line here and for the package's `functions`.
+//! The engines run protocols whose states they can clone, compare and hash. So the attributes of a
+//! Python object are *frozen* into an immutable tree, and are *thawed* again for each call of a
+//! handler. Such a call with its result is a *step*.
+//!
+//! - `tree` and `codec` freeze states and messages.
+//! - `steps` calls each distinct step once, and caches it.
+//! - `rounds` and `protocol` give the steps to the engines, and `symmetry` checks them in rounds.
+//! - `class` runs a check, for the command line here and for the package's `functions`.
 #![cfg(feature = "extension")]
 
 mod automaton;
@@ -56,9 +61,10 @@ impl Loader {
 
 impl Interpreter for Loader {
     fn load(&self, file: &str, name: &str) -> Result<CatalogueEntry, quorate_commands::Failure> {
-        let subject = Python::attach(|py| self.load.call1(py, (file, name)));
-        let class = |subject| self.class.get_or_init(|| Class { session: Arc::default(), subject });
-        Ok(subject.map(class).and_then(Class::entry).map_err(Failure::Python)?)
+        let subject =
+            Python::attach(|py| self.load.call1(py, (file, name))).map_err(Failure::Python)?;
+        let class = self.class.get_or_init(|| Class { session: Arc::default(), subject });
+        Ok(class.entry().map_err(Failure::Python)?)
     }
 
     fn ask(&self, catalogue: &Catalogue, question: &Question) -> Noted {
@@ -78,6 +84,7 @@ impl Interpreter for Loader {
     }
 }
 
+/// Returns the number of an exit code. The standard library offers only to compare them.
 fn number(code: ExitCode) -> u8 {
     (0..=u8::MAX).find(|number| ExitCode::from(*number) == code).unwrap_or(exit::INTERNAL)
 }
@@ -89,7 +96,8 @@ fn run_quorate(py: Python<'_>, load: Py<PyAny>, arguments: Vec<OsString>) -> u8 
     py.detach(|| {
         let loader = Loader { load, class: OnceCell::new() };
         let code = number(quorate_cli::program().run_with(Some(&loader)));
-        // A handler that does not return may keep Python's lock for ever.
+
+        // Returning needs Python's lock, which a handler that does not end may keep for ever.
         if loader.class.get().is_some_and(|class| class.session.is_stopped()) {
             std::process::exit(code.into());
         }

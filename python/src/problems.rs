@@ -1,5 +1,8 @@
-//! Converts the inputs and outputs of each problem from and to trees. `_problems.py` has checked
-//! the shape of an output.
+//! Converts the inputs and outputs of each problem, such as consensus, from and to trees.
+//!
+//! A *tree* is a frozen Python value. An *output* is what a process reports, such as a decision or
+//! a delivery. `_api.py` and `_problems.py` have checked its shape, so nothing here can fail on
+//! what a user writes.
 
 use std::collections::BTreeSet;
 
@@ -24,8 +27,10 @@ pub(crate) trait PythonProblem: Problem<Output: ToTree> {
     /// Returns the value that an input gives.
     fn value(input: &Self::Input) -> Value;
 
+    /// Reads an output, as the method of `_api.py` that makes it has recorded it.
     fn output(tree: &Tree) -> Self::Output;
 
+    /// Returns the problem's record of a run in which nothing has happened yet.
     fn observations(_: &ByAddress<StepTable>, group: Group) -> Self::Observations {
         Observations::open(group)
     }
@@ -39,10 +44,13 @@ pub(crate) fn process(tree: &Tree) -> Process {
     Process(number(tree))
 }
 
+/// Reads a value. Python's `None` is the value that stands for no value.
 fn value(tree: &Tree) -> Value {
     if *tree == Tree::None { Value::BOTTOM } else { Value(number(tree)) }
 }
 
+/// Implements [`PythonProblem`] for problems whose input is a plain value. Each line has the
+/// problem, its `HAS_NAMELESS_OUTPUTS`, and the function that reads its output.
 macro_rules! with_values_as_inputs {
     ($($problem:ty, $nameless:literal => $output:expr;)*) => { $(
         impl PythonProblem for $problem {
@@ -80,11 +88,13 @@ fn values<C: FromIterator<Value>>(tree: &Tree) -> C {
     tree.children().iter().map(value).collect()
 }
 
+/// Reads `(sender, number, payload)`.
 fn delivery(tree: &Tree) -> Delivery {
     let parts = tree.children();
     Delivery { sender: process(&parts[0]), number: number(&parts[1]), payload: value(&parts[2]) }
 }
 
+/// Reads `(True, process)` for a suspicion, or `(False, process)` for its end.
 fn suspicion(tree: &Tree) -> DetectorOutput {
     match tree.children() {
         [Tree::Bool(true), whom] => DetectorOutput::Suspect(process(whom)),
@@ -120,36 +130,61 @@ pub(crate) trait ToTree {
     fn to_tree(&self) -> Tree;
 }
 
-macro_rules! to_tree {
-    ($($it:ident: $output:ty => $tree:expr;)*) => { $(
-        impl ToTree for $output {
-            fn to_tree(&self) -> Tree {
-                let $it = self;
-                $tree
-            }
-        }
-    )* };
+impl ToTree for Tree {
+    fn to_tree(&self) -> Tree {
+        self.clone()
+    }
 }
 
-to_tree! {
-    it: Tree => it.clone();
-    it: Process => Tree::Process(*it);
-    it: Value => if *it == Value::BOTTOM { Tree::None } else { Tree::Value(*it) };
-    it: Vec<Value> => Tree::tuple(it.iter().map(Value::to_tree));
-    it: BTreeSet<Value> => Tree::node(Kind::FrozenSet, it.iter().map(Value::to_tree).collect());
-    it: Delivery => {
-        Tree::tuple([it.sender.to_tree(), it.payload.to_tree(), Tree::Int(it.number.into())])
-    };
-    it: DetectorOutput => match it {
-        DetectorOutput::Suspect(p) => Tree::tuple([Tree::Text("suspect".into()), p.to_tree()]),
-        DetectorOutput::Trust(p) => Tree::tuple([Tree::Text("trust".into()), p.to_tree()]),
-    };
-    it: LogOutput => match *it {
-        LogOutput::Command { slot, client, number, payload } => {
-            let command = [client.to_tree(), Tree::Int(number as i64), payload.to_tree()];
-            Tree::tuple([Tree::Int(slot as i64), Tree::tuple(command)])
+impl ToTree for Process {
+    fn to_tree(&self) -> Tree {
+        Tree::Process(*self)
+    }
+}
+
+impl ToTree for Value {
+    fn to_tree(&self) -> Tree {
+        if *self == Self::BOTTOM { Tree::None } else { Tree::Value(*self) }
+    }
+}
+
+impl ToTree for Vec<Value> {
+    fn to_tree(&self) -> Tree {
+        Tree::tuple(self.iter().map(Value::to_tree))
+    }
+}
+
+impl ToTree for BTreeSet<Value> {
+    fn to_tree(&self) -> Tree {
+        Tree::node(Kind::FrozenSet, self.iter().map(Value::to_tree).collect())
+    }
+}
+
+impl ToTree for Delivery {
+    fn to_tree(&self) -> Tree {
+        Tree::tuple([self.sender.to_tree(), self.payload.to_tree(), Tree::Int(self.number.into())])
+    }
+}
+
+impl ToTree for DetectorOutput {
+    fn to_tree(&self) -> Tree {
+        let (method, process) = match self {
+            Self::Suspect(process) => ("suspect", process),
+            Self::Trust(process) => ("trust", process),
+        };
+        Tree::tuple([Tree::Text(method.into()), process.to_tree()])
+    }
+}
+
+impl ToTree for LogOutput {
+    fn to_tree(&self) -> Tree {
+        match *self {
+            Self::Command { slot, client, number, payload } => {
+                let command = [client.to_tree(), Tree::Int(number as i64), payload.to_tree()];
+                Tree::tuple([Tree::Int(slot as i64), Tree::tuple(command)])
+            }
+            Self::Noop { slot } => Tree::tuple([Tree::Int(slot as i64), Tree::None]),
+            _ => unreachable!("a class has no other outputs"),
         }
-        LogOutput::Noop { slot } => Tree::tuple([Tree::Int(slot as i64), Tree::None]),
-        _ => unreachable!("a class has no other outputs"),
-    };
+    }
 }

@@ -1,4 +1,12 @@
-//! Predicates in Python. Each is evaluated once for each distinct tuple of what it reads.
+//! Lets the engines evaluate predicates that are written in Python, such as invariants.
+//!
+//! A predicate gets a *view* of the global state: a tree with only the attributes, messages and
+//! outputs that it reads. Many states have the same view, so results are cached by it. That is
+//! sound because `_properties.py` notices if a predicate asks for anything else, and then starts
+//! the check again.
+//!
+//! The *disk* of a process is its durable attributes, which exist also while it is down. The
+//! *points* are the bits of code coverage that an evaluation has run.
 
 use std::sync::{Arc, Mutex};
 
@@ -25,16 +33,29 @@ const SIZE_MAX: u64 = 500;
 /// The attribute that marks the disk of a process that is down, as in `_properties.py`.
 const DOWN: &str = "(down)";
 
-/// All that a result depends on: the group, the parameters, the process and what is read.
-type Key = (Group, Vec<(String, String)>, Option<Process>, Tree);
+/// All that the result of a predicate depends on.
+#[derive(PartialEq, Eq, Hash)]
+struct Key {
+    group: Group,
+    /// The values of the parameters.
+    settings: Vec<(String, String)>,
+    /// The process that is its `self`, if it takes one.
+    who: Option<Process>,
+    view: Tree,
+}
+
+/// The cached truths and points of one predicate.
+type Results = Mutex<FxHashMap<Key, (Truth, Vec<u64>)>>;
 
 impl Property {
+    /// Returns the predicate as a property for the engines. Roles have `nonmembers` processes.
     pub(crate) fn into_kernel<Q: PythonProblem>(
         self,
         session: Arc<Session>,
         nonmembers: u16,
     ) -> StateProperty {
         let modality = match &*self.kind {
+            // The state that is to be reached is found as a counterexample to "never".
             "reachable" => Modality::Never,
             "leads_to" => Modality::LeadsTo,
             "eventually_always" => Modality::EventuallyAlways,
@@ -47,59 +68,81 @@ impl Property {
             outputs: self.sees_outputs,
             other_processes: self.sees_others || !self.is_of_each,
         };
-        let (name, text, is_of_each) =
-            (leak(&self.name), self.text.as_deref().map(leak), self.is_of_each);
-        let results = Mutex::<FxHashMap<Key, (Truth, Vec<u64>)>>::default();
+        let name = leak(&self.name);
+        let text = self.text.as_deref().map(leak);
+        let is_of_each = self.is_of_each;
+
+        let results = Results::default();
         let truth = move |state: &State<'_, Attributes<Q>>, who| {
+            // The engines count the processes of roles, but the n of the class does not.
             let group = Group { n: state.group().n - nonmembers, ..state.group() };
-            let key = (group, state.settings().to_vec(), who, self.view(state, who));
-            let known = lock(&results).get(&key).cloned();
-            let (truth, points) = known.unwrap_or_else(|| {
-                let (truth, mut results) = (self.truth(&session, &key), lock(&results));
-                if results.len() >= RESULTS_MAX {
-                    results.clear();
-                }
-                if key.3.summary().size <= SIZE_MAX {
-                    results.insert(key, truth.clone());
-                }
-                truth
-            });
+            let view = self.view(state, who);
+            let key = Key { group, settings: state.settings().to_vec(), who, view };
+
+            let (truth, points) = self.cached_truth(&session, &results, key);
             state.cover(&points);
             truth
         };
+
         let mut property = StateProperty::new(name, modality, reads, truth);
-        (property.text, property.is_of_each) = (text.unwrap_or(property.text), is_of_each);
+        property.is_of_each = is_of_each;
+        if let Some(text) = text {
+            property.text = text;
+        }
         property
+    }
+
+    /// Does what [`Self::truth`] does, but calls Python only for a key that is not in `results`.
+    fn cached_truth(&self, session: &Session, results: &Results, key: Key) -> (Truth, Vec<u64>) {
+        if let Some(result) = lock(results).get(&key) {
+            return result.clone();
+        }
+
+        // The lock is not held while Python runs.
+        let result = self.truth(session, &key);
+
+        let mut results = lock(results);
+        if results.len() >= RESULTS_MAX {
+            results.clear();
+        }
+        if key.view.summary().size <= SIZE_MAX {
+            results.insert(key, result.clone());
+        }
+        result
     }
 
     /// Returns the lemma with this index among those of a class.
     pub(crate) fn lemma<Q: PythonProblem>(
         table: Arc<StepTable>,
-        at: usize,
+        index: usize,
     ) -> Lemma<Attributes<Q>> {
-        let Self { name, text, .. } = &table.declaration.lemmas[at];
-        Lemma::new(
-            leak(text.as_ref().unwrap_or(name)),
-            move |all: &[Snapshot<Attributes<Q>>], _| {
-                let processes = all.iter().map(|(state, disk)| {
-                    Tree::dict(state.0.entries().iter().chain(disk.0.entries()).cloned())
-                });
-                let view = Tree::tuple([Tree::tuple(processes), Tree::tuple([]), Tree::tuple([])]);
-                let key = (table.group, table.settings.clone(), None, view);
-                !matches!(
-                    table.declaration.lemmas[at].truth(&table.session, &key).0,
-                    Truth::False(_)
-                )
-            },
-        )
+        let Self { name, text, .. } = &table.declaration.lemmas[index];
+        let label = leak(text.as_ref().unwrap_or(name));
+
+        Lemma::new(label, move |snapshots: &[Snapshot<Attributes<Q>>], _| {
+            // A lemma sees all attributes of all processes, and no messages or outputs.
+            let processes = snapshots.iter().map(|(state, disk)| {
+                Tree::dict(state.0.entries().iter().chain(disk.0.entries()).cloned())
+            });
+            let view = Tree::tuple([Tree::tuple(processes), Tree::tuple([]), Tree::tuple([])]);
+            let key = Key { group: table.group, settings: table.settings.clone(), who: None, view };
+
+            let (truth, _) = table.declaration.lemmas[index].truth(&table.session, &key);
+            !matches!(truth, Truth::False(_))
+        })
     }
 
-    fn truth(&self, session: &Session, (group, settings, who, view): &Key) -> (Truth, Vec<u64>) {
+    /// Evaluates the predicate in Python. Returns its truth, and the points that it has run.
+    fn truth(&self, session: &Session, key: &Key) -> (Truth, Vec<u64>) {
+        let Key { group, settings, who, view } = key;
         let arguments =
             (group.n, group.f, settings, who.map(|process| process.0), Frozen(view.clone()));
         let result = session.call(|py| self.evaluate.bind(py).call1(arguments)?.extract());
+
+        // Without a result the session has stopped. Its verdict is discarded, so any truth will do.
         let ((is_tested, holds, why), points): ((bool, bool, String), Vec<u8>) =
             result.unwrap_or_default();
+        // For a leads-to, the two flags are its trigger and its response.
         let truth = if is_tested { Truth::of(holds, &why) } else { Truth::leads_to(false, holds) };
         (truth, words(&points))
     }
@@ -110,28 +153,57 @@ impl Property {
         state: &State<'_, Attributes<Q>>,
         who: Option<Process>,
     ) -> Tree {
-        let is_read = |[name, _]: &&[Tree; 2]| {
-            self.reads.as_ref().is_none_or(|all| all.iter().any(|one| one == name.text()))
-        };
-        let processes = state.group().processes().map(|p| {
-            let up = state.process(p).map(|local| &local.0);
-            let disk = state.stable(p).map(|stable| &stable.0);
-            let sees_disk = self.sees_disks || self.names_service;
-            let is_there = up.is_some() || sees_disk && disk.is_some();
-            let entries = up.into_iter().chain(disk).flat_map(Tree::entries);
-            let is_down = up.is_none() && !self.sees_disks;
-            let mark = is_down.then(|| [Tree::Text(DOWN.into()), Tree::None]);
-            match is_there && (self.sees_others || who == Some(p)) {
-                true => Tree::dict(entries.filter(is_read).cloned().chain(mark)),
-                false => Tree::None,
+        let mut processes = Vec::with_capacity(state.group().size());
+        for process in state.group().processes() {
+            let is_seen = self.sees_others || who == Some(process);
+            processes.push(if is_seen { self.view_of_process(state, process) } else { Tree::None });
+        }
+
+        let mut messages = Vec::new();
+        if self.sees_messages {
+            for sent in state.in_flight() {
+                let parts =
+                    [Tree::Process(sent.from), Tree::Process(sent.to), sent.message.clone()];
+                messages.push(Tree::tuple(parts));
             }
-        });
-        let messages = state.in_flight().filter(|_| self.sees_messages).map(|one| {
-            Tree::tuple([Tree::Process(one.from), Tree::Process(one.to), one.message.clone()])
-        });
-        let outputs = state.outputs::<Q>().filter(|_| self.sees_outputs);
-        let outputs =
-            outputs.map(|(who, output)| Tree::tuple([Tree::Process(who), output.to_tree()]));
+        }
+
+        let mut outputs = Vec::new();
+        if self.sees_outputs {
+            for (process, output) in state.outputs::<Q>() {
+                outputs.push(Tree::tuple([Tree::Process(process), output.to_tree()]));
+            }
+        }
         Tree::tuple([Tree::tuple(processes), Tree::tuple(messages), Tree::tuple(outputs)])
+    }
+
+    /// Returns those attributes of a process that the predicate reads, or `Tree::None` if the
+    /// process is down and the predicate does not get its disk.
+    fn view_of_process<Q: PythonProblem>(
+        &self,
+        state: &State<'_, Attributes<Q>>,
+        process: Process,
+    ) -> Tree {
+        let memory = state.process(process).map(|local| &local.0);
+        let disk = state.stable(process).map(|stable| &stable.0);
+        let is_down = memory.is_none();
+        let gets_disk = disk.is_some() && (self.sees_disks || self.names_service);
+        if is_down && !gets_disk {
+            return Tree::None;
+        }
+
+        let is_read = |[name, _]: &&[Tree; 2]| match &self.reads {
+            Some(names) => names.iter().any(|read| read == name.text()),
+            None => true,
+        };
+        let attributes = memory.into_iter().chain(disk).flat_map(Tree::entries);
+        let attributes = attributes.filter(is_read).cloned();
+
+        // A predicate that reads only durable attributes need not know who is down. Any other must
+        // be kept from reading what the crash has lost.
+        if is_down && !self.sees_disks {
+            return Tree::dict(attributes.chain([[Tree::Text(DOWN.into()), Tree::None]]));
+        }
+        Tree::dict(attributes)
     }
 }

@@ -1,10 +1,20 @@
-//! Runs a subclass of `quorate.Protocol` on the engines.
+//! Runs a subclass of `quorate.Protocol` on the engines, by implementing their trait `Protocol`.
+//!
+//! Each event becomes a [`Call`] of a Python handler. Its [`Step`], which a table caches, has the
+//! new state and a list of *effects*, such as messages and timers. Those are then given to the
+//! engine's context, just as a handler in Rust would do.
+//!
+//! - A state is a pair of trees: the *volatile* attributes, and the *durable* ones on the disk.
+//! - A *draw* is a result that the engine decides, such as a random choice or a new ballot.
+//! - An *action* is a step that a process may take by itself. It is *enabled* if it would have an
+//!   effect. The engines deliver it like a timer.
+
+use std::sync::Arc;
 
 use quorate::kernel::{
     Action, Ballot, ByzantineContext, Context, Domain, Fairness, Figure, Group, Lemma, LieSpace,
     Process, Protocol, Request, Setup, Snapshot, Value, engine,
 };
-
 use quorate::trace::drawing::CODE;
 
 use crate::declaration::{Declaration, Property};
@@ -18,13 +28,16 @@ type Config = ByAddress<StepTable>;
 /// An action with more branches than this counts as enabled.
 const BRANCHES_MAX: usize = 10_000;
 
+/// A tick of the engines is a microsecond.
+const TICKS_PER_MS: u64 = 1_000;
+
 /// The suffix that tells an action from a timer of the same name. It is not shown.
 const ACTION: &str = "#action";
 
 /// The attribute that names the actions by which waiting handlers go on, as in `_tasks.py`.
 const RESUMABLE: &str = "(resumable)";
 
-/// Returns the attribute `round`, if it is a number.
+/// Returns the attribute `round`, or 0 if there is none that is a number.
 fn round_of(state: &[Tree; 2]) -> u32 {
     let round = state.iter().find_map(|part| part.attribute("round")).and_then(Tree::number);
     round.map_or(0, |round| round.clamp(0, u32::MAX.into()) as u32)
@@ -36,66 +49,83 @@ fn round_of(state: &[Tree; 2]) -> u32 {
 /// the next round at once, and that decision must be judged. So only a step that has begun beyond
 /// the bound reports that. The messages of a process to itself belong to the step that sent them.
 fn reported_round(reported: u32, call: &Call, step: &Step, bound: Option<u16>) -> u32 {
-    let (before, after) = (round_of(&call.state), round_of(&step.state));
-    let is_own = call.handler == Handler::Message && call.arguments[0] == Tree::Process(call.me);
-    match bound.map(u32::from) {
-        Some(bound) if reported > bound => reported,
-        Some(bound) if before > bound && !is_own && call.handler != Handler::Start => before,
-        Some(bound) => after.min(bound),
-        None => after,
+    let after = round_of(&step.state);
+    let Some(bound) = bound.map(u32::from) else { return after };
+    if reported > bound {
+        return reported;
     }
+
+    let before = round_of(&call.state);
+    let is_from_itself =
+        call.handler == Handler::Message && call.arguments[0] == Tree::Process(call.me);
+    if before > bound && !is_from_itself && call.handler != Handler::Start {
+        return before;
+    }
+    after.min(bound)
 }
 
+/// Returns the call of a handler, with the volatile attributes `state` and the disk of `cx`.
 fn call_in<Q: PythonProblem>(
     handler: Handler,
     arguments: Vec<Tree>,
     state: &Attributes<Q>,
     cx: &Context<'_, Attributes<Q>>,
 ) -> Call {
+    let table = &cx.config.0;
+    let mut disk = &cx.stable().0;
+    // With roles, a disk is empty until the first boot has stored the first values.
+    if disk.children().is_empty() {
+        disk = &table.declaration.role_of(cx.me, table.group).durable.get().0;
+    }
+
     let mut call = Call::new(handler, cx.me, &state.0, arguments);
-    let (table, disk) = (&cx.config.0, &cx.stable().0);
-    let first = &table.declaration.role_of(cx.me, table.group).durable.get().0;
-    call.state[1] = if disk.children().is_empty() { first } else { disk }.clone();
+    call.state[1] = disk.clone();
     call
 }
 
 /// Returns true if a call changes or sends anything, with some results of its choices.
+///
+/// An action for which it is false is not offered. That loses no run, because such an action would
+/// lead back to the same state. So wherever the answer is not known, it is true.
 fn has_effect<Q: PythonProblem>(call: Call, cx: &Context<'_, Attributes<Q>>) -> bool {
-    let mut open = vec![call];
+    let mut branches = vec![call];
     for _ in 0..BRANCHES_MAX {
-        let Some(call) = open.pop() else { return false };
+        let Some(call) = branches.pop() else { return false };
         let step = cx.config.0.step(&call);
-        if step.state != call.state
-            || step.exception.is_some()
-            || !step.effects.children().is_empty()
-        {
+        let is_idle = step.state == call.state
+            && step.exception.is_none()
+            && step.effects.children().is_empty();
+        if !is_idle {
             return true;
         }
         cx.cover(&step.points);
-        let options = match step.draws.get(call.choices.len()) {
-            Some((method, options, _)) if matches!(&**method, "choose" | "any_of") => *options,
+
+        // The first draw that was only guessed may have an effect with another result.
+        let Some((method, options, _)) = step.draws.get(call.choices.len()) else { continue };
+        if !matches!(&**method, "choose" | "any_of") {
             // What follows a new ballot depends on the one that the engine gives.
-            Some(_) => return true,
-            None => 0,
-        };
-        open.extend((0..options).map(|result| Call {
-            choices: [&call.choices[..], &[result]].concat(),
-            ..call.clone()
-        }));
+            return true;
+        }
+        for result in 0..*options {
+            let mut branch = call.clone();
+            branch.choices.push(result);
+            branches.push(branch);
+        }
     }
     true
 }
 
-/// Runs a handler and applies its effects. Returns the state afterwards.
-fn handle<Q: PythonProblem>(
-    (handler, arguments): (Handler, Vec<Tree>),
-    previous: &Attributes<Q>,
+/// Returns the step of a call in which each draw has the result that the engine gives. Those
+/// results are added to the call.
+///
+/// A Python handler cannot stop to ask the engine, so it guesses each result that it is not given.
+/// If the engine draws another, the handler is run again with that one.
+fn step_with_draws<Q: PythonProblem>(
+    call: &mut Call,
     cx: &mut Context<'_, Attributes<Q>>,
-) -> Attributes<Q> {
+) -> Arc<Step> {
     let table = &cx.config.0;
-    let mut call = call_in(handler, arguments, previous, cx);
-    let mut step = table.step(&call);
-    // The handler has guessed each result that it was not given. A wrong guess is run again.
+    let mut step = table.step(call);
     while let Some(&(ref method, operand, guess)) = step.draws.get(call.choices.len()) {
         let above = engine::ballot_with_key(operand);
         let result = match &**method {
@@ -106,39 +136,81 @@ fn handle<Q: PythonProblem>(
             "epoch_above" => engine::ballot_key(cx.epoch_above(engine::epoch_of(above)).into()),
             _ => unreachable!("the package has no other draws"),
         };
+
         call.choices.push(result);
         if result != guess {
-            step = table.step(&call);
+            step = table.step(call);
         }
     }
-    cx.touch(step.footprint.0, step.footprint.1);
+    step
+}
+
+/// Gives the engine one effect: its name and its operands, as `_api.py` has recorded them.
+fn apply_effect<Q: PythonProblem>(effect: &[Tree], cx: &mut Context<'_, Attributes<Q>>) {
+    match (effect[0].text(), &effect[1..]) {
+        ("send", [to, message]) => cx.send(process(to), message.clone()),
+        ("broadcast", [message]) => cx.broadcast(message.clone()),
+        ("output", [output]) => cx.output(Q::output(output)),
+        // Names that are equal in Python, such as p0 and 0, are one timer.
+        ("set_timer", [name, Tree::Int(ticks)]) => {
+            cx.set_timer(name.with_plain_ints(), *ticks as u64);
+        }
+        ("set_timer_between", [name, Tree::Int(min_ms), Tree::Int(max_ms)]) => {
+            let durations = *min_ms as u64..=*max_ms as u64;
+            cx.set_timer_between(name.with_plain_ints(), durations, TICKS_PER_MS);
+        }
+        ("cancel_timer", [name]) => cx.cancel_timer(name.with_plain_ints()),
+        _ => unreachable!("the package has no other effects"),
+    }
+}
+
+/// Runs a handler and applies its effects. Returns the volatile state afterwards.
+fn handle<Q: PythonProblem>(
+    handler: Handler,
+    arguments: Vec<Tree>,
+    previous: &Attributes<Q>,
+    cx: &mut Context<'_, Attributes<Q>>,
+) -> Attributes<Q> {
+    let table = &cx.config.0;
+    let mut call = call_in(handler, arguments, previous, cx);
+    let step = step_with_draws(&mut call, cx);
+
+    // If the handler has raised an exception, `take` unwinds. A report needs its lines even then.
+    let (variables_read, variables_set) = step.footprint;
+    cx.touch(variables_read, variables_set);
     cx.draw(CODE, || Figure::Text(table.lines(&call, &step).into()));
     table.take(&call, &step);
     cx.cover(&step.points);
-    let (before, after) = (&cx.stable().0, &step.state[1]);
-    if before != after {
-        let changed = after.entries().iter().filter(|entry| !before.entries().contains(entry));
+
+    // All durable changes are one record, which is stored before any message of the step leaves.
+    let [volatile, durable] = &step.state;
+    let disk = &cx.stable().0;
+    if disk != durable {
+        let changed = durable.entries().iter().filter(|entry| !disk.entries().contains(entry));
         cx.persist(Tree::dict(changed.cloned()));
     }
-    for effect in step.effects.children().iter().map(Tree::children) {
-        match (effect[0].text(), &effect[1..]) {
-            ("send", [to, message]) => cx.send(process(to), message.clone()),
-            ("broadcast", [message]) => cx.broadcast(message.clone()),
-            ("output", [output]) => cx.output(Q::output(output)),
-            // Names that are equal in Python, such as p0 and 0, are one timer.
-            ("set_timer", [name, Tree::Int(ticks)]) => {
-                cx.set_timer(name.with_plain_ints(), *ticks as u64)
-            }
-            ("set_timer_between", [name, Tree::Int(min), Tree::Int(max)]) => {
-                cx.set_timer_between(name.with_plain_ints(), *min as u64..=*max as u64, 1_000)
-            }
-            ("cancel_timer", [name]) => cx.cancel_timer(name.with_plain_ints()),
-            _ => unreachable!("the package has no other effects"),
-        }
+    for effect in step.effects.children() {
+        apply_effect(effect.children(), cx);
     }
-    let mut state = Attributes::new(step.state[0].clone());
+
+    let mut state = Attributes::new(volatile.clone());
     state.1 = reported_round(previous.1, &call, &step, table.rounds_bound);
     state
+}
+
+/// Returns the timer by which the engines deliver an action. It is an object without content, of a
+/// class whose name no timer of a user can have.
+fn action_timer(name: &str) -> Tree {
+    let class = Tree::Text(format!("{name}{ACTION}").into());
+    Tree::node(Kind::Object, vec![class, Tree::None])
+}
+
+/// Returns the name of the action that a timer stands for, or `None` for a real timer.
+fn action_of(timer: &Tree) -> Option<&str> {
+    if timer.kind() != Some(Kind::Object) {
+        return None;
+    }
+    timer.children().first()?.text().strip_suffix(ACTION)
 }
 
 impl<Q: PythonProblem> Protocol for Attributes<Q> {
@@ -149,42 +221,47 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
     type Stable = Disk;
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
-        handle((Handler::Start, Vec::new()), &Self::default(), cx)
+        handle(Handler::Start, Vec::new(), &Self::default(), cx)
     }
 
     fn on_input(&mut self, input: Q::Input, cx: &mut Context<'_, Self>) {
-        *self = handle((Handler::Input, vec![Tree::Value(Q::value(&input))]), self, cx);
+        *self = handle(Handler::Input, vec![Tree::Value(Q::value(&input))], self, cx);
     }
 
     fn on_message(&mut self, from: Process, message: Tree, cx: &mut Context<'_, Self>) {
-        *self = handle((Handler::Message, vec![Tree::Process(from), message]), self, cx);
+        *self = handle(Handler::Message, vec![Tree::Process(from), message], self, cx);
     }
 
     fn on_timer(&mut self, timer: Tree, cx: &mut Context<'_, Self>) {
-        let class = timer.children().first().filter(|_| timer.kind() == Some(Kind::Object));
-        let call = match class.and_then(|it| it.text().strip_suffix(ACTION)) {
-            Some(name) => (Handler::Action, vec![Tree::Text(name.into())]),
-            None => (Handler::Timer, vec![timer]),
+        *self = match action_of(&timer) {
+            Some(name) => handle(Handler::Action, vec![Tree::Text(name.into())], self, cx),
+            None => handle(Handler::Timer, vec![timer], self, cx),
         };
-        *self = handle(call, self, cx);
     }
 
+    /// Returns the enabled actions: those of the class, and those that resume a waiting handler.
     fn actions(&self, cx: &Context<'_, Self>) -> Vec<Action<Tree>> {
+        let mut enabled = Vec::new();
+        let mut offer = |name: &str, fairness: Fairness| {
+            let call = call_in(Handler::Action, vec![Tree::Text(name.into())], self, cx);
+            if has_effect(call, cx) {
+                enabled.push(Action { id: action_timer(name), fairness });
+            }
+        };
+
         let table = &cx.config.0;
-        let is_enabled = |(name, _): &&(String, u8)| {
-            has_effect(call_in(Handler::Action, vec![Tree::Text(name[..].into())], self, cx), cx)
-        };
-        let action = |(name, fairness): &(String, u8)| {
-            let fairness =
-                [Fairness::Unfair, Fairness::Weak, Fairness::Strong][usize::from(*fairness)];
-            let class = Tree::Text(format!("{name}{ACTION}").into());
-            Action { id: Tree::node(Kind::Object, vec![class, Tree::None]), fairness }
-        };
-        // A handler that waits for a condition goes on by a weakly fair action.
-        let waiting = self.0.attribute(RESUMABLE).map_or(&[][..], Tree::children);
-        let waiting = Vec::from_iter(waiting.iter().map(|name| (name.text().to_owned(), 1)));
-        let declared = &table.declaration.role_of(cx.me, table.group).actions;
-        declared.iter().chain(&waiting).filter(is_enabled).map(action).collect()
+        for (name, fairness) in &table.declaration.role_of(cx.me, table.group).actions {
+            let levels = [Fairness::Unfair, Fairness::Weak, Fairness::Strong];
+            offer(name, levels[usize::from(*fairness)]);
+        }
+
+        // A handler that waits for a condition goes on in the end, if the condition stays true.
+        if let Some(resumable) = self.0.attribute(RESUMABLE) {
+            for name in resumable.children() {
+                offer(name.text(), Fairness::Weak);
+            }
+        }
+        enabled
     }
 
     fn observations(config: &Config, group: Group) -> Q::Observations {
@@ -202,14 +279,18 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
         inputs: &[Option<Value>],
     ) -> Vec<Request<Q::Input>> {
         let each = setup.number("each", 1, 1, 100).expect("it was checked with the configuration");
-        let times = if config.0.declaration.has_inputs { each } else { 0 };
-        let once = |time: u64| {
-            let requests = Request::at_start(inputs.iter().map(|value| value.map(Q::input)));
-            requests
-                .into_iter()
-                .map(move |one| Request { at_ticks: time * setup.delay_ticks / 2, ..one })
-        };
-        (0..times).flat_map(once).collect()
+        if !config.0.declaration.has_inputs {
+            return Vec::new();
+        }
+
+        let mut requests = Vec::new();
+        for repetition in 0..each {
+            let at_ticks = repetition * setup.delay_ticks / 2;
+            for request in Request::at_start(inputs.iter().map(|value| value.map(Q::input))) {
+                requests.push(Request { at_ticks, ..request });
+            }
+        }
+        requests
     }
 
     fn lies<'a>(
@@ -224,13 +305,14 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
         self.1
     }
 
+    /// Returns the largest ballot in the volatile attributes.
     fn ballot(&self) -> Ballot {
         engine::ballot_with_key(self.0.summary().ballot)
     }
 
     fn lemmas(config: &Config) -> Vec<Lemma<Self>> {
         (0..config.0.declaration.lemmas.len())
-            .map(|at| Property::lemma(config.0.clone(), at))
+            .map(|index| Property::lemma(config.0.clone(), index))
             .collect()
     }
 
@@ -238,6 +320,8 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
         !config.0.declaration.variables.is_empty()
     }
 
+    /// Replaces the attributes whose bits are in `variables`, in memory and on the disk. One that
+    /// `from` lacks is removed.
     fn copy_variables(
         config: &Config,
         variables: u64,
@@ -246,14 +330,20 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
     ) {
         let is_copied =
             |[name, _]: &&[Tree; 2]| config.0.declaration.variable(name) & variables != 0;
-        for (from, to) in [(&from.0.0, &mut to.0.0), (&from.1.0, &mut to.1.0)] {
-            let kept = to.entries().iter().filter(|entry| !is_copied(entry));
-            *to = Tree::dict(kept.chain(from.entries().iter().filter(is_copied)).cloned());
-        }
+        let copy = |source: &Tree, target: &mut Tree| {
+            let kept = target.entries().iter().filter(|entry| !is_copied(entry));
+            let copied = source.entries().iter().filter(is_copied);
+            *target = Tree::dict(kept.chain(copied).cloned());
+        };
+
+        let (source_memory, source_disk) = from;
+        let (target_memory, target_disk) = to;
+        copy(&source_memory.0, &mut target_memory.0);
+        copy(&source_disk.0, &mut target_disk.0);
     }
 
     fn recovery_ticks(_: Group, config: &Config) -> u64 {
-        config.0.declaration.recovery_ms * 1000
+        config.0.declaration.recovery_ms * TICKS_PER_MS
     }
 
     fn is_signed(config: &Config) -> bool {

@@ -1,4 +1,11 @@
-//! Runs a subclass of `quorate.Rounds` on the engines.
+//! Runs a subclass of `quorate.Rounds` on the engines, by implementing their trait `Rounds`.
+//!
+//! Each handler becomes a [`Call`], whose [`Step`] a table caches. A step has the new state and a
+//! tuple of *effects*. In rounds there is at most one effect: what `send` has returned, or the
+//! output of `receive`. No process restarts, so only the first, volatile part of a state is used.
+//!
+//! A class does not declare which processes are interchangeable. The *symmetry* is guessed before a
+//! search, and is verified on all its steps afterwards (`symmetry.rs`).
 
 use std::sync::{Arc, Mutex};
 
@@ -21,7 +28,7 @@ pub(crate) struct RoundsConfig {
     pub(crate) symmetry: Mutex<Option<Symmetry>>,
 }
 
-/// Returns the step that a process takes for a call.
+/// Returns the step that a process takes for a call. It unwinds if the handler raises an exception.
 fn take(call: &Call, view: &View<'_, Config>) -> Arc<Step> {
     let table = &view.config.0.table;
     let step = table.step(call);
@@ -57,8 +64,8 @@ impl<Q: PythonProblem + Problem<Input = Value>> Rounds for Attributes<Q> {
         match step.effects.children().first().map(Tree::children) {
             Some([name, message]) if name.text() == "broadcast" => Outgoing::All(message.clone()),
             Some([_, by_receiver]) => {
-                let all = by_receiver.entries().iter();
-                Outgoing::To(all.map(|[to, message]| (process(to), message.clone())).collect())
+                let entries = by_receiver.entries().iter();
+                Outgoing::To(entries.map(|[to, message]| (process(to), message.clone())).collect())
             }
             _ => Outgoing::Nothing,
         }
@@ -72,6 +79,7 @@ impl<Q: PythonProblem + Problem<Input = Value>> Rounds for Attributes<Q> {
     ) -> Option<Q::Output> {
         // The engines let no state change in `send`, so its changes take effect here.
         let sent = take(&Call::new(Handler::Send(round), view.me, &self.0, Vec::new()), view);
+
         let mut call = Call::new(Handler::Receive(round), view.me, &sent.state[0], Vec::new());
         call.inbox = view.group.processes().map(|from| inbox.from(from).cloned()).collect();
         let step = take(&call, view);
@@ -95,13 +103,17 @@ impl<Q: PythonProblem + Problem<Input = Value>> Rounds for Attributes<Q> {
         lock(&config.0.symmetry).as_ref().is_some_and(|symmetry| symmetry.is_anonymous)
     }
 
+    /// Verifies the symmetry that has been claimed so far, or on the first call the greatest that
+    /// is possible. Returns false if it had to be reduced, so that the search must be repeated.
     fn check_symmetry(config: &Config, must_stop: &dyn Fn() -> bool) -> Option<bool> {
         let RoundsConfig { table, symmetry, .. } = &*config.0;
-        let first = || match Q::HAS_NAMELESS_OUTPUTS {
-            true => Symmetry::full(table.group),
-            false => Symmetry::default(),
+        let so_far = lock(symmetry).clone();
+        let claimed = match so_far {
+            Some(claimed) => claimed,
+            None if Q::HAS_NAMELESS_OUTPUTS => Symmetry::full(table.group),
+            None => Symmetry::default(),
         };
-        let claimed = lock(symmetry).clone().unwrap_or_else(first);
+
         let checked = claimed.clone().checked(table, must_stop);
         let holds = checked == claimed;
         *lock(symmetry) = Some(checked);

@@ -1,4 +1,9 @@
 //! A Python class as the sequential specification of a linearizable object.
+//!
+//! The user's class attribute `sequential` is a plain class, such as a register, whose methods are
+//! the operations. To find an order that explains a history, the engines apply operations to copies
+//! of it. The object, an operation and a result are all *trees*, which are frozen Python values.
+//! The table of steps calls Python once for each distinct pair of an object and an operation.
 
 use std::cmp::Ordering;
 
@@ -14,7 +19,18 @@ use crate::tree::{Kind, Tree};
 pub(crate) struct Object {
     /// It is `Tree::None` before the first operation.
     state: Tree,
+    /// The table that runs the operations. Only the default value has none.
     table: Option<ByAddress<StepTable>>,
+}
+
+impl Object {
+    /// Returns the effects of a call into Python, or `None` if the session has stopped. The verdict
+    /// is then discarded, so the callers may go on with any result.
+    fn effects(&self, handler: Handler, arguments: Vec<Tree>) -> Option<Tree> {
+        let call = Call::new(handler, Process(0), &Tree::None, arguments);
+        let step = self.table.as_ref()?.0.try_step(&call)?;
+        Some(step.effects.clone())
+    }
 }
 
 impl PartialOrd for Object {
@@ -40,26 +56,24 @@ impl Sequential for Object {
     type Response = Tree;
 
     fn apply(&mut self, operation: &Tree) -> Tree {
+        // An operation has the name of the method and the tuple of its arguments.
         let arguments = [operation.children(), std::slice::from_ref(&self.state)].concat();
-        let call = Call::new(Handler::Operation, Process(0), &Tree::None, arguments);
-        let Some(step) = self.table.as_ref().and_then(|table| table.0.try_step(&call)) else {
-            return Tree::None;
+        let Some(effects) = self.effects(Handler::Operation, arguments) else { return Tree::None };
+
+        let [state, result] = effects.children() else {
+            unreachable!("`_driver.py` returns the object and the result");
         };
-        self.state = step.effects.children()[0].clone();
-        step.effects.children()[1].with_plain_ints()
+        self.state = state.clone();
+        result.with_plain_ints()
     }
 
+    /// Compares two results as Python does. Different trees may be equal there, as 1 and 1.0 are.
     fn accepts(&self, expected: &Tree, actual: &Tree) -> bool {
-        let call = || {
-            Call::new(
-                Handler::Compare,
-                Process(0),
-                &Tree::None,
-                vec![expected.clone(), actual.clone()],
-            )
-        };
-        let compared = || self.table.as_ref()?.0.try_step(&call());
-        expected == actual || compared().is_some_and(|step| step.effects == Tree::Bool(true))
+        if expected == actual {
+            return true;
+        }
+        let arguments = vec![expected.clone(), actual.clone()];
+        self.effects(Handler::Compare, arguments) == Some(Tree::Bool(true))
     }
 }
 
@@ -72,6 +86,7 @@ impl PythonProblem for Linearizable<Object> {
         *input
     }
 
+    /// Reads what `self.fail`, `self.respond` and `self.invoke` record: 0, 1 and 2 items.
     fn output(tree: &Tree) -> Self::Output {
         match tree.children() {
             [] => OperationEvent::Fail,

@@ -1,4 +1,12 @@
-//! The state of one question: the Python side of the protocol, and the first error that it raised.
+//! The state of one check of a Python class, which all threads of the engines share.
+//!
+//! The engines know nothing of Python's exceptions. So an exception that *refuses* the class, or
+//! that is a bug of the package, is kept here, and *stops* the session. No further Python code runs
+//! then, the engines end soon, and their verdict is discarded in favour of the exception.
+//!
+//! The session also watches for an attribute that grows for ever, such as a counter without a
+//! bound. That only turns an endless search into an error that names the attribute, and never into
+//! a proof.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,11 +27,18 @@ const COUNTS_MAX: usize = 10_000;
 /// The size of one attribute, in nodes, at which a search is given up as infinite.
 const SIZE_MAX: u64 = 5_000;
 
-/// Does work that calls Python outside the steps of an engine, in sight of the watchdog.
+/// Does work that calls Python outside the steps of an engine, in sight of the watchdog that
+/// notices code which does not return.
 pub(crate) fn announced<T>(what: &'static str, work: impl FnOnce() -> Option<T>) -> Option<T> {
-    let (mut work, mut done) = (Some(work), None);
-    announce(Call::Function(what), &mut || done = work.take().and_then(|work| work()));
-    done
+    // `announce` takes an `FnMut`, so the work is taken out of an option.
+    let mut pending = Some(work);
+    let mut result = None;
+    announce(Call::Function(what), &mut || {
+        if let Some(work) = pending.take() {
+            result = work();
+        }
+    });
+    result
 }
 
 /// One question about one Python class. No lock of it is held while Python runs.
@@ -67,32 +82,48 @@ impl Session {
         if self.is_stopped() {
             return None;
         }
-        let failed = |error| {
-            lock(&self.error).get_or_insert(error);
-            self.stop();
-        };
-        Python::attach(work).map_err(failed).ok()
+
+        match Python::attach(work) {
+            Ok(result) => Some(result),
+            Err(error) => {
+                // Only the first error is kept, because later ones may be its consequences.
+                lock(&self.error).get_or_insert(error);
+                self.stop();
+                None
+            }
+        }
     }
 
     /// Records the attributes of a new state. Returns one that seems to grow for ever, with what
     /// it has too many of, and how many.
     pub(crate) fn note_growth(&self, state: &Tree) -> Option<(Arc<str>, &'static str, u64)> {
-        let mut counts = self.must_be_finite.load(Ordering::Relaxed).then(|| lock(&self.counts))?;
-        state.entries().iter().find_map(|[name, value]| {
-            let (Tree::Text(name), summary) = (name, value.summary()) else { return None };
+        if !self.must_be_finite.load(Ordering::Relaxed) {
+            return None;
+        }
+
+        let mut counts = lock(&self.counts);
+        for [name, value] in state.entries() {
+            let Tree::Text(name) = name else { continue };
+            let summary = value.summary();
             if summary.size >= SIZE_MAX {
                 return Some((Arc::clone(name), "parts", summary.size));
             }
-            let seen = counts.entry(Arc::clone(name)).or_default();
-            seen.insert(summary.magnitude);
-            (seen.len() >= COUNTS_MAX).then(|| (Arc::clone(name), "values", seen.len() as u64))
-        })
+
+            // Only the greatest number within the value counts. A set of processes has many
+            // values too, but finitely many.
+            let magnitudes = counts.entry(Arc::clone(name)).or_default();
+            magnitudes.insert(summary.magnitude);
+            if magnitudes.len() >= COUNTS_MAX {
+                return Some((Arc::clone(name), "values", magnitudes.len() as u64));
+            }
+        }
+        None
     }
 
     /// Returns the attribute with the most different counts, and their number.
     pub(crate) fn largest_counter(&self) -> Option<(String, usize)> {
         let counts = lock(&self.counts);
-        let all = counts.iter().map(|(name, seen)| (name.to_string(), seen.len()));
-        all.max_by_key(|(_, count)| *count)
+        let counters = counts.iter().map(|(name, seen)| (name.to_string(), seen.len()));
+        counters.max_by_key(|(_, count)| *count)
     }
 }

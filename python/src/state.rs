@@ -1,4 +1,8 @@
 //! The attributes of a Python object, as the state and the stable storage of a process.
+//!
+//! Both are a *tree*, which is a frozen dictionary from names to values. The state has the volatile
+//! attributes, and the *disk* the durable ones. A *reserved* name is one that the package adds for
+//! handlers that wait. It is part of the state, but is not shown.
 
 use std::marker::PhantomData;
 
@@ -27,8 +31,11 @@ impl<Q> Default for Attributes<Q> {
 
 impl<Q> Fields for Attributes<Q> {
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
-        let shown = self.0.entries().iter().filter(|[name, _]| !name.is_reserved());
-        shown.for_each(|[name, value]| each(leak(name.text()), value));
+        for [name, value] in self.0.entries() {
+            if !name.is_reserved() {
+                each(leak(name.text()), value);
+            }
+        }
     }
 
     fn retain(&mut self, is_read: &dyn Fn(&str) -> bool) {
@@ -50,11 +57,12 @@ impl Stable for Disk {
         self.0 = Tree::dict(kept.chain(record.entries()).cloned());
     }
 
-    /// Returns the length of the attribute `log`.
+    /// Returns the length of the attribute `log`, or 0 if there is none.
     fn log_length(&self) -> usize {
-        self.0.attribute("log").map_or(0, |log| match log.kind() {
+        let Some(log) = self.0.attribute("log") else { return 0 };
+        match log.kind() {
             Some(Kind::Dict | Kind::OrderedDict) => log.entries().len(),
             _ => log.children().len(),
-        })
+        }
     }
 }

@@ -1,7 +1,15 @@
 //! The table of steps: each distinct call of a Python handler is made once, for all engines.
 //!
-//! A step is stored under what its handler has read. If that was not `self.me`, it serves every
-//! process. If it was only the message of one sender, it serves every inbox with that message.
+//! A *step* is a call of a handler with its result. States and messages are *trees*, which are
+//! frozen Python values. Python is slow, but a search makes the same local call in very many global
+//! states, so nearly all calls are answered from the table.
+//!
+//! A step is stored under what its handler has *read*. If that was not `self.me`, it serves every
+//! process. If it was only the message of one sender, it serves every inbox with that message. This
+//! is sound because handlers are deterministic: one that gets the same answers to all that it reads
+//! takes the same path, and so reads nothing else.
+//!
+//! A *session* is one check. An error of the package stops it, and its verdict is then discarded.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
@@ -58,26 +66,34 @@ pub(crate) struct Call {
 }
 
 impl Call {
+    /// Returns a call with these volatile attributes, and without disk, inbox or choices.
     pub(crate) fn new(handler: Handler, me: Process, state: &Tree, arguments: Vec<Tree>) -> Self {
-        let (state, inbox, choices) = ([state.clone(), Tree::None], Vec::new(), Vec::new());
-        Self { handler, me, state, arguments, inbox, choices }
+        let state = [state.clone(), Tree::None];
+        Self { handler, me, state, arguments, inbox: Vec::new(), choices: Vec::new() }
     }
 
-    /// Returns the call without what a handler with these `reads` has not looked at.
+    /// Returns the key under which a step with these `reads` would serve this call: the call
+    /// without all that the handler has not looked at.
     fn projected(&self, reads: Reads) -> (Reads, Self) {
-        let inbox = self.inbox.iter();
         let inbox = if reads.has(Reads::INBOX) {
-            inbox.cloned().collect()
+            self.inbox.clone()
         } else if reads.has(Reads::VALUES) {
-            inbox.filter(|message| message.is_some()).cloned().collect()
+            self.inbox.iter().filter(|message| message.is_some()).cloned().collect()
         } else {
-            let read = inbox.zip(0..).filter(|(_, at)| reads.has_sender(Process(*at)));
+            let by_sender = self.inbox.iter().zip(0..);
+            let read = by_sender.filter(|(_, sender)| reads.has_sender(Process(*sender)));
             read.map(|(message, _)| message.clone()).collect()
         };
-        let me = if reads.has(Reads::ME) { self.me } else { Process(0) };
-        let Self { handler, state, arguments, choices, .. } = self;
-        let (state, arguments, choices) = (state.clone(), arguments.clone(), choices.clone());
-        (reads, Self { handler: *handler, me, state, arguments, inbox, choices })
+
+        let call = Self {
+            handler: self.handler,
+            me: if reads.has(Reads::ME) { self.me } else { Process(0) },
+            state: self.state.clone(),
+            arguments: self.arguments.clone(),
+            inbox,
+            choices: self.choices.clone(),
+        };
+        (reads, call)
     }
 }
 
@@ -95,16 +111,23 @@ impl Reads {
     /// The bit of the message of p0. Those of the other senders follow.
     const FIRST_SENDER: u32 = 3;
 
+    /// Reduces the bits to one of the three forms that [`Call::projected`] knows: the whole inbox,
+    /// its values, or some senders. The values together with a sender count as the whole inbox.
     fn normalised(bits: u64) -> Self {
-        let is_mixed = bits & Self::VALUES != 0 && bits >> Self::FIRST_SENDER != 0;
-        let is_whole = is_mixed || bits & Self::INBOX != 0;
-        Self(if is_whole { bits & Self::ME | Self::INBOX } else { bits })
+        let has_values = bits & Self::VALUES != 0;
+        let has_senders = bits >> Self::FIRST_SENDER != 0;
+        if bits & Self::INBOX != 0 || (has_values && has_senders) {
+            return Self((bits & Self::ME) | Self::INBOX);
+        }
+        Self(bits)
     }
 
     pub(crate) fn has(self, bit: u64) -> bool {
         self.0 & bit != 0
     }
 
+    /// Returns true if the message of this sender was looked up. For a sender beyond the last bit,
+    /// `_api.py` sets [`Self::INBOX`] instead.
     pub(crate) fn has_sender(self, sender: Process) -> bool {
         self.has(1u64.checked_shl(Self::FIRST_SENDER + u32::from(sender.0)).unwrap_or(0))
     }
@@ -135,6 +158,7 @@ pub(crate) struct Step {
     pub(crate) points: Vec<u64>,
     /// The variables that the handler has read and written, as in a `Footprint`.
     pub(crate) footprint: (u64, u64),
+    /// The caches of [`Step::lies`] and [`StepTable::lines`].
     lies: OnceLock<Vec<Tree>>,
     lines: OnceLock<String>,
 }
@@ -144,9 +168,14 @@ impl Step {
     /// number means the same whether or not messages keep their order.
     fn lies(&self) -> &[Tree] {
         self.lies.get_or_init(|| {
-            let (mut first, mut further) = (BTreeMap::new(), Vec::new());
+            // Of the lies that differ only in order, the least is inserted last, and so stays.
+            let mut first = BTreeMap::new();
+            let mut further = Vec::new();
             for lie in self.effects.children().iter().rev() {
-                further.extend(first.insert(lie.with_plain_dicts(Tree::node), lie.clone()));
+                let unordered = lie.with_plain_dicts(Tree::node);
+                if let Some(displaced) = first.insert(unordered, lie.clone()) {
+                    further.push(displaced);
+                }
             }
             first.into_values().chain(further).collect()
         })
@@ -158,16 +187,36 @@ fn attributes(state: &[Tree; 2]) -> Tree {
     Tree::dict(state.iter().flat_map(Tree::entries).cloned())
 }
 
+/// Reports an exception of a handler to the engine, which catches it like a panic of a handler in
+/// Rust.
 pub(crate) fn raise(text: &str) -> ! {
     std::panic::resume_unwind(Box::new(Exception(text.into())))
 }
 
+/// What `Driver.step` returns: the state, the effects, the draws, the exception, the bits of the
+/// reads, the bytes of the points, and the footprint.
+type Returned = (Py<Frozen>, Py<Frozen>, Vec<Draw>, Option<String>, u64, Vec<u8>, (u64, u64));
+
+/// The steps that have been made.
 #[derive(Default)]
 struct StepIndex {
     /// The sets of reads that have occurred, by handler.
     reads: FxHashMap<Handler, Vec<Reads>>,
     by_call: FxHashMap<(Reads, Call), Arc<Step>>,
     in_order: Vec<Arc<Step>>,
+}
+
+impl StepIndex {
+    /// Returns a step that serves a call. What the handler would read is not known beforehand, so
+    /// each set of reads that it has had is tried.
+    fn find(&self, call: &Call) -> Option<Arc<Step>> {
+        for reads in self.reads.get(&call.handler)? {
+            if let Some(step) = self.by_call.get(&call.projected(*reads)) {
+                return Some(Arc::clone(step));
+            }
+        }
+        None
+    }
 }
 
 /// The steps of one Python class in one group.
@@ -187,17 +236,17 @@ pub(crate) struct StepTable {
 
 impl StepTable {
     pub(crate) fn new(
-        (session, declaration): (Arc<Session>, Arc<Declaration>),
+        session: Arc<Session>,
+        declaration: Arc<Declaration>,
         setup: &Setup,
         driver: Py<PyAny>,
     ) -> Self {
-        let (group, domain, rounds_bound) = (setup.group, setup.domain, setup.rounds);
         Self {
             session,
             declaration,
-            group,
-            domain,
-            rounds_bound,
+            group: setup.group,
+            domain: setup.domain,
+            rounds_bound: setup.rounds,
             settings: setup.settings.clone(),
             driver,
             index: Mutex::default(),
@@ -209,12 +258,14 @@ impl StepTable {
         if self.session.is_stopped() {
             return None;
         }
-        let known = {
-            let index = lock(&self.index);
-            let mut reads = index.reads.get(&call.handler).into_iter().flatten();
-            reads.find_map(|reads| index.by_call.get(&call.projected(*reads))).cloned()
-        };
-        known.or_else(|| Some(self.insert(self.session.call(|py| self.run(py, call.clone()))?)))
+        if let Some(step) = lock(&self.index).find(call) {
+            return Some(step);
+        }
+
+        // The lock is not held while Python runs. Two threads may make one step twice, which is
+        // harmless because both get the same result.
+        let step = self.session.call(|py| self.run(py, call.clone()))?;
+        Some(self.insert(step))
     }
 
     /// Returns the step of a call. If the session has stopped, the handler fails, so that the
@@ -223,35 +274,45 @@ impl StepTable {
         self.try_step(call).unwrap_or_else(|| raise("KeyboardInterrupt"))
     }
 
-    /// Returns the step that was recorded as number `at`.
-    pub(crate) fn recorded(&self, at: usize) -> Option<Arc<Step>> {
-        lock(&self.index).in_order.get(at).cloned()
+    /// Returns the step with this number, in the order in which they were made.
+    pub(crate) fn recorded(&self, number: usize) -> Option<Arc<Step>> {
+        lock(&self.index).in_order.get(number).cloned()
     }
 
+    /// Stores a new step under what it has read.
     fn insert(&self, step: Step) -> Arc<Step> {
-        let (step, mut index) = (Arc::new(step), lock(&self.index));
-        // The check of symmetry in rounds needs every step.
+        let step = Arc::new(step);
+        let mut index = lock(&self.index);
+
+        // A forgotten step is simply made again. But the check of symmetry in rounds needs all.
         if index.in_order.len() >= STEPS_MAX && !self.declaration.in_rounds {
             *index = StepIndex::default();
         }
-        let reads = index.reads.entry(step.call.handler).or_default();
-        reads.extend((!reads.contains(&step.reads)).then_some(step.reads));
+
+        let known_reads = index.reads.entry(step.call.handler).or_default();
+        if !known_reads.contains(&step.reads) {
+            known_reads.push(step.reads);
+        }
         index.by_call.insert(step.call.projected(step.reads), Arc::clone(&step));
         index.in_order.push(Arc::clone(&step));
         step
     }
 
-    /// Notes that a process takes a step, and reports its exception to the engine.
+    /// Notes that a process really takes a step. If its handler has raised an exception, this
+    /// reports that to the engine, and does not return.
     pub(crate) fn take(&self, call: &Call, step: &Step) {
+        // While a run is verified, each step is repeated on plain Python objects. If those do
+        // something else, the error stops the session.
         let plain_run = lock(&self.session.plain_run).clone();
         if let Some(run) = plain_run {
-            let (state, effects) = (Frozen(attributes(&step.state)), Frozen(step.effects.clone()));
-            let result = (state, effects, &step.draws, &step.exception);
+            let state = Frozen(attributes(&step.state));
+            let expected = (state, Frozen(step.effects.clone()), &step.draws, &step.exception);
             self.session.call(|py| {
-                run.call_method1(py, "repeat", (&self.driver, Self::for_python(py, call)?, result))
-                    .map(drop)
+                let arguments = (&self.driver, Self::for_python(py, call)?, expected);
+                run.call_method1(py, "repeat", arguments).map(drop)
             });
         }
+
         if let Some(text) = &step.exception {
             raise(text);
         }
@@ -279,82 +340,105 @@ impl StepTable {
             Handler::Compare => (intern!(py, "compare"), 0),
             Handler::Lies(round) => (intern!(py, "lies"), round),
         };
-        let received = call.inbox.iter().zip(0..).filter_map(|(message, from)| {
-            Some(Tree::tuple([Tree::Process(Process(from)), message.clone()?]))
-        });
-        // The sets that lies depend on may have members that Python cannot hash.
-        let listed = |argument: &Tree| match (call.handler, argument.kind()) {
-            (Handler::Lies(_), Some(Kind::Set)) => Tree::tuple(argument.children().iter().cloned()),
-            _ => argument.clone(),
-        };
-        let arguments = Tree::tuple(call.arguments.iter().map(listed).chain(received));
+
+        let mut arguments = Vec::with_capacity(call.arguments.len() + call.inbox.len());
+        for argument in &call.arguments {
+            // The sets that lies depend on may have members that Python cannot hash.
+            if matches!(call.handler, Handler::Lies(_)) && argument.kind() == Some(Kind::Set) {
+                arguments.push(Tree::tuple(argument.children().iter().cloned()));
+            } else {
+                arguments.push(argument.clone());
+            }
+        }
+        for (message, sender) in call.inbox.iter().zip(0..) {
+            if let Some(message) = message {
+                arguments.push(Tree::tuple([Tree::Process(Process(sender)), message.clone()]));
+            }
+        }
+
         let state = Frozen(attributes(&call.state));
-        (name, call.me.0, round, state, Frozen(arguments), &call.choices[..]).into_pyobject(py)
+        let arguments = Frozen(Tree::tuple(arguments));
+        (name, call.me.0, round, state, arguments, &call.choices[..]).into_pyobject(py)
     }
 
+    /// Makes a step by calling its handler in Python.
     fn run(&self, py: Python<'_>, call: Call) -> PyResult<Step> {
-        let (driver, before) = (self.driver.bind(py), attributes(&call.state));
-        let (state, effects, draws, exception, reads, points, mut footprint): (
-            Py<Frozen>,
-            Py<Frozen>,
-            _,
-            _,
-            _,
-            Vec<u8>,
-            (u64, u64),
-        ) = driver.call_method1(intern!(py, "step"), Self::for_python(py, &call)?)?.extract()?;
-        let (state, effects) = (&state.get().0, effects.get().0.clone());
-        if let Some((name, what, count)) = self.session.note_growth(state) {
+        let driver = self.driver.bind(py);
+        let returned = driver.call_method1(intern!(py, "step"), Self::for_python(py, &call)?)?;
+        let (after, effects, draws, exception, reads, points, footprint): Returned =
+            returned.extract()?;
+
+        let after = &after.get().0;
+        if let Some((name, what, count)) = self.session.note_growth(after) {
             driver.call_method1("refuse_growth", (&*name, what, count))?;
         }
-        let part = |is_durable: bool| {
-            let role = self.declaration.role_of(call.me, self.group);
-            let is_in = |[name, _]: &&[Tree; 2]| role.is_durable(name) == is_durable;
-            Tree::dict(
-                state
-                    .entries()
-                    .iter()
-                    .filter(is_in)
-                    .map(|entry| self.still_a_value(entry, &before)),
-            )
-        };
-        let (state, reads) = ([part(false), part(true)], Reads::normalised(reads));
-        let mut points = words(&points);
+        let state = self.split_state(&call, after);
+
         // What a boot gives to the volatile attributes is their first value, and no change.
-        let parts = call.state.iter().zip(&state).skip((call.handler == Handler::Start).into());
-        parts
-            .for_each(|(before, after)| self.declaration.cover_changes(before, after, &mut points));
-        // A handler can change a container that it has only read.
-        for (before, after) in call.state.iter().zip(&state) {
-            let changed = after.entries().iter().filter(|entry| !before.entries().contains(entry));
-            changed.for_each(|[name, _]| footprint.1 |= self.declaration.variable(name));
+        let mut points = words(&points);
+        if call.handler != Handler::Start {
+            self.declaration.cover_changes(&call.state[0], &state[0], &mut points);
         }
+        self.declaration.cover_changes(&call.state[1], &state[1], &mut points);
+
+        // A handler can change a container in an attribute that it has only read. A footprint
+        // without that change would let a proof separate parts that depend on each other.
+        let (variables_read, mut variables_set) = footprint;
+        for (before, after) in call.state.iter().zip(&state) {
+            for entry in after.entries() {
+                if !before.entries().contains(entry) {
+                    variables_set |= self.declaration.variable(&entry[0]);
+                }
+            }
+        }
+
         Ok(Step {
             call,
-            reads,
+            reads: Reads::normalised(reads),
             state,
-            effects,
+            effects: effects.get().0.clone(),
             draws,
             exception,
             points,
-            footprint,
+            footprint: (variables_read, variables_set),
             lies: OnceLock::new(),
             lines: OnceLock::new(),
         })
     }
 
-    /// Turns a plain `int` into the equal `Value` if its attribute held one before. Otherwise
-    /// `self.x = 1 if ... else 0` would double the states of each process.
-    fn still_a_value(&self, [name, now]: &[Tree; 2], before: &Tree) -> [Tree; 2] {
-        let value = match (before.attribute(name.text()), now) {
-            (Some(Tree::Value(_)), Tree::Int(number)) => u16::try_from(*number).ok().map(Value),
-            _ => None,
-        };
-        let value = value.filter(|value| self.domain.contains(*value));
-        [name.clone(), value.map_or_else(|| now.clone(), Tree::Value)]
+    /// Divides the attributes after a call into the volatile and the durable ones.
+    fn split_state(&self, call: &Call, after: &Tree) -> [Tree; 2] {
+        let role = self.declaration.role_of(call.me, self.group);
+        let before = attributes(&call.state);
+
+        let mut volatile = Vec::new();
+        let mut durable = Vec::new();
+        for [name, value] in after.entries() {
+            let entry = [name.clone(), self.still_a_value(before.attribute(name.text()), value)];
+            if role.is_durable(name) {
+                durable.push(entry);
+            } else {
+                volatile.push(entry);
+            }
+        }
+        [Tree::dict(volatile), Tree::dict(durable)]
     }
 
-    /// Returns the messages that `from` can send to `to` as a traitor.
+    /// Turns a plain `int` into the equal `Value` if its attribute held one before. Otherwise
+    /// `self.x = 1 if ... else 0` would double the states of each process.
+    fn still_a_value(&self, before: Option<&Tree>, now: &Tree) -> Tree {
+        if let Some(Tree::Value(_)) = before
+            && let Tree::Int(number) = now
+            && let Ok(number) = u16::try_from(*number)
+            && self.domain.contains(Value(number))
+        {
+            return Tree::Value(Value(number));
+        }
+        now.clone()
+    }
+
+    /// Returns the messages that `from` can send to `to` as a traitor. The traitors have the
+    /// signing `keys`, and have `received` these messages.
     pub(crate) fn lies<'a>(
         &self,
         (from, to, round): (Process, Process, u16),
@@ -362,16 +446,33 @@ impl StepTable {
         received: &[Tree],
     ) -> LieSpace<'a, Tree> {
         let Declaration { is_signed, has_own_lies, .. } = *self.declaration;
-        let set = |all: Vec<Tree>| if is_signed { Tree::node(Kind::Set, all) } else { Tree::None };
-        let traitors = set(keys.iter().map(|key| Tree::Process(key.owner())).collect());
-        let depends_on_receiver = has_own_lies || !self.declaration.roles.is_empty();
-        let (to, round) =
-            if depends_on_receiver { (Tree::Process(to), round) } else { (Tree::None, 0) };
-        let arguments = vec![to, traitors, set(received.to_vec())];
-        let step = self.try_step(&Call::new(Handler::Lies(round), from, &Tree::None, arguments));
-        let Some(step) = step else { return LieSpace::none() };
+
+        // The call has only what the lies depend on, so that few are made. Lies from a type are
+        // the same in every round, and for all receivers of one class.
+        let mut handler = Handler::Lies(0);
+        let mut receiver = Tree::None;
+        if has_own_lies || !self.declaration.roles.is_empty() {
+            handler = Handler::Lies(round);
+            receiver = Tree::Process(to);
+        }
+
+        // Without signatures, a traitor can make up any message, whatever it has received.
+        let arguments = if is_signed {
+            let traitors = keys.iter().map(|key| Tree::Process(key.owner())).collect();
+            vec![
+                receiver,
+                Tree::node(Kind::Set, traitors),
+                Tree::node(Kind::Set, received.to_vec()),
+            ]
+        } else {
+            vec![receiver, Tree::None, Tree::None]
+        };
+
+        let Some(step) = self.try_step(&Call::new(handler, from, &Tree::None, arguments)) else {
+            return LieSpace::none();
+        };
         let count = step.effects.children().len() as u32;
-        LieSpace::mixed_radix(vec![count], move |at| step.lies()[at[0] as usize].clone())
+        LieSpace::mixed_radix(vec![count], move |digits| step.lies()[digits[0] as usize].clone())
     }
 }
 
@@ -392,6 +493,7 @@ impl<T> PartialEq for ByAddress<T> {
 
 impl<T> Eq for ByAddress<T> {}
 
+/// It hashes nothing, because an address differs from run to run.
 impl<T> Hash for ByAddress<T> {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }

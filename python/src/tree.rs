@@ -1,4 +1,14 @@
 //! Frozen Python values: immutable trees that the engines compare, rename and print without Python.
+//!
+//! Two states are merged in a search exactly if their trees are equal. So a tree keeps all that
+//! code could tell apart, such as the type of a number, with one exception: the children of sets
+//! and dicts are sorted. The package makes up for that by running code in each order that it could
+//! observe (`_order.py`). The *join* of two trees that differ only in order is a tree that stands
+//! for both.
+//!
+//! To *rename* is to exchange processes, values or ballots, by which the engines exploit symmetry.
+//! A *term* is the library's form of a value for reports. It is *shown* to people, or *exact* for
+//! traces.
 
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
@@ -99,7 +109,7 @@ impl Kind {
             Self::Tuple => Self::UnorderedTuple,
             Self::List => Self::UnorderedList,
             Self::OrderedDict => Self::Dict,
-            other => other,
+            kind => kind,
         }
     }
 
@@ -136,10 +146,20 @@ pub(crate) struct Summary {
     pub(crate) ballot: u64,
 }
 
+impl Node {
+    pub(crate) fn kind(&self) -> Kind {
+        self.0.kind
+    }
+}
+
 impl PartialEq for Node {
-    fn eq(&self, other: &Self) -> bool {
-        let (a, b) = (&self.0, &other.0);
-        Arc::ptr_eq(a, b) || a.hash == b.hash && a.kind == b.kind && a.children == b.children
+    fn eq(&self, Self(right): &Self) -> bool {
+        let Self(left) = self;
+        if Arc::ptr_eq(left, right) {
+            return true;
+        }
+        // The hashes only settle most comparisons early. Equal ones are never taken on trust.
+        left.hash == right.hash && left.kind == right.kind && left.children == right.children
     }
 }
 
@@ -177,15 +197,18 @@ impl Tree {
         Self::unsorted(kind, children)
     }
 
+    /// Creates a tree with children in the given order, and computes its summary and its hash.
     fn unsorted(kind: Kind, children: Vec<Self>) -> Self {
-        let add = |all: Summary, one: Summary| Summary {
-            has_processes: all.has_processes || one.has_processes,
-            has_values: all.has_values || one.has_values,
-            size: all.size.saturating_add(one.size),
-            magnitude: all.magnitude.max(one.magnitude),
-            ballot: all.ballot.max(one.ballot),
-        };
-        let summary = children.iter().map(Self::summary).fold(Self::None.summary(), add);
+        let mut summary = Summary { size: 1, ..Summary::default() };
+        for child in &children {
+            let part = child.summary();
+            summary.has_processes |= part.has_processes;
+            summary.has_values |= part.has_values;
+            summary.size = summary.size.saturating_add(part.size);
+            summary.magnitude = summary.magnitude.max(part.magnitude);
+            summary.ballot = summary.ballot.max(part.ballot);
+        }
+
         let hash = FxBuildHasher.hash_one((kind, &children));
         Self::Node(Node(Arc::new(NodeData { kind, children: children.into(), hash, summary })))
     }
@@ -194,6 +217,7 @@ impl Tree {
         Self::node(Kind::Tuple, children.into_iter().collect())
     }
 
+    /// Creates a dictionary of attributes from pairs of a name and a value, in any order.
     pub(crate) fn dict(entries: impl IntoIterator<Item = [Self; 2]>) -> Self {
         Self::node(Kind::Record, entries.into_iter().flatten().collect())
     }
@@ -262,42 +286,47 @@ impl Tree {
 
     /// Returns the tree as Python's `==` sees it: integers are plain, and dicts have no order.
     pub(crate) fn with_plain_ints(&self) -> Self {
-        match (self.kind(), self.number()) {
-            (Some(kind), _) => {
-                let kind = if kind == Kind::OrderedDict { Kind::Dict } else { kind };
-                Self::node(kind, self.children().iter().map(Self::with_plain_ints).collect())
-            }
-            (None, number) => number.map_or_else(|| self.clone(), Self::Int),
+        if let Some(number) = self.number() {
+            return Self::Int(number);
         }
+        let Some(kind) = self.kind() else { return self.clone() };
+
+        let kind = if kind == Kind::OrderedDict { Kind::Dict } else { kind };
+        Self::node(kind, self.children().iter().map(Self::with_plain_ints).collect())
     }
 
-    /// Returns this tree, with those containers unordered whose order differs in `other`. Returns
+    /// Returns this tree, with those containers unordered whose order differs in `partner`. Returns
     /// `None` if the two differ in more than order and the subclasses of their integers.
-    pub(crate) fn join(&self, other: &Self) -> Option<Self> {
-        if self == other || self.number().is_some() && self.number() == other.number() {
+    ///
+    /// For example, the join of `[1, 2]` and `[2, 1]` is an unordered list. Later steps that read
+    /// it are run in both orders, so it stands for both lists.
+    pub(crate) fn join(&self, partner: &Self) -> Option<Self> {
+        let is_same_number = || self.number().is_some() && self.number() == partner.number();
+        if self == partner || is_same_number() {
             return Some(self.clone());
         }
-        let (mut kind, length) = (self.kind()?, self.children().len());
-        if kind.unordered() != other.kind()?.unordered() || length != other.children().len() {
+
+        let kind = self.kind()?;
+        let partner_kind = partner.kind()?;
+        let length = self.children().len();
+        if kind.unordered() != partner_kind.unordered() || length != partner.children().len() {
             return None;
         }
-        let mut unmatched: Vec<_> = other.children().chunks(kind.width()).collect();
+
+        // The items are paired greedily. If that misses a pairing, there is no join, and the class
+        // is refused or keeps its order. So it cannot make a verdict false.
+        let mut unmatched: Vec<_> = partner.children().chunks(kind.width()).collect();
         let mut children = Vec::with_capacity(length);
-        for ours in self.children().chunks(kind.width()) {
-            let mut matches = unmatched.iter().enumerate().filter_map(|(at, theirs)| {
-                let joined = ours.iter().zip(*theirs).map(|(a, b)| a.join(b));
-                Some((at, joined.collect::<Option<Vec<_>>>()?))
-            });
-            let first = matches.next()?;
-            let exact = (first.1 != ours).then(|| matches.find(|(_, other)| other == ours));
-            let (at, joined) = exact.flatten().unwrap_or(first);
-            if at > 0 || other.kind() != Some(kind) {
-                kind = kind.unordered();
+        let mut is_reordered = false;
+        for item in self.children().chunks(kind.width()) {
+            let (index, joined) = best_join(item, &unmatched)?;
+            if index > 0 || partner_kind != kind {
+                is_reordered = true;
             }
-            unmatched.remove(at);
+            unmatched.remove(index);
             children.extend(joined);
         }
-        Some(Self::node(kind, children))
+        Some(Self::node(if is_reordered { kind.unordered() } else { kind }, children))
     }
 
     /// Returns the tree with its ordered dicts made ordinary. `node` may sort them, or not.
@@ -307,6 +336,7 @@ impl Tree {
         node(kind, self.children().iter().map(|child| child.with_plain_dicts(node)).collect())
     }
 
+    /// Returns the tree with its processes, values and ballots renamed, and its sets sorted again.
     pub(crate) fn renamed(&self, by: &Renaming) -> Self {
         match self {
             Self::Process(process) => Self::Process(by.process(*process)),
@@ -316,21 +346,45 @@ impl Tree {
                 ballot.rename(by);
                 Self::Ballot(engine::ballot_key(ballot))
             }
-            Self::Node(Node(node))
-                if node.summary.ballot != 0
-                    || !by.is_of_ballots()
-                        && (node.summary.has_processes || node.summary.has_values) =>
-            {
-                let children: Vec<_> = node.children.iter().map(|one| one.renamed(by)).collect();
-                if *children == *node.children {
-                    self.clone()
-                } else {
-                    Self::node(node.kind, children)
+            Self::Node(Node(node)) => {
+                // The summary shows if nothing below can change. A ballot names its process, so
+                // any renaming may change it.
+                let has_names = node.summary.has_processes || node.summary.has_values;
+                let may_change = node.summary.ballot != 0 || (has_names && !by.is_of_ballots());
+                if !may_change {
+                    return self.clone();
                 }
+
+                let children: Vec<_> =
+                    node.children.iter().map(|child| child.renamed(by)).collect();
+                if *children == *node.children {
+                    // The node stays shared, which saves memory and makes comparisons fast.
+                    return self.clone();
+                }
+                Self::node(node.kind, children)
             }
             _ => self.clone(),
         }
     }
+}
+
+/// Returns the index of a candidate that has a join with an item, and that join. An item is a
+/// member of a container, or a key with its value.
+///
+/// It prefers the first join that leaves the item as it is, because any other forgets an order.
+fn best_join(item: &[Tree], candidates: &[&[Tree]]) -> Option<(usize, Vec<Tree>)> {
+    let mut first = None;
+    for (index, candidate) in candidates.iter().enumerate() {
+        let parts = item.iter().zip(*candidate).map(|(part, partner)| part.join(partner));
+        let Some(joined) = parts.collect::<Option<Vec<_>>>() else { continue };
+        if joined == item {
+            return Some((index, joined));
+        }
+        if first.is_none() {
+            first = Some((index, joined));
+        }
+    }
+    first
 }
 
 impl Renamed for Tree {
@@ -352,45 +406,18 @@ fn is_plain_word(text: &str) -> bool {
 impl Reflect for Tree {
     fn to_term(&self, form: Form) -> Term {
         let is_shown = form == Form::Shown;
-        let children = || self.children().iter().map(|child| child.to_term(form)).collect();
-        let kind = match self {
-            Self::None => return Term::None,
-            Self::Bool(truth) if is_shown => {
-                return Term::words(if *truth { "True" } else { "False" });
-            }
-            Self::Bool(truth) => return Term::Bool(*truth),
-            Self::Int(number) => return Term::Int((*number).into()),
-            Self::Float(bits) => return Term::Float(*bits),
-            Self::Ballot(key) => return engine::ballot_with_key(*key).to_term(form),
-            Self::Process(process) => return Term::Process(*process),
-            Self::Value(value) => return Term::Value(*value),
-            Self::Text(text) if is_shown && is_plain_word(text) => {
-                return Term::words(text.to_string());
-            }
-            Self::Text(_) | Self::Class(_) => return Term::Text(self.text().into()),
-            Self::Node(node) => node.0.kind,
-        };
-        match kind {
-            Kind::UnorderedTuple | Kind::UnorderedList
-                if !is_shown && self.children().len() > 1 =>
-            {
-                Term::node("unordered", vec![("", Term::List(children()))])
-            }
-            Kind::Tuple | Kind::UnorderedTuple => Term::Tuple(children()),
-            Kind::List | Kind::UnorderedList => Term::List(children()),
-            Kind::Set | Kind::FrozenSet => Term::Set(children()),
-            // A trace must not depend on the attributes whose order a question has come to keep.
-            Kind::OrderedDict => Self::node(Kind::Dict, self.children().to_vec()).to_term(form),
-            Kind::Record | Kind::Dict => {
-                let entry = |[key, value]: &[Self; 2]| (key.to_term(form), value.to_term(form));
-                let is_hidden = |key: &Self| is_shown && kind == Kind::Record && key.is_reserved();
-                let shown = self.entries().iter().filter(|[key, _]| !is_hidden(key));
-                Term::Map(shown.map(entry).collect())
-            }
-            Kind::Object => match self.children() {
-                [class, content] => object_term(class, content, form),
-                _ => Term::List(children()),
-            },
+        match self {
+            Self::None => Term::None,
+            Self::Bool(truth) if is_shown => Term::words(if *truth { "True" } else { "False" }),
+            Self::Bool(truth) => Term::Bool(*truth),
+            Self::Int(number) => Term::Int((*number).into()),
+            Self::Float(bits) => Term::Float(*bits),
+            Self::Ballot(key) => engine::ballot_with_key(*key).to_term(form),
+            Self::Process(process) => Term::Process(*process),
+            Self::Value(value) => Term::Value(*value),
+            Self::Text(text) if is_shown && is_plain_word(text) => Term::words(text.to_string()),
+            Self::Text(_) | Self::Class(_) => Term::Text(self.text().into()),
+            Self::Node(node) => container_term(self, node.kind(), form),
         }
     }
 
@@ -399,35 +426,69 @@ impl Reflect for Tree {
     }
 }
 
+/// Returns the term of a tree with children.
+fn container_term(tree: &Tree, kind: Kind, form: Form) -> Term {
+    let is_shown = form == Form::Shown;
+    let children = || tree.children().iter().map(|child| child.to_term(form)).collect();
+    match kind {
+        Kind::UnorderedTuple | Kind::UnorderedList if !is_shown && tree.children().len() > 1 => {
+            Term::node("unordered", vec![("", Term::List(children()))])
+        }
+        Kind::Tuple | Kind::UnorderedTuple => Term::Tuple(children()),
+        Kind::List | Kind::UnorderedList => Term::List(children()),
+        Kind::Set | Kind::FrozenSet => Term::Set(children()),
+        // A trace must not depend on the attributes whose order a check has come to keep.
+        Kind::OrderedDict => Tree::node(Kind::Dict, tree.children().to_vec()).to_term(form),
+        Kind::Record | Kind::Dict => {
+            let entry = |[key, value]: &[Tree; 2]| (key.to_term(form), value.to_term(form));
+            let is_hidden = |key: &Tree| is_shown && kind == Kind::Record && key.is_reserved();
+            let shown = tree.entries().iter().filter(|[key, _]| !is_hidden(key));
+            Term::Map(shown.map(entry).collect())
+        }
+        Kind::Object => match tree.children() {
+            [class, content] => object_term(class, content, form),
+            _ => Term::List(children()),
+        },
+    }
+}
+
 /// Returns the term of an object. Only the exact form has the names of positional fields.
 fn object_term(class: &Tree, content: &Tree, form: Form) -> Term {
-    let (key, names, members) = match class {
+    // The name of an action or of an operation is a plain text in the place of a class.
+    let (key, field_names, members) = match class {
         Tree::Class(class) => (class.key, class.fields, class.members),
-        other => (leak(other.text()), &[][..], &[][..]),
+        text => (leak(text.text()), &[][..], &[][..]),
     };
     let name = key.split('#').next().unwrap_or_default();
+
     // The codec keeps an `int` of more than 64 bits as its hexadecimal digits.
     if let ("int", [Tree::Text(digits)]) = (name, content.children())
         && let Ok(number) = i128::from_str_radix(&digits.replacen("0x", "", 1), 16)
     {
         return Term::Int(number);
     }
-    let fields = match (name, content.kind(), content.children()) {
+
+    let mut fields = Vec::new();
+    match content.kind() {
         // These are equal to the plain `dict` that they hold.
-        ("defaultdict" | "Counter", Some(Kind::Dict | Kind::OrderedDict), _) => {
+        Some(Kind::Dict | Kind::OrderedDict) if matches!(name, "defaultdict" | "Counter") => {
             return content.to_term(form);
         }
-        (_, None, _) => Vec::new(),
-        (_, Some(Kind::Tuple), all) => {
-            let name = |at| names.get(at).copied().filter(|_| form == Form::Exact).unwrap_or("");
-            all.iter().enumerate().map(|(at, field)| (name(at), field.to_term(form))).collect()
+        // A constant, such as a member of an `Enum`, has no content.
+        None => {}
+        Some(Kind::Tuple) => {
+            let names = if form == Form::Exact { field_names } else { &[] };
+            for (index, field) in content.children().iter().enumerate() {
+                fields.push((names.get(index).copied().unwrap_or(""), field.to_term(form)));
+            }
         }
-        (_, Some(Kind::Record), _) => {
-            let field = |[name, value]: &[Tree; 2]| (leak(name.text()), value.to_term(form));
-            content.entries().iter().map(field).collect()
+        Some(Kind::Record) => {
+            for [attribute, value] in content.entries() {
+                fields.push((leak(attribute.text()), value.to_term(form)));
+            }
         }
-        _ => vec![("", content.to_term(form))],
-    };
+        Some(_) => fields.push(("", content.to_term(form))),
+    }
     Term::Node(quorate::kernel::Node { name, fields, members })
 }
 
@@ -437,11 +498,19 @@ impl Tree {
         let [Self::Class(class), content] = self.children() else { return None };
         let shown = |tree: &Self| Term::shown(&tree.with_plain_dicts(Self::unsorted));
         let words = |text: &str| Term::words(text.to_owned());
+
+        // The first field of both is the number of the call, which is not shown.
         let parts = match (class.key.split('#').next()?, content.children()) {
             ("(request)", [_, method, arguments]) => {
-                let listed = arguments.children().iter().flat_map(|one| [words(", "), shown(one)]);
-                let call = [words(method.text()), words("(")].into_iter().chain(listed.skip(1));
-                call.chain([words(")")]).collect()
+                let mut parts = vec![words(method.text()), words("(")];
+                for (index, argument) in arguments.children().iter().enumerate() {
+                    if index > 0 {
+                        parts.push(words(", "));
+                    }
+                    parts.push(shown(argument));
+                }
+                parts.push(words(")"));
+                parts
             }
             ("(reply)", [_, method, Self::None, Self::None]) => {
                 vec![words(method.text()), words(" returns")]
@@ -500,6 +569,7 @@ impl Bits for Tree {
     fn flip(&mut self, _: u32, _: Domain) {}
 }
 
+/// A tree is encoded as a tag and its content. The tags 6 to 15 are nodes, in the order of `KINDS`.
 impl Coded for Tree {
     fn encode(&self, to: &mut Writer<'_>) {
         match self {

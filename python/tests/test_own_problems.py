@@ -254,6 +254,29 @@ def test_messages_to_oneself_may_not_have_the_order_of_a_set():
         check(Quiet, start=start, on_input=on_input, invariant=lambda self: True)
 
 
+@pytest.mark.parametrize("durations", [(1,), (1, 2)])
+def test_setting_and_cancelling_a_timer_may_not_have_the_order_of_a_set(durations):
+    """With `set_timer_between` this was once proved, although in one order the timer fires."""
+
+    def start(self):
+        self.steps = {0, 1}
+
+    def on_input(self):
+        for step in self.steps:
+            if step == 1:
+                self.cancel_timer("retry")
+            elif len(durations) == 1:
+                self.set_timer("retry", *durations)
+            else:
+                self.set_timer_between("retry", *durations)
+
+    def on_timer(self, name):
+        assert name != "retry"
+
+    with pytest.raises(q.ProtocolError, match="order of self.steps"):
+        check(Quiet, start=start, on_input=on_input, on_timer=on_timer)
+
+
 @pytest.mark.parametrize("timing", ["asynchronous", "partial", "synchronous"])
 def test_timers_keep_their_order_even_if_the_clock_jumps(timing):
     class Close(Quiet):
