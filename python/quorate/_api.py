@@ -40,7 +40,11 @@ from ._values import Process, Signed, Value, signed
 T = TypeVar("T")
 
 # The bits of `Step.reads`, as in `steps.rs`. The bits of p1, p2, ... follow that of p0.
-READS_ME, READS_VALUES, READS_INBOX, READS_P0 = 1, 2, 4, 8
+READS_ME = 1
+# The messages of the inbox, without their senders.
+READS_VALUES = 2
+READS_INBOX = 4
+READS_P0 = 8
 
 #: The number of senders that have a bit of their own in `Step.reads`.
 SENDERS_WITH_BITS = 60
@@ -134,6 +138,7 @@ class Step:
         self.choices = choices
         # With roles, the name of a process selects its class, so every step depends on the name.
         self.reads = READS_ME if len(group.classes) > group.n else 0
+
         #: The `Draw` of `steps.rs` for each choice and each new ballot.
         self.draws: list[tuple[str, int, int]] = []
         #: The bits of the attributes that it has read and set, if the class notes those.
@@ -142,6 +147,7 @@ class Step:
         self.effects: list[tuple[Any, ...]] = []
         #: The points of the code that it has run, as the bits of `_coverage.py`.
         self.points = 0
+
         #: The lists that `self.others` has returned. The driver checks that none was changed.
         self.lists_of_others: list[list[Process]] = []
         #: The refusal that was raised, if any. The driver raises it again after the handler.
@@ -161,7 +167,9 @@ class Step:
         try:
             return self.group.codec.freeze(thing)
         except Unfreezable as error:
-            self.refuse(f"This {what} holds {error.what}, which is no data. {error.advice}", place)
+            self.refuse(
+                f"This {what} holds {error.what}, which is not plain data. {error.advice}", place
+            )
         except _core.TooDeep:
             self.refuse(f"This {what} contains itself, or is nested without end.", place)
 
@@ -334,7 +342,7 @@ class _Given(property):
         self.name = name
 
     def __set__(self, process: Any, value: Any) -> None:
-        process._quorate.refuse(f"self.{self.name} is given by the engine. Take another name.")
+        process._quorate.refuse(f"self.{self.name} is provided by Quorate. Use another name.")
 
 
 if TYPE_CHECKING:
@@ -423,7 +431,7 @@ class Base:
     problem: ClassVar[str | None] = "consensus"
     #: The faults that are tolerated: "none", "crash", "omission", "general-omission", "byzantine".
     faults: ClassVar[str] = "crash"
-    #: The resilience bound, such as "n > 3f". It selects n or f where a question leaves one out.
+    #: The resilience bound, such as "n > 3f". It selects n or f where a check leaves one out.
     bound: ClassVar[str] = "n > f"
     #: The requirements that are checked. The default depends on the problem.
     promises: ClassVar[Sequence[str] | None] = None

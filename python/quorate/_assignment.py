@@ -161,7 +161,7 @@ def _read_test(table: Any, where: str) -> Test:
     if is_randomised is not False and (is_randomised, command) != (True, "sweep"):
         raise FileError(f'{where}: write randomised = true, beside command = "sweep"')
     if "budget" in options:
-        raise FileError(f"{where}: with a budget, points depend on the load: take guided or runs")
+        raise FileError(f"{where}: with a budget, points depend on the load: use guided or runs")
     return Test(name, points, command, expect, max_rounds, max_messages, is_randomised, options)
 
 

@@ -144,7 +144,7 @@ def quorum(calls: Iterable[Awaitable], size: int | None = None) -> Awaitable:
     if size is None:
         size = len(listed) // 2 + 1
     if len({to for to, _, _ in listed}) < len(listed):
-        _refuse("The calls of a quorum go to different processes. Take q.gather.")
+        _refuse("The calls of a quorum must go to different processes. Use q.gather.")
     if not isinstance(size, int) or not 0 <= size <= len(listed):
         raise ValueError(f"{len(listed)} calls cannot give a quorum of {size!r}")
     return Awaitable("quorum", listed, size).made()

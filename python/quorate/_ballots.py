@@ -50,13 +50,13 @@ class Ballot:
             cls._refuse()
         return ballot_with_key(0)
 
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, Ballot) and self._quorate_key == other._quorate_key
+    def __eq__(self, ballot: object) -> bool:
+        return isinstance(ballot, Ballot) and self._quorate_key == ballot._quorate_key
 
-    def __lt__(self, other: Ballot) -> bool:
-        if not isinstance(other, Ballot):
+    def __lt__(self, ballot: Ballot) -> bool:
+        if not isinstance(ballot, Ballot):
             return NotImplemented
-        return self._quorate_key < other._quorate_key
+        return self._quorate_key < ballot._quorate_key
 
     def __hash__(self) -> int:
         # A set is ordered by the hashes of its members, so any other hash would reveal the number.

@@ -100,8 +100,8 @@ class Count:
     It has `+`, `-`, comparisons, and `*`, `/` and `//` by a number. All are exact, so a float
     such as 0.7 raises `ProtocolError`. A typical use is `votes[value] > self.n // 2 + self.f`.
 
-    It cannot become an `int`, an index, a text or part of the state, and two counts cannot be
-    multiplied. An attempt raises `TypeError`, or refuses the class.
+    Using it as an `int`, an index or a key, or multiplying two counts, raises `TypeError`. Keeping
+    it in the state raises `ProtocolError`. Its text does not show its number.
     """
 
     __slots__ = ("__constant", "__oracle", "__terms")
@@ -150,16 +150,16 @@ class Count:
         expression, _ = self._integral()
         return self.__oracle.is_at_most_zero(expression)
 
-    def __add__(self, other: Any) -> Count:
-        return self.__plus(1, other)
+    def __add__(self, operand: Any) -> Count:
+        return self.__plus(1, operand)
 
     __radd__ = __add__
 
-    def __sub__(self, other: Any) -> Count:
-        return self.__plus(-1, other)
+    def __sub__(self, operand: Any) -> Count:
+        return self.__plus(-1, operand)
 
-    def __rsub__(self, other: Any) -> Count:
-        return (-self).__plus(1, other)
+    def __rsub__(self, operand: Any) -> Count:
+        return (-self).__plus(1, operand)
 
     def __neg__(self) -> Count:
         return self * -1
@@ -187,21 +187,21 @@ class Count:
     def __mod__(self, divisor: Any) -> Count:
         return self.__plus(-_constant(divisor), self.__floordiv__(divisor))
 
-    def __le__(self, other: Any) -> bool:
-        return self.__plus(-1, other).__is_at_most_zero()
+    def __le__(self, operand: Any) -> bool:
+        return self.__plus(-1, operand).__is_at_most_zero()
 
-    def __ge__(self, other: Any) -> bool:
-        return (-self).__plus(1, other).__is_at_most_zero()
+    def __ge__(self, operand: Any) -> bool:
+        return (-self).__plus(1, operand).__is_at_most_zero()
 
-    def __lt__(self, other: Any) -> bool:
-        return not self >= other
+    def __lt__(self, operand: Any) -> bool:
+        return not self >= operand
 
-    def __gt__(self, other: Any) -> bool:
-        return not self <= other
+    def __gt__(self, operand: Any) -> bool:
+        return not self <= operand
 
-    def __eq__(self, other: object) -> bool:
-        is_number = isinstance(other, Count | int | float | Fraction)
-        return is_number and self <= other and self >= other
+    def __eq__(self, operand: object) -> bool:
+        is_number = isinstance(operand, Count | int | float | Fraction)
+        return is_number and self <= operand and self >= operand
 
     def __bool__(self) -> bool:
         return not self == 0

@@ -63,14 +63,14 @@ _PROTOCOL = {"start": "", "on_input": "value", "on_message": "sender, message", 
 
 
 class Declaration:
-    """A class under test, for one question. `declaration.rs` reads its attributes.
+    """A class under test, for one check. `declaration.rs` reads its attributes.
 
     `overrides` replaces what the class declares, and the class in its "properties" the predicates.
     """
 
     def __init__(self, cls: Any, name: str, overrides: dict[str, Any] | None = None) -> None:
         if not isinstance(cls, type) or not issubclass(cls, Rounds | Protocol):
-            raise QuestionError(f"{cls!r} is no subclass of quorate.Rounds or quorate.Protocol")
+            raise QuestionError(f"{cls!r} is not a subclass of quorate.Rounds or quorate.Protocol")
         self.cls: Any = cls
         self.name = name
         self._overrides = overrides or {}

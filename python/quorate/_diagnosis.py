@@ -105,6 +105,7 @@ class _EffectTracer:
         self._last_snapshot = snapshot
 
     def _begin_line(self, frame: FrameType | None) -> None:
+        """Makes the line of a frame the running one, if it is a line of the user."""
         if frame is None or not frame.f_lineno or not self._is_own(frame.f_code.co_filename):
             return
         # A compiled handler gives its first line to the jumps between its statements.

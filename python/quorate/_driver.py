@@ -39,7 +39,7 @@ from ._objects import Record, Unfreezable, attributes_of
 from ._order import Different, Trials
 from ._tasks import COUNTER, INCARNATION, REPEATED, Request, is_pending, unfreezable_variable
 
-#: The number of steps that are kept, to be run once more after the question.
+#: The number of steps that are kept, to be run once more after the check.
 AUDITED_MAX = 200
 
 #: Once that many are kept, one step in so many replaces an older one.
@@ -399,11 +399,11 @@ def growth_error(subject: Declaration, name: str, what: str, count: int) -> Prot
     the package keeps for handlers that wait (`_tasks.py`).
     """
     if name == COUNTER:
-        cause = "On links that repeat, each call has a new number"
+        cause = "On links that duplicate messages, each call has a new number"
         return ProtocolError(f"{cause}, and there are {count:,} so far. Bound the calls.")
     if name == INCARNATION:
-        cause = "A process that makes calls counts its boots"
-        return ProtocolError(f"{cause}, to tell old replies. Give a number with max_restarts=.")
+        cause = "A process that makes calls counts its restarts"
+        return ProtocolError(f"{cause}, to recognise old replies. Limit them with max_restarts=.")
     if name.startswith("("):
         cause = f"The handlers that wait have {count:,} {what} so far."
         return ProtocolError(f"{cause} Bound their number and their variables, or the timeouts.")

@@ -100,7 +100,7 @@ def _check_extends(cls: type, given: type) -> None:
             # Public data may be replaced, but no method.
             is_taken = is_replaced and hasattr(member, "__get__")
         if is_taken:
-            raise Failed(f"{name} belongs to {origin}. Take another name.", None)
+            raise Failed(f"{name} belongs to {origin}. Use another name.", None)
 
     if declared(cls, Role).keys() - declared(given, Role).keys():
         raise Failed("A solution may not add processes with q.role.", None)

@@ -44,7 +44,7 @@ _MODULES = {
     "uuid": _UNIQUE,
     **dict.fromkeys(["os", "posix", "nt", "pathlib", "socket", "subprocess"], _OUTSIDE),
     **dict.fromkeys(["threading", "_thread", "multiprocessing"], _OUTSIDE),
-    "asyncio": "Take q.sleep, q.timeout, q.gather, q.until or q.spawn, whose steps are searched.",
+    "asyncio": "Use q.sleep, q.timeout, q.gather, q.until or q.spawn, whose steps are searched.",
     **dict.fromkeys(["ctypes", "gc", "importlib"], _OUTSIDE),
 }
 _BUILTINS = {

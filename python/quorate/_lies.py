@@ -120,7 +120,7 @@ class MessageType:
         """Refuses a type with too many values. Trying only some of them would be unsound."""
         if count > LIES_MAX:
             message = f"A traitor has more than {LIES_MAX:,} choices for {where}."
-            raise ProtocolError(f"{message} Take a smaller type.{self.or_lies}", self.place)
+            raise ProtocolError(f"{message} Use a smaller type.{self.or_lies}", self.place)
 
     def _product(self, options: list[list[Any]], where: str) -> Iterable[tuple[Any, ...]]:
         """Returns all ways to take one item of each list, after checking that they are not too
@@ -133,7 +133,7 @@ class MessageType:
         """Returns every value of a type, or refuses it. `where` names its place in an error."""
         if depth > 20:
             message = f"A traitor cannot try every value of {where}, whose type contains itself."
-            raise ProtocolError(f"{message} Take a flat type.{self.or_lies}", self.place)
+            raise ProtocolError(f"{message} Use a flat type.{self.or_lies}", self.place)
 
         def inner(part: Any, where: str = where) -> list[Any]:
             return self._all(part, where, depth + 1)
@@ -227,7 +227,7 @@ class MessageType:
         """Refuses a message of a correct process that holds more than a lie of its type would."""
         for part in self.codec.walk(message):
             for name in undeclared_attributes(part):
-                text = f"{type(part).__name__}.{name} is no field, so a traitor's messages lack it."
+                text = f"{type(part).__name__}.{name} is not a field, so lies would lack it."
                 raise ProtocolError(f"{text} Declare it as a field, or as a property.", self.place)
 
     def check_sent(self, message: Any) -> None:

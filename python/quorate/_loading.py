@@ -92,7 +92,7 @@ def load(file: str, name: str | None, prefer_subclass: bool = False) -> type:
         candidates = [cls for cls in candidates if cls not in bases]
 
     if not candidates and "quorate_node" in vars(module):
-        raise FileError(f"{file} is an adapter: take `quorate check --node 'python3 {file}'`")
+        raise FileError(f"{file} is an adapter: run `quorate check --node 'python3 {file}'`")
     if not candidates:
         raise FileError(f"{file} defines no subclass of quorate.Rounds or quorate.Protocol")
     if name is None and len(candidates) == 1:

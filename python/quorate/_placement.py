@@ -211,7 +211,7 @@ def _advice_for_role(role: RoleClass, name: str) -> str:
     """Says how to give a role another value of its attribute `name`."""
     owner = _owner(role.cls, name)
     where = f"a subclass of {owner.__name__}" if _is_shipped(owner) else owner.__name__
-    return f"Set {name} only in {where}, or take another name."
+    return f"Set {name} only in {where}, or use another name."
 
 
 def _check_hidden_constants(subject: Declaration, role: RoleClass) -> None:
@@ -378,6 +378,6 @@ def _check_stray_functions(subject: Declaration, syntax: Syntax) -> None:
         # A class may have been given the function without its name, as by `locals()`.
         is_method = (file, node.name) in used and (file, node.name) not in syntax.methods
         if node.name not in syntax.variables and not is_method:
-            message = f"{node.name} is no method, and nothing uses it."
+            message = f"{node.name} is not a method, and nothing uses it."
             advice = "Indent it like the other methods of its class."
             raise ProtocolError(f"{message} {advice}", (file, node.lineno))

@@ -290,6 +290,7 @@ class Property:
         self._check()
 
     def _requirement_name(self, name: str) -> str:
+        """Returns the name in a verdict, given the part of the method's name after its kind."""
         if self.kind == "is_final":
             return "no-deadlock"
         if self.kind == "reachable":
@@ -402,7 +403,7 @@ class Property:
         after_self = names[1:] if names[:1] == ["self"] else names
         if not names or any(name not in known for name in after_self):
             message = f"{self._method} takes self, or any of these by name: {', '.join(known)}."
-            raise ProtocolError(f"{message} Rename it if it is no predicate.", head(function))
+            raise ProtocolError(f"{message} Rename it if it is not a predicate.", head(function))
         return names
 
     def _check(self) -> None:
@@ -434,7 +435,7 @@ class Property:
         for name in self._watch:
             if name not in subject.inspection.attributes and name not in subject.durable_names:
                 owner = subject.cls.__name__
-                raise ProtocolError(f"{owner}.watch names {name!r}, which is no attribute.")
+                raise ProtocolError(f"{owner}.watch names {name!r}, which is not an attribute.")
 
     def _may_assert(self) -> bool:
         """Returns true if a failed assertion means that it is violated. Other kinds must return."""

@@ -70,7 +70,7 @@ class Constant:
         return process._quorate.read_size("a parameter").constants[id(self)]
 
     def __set__(self, process: Any, value: Any) -> None:
-        process._quorate.refuse("A parameter or a role cannot be changed. Take another name.")
+        process._quorate.refuse("A parameter or a role cannot be changed. Use another name.")
 
     def _refuse(self, *_: Any) -> NoReturn:
         """Refuses a test of the descriptor itself, as in `if Lock.is_fenced`, which is constant."""

@@ -306,6 +306,7 @@ class Tasks:
         return False
 
     def _take_message(self, sender: Any, message: Any) -> bool:
+        """Handles a `Request` or a `Reply`. Returns false for a message of the user."""
         if type(message) is Request:
             self._serve(sender, message)
             return True
@@ -315,6 +316,7 @@ class Tasks:
         return False
 
     def _take_action(self, action: str) -> bool:
+        """Resumes the task that an action names. Returns false if a user's action should run."""
         if not action.startswith(_RESUME):
             # A user's action does not begin again while it waits, so it is taken and does nothing.
             return action in self.waits
@@ -326,6 +328,7 @@ class Tasks:
         return True
 
     def _take_timer(self, timer: Any) -> bool:
+        """Resumes the task that has set a timer. Returns false for a timer of the user."""
         if type(timer) is not str:
             return False
 

@@ -101,7 +101,7 @@ def check_class(cls: Any, problem: str) -> None:
             raise ProtocolError(f"In ThresholdRounds, define {instead} instead of {name}.")
     for name in ("n", "f", "me", "last"):
         if getattr(cls, name) is not getattr(ThresholdRounds, name):
-            raise ProtocolError(f"{cls.__name__}.{name} is given by the engine. Take another name.")
+            raise ProtocolError(f"{cls.__name__}.{name} is provided by Quorate. Use another name.")
 
 
 def alphabet(process: Any, step: int) -> list[Any]:

@@ -35,7 +35,7 @@ class Page:
 
 
 class Verdict:
-    """The answer to a question. It prints as the report, and shows its picture in a notebook.
+    """The result of a check. It prints as the report, and shows its picture in a notebook.
 
     It has no truth value, since `assert q.check(...)` would never fail. Use `proved`, `violated`
     or `outcome`.
@@ -142,7 +142,7 @@ class Verdict:
     def steps(self) -> Page:
         """Returns a page that steps through the run. Raises `LookupError` if there is no run."""
         if self._page is None:
-            raise LookupError("this verdict shows no run: ask quorate.run for one")
+            raise LookupError("this verdict shows no run: call quorate.run to get one")
         return Page(self._page)
 
     def __bool__(self) -> NoReturn:

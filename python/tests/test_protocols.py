@@ -441,7 +441,7 @@ class Note:
     given: InitVar[q.Signed[q.Value]]
     def __post_init__(self, given): self.proof = given
 """
-    assert "Note.proof is no field" in quorate("check", write(note + REPLAY)).stderr
+    assert "Note.proof is not a field" in quorate("check", write(note + REPLAY)).stderr
 
 
 @dataclasses.dataclass(frozen=True)

@@ -205,7 +205,7 @@ CASES = {
         "A traitor would never try it",
     ),
     "forged signature": (in_rounds(start="self.s = q.Signed(0, (0,))  # here"), "cannot be forged"),
-    "given attribute": (in_rounds(start="self.f = 0  # here"), "self.f is given by the engine"),
+    "given attribute": (in_rounds(start="self.f = 0  # here"), "self.f is provided by Quorate"),
     "swallowed refusal": (
         in_rounds(start="try:\n    self.n = 0  # here\nexcept Exception:\n    pass"),
         "self.n is given",

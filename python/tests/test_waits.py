@@ -538,7 +538,7 @@ REFUSED = [
     ("if self.store.get(1): pass", "Write await before it"),
     ("self.x = self.store.get(1)", "never awaited"),
     ("call = self.store.get(1)\nawait call\nawait call", "is kept during this wait"),
-    ("await asyncio.sleep(1)", "Take q.sleep"),
+    ("await asyncio.sleep(1)", "Use q.sleep"),
     ("async with self.store: pass", "async with"),
     ("async for it in self.store: pass", "async for"),
     ("with contextlib.suppress(KeyError): await q.sleep()", "cannot wait"),
