@@ -49,7 +49,8 @@ def check(
     "paxos". Read the result with `.proved` and `.violated`, or print it:
 
     >>> check("flood-set", n=4, f=2, rounds=2).violated
-    ['agreement']
+    ['agreement', 'uniform-agreement']
+
     The keyword arguments are the options of `quorate check`, such as `values=3`, `rounds=2`,
     `inputs="0,1,-"`, `require=["termination"]`, `max_crashes=1`, `max_restarts=1`,
     `max_timeouts=2`, `links="lossy"`, `budget="30s"` and `svg="run.svg"`. For a
