@@ -208,7 +208,7 @@ CASES = {
     "given attribute": (in_rounds(start="self.f = 0  # here"), "self.f is provided by Quorate"),
     "swallowed refusal": (
         in_rounds(start="try:\n    self.n = 0  # here\nexcept Exception:\n    pass"),
-        "self.n is given",
+        "self.n is provided",
     ),
     "constructor": (in_rounds(members="def __init__(self, n): pass  # here"), "no arguments"),
     "generator": (in_rounds(parameter="):  # here", receive="yield"), "would never run"),

@@ -559,7 +559,7 @@ REFUSED = [
     ("await q.sleep()\nraise", "a bare raise outside"),
     ("self.x = KeyError().__cause__", "__cause__ is not supported"),
     ("self.x = locals()", "cannot list its variables"),
-    ("await self.store.put(1, len)", "no data"),
+    ("await self.store.put(1, len)", "not plain data"),
 ]
 
 
