@@ -1,4 +1,8 @@
-"""The result of a question, and how it shows itself in a notebook."""
+"""The result of a check, a sweep or a run, and how it shows itself in a notebook.
+
+The engines hand over a report both as text and as JSON. Every property of a `Verdict` reads the
+JSON, and the text is only shown. A *requirement* is a property that is checked, such as agreement.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +35,7 @@ class Page:
 
 
 class Verdict:
-    """The answer to a question. It prints as the report, and shows its picture in a notebook.
+    """The result of a check. It prints as the report, and shows its picture in a notebook.
 
     It has no truth value, since `assert q.check(...)` would never fail. Use `proved`, `violated`
     or `outcome`.
@@ -47,7 +51,9 @@ class Verdict:
         listing: str | None = None,
         traceback: str | None = None,
     ) -> None:
-        self._text, self._page, self._listing = text, page, listing
+        self._text = text
+        self._page = page
+        self._listing = listing
         latest[:] = [self]
         #: The report, as the object that `--format json` prints.
         self.json: dict[str, Any] = json.loads(data)
@@ -83,6 +89,16 @@ class Verdict:
         return list(self.json.get("bounds", ()))
 
     @property
+    def gaps(self) -> list[dict[str, Any]]:
+        """The items of `bounds` as data.
+
+        Each has a "dimension" such as "max-timeouts", its "limit" (None for a restriction such as
+        "inputs"), whether Quorate has "chosen" it, the proved "requirements" that have it, and its
+        "text".
+        """
+        return list(self.json.get("gaps", ()))
+
+    @property
     def unbounded(self) -> list[str]:
         """What the proof covers without a bound, such as "restarts"."""
         return list(self.json.get("unbounded", ()))
@@ -96,6 +112,15 @@ class Verdict:
     def assumes(self) -> list[str]:
         """The rules of the model that the proof may depend on, and those of `only_if`."""
         return list(self.json.get("assumes", ()))
+
+    @property
+    def assumptions(self) -> list[dict[str, Any]]:
+        """The items of `assumes` as data.
+
+        Each has a "name" such as "no-duplicates", its "text", and whether it is "needed", which
+        means that a counterexample without it is known.
+        """
+        return list(self.json.get("assumptions", ()))
 
     @property
     def only_if(self) -> list[dict[str, str]]:
@@ -130,12 +155,13 @@ class Verdict:
     @property
     def events(self) -> list[dict[str, Any]]:
         """The events of the run that is shown, in order."""
+        # The first and the last line of a trace are no events.
         return [json.loads(line) for line in (self.trace or "").splitlines()[1:-1]]
 
     def steps(self) -> Page:
         """Returns a page that steps through the run. Raises `LookupError` if there is no run."""
         if self._page is None:
-            raise LookupError("this verdict shows no run: ask quorate.run for one")
+            raise LookupError("this verdict shows no run: call quorate.run to get one")
         return Page(self._page)
 
     def __bool__(self) -> NoReturn:
@@ -145,11 +171,13 @@ class Verdict:
         return self._text.rstrip()
 
     def _repr_html_(self) -> str:
+        """Shows the headline, the picture and the steps in a notebook, with the rest folded."""
         headline, _, rest = self._text.partition("\n\n")
         word = self.outcome if headline.startswith(self.outcome) else ""
         details = headline.removeprefix(word)
         colour = _COLOURS.get(self.outcome, "#1a7f37")
         pre = '<pre style="white-space: pre-wrap">'
+
         parts = [f'{pre}<b style="color: {colour}">{word}</b>{html.escape(details)}</pre>']
         if self.traceback:
             parts.append(f"{pre}{html.escape(self.traceback)}</pre>")

@@ -205,10 +205,10 @@ CASES = {
         "A traitor would never try it",
     ),
     "forged signature": (in_rounds(start="self.s = q.Signed(0, (0,))  # here"), "cannot be forged"),
-    "given attribute": (in_rounds(start="self.f = 0  # here"), "self.f is given by the engine"),
+    "given attribute": (in_rounds(start="self.f = 0  # here"), "self.f is provided by Quorate"),
     "swallowed refusal": (
         in_rounds(start="try:\n    self.n = 0  # here\nexcept Exception:\n    pass"),
-        "self.n is given",
+        "self.n is provided",
     ),
     "constructor": (in_rounds(members="def __init__(self, n): pass  # here"), "no arguments"),
     "generator": (in_rounds(parameter="):  # here", receive="yield"), "would never run"),

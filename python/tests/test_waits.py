@@ -538,7 +538,7 @@ REFUSED = [
     ("if self.store.get(1): pass", "Write await before it"),
     ("self.x = self.store.get(1)", "never awaited"),
     ("call = self.store.get(1)\nawait call\nawait call", "is kept during this wait"),
-    ("await asyncio.sleep(1)", "Take q.sleep"),
+    ("await asyncio.sleep(1)", "Use q.sleep"),
     ("async with self.store: pass", "async with"),
     ("async for it in self.store: pass", "async for"),
     ("with contextlib.suppress(KeyError): await q.sleep()", "cannot wait"),
@@ -559,7 +559,7 @@ REFUSED = [
     ("await q.sleep()\nraise", "a bare raise outside"),
     ("self.x = KeyError().__cause__", "__cause__ is not supported"),
     ("self.x = locals()", "cannot list its variables"),
-    ("await self.store.put(1, len)", "no data"),
+    ("await self.store.put(1, len)", "not plain data"),
 ]
 
 
