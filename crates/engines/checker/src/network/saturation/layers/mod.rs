@@ -212,12 +212,17 @@ impl<'q> Prover<'q> {
         has_changed
     }
 
+    /// Returns the generalised question for the current settings.
+    fn question(&self) -> &'q Question<'q> {
+        let [exact, widened] = self.questions;
+        let [immediate, queued] = if self.widening == Widening::Volatile { widened } else { exact };
+        if self.queues_self_messages { queued } else { immediate }
+    }
+
     /// Makes one search with the current settings. It is `Outdated` if a finer one has to follow.
     fn search(&mut self) -> Result<SearchFindings> {
-        let is_widened = self.widening == Widening::Volatile;
         let blueprint = Blueprint {
-            question: &self.questions[usize::from(is_widened)]
-                [usize::from(self.queues_self_messages)],
+            question: self.question(),
             served: self.served,
             parts: self.parts.clone(),
             entries: self.options.entries,
