@@ -131,6 +131,8 @@ pub(super) struct System<'q> {
     local_ballots: Vec<Ballots>,
     /// The ballots of the first items. It is extended on demand.
     item_ballots: Vec<Ballots>,
+    /// How many of those items have been searched for a hidden ballot.
+    checked_items: usize,
     /// For a datum and the id of a renumbering, the id of the result. This map and the next keep
     /// their order, because a certificate tells from them how each state was made.
     pub(super) renumbered: IndexMap<(Datum, u32), u32, FxBuildHasher>,
@@ -159,6 +161,7 @@ impl<'q> System<'q> {
             exceeds_retries: false,
             local_ballots: Vec::new(),
             item_ballots: Vec::new(),
+            checked_items: 0,
             renumbered: IndexMap::default(),
             transitions: IndexMap::default(),
             draws: FxHashMap::default(),
@@ -542,14 +545,15 @@ impl<'q> System<'q> {
         let label = self.graph.items.intern_label(added);
 
         let first_new_local = self.locals.len();
-        let first_new_item = self.item_ballots.len();
         let next = self.intern(Local { node, inputs, is_new: false, ..local });
         let ballots = self.ballots_after(label, next);
         let highest = ballots.last().copied().unwrap_or(0);
         let transition = Transition { next, label, footprint, highest, steps, state };
 
+        // An item may have got its ballots outside any transition, so each is checked by its id.
+        let first_unchecked = std::mem::replace(&mut self.checked_items, self.item_ballots.len());
         let step = transition.first_step();
-        if self.hides_ballot(first_new_local, first_new_item) {
+        if self.hides_ballot(first_new_local, first_unchecked) {
             return Err(self.obstacle(Reason::HidesBallot, id, message, step).into());
         }
         if self.invents_ballot(id, received, &ballots, footprint) {
