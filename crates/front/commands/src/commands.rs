@@ -22,9 +22,9 @@ use crate::trace_files::{check_files, read_trace, unfit};
 pub(crate) struct AskArgs {
     #[command(flatten)]
     pub(crate) question: QuestionArgs,
-    /// Check a library instead of a protocol: the command that starts its adapter
+    /// Check a library: the command of its adapter
     ///
-    /// docs/implementers.md shows how to write an adapter.
+    /// It takes the place of the protocol. docs/implementers.md shows how to write an adapter.
     #[arg(long, value_name = "COMMAND", help_heading = "Question", value_parser = adapter)]
     node: Option<Adapter>,
     #[command(flatten)]

@@ -117,9 +117,9 @@ macro_rules! sections {
 sections! {
     /// The size of the group.
     group: Size {
-        /// Number of processes [default: the fewest that tolerate f faults]
+        /// Number of processes [default: the fewest for f]
         n: Option<u16> = "N",
-        /// Number of processes that may fail [default: the most that n tolerates]
+        /// How many may fail [default: the most for n]
         f: Option<u16> = "F",
     }
 
@@ -129,7 +129,7 @@ sections! {
         ///
         /// `quorate list` prints the names of the protocols.
         protocol: Option<String> = "PROTOCOL|FILE",
-        /// Number of different input values, or their names [default: 2]
+        /// How many input values, or their names [default: 2]
         values: Option<Values> = "K|NAME,...",
         /// Set a parameter of the protocol
         ///
@@ -143,7 +143,7 @@ sections! {
         commander: Option<Process> = "P",
         /// Use the variant of the protocol that signs its messages
         signed: bool = "",
-        /// Number of rounds, ballots or terms [default: the protocol's own]
+        /// Rounds, ballots or terms [default: the protocol's]
         ///
         /// With any, a check proves safety for every number of them, or names the handler that
         /// prevents the proof. The protocol must keep them in the types `Ballot` or `Epoch`.
@@ -152,7 +152,7 @@ sections! {
         ///
         /// For generals, give only the commander's order. On a network, - means no proposal.
         inputs: Vec<String> = "V,V,...",
-        /// Requirements (properties) to check [default: all that the protocol promises]
+        /// Requirements to check [default: all promised]
         ///
         /// To ask whether something can happen, require that it never does: 'never rule 3', or
         /// 'never accepted has 0 then accepted has 1'. A part is `rule ID`, `FIELD = DATA`,
@@ -166,14 +166,17 @@ sections! {
 
     /// What may fail. Every field binds every engine.
     model: Model {
-        /// How faulty processes behave [default: what the protocol is designed for]
+        /// How processes fail
+        ///
+        /// The default is what the protocol is designed for.
         faults: Option<Faults> = "KIND",
-        /// How long messages can take [default: what the protocol is designed for]
+        /// How long messages take
         ///
         /// If synchronous, delays have a known bound. If asynchronous, they have none. With partial
-        /// synchrony, the bound holds only from some unknown time on, which is called GST.
+        /// synchrony, the bound holds only from some unknown time on, which is called GST. The
+        /// default is what the protocol is designed for.
         timing: Option<Timing> = "KIND",
-        /// Whether the network can lose messages
+        /// Whether messages can be lost
         ///
         /// Strong links deliver every message. Reliable links may lose a message if an endpoint
         /// crashes. Lossy (fair-loss) links lose and duplicate messages, but deliver one that is
@@ -210,8 +213,9 @@ sections! {
     /// The bounds of a check. If one is given, the others take their defaults, and the verdict
     /// states them all. If none is, the question is about every run.
     bounds: Bounds {
-        /// Largest number of timeouts in a run, before the network becomes timely (GST)
+        /// Largest number of timeouts in a run
         ///
+        /// With partial synchrony, only those count that fire before the network is timely (GST).
         /// The default is 2 if crashes or restarts are bounded, and else the protocol's own. It is
         /// raised while the search stays small. With any, the rounds default to at most 2.
         max_timeouts: Option<Max<u8>> = "K|any",

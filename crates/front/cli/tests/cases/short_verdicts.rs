@@ -95,7 +95,8 @@ fn keeps_its_limits(line: &str) {
 }
 
 fn two_phase_commit_says_that_it_can_block() {
-    for line in ["check 2pc", "check 2pc --all-sizes", "sweep 2pc --runs 10"] {
+    let check = size("check 2pc --max-timeouts 0", "check 2pc");
+    for line in [check, "check 2pc --all-sizes", "sweep 2pc --runs 10"] {
         let output = quorate(line);
         assert_short(line, &output);
         assert!(output.out.contains("can block if a process crashes"), "{line}: {output:#?}");
