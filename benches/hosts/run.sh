@@ -56,7 +56,7 @@ ip -n "$name-0" link set port4 down
 wait
 grep -h 'cannot be reached' out1
 ip -n "$name-0" link set port4 up
-start --resume kept
+start --checkpoint kept
 wait
 same
 echo "resumed after a cut: the same counts and verdict"

@@ -36,7 +36,7 @@ pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
 /// If the question is invalid.
 pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
     let answer = || {
-        let (asked, note) = with_example(Experiment::new(catalogue, &question.resuming())?)?;
+        let (asked, note) = with_example(Experiment::new(catalogue, question)?)?;
         let mut ledger = gather(&asked)?;
         if let Some(first) = ledger.evidence.first_mut() {
             first.notes.extend(note);

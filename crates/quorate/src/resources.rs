@@ -32,7 +32,7 @@ pub struct Resources {
 pub(crate) struct Sharing {
     /// The file to which an unfinished search is saved.
     pub(crate) checkpoint: Option<PathBuf>,
-    /// The file from which the search is continued.
+    /// That file, if an earlier search has written it. The search then continues from it.
     pub(crate) resume: Option<PathBuf>,
     /// The file with the addresses of all machines.
     pub(crate) hosts: Option<PathBuf>,
@@ -53,6 +53,24 @@ fn resident_bytes() -> u64 {
     memory_stats::memory_stats().map_or(0, |stats| stats.physical_mem as u64)
 }
 
+/// Returns the checkpoint if an earlier search has written it.
+fn existing_checkpoint(files: &Files) -> Option<PathBuf> {
+    let path = files.checkpoint.clone()?;
+    let Some(hosts) = &files.hosts else { return path.exists().then_some(path) };
+
+    // Host K writes FILE.K, and does not know its number before it has connected. A list of hosts
+    // that cannot be read is reported when the hosts connect.
+    let most_hosts = std::fs::read_to_string(hosts).ok()?.lines().count();
+    for host in 1..=most_hosts {
+        let mut name = path.clone().into_os_string();
+        name.push(format!(".{host}"));
+        if PathBuf::from(name).exists() {
+            return Some(path);
+        }
+    }
+    None
+}
+
 impl Resources {
     /// Begins to measure the time and the memory against a budget.
     pub fn start(budget: &Budget) -> Self {
@@ -69,14 +87,17 @@ impl Resources {
 
     /// Returns these resources with the checkpoint and the hosts that `files` names.
     pub(crate) fn shared_through(self, files: &Files) -> Self {
+        if files.checkpoint.is_none() && files.hosts.is_none() {
+            return self;
+        }
+
+        // Whether to resume is decided once, before any work, because the search creates the file.
         let sharing = Sharing {
             checkpoint: files.checkpoint.clone(),
-            resume: files.resume.clone(),
+            resume: existing_checkpoint(files),
             hosts: files.hosts.clone(),
         };
-        let is_shared =
-            sharing.checkpoint.is_some() || sharing.resume.is_some() || sharing.hosts.is_some();
-        Self { sharing: is_shared.then(|| Arc::new(sharing)), ..self }
+        Self { sharing: Some(Arc::new(sharing)), ..self }
     }
 
     /// Returns the resources of a derived question, whose budget counts from the same instant.

@@ -98,10 +98,7 @@ const GUESSES: &[(&str, Meaning)] = &[
     ("--lossy-disks", Same("--allow lossy-disks")),
     ("--adversarial-coins", Same("--allow adversarial-coins")),
     ("--untimed", Same("--allow untimed")),
-    (
-        "--resume --continue",
-        Advice("Use --checkpoint FILE alone: if the file exists, the search continues from it."),
-    ),
+    ("--resume --continue", Same("--checkpoint")),
     (
         "--nodes --processes --procs --replicas --servers --generals --acceptors --size --n -N",
         Same("-n"),

@@ -46,7 +46,6 @@ impl Experiment {
         }
         // These files are resources, which the new experiment inherits.
         question.files.checkpoint = None;
-        question.files.resume = None;
         question.files.hosts = None;
 
         Self::resolve(Arc::clone(&self.declared), question, Some(self))

@@ -83,19 +83,17 @@ pub struct Question {
     pub node: Option<String>,
 }
 
-/// Declares the parts of a question, and a [`Key`] for each of their fields. A field after
-/// `derived` has no key, so no user can set it.
+/// Declares the parts of a question, and a [`Key`] for each of their fields.
 macro_rules! sections {
     ($($(#[$about:meta])+ $part:ident: $name:ident {
         $($(#[doc = $help:literal])+ $field:ident: $kind:ty = $placeholder:literal,)+
-    } $(derived { $(#[$derived_about:meta])+ $derived:ident: $derived_kind:ty, })?)+) => {
+    })+) => {
         $(
             $(#[$about])+
             #[derive(Clone, PartialEq, Eq, Debug, Default)]
             #[allow(rustdoc::broken_intra_doc_links)]
             pub struct $name {
                 $($(#[doc = $help])+ pub $field: $kind,)+
-                $($(#[$derived_about])+ pub $derived: $derived_kind,)?
             }
         )+
 
@@ -336,9 +334,6 @@ sections! {
         results: Option<PathBuf> = "FILE",
         /// Merge the saved statistics of several shards, without executing runs
         merge: Vec<PathBuf> = "FILE",
-    } derived {
-        /// The checkpoint, if it existed when the question was asked. The search continues from it.
-        resume: Option<PathBuf>,
     }
 
     /// What changes only how the answer is shown.
@@ -472,15 +467,6 @@ impl Question {
         }
     }
 
-    /// Returns the question that continues from its checkpoint, if that exists.
-    ///
-    /// This is decided once, before any work, because the search itself creates the file.
-    pub(crate) fn resuming(&self) -> Self {
-        let mut question = self.clone();
-        question.files.resume = self.files.existing_checkpoint();
-        question
-    }
-
     /// Returns true if the question asks for a proof for all sizes, or for the weakest bound.
     pub fn is_about_all_sizes(&self) -> bool {
         self.search.all_sizes || self.search.weakest_bound
@@ -509,26 +495,5 @@ impl Budget {
     /// Returns the memory that a search may take, in bytes.
     pub fn memory_bytes(&self) -> u64 {
         self.memory.map_or(4 << 30, |bytes| bytes.0)
-    }
-}
-
-impl Files {
-    /// Returns the checkpoint if an earlier search has written it.
-    fn existing_checkpoint(&self) -> Option<PathBuf> {
-        let path = self.checkpoint.clone()?;
-        let exists = match &self.hosts {
-            None => path.exists(),
-            // Host K writes FILE.K, and does not know its number before it has connected. A list of
-            // hosts that cannot be read is reported when the hosts connect.
-            Some(hosts) => {
-                let most_hosts = std::fs::read_to_string(hosts).ok()?.lines().count();
-                (1..=most_hosts).any(|host| {
-                    let mut name = path.clone().into_os_string();
-                    name.push(format!(".{host}"));
-                    PathBuf::from(name).exists()
-                })
-            }
-        };
-        exists.then_some(path)
     }
 }
