@@ -112,6 +112,8 @@ fn option(key: &'static Key) -> Arg {
         "protect" => arg.value_parser(ShellCompletionParser::codes()),
         "inputs" => arg.allow_hyphen_values(true),
         "merge" => arg.num_args(1..),
+        // The former `--resume` is read as this option, and usually stands beside it.
+        "checkpoint" => arg.value_hint(clap::ValueHint::FilePath).overrides_with(key.name),
         _ if key.section == Section::Files => arg.value_hint(clap::ValueHint::FilePath),
         _ if (key.choices)().is_empty() => arg,
         _ => arg.value_parser(ShellCompletionParser(key.choices)),
