@@ -18,8 +18,7 @@ use crate::{is_of_library, plot};
 /// # Errors
 /// If a file cannot be written or is named twice, or a name of a process is invalid.
 pub fn check_files(question: &Question, output: &OutputArgs) -> Result<(), Failure> {
-    let Files { checkpoint, resume: _, hosts, certificate, smtlib, plot, results, merge } =
-        &question.files;
+    let Files { checkpoint, hosts, certificate, smtlib, plot, results, merge } = &question.files;
     let scenario = question.origin.iter().map(|origin| Path::new(&origin.name));
     let read = hosts.iter().chain(merge);
     let mut taken: Vec<&Path> = read.map(PathBuf::as_path).chain(scenario).collect();
