@@ -292,6 +292,17 @@ pub enum Stop {
 impl Stop {
     pub(crate) const TIME: Self = Self::Engine(StopReason::Time);
     pub(crate) const HALT: Self = Self::Engine(StopReason::Halt);
+
+    /// Says why the work has ended, without the option of the command line that would help.
+    pub fn without_advice(self) -> &'static str {
+        match self {
+            Self::Engine(StopReason::Time) => "the time was up",
+            Self::Engine(StopReason::Halt) => "it was interrupted",
+            Self::Engine(StopReason::Memory | StopReason::Disk(_)) => "the memory was full",
+            Self::Engine(StopReason::HostLost) => "another host has ended",
+            _ => "there are too many states",
+        }
+    }
 }
 
 impl std::fmt::Display for Stop {

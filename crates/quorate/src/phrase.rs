@@ -3,13 +3,10 @@
 
 use std::fmt::Display;
 
-use quorate_checker::StopReason;
 use quorate_checker::network::{Obstacle, Reason};
 use quorate_kernel::{Assumption, substitute_names};
 use quorate_simulator::semantics::Names;
 use quorate_trace::text::{grouped, hanging, wrapped};
-
-use crate::evidence::Stop;
 
 /// Returns a number with its noun, which is given in the singular: `1 crash`, `2,000 crashes`.
 pub(crate) fn count(number: impl Into<u128>, noun: &str) -> String {
@@ -60,19 +57,6 @@ pub(crate) fn assumed(assumption: Assumption) -> &'static str {
         Assumption::NoRestarts => "no process restarts",
         Assumption::NoPauses => "no process pauses",
         Assumption::NoRepeatedRequests => "an unfinished request is not made again",
-    }
-}
-
-impl Stop {
-    /// Says why the work has ended, without the option of the command line that would help.
-    pub fn without_advice(self) -> &'static str {
-        match self {
-            Self::Engine(StopReason::Time) => "the time was up",
-            Self::Engine(StopReason::Halt) => "it was interrupted",
-            Self::Engine(StopReason::Memory | StopReason::Disk(_)) => "the memory was full",
-            Self::Engine(StopReason::HostLost) => "another host has ended",
-            _ => "there are too many states",
-        }
     }
 }
 

@@ -323,7 +323,8 @@ impl NetworkRunner<'_> {
             notes.push(Note::BlockedTimers);
         }
 
-        // A user's protocol that never reaches the given round has probably not declared its rounds.
+        // A user's protocol that never reaches the given round has probably not declared its
+        // rounds.
         let has_idle_bound = options.scope.rounds.is_some()
             && !found.cut_off.rounds
             && !experiment.scope.limits.names_endless_runs();

@@ -2,8 +2,8 @@
 //!
 //! It does if the simulator's run violates the requirement, lies in the asked scope or in a
 //! variation that the question allows, and passes the validator of traces, which shares no code
-//! with the engines. The plan gives no engine a wider scope than that, so a failure here is a bug in
-//! Quorate, unless a script or the times of requests explain it.
+//! with the engines. The plan gives no engine a wider scope than that, so a failure here is a bug
+//! in Quorate, unless a script or the times of requests explain it.
 
 use quorate_kernel::Timing;
 use quorate_simulator::ScheduledRequest;

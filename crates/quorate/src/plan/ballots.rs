@@ -135,7 +135,8 @@ fn is_worth_trying(asked: &Experiment, last: &Proved, work_left: Work) -> bool {
     entries(asked) > entries(&last.experiment) || work_left >= last.work.times(LEAST_GROWTH_OF_LOGS)
 }
 
-/// Accepts the evidence of a search that has met an obstacle or was not finished, with a note on it.
+/// Accepts the evidence of a search that has met an obstacle or was not finished, with a note on
+/// it.
 fn end_without_result(
     scheduler: &mut Scheduler,
     asked: &Experiment,

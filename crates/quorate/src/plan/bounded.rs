@@ -1,10 +1,10 @@
 //! The stages for a question that gives bounds.
 //!
 //! Two engines can search every run within bounds. The breadth-first search decides any
-//! requirement, and finds shortest counterexamples. The saturated search decides only the *monotone*
-//! ones, which stay violated once they are. It has the runs of links that lose, duplicate and
-//! reorder, so on better links it may have violations that are not real. Either engine can be far
-//! faster than the other, so they take turns.
+//! requirement, and finds shortest counterexamples. The saturated search decides only the
+//! *monotone* ones, which stay violated once they are. It has the runs of links that lose,
+//! duplicate and reorder, so on better links it may have violations that are not real. Either
+//! engine can be far faster than the other, so they take turns.
 
 use quorate_kernel::Links;
 use quorate_kernel::any::is_no_panic;
@@ -60,7 +60,8 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
         finite::on_any_links(scheduler, &safety, Search::FINITE, USUAL)?;
     }
 
-    // 3. Invariants hold trivially in a protocol that gets stuck, so a clean one is tested for that.
+    // 3. Invariants hold trivially in a protocol that gets stuck, so a clean one is tested for
+    //    that.
     follow_up::deadlock(scheduler, asked)?;
     Ok(Some(searches.breadth_first))
 }
@@ -206,7 +207,8 @@ impl Searches {
     /// Gives the saturated search a turn of so many `seconds` of work, or an unlimited one. Returns
     /// true if it has failed only for lack of work.
     fn saturate(&self, scheduler: &mut Scheduler, mut seconds: Option<f64>) -> Result<bool> {
-        // If the breadth-first search may be the only one that can answer, it keeps half of a budget.
+        // If the breadth-first search may be the only one that can answer, it keeps half of a
+        // budget.
         let may_fail = !self.has_worst_links() && !self.bounded.scope.limits.names_endless_runs();
         if may_fail && let Some(time) = self.bounded.resources.time {
             seconds = seconds.map(|seconds| seconds.min(time.as_secs_f64() / 2.0));

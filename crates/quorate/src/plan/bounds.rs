@@ -1,7 +1,7 @@
 //! The bounds that the plan chooses where a question gives none.
 //!
-//! Each function returns an experiment whose scope lies within the asked one, and keeps whatever the
-//! question names. What a search of it leaves out becomes a gap, which the verdict states.
+//! Each function returns an experiment whose scope lies within the asked one, and keeps whatever
+//! the question names. What a search of it leaves out becomes a gap, which the verdict states.
 
 use quorate_kernel::{Faults, Inputs, ProofBounds, Timing};
 
@@ -187,7 +187,8 @@ pub(super) fn inputs_of_proposers(
 }
 
 /// Returns the variations of the question in which one parameter has another of its declared
-/// values, each within small bounds. They are made on demand, since only the first few are searched.
+/// values, each within small bounds. They are made on demand, since only the first few are
+/// searched.
 pub(super) fn with_one_parameter_changed(asked: &Experiment) -> impl Iterator<Item = Experiment> {
     let mut questions = Vec::new();
     for (key, values) in asked.descriptor.ranges {

@@ -93,7 +93,8 @@ impl Proof {
         evidence.covered.as_ref().is_some_and(|coverage| coverage.exceeds(&self.coverage))
     }
 
-    /// Returns false if a limit has ended no run of the proof, so that a higher one changes nothing.
+    /// Returns false if a limit has ended no run of the proof, so that a higher one changes
+    /// nothing.
     fn is_limited_by(&self, limit: Limit) -> bool {
         match limit {
             Limit::Timeouts => self.result.cut_off.timers,
@@ -414,7 +415,8 @@ impl Deepening<'_> {
             return false;
         }
 
-        // A wider search may have a false alarm, and must not replace the proof of that requirement.
+        // A wider search may have a false alarm, and must not replace the proof of that
+        // requirement.
         let judged = NetworkRunner::new(&found.experiment)
             .map_or(0, |runner| runner.mask(|required| !is_no_panic(required.name)));
         let proved = result.holding & result.tested & judged;

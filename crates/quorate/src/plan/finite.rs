@@ -2,8 +2,8 @@
 //!
 //! Such a search ends only if it has finitely many states. On links that keep the order or do not
 //! duplicate, retransmitted messages pile up, so it has not. On links that lose, duplicate and
-//! reorder, the messages in flight are a set, which is finite. Those *weaker links* have all runs of
-//! the better ones, so a proof carries over, but a counterexample does not.
+//! reorder, the messages in flight are a set, which is finite. Those *weaker links* have all runs
+//! of the better ones, so a proof carries over, but a counterexample does not.
 
 use quorate_kernel::{Faults, Links};
 

@@ -4,8 +4,8 @@
 //! known so far, and gives jobs to the [`Scheduler`]. A wrong plan can waste time or miss a proof,
 //! but cannot give a wrong verdict, because the judge checks all evidence against the question.
 //!
-//! No stage asks who wrote the protocol, and none looks at the clock to choose a job. Running out of
-//! time can only cut the plan short, and the verdict then says so.
+//! No stage asks who wrote the protocol, and none looks at the clock to choose a job. Running out
+//! of time can only cut the plan short, and the verdict then says so.
 
 mod assumptions;
 mod ballots;

@@ -1,8 +1,8 @@
 //! The stages for a question about every run on a network, which no single engine can answer.
 //!
 //! Cheap searches for bugs come first, since most protocols that are checked have one. The proof
-//! within bounds follows, and the guided searches then look beyond its bounds. Each stage is skipped
-//! once there is a counterexample, or a proof for every run.
+//! within bounds follows, and the guided searches then look beyond its bounds. Each stage is
+//! skipped once there is a counterexample, or a proof for every run.
 //!
 //! The *narrow* experiment is the question within the small bounds that its protocol declares. Its
 //! breadth-first search finds shortest counterexamples, and is a proof if no bound cuts off a run.
@@ -230,7 +230,8 @@ fn may_cover_every_run(ledger: &Ledger) -> bool {
     found.is_some_and(|found| !found.cut_off.any()) && !ledger.asked.has_restarts()
 }
 
-/// Searches the narrow experiment, and then with more faults or with GST if its result calls for it.
+/// Searches the narrow experiment, and then with more faults or with GST if its result calls for
+/// it.
 fn search_narrow(
     scheduler: &mut Scheduler,
     narrow: &Experiment,

@@ -315,8 +315,8 @@ sections! {
     files: Files {
         /// Save an unfinished search to this file; if it exists, continue from it
         ///
-        /// The search is also saved after Ctrl-C. Only the breadth-first search of a network is saved,
-        /// so give bounds for a check that may take hours. The verdict stays the same.
+        /// The search is also saved after Ctrl-C. Only the breadth-first search of a network is
+        /// saved, so give bounds for a check that may take hours. The verdict stays the same.
         checkpoint: Option<PathBuf> = "FILE",
         /// Distribute the search over several machines: a file with one ADDRESS:PORT per line
         ///

@@ -35,7 +35,7 @@ const CHOICES: [&[&str]; 14] = [
     &["requests-first = true"],
     &["queue-self-messages = true"],
     &["max-flips = 1"],
-    &["traitor = 'p0'", "inputs = [0, 1, 1]", "values = 3"],
+    &["traitor = ['p0']", "inputs = [0, 1, 1]", "values = 3"],
 ];
 
 fn try_experiment(keys: &str) -> Option<Experiment> {
