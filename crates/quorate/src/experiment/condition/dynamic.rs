@@ -1,7 +1,13 @@
 //! Compares an operand with an attribute of a Python protocol, which has no declared type.
 //!
-//! The operand has one meaning, whatever the attribute holds, and equality is Python's `==`: a
-//! process, a value and a truth value are equal to their number.
+//! The *operand* is the right side of a test such as `role = Leader`, and is given as a
+//! [`Literal`]. The *content* is what the attribute holds now, as a [`Term`]. The operand has one
+//! meaning, whatever the content is, and equality is Python's `==`: a process, a value and a truth
+//! value are equal to their number.
+//!
+//! A wrong "no" would prove that something never happens although it does. So wherever the term
+//! does not determine Python's answer, or the user may have meant something else, the result is
+//! [`Match::Unclear`], which prevents a proof.
 
 use std::cmp::Ordering;
 
@@ -26,36 +32,47 @@ impl From<bool> for Match {
     }
 }
 
+/// Returns the conjunction of the results.
 fn all(results: impl Iterator<Item = Match>) -> Match {
     results.min().unwrap_or(Match::Yes)
 }
 
-/// Returns whether each of `left` equals one of `right`, and each of `right` one of `left`.
-fn same_members<L, R>(left: &[L], right: &[R], equal: impl Fn(&L, &R) -> Match) -> Match {
-    let in_right = left.iter().map(|l| right.iter().map(|r| equal(l, r)).max());
-    let in_left = right.iter().map(|r| left.iter().map(|l| equal(l, r)).max());
-    all(in_right.chain(in_left).map(|best| best.unwrap_or(Match::No)))
+/// Returns the disjunction of the results.
+fn any(results: impl Iterator<Item = Match>) -> Match {
+    results.max().unwrap_or(Match::No)
+}
+
+/// Returns whether each item equals some member, and each member some item.
+fn same_members<I, M>(items: &[I], members: &[M], equal: impl Fn(&I, &M) -> Match) -> Match {
+    let has_member = |item| any(members.iter().map(|member| equal(item, member)));
+    let has_item = |member| any(items.iter().map(|item| equal(item, member)));
+    all(items.iter().map(has_member)).min(all(members.iter().map(has_item)))
 }
 
 /// Refuses an operand that is an expression and no literal, since it would silently never match.
 pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String> {
     const CONVERSIONS: [&str; 9] =
         ["Some", "Process", "Value", "bool", "int", "float", "str", "list", "tuple"];
-    let (source, all) = (literal.source, |items: Vec<&Literal>| {
-        items.into_iter().try_for_each(|item| check(item, words))
-    });
+    let source = literal.source;
     let is_words = source.starts_with(char::is_alphabetic)
         && source.chars().all(|letter| letter.is_alphanumeric() || " _-.".contains(letter));
+
     match &literal.syntax {
         Syntax::Quoted(_) => Ok(()),
         Syntax::Bare if is_words || source == "-" => Ok(()),
         Syntax::Bare if number(source).is_some() || words.named_value(source).is_some() => Ok(()),
         Syntax::Tuple(items) | Syntax::List(items) | Syntax::Set(items) => {
-            all(items.iter().collect())
+            items.iter().try_for_each(|item| check(item, words))
         }
-        Syntax::Map(entries) => all(entries.iter().flat_map(|(key, value)| [key, value]).collect()),
+        Syntax::Map(entries) => {
+            for (key, value) in entries {
+                check(key, words)?;
+                check(value, words)?;
+            }
+            Ok(())
+        }
         Syntax::Call(name, fields) if !CONVERSIONS.contains(name) && !name.contains('.') => {
-            all(fields.iter().map(|(_, field)| field).collect())
+            fields.iter().try_for_each(|(_, field)| check(field, words))
         }
         Syntax::Bare | Syntax::Call(..) => Err(format!(
             "{source} is no plain number, word or class. Write the data itself, and a text in \
@@ -64,7 +81,8 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
     }
 }
 
-/// Returns whether `content` is what `literal` stands for.
+/// Returns whether `content` is what `literal` stands for. `.min(Match::Unclear)` turns a "yes"
+/// into "unclear", and `.max(Match::Unclear)` does so with a "no".
 pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
     let equal = |literal: &Literal, content: &Term| equals(literal, content, words);
     match (&literal.syntax, content) {
@@ -76,15 +94,18 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
             (words.named_value(name) == Some(*value)).into()
         }
         (Syntax::Quoted(_), _) => Match::No,
+
         (Syntax::Tuple(items), Term::Tuple(terms)) | (Syntax::List(items), Term::List(terms)) => {
             let pairs = items.iter().zip(terms).map(|(item, term)| equal(item, term));
             all(pairs).min((items.len() == terms.len()).into())
         }
         (Syntax::Set(items), Term::Set(members)) => same_members(items, members, equal),
+        // `{}` is read as a set, and also stands for the empty dictionary.
         (Syntax::Set(items), Term::Map(entries)) => (items.is_empty() && entries.is_empty()).into(),
         (Syntax::Map(items), Term::Map(entries)) => same_members(items, entries, |item, entry| {
             equal(&item.0, &entry.0).min(equal(&item.1, &entry.1))
         }),
+
         (Syntax::Call("set" | "frozenset", given), _) => match (&given[..], content) {
             ([], Term::Set(members)) => members.is_empty().into(),
             ([(_, inner)], Term::Set(members)) => match &inner.syntax {
@@ -94,7 +115,8 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
             _ => Match::No,
         },
         (Syntax::Call(name, given), Term::Node(node)) if *name == node.name => {
-            let (names, terms): (Vec<_>, Vec<_>) = node.fields.iter().map(|(n, t)| (*n, t)).unzip();
+            let (names, terms): (Vec<_>, Vec<_>) =
+                node.fields.iter().map(|(name, term)| (*name, term)).unzip();
             let Some(given) = in_field_order(given, &names) else { return Match::Unclear };
             let result = all(given.into_iter().zip(terms).map(|(field, term)| equal(field, term)));
             // Two fractions or two deques can be equal although their parts differ.
@@ -106,6 +128,7 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
             let pairs = given.iter().zip(terms).map(|((_, field), term)| equal(field, term));
             all(pairs).min(Match::Unclear)
         }
+
         // In Python `(1)` is the element itself, but its author may have meant `(1,)`.
         (Syntax::Tuple(items), _) if items.len() == 1 && !literal.source.ends_with(",)") => {
             equal(&items[0], content).min(Match::Unclear)
@@ -133,6 +156,8 @@ pub(super) fn enum_of(members: &[&'static str]) -> (&'static str, Vec<&'static s
     (classes.first().copied().unwrap_or_default(), names)
 }
 
+/// Returns whether `content` is what a word without quotes stands for: a value, `None`, a member of
+/// an `Enum`, a class, a text or a number.
 fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
     let value = words.named_value(word);
     match content {
@@ -146,23 +171,23 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
         // `Role.LEADER` may be a member of an `IntEnum`, which is equal to its number.
         Term::Int(_) if word.contains('.') && number(word).is_none() => Match::Unclear,
         Term::Node(Node { name, members: members @ [_, ..], .. }) => {
-            let (class, names) = enum_of(members);
-            let (given, member) = word.rsplit_once('.').unwrap_or((class, word));
-            // Another class may be an alias, or an `IntEnum` whose member has the same number.
-            let member =
-                find_variant(member, &names).filter(|_| given.rsplit('.').next() == Some(class));
-            member.map_or(Match::Unclear, |index| (names[index] == *name).into())
+            member_equals(word, name, members)
         }
         Term::Node(Node { name: "Fraction" | "int", .. }) if number(word).is_some() => {
             Match::Unclear
         }
         Term::Node(node) => (node.name == word).into(),
         // Python has no literal p1 or true, so their author may have meant the text.
-        Term::Text(text) if **text == *word => match number(word) {
-            _ if read_id(word).is_ok() || matches!(word, "true" | "false") => Match::Unclear,
-            Some(_) if word != "inf" => Match::No,
-            _ => Match::Yes,
-        },
+        Term::Text(text) if **text == *word => {
+            if read_id(word).is_ok() || matches!(word, "true" | "false") {
+                Match::Unclear
+            } else if number(word).is_some() && word != "inf" {
+                // The number 1 is not the text "1".
+                Match::No
+            } else {
+                Match::Yes
+            }
+        }
         _ => {
             let operand = number(word).or(value.map(Term::Value));
             (operand.and_then(|operand| compare(content, &operand)) == Some(Ordering::Equal)).into()
@@ -170,14 +195,35 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
     }
 }
 
+/// Returns whether `word`, such as `LEADER` or `Role.LEADER`, names the member `held` of an `Enum`.
+fn member_equals(word: &str, held: &str, members: &[&'static str]) -> Match {
+    let (class, names) = enum_of(members);
+    let (given_class, member) = word.rsplit_once('.').unwrap_or((class, word));
+    // Another class may be an alias, or an `IntEnum` whose member has the same number.
+    if given_class.rsplit('.').next() != Some(class) {
+        return Match::Unclear;
+    }
+    find_variant(member, &names).map_or(Match::Unclear, |index| (names[index] == held).into())
+}
+
 /// Reads an integer, a float, a truth value or a process.
 pub(super) fn number(word: &str) -> Option<Term> {
+    if let Ok(integer) = word.parse() {
+        return Some(Term::Int(integer));
+    }
+    if let Some(truth) = read_bool(word) {
+        return Some(Term::Int(truth.into()));
+    }
+    if let Ok(id) = read_id(word) {
+        return Some(Term::Int(id.into()));
+    }
+
+    // Rust also reads words such as `nan` and `Infinity` as floats. Here they are names.
     let has_digit = word.contains(|letter: char| letter.is_ascii_digit());
-    let float = word.parse::<f64>().ok().filter(|_| has_digit || matches!(word, "inf" | "-inf"));
-    let integer = (word.parse().ok())
-        .or_else(|| read_bool(word).map(i128::from))
-        .or_else(|| read_id(word).ok().map(i128::from));
-    integer.map(Term::Int).or(float.map(|float| Term::Float(float.to_bits())))
+    if !has_digit && !matches!(word, "inf" | "-inf") {
+        return None;
+    }
+    word.parse::<f64>().ok().map(|float| Term::Float(float.to_bits()))
 }
 
 /// Compares two numbers without rounding. Returns `None` if either term is no number.

@@ -1,4 +1,12 @@
 //! A test of one field of a process, such as `term > 1` or `role = Leader`.
+//!
+//! A test has a *subject* (a field, or a path into one), an *operator* and an *operand*. The
+//! *content* of a field is what it holds in some state, as a [`Term`]. A field of a Rust protocol
+//! has a declared type, and a Python attribute is *dynamic*.
+//!
+//! A misspelt test would never be true, and so would prove that something never happens. Therefore
+//! a test is checked against the field's type when it is read, and a test of a dynamic field gives
+//! [`Match::Unclear`] for a content that it does not fit.
 
 use std::cmp::Ordering::{self, Equal, Greater, Less};
 use std::collections::BTreeMap;
@@ -10,8 +18,12 @@ use super::dynamic::{self, Match};
 use super::literal::{Literal, Syntax};
 use super::typed::{self, Vocabulary};
 
+/// Each operator that compares numbers, with the orders for which it is true.
 const COMPARISONS: [(&str, &[Ordering]); 4] =
     [("<", &[Less]), ("<=", &[Less, Equal]), (">", &[Greater]), (">=", &[Greater, Equal])];
+
+/// The most digits of an integer. All integers of that length fit into an `i128`.
+const DIGITS_MAX: usize = 38;
 
 /// The words that can stand between a field and an operand.
 pub(super) const OPERATORS: [&str; 7] = ["=", "!=", "<", "<=", ">", ">=", "has"];
@@ -34,10 +46,13 @@ pub(super) struct FieldTest {
 
 #[derive(Debug)]
 enum Test {
+    /// The content is exactly this term.
     Equals(Term),
     /// The content is this variant of an enum, with any fields.
     IsVariant(&'static str),
+    /// The content of a dynamic field equals this literal, as Python would compare them.
     EqualsDynamic(Literal),
+    /// The content is a number that stands in one of these orders to this bound.
     Compares(&'static [Ordering], Term),
     /// The content has this value or process anywhere within it.
     Has(Term),
@@ -58,18 +73,21 @@ impl FieldTest {
         let Some((ty, contents)) = fields.get(field) else {
             return Err(unknown("there is no field", field, fields.keys().copied()));
         };
-        let (mut ty, mut path) = (*ty, Vec::new());
+
+        let mut ty = *ty;
+        let mut path = Vec::new();
         for name in names {
-            let parts = typed::parts(ty);
-            ty = match (ty, parts.iter().find(|(known, _)| known == name)) {
-                (DataType::Dynamic, _) => ty,
-                (_, Some((_, part))) => *part,
-                _ => {
+            // The parts of a dynamic field are not known until it has a content.
+            if !matches!(ty, DataType::Dynamic) {
+                let parts = typed::parts(ty);
+                let Some((_, part_type)) = parts.iter().find(|(known, _)| known == name) else {
                     return Err(unknown("it has no part", name, parts.iter().map(|part| &*part.0)));
-                }
-            };
+                };
+                ty = *part_type;
+            }
             path.push(name.into());
         }
+
         let literal = read_operand(operand, words)?;
         let test = match COMPARISONS.iter().find(|(known, _)| *known == operator) {
             Some((_, orders)) => Test::Compares(orders, bound(&literal, ty, &mut path, words)?),
@@ -77,9 +95,12 @@ impl FieldTest {
             None => equality(literal, ty, words)?,
         };
         let is_dynamic = matches!(ty, DataType::Dynamic);
-        let new = Self { field, path, test, is_dynamic, is_negated: operator == "!=" };
-        contents.iter().try_for_each(|content| new.check_initial(content, words))?;
-        Ok(new)
+        let field_test = Self { field, path, test, is_dynamic, is_negated: operator == "!=" };
+
+        for content in contents {
+            field_test.check_initial(content, words)?;
+        }
+        Ok(field_test)
     }
 
     /// Refuses a test that does not fit what a Python attribute holds at the start. An order or
@@ -92,20 +113,7 @@ impl FieldTest {
             (Ok(Some(part)), Test::EqualsDynamic(literal))
                 if dynamic::equals(literal, part, words) == Match::Unclear =>
             {
-                Err(match part {
-                    Term::Node(Node { members: members @ [_, ..], .. }) => {
-                        let (_, names) = dynamic::enum_of(members);
-                        let all = names.into_iter().chain(members.iter().copied());
-                        let is_alike =
-                            |name: &&str| name.contains('.') == literal.source.contains('.');
-                        unknown("its Enum has no member", literal.source, all.filter(is_alike))
-                    }
-                    _ => format!(
-                        "at the start it is {part:?}, which {} may or may not mean. Write the \
-                         operand in that form",
-                        literal.source
-                    ),
-                })
+                Err(unclear_operand(literal, part))
             }
             _ => Ok(()),
         }
@@ -122,9 +130,12 @@ impl FieldTest {
                 Term::Tuple(elements) => index.and_then(|index| elements.get(index)),
                 // The unnamed fields of a Python object, such as a deque, are not its elements.
                 Term::Node(Node { fields, .. }) => {
-                    let index = index.filter(|_| !self.is_dynamic);
                     let named = fields.iter().find(|(known, _)| known == name);
-                    named.or(index.and_then(|index| fields.get(index))).map(|(_, part)| part)
+                    let positional = match index {
+                        Some(index) if !self.is_dynamic => fields.get(index),
+                        _ => None,
+                    };
+                    named.or(positional).map(|(_, part)| part)
                 }
                 _ => None,
             };
@@ -150,9 +161,12 @@ impl FieldTest {
             (Test::Has(wanted), part) => {
                 // Python loses the type of a value in arithmetic, so any equal number may be one.
                 let is_equal = |term: &Term| dynamic::compare(term, wanted) == Some(Equal);
-                match part.any(&|term| term == wanted) {
-                    false if self.is_dynamic && part.any(&is_equal) => Match::Unclear,
-                    is_within => is_within.into(),
+                if part.any(&|term| term == wanted) {
+                    Match::Yes
+                } else if self.is_dynamic && part.any(&is_equal) {
+                    Match::Unclear
+                } else {
+                    Match::No
                 }
             }
         })
@@ -162,45 +176,69 @@ impl FieldTest {
 /// Returns a sentence that refuses `name`, and lists the `known` names with the nearest of them.
 pub(super) fn unknown<'k>(what: &str, name: &str, known: impl Iterator<Item = &'k str>) -> String {
     let known = Vec::from_iter(known.filter(|name| !name.is_empty()));
-    match known.join(", ") {
-        all if all.is_empty() => format!("{what} {name:?}, nor any other"),
-        all => format!("{what} {name:?}, but only {all}{}", hint(name, known)),
+    if known.is_empty() {
+        return format!("{what} {name:?}, nor any other");
     }
+    let listed = known.join(", ");
+    format!("{what} {name:?}, but only {listed}{}", hint(name, known))
 }
 
+/// Returns the sentence that refuses an operand which may or may not mean an initial content.
+fn unclear_operand(literal: &Literal, content: &Term) -> String {
+    let Term::Node(Node { members: members @ [_, ..], .. }) = content else {
+        return format!(
+            "at the start it is {content:?}, which {} may or may not mean. Write the operand in \
+             that form",
+            literal.source
+        );
+    };
+
+    // The members are listed as the user has written the operand: with their class, or without.
+    let (_, names) = dynamic::enum_of(members);
+    let spellings = names.into_iter().chain(members.iter().copied());
+    let is_alike = |name: &&str| name.contains('.') == literal.source.contains('.');
+    unknown("its Enum has no member", literal.source, spellings.filter(is_alike))
+}
+
+/// Reads the syntax of an operand, whatever the type of its field is.
 fn read_operand(operand: &'static str, words: &Vocabulary) -> Result<Literal, String> {
     // The name of a value, such as 6:00, and a path such as `Role::Leader` need no quotes.
     let is_path = operand.split("::").all(|name| name.chars().all(char::is_alphanumeric));
-    let literal = match is_path || words.named_value(operand).is_some() {
-        true => Literal::bare(operand),
-        false => Literal::read(operand)?,
+    let literal = if is_path || words.named_value(operand).is_some() {
+        Literal::bare(operand)
+    } else {
+        Literal::read(operand)?
     };
+
+    // A longer integer might be read as a float, and be rounded.
     let is_too_long =
-        |word: &str| word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() > 38;
-    match operand.split(|letter: char| !letter.is_alphanumeric()).any(is_too_long) {
-        true if !matches!(literal.syntax, Syntax::Quoted(_)) => {
-            Err("an integer in a condition has at most 38 digits".into())
-        }
-        _ => Ok(literal),
+        |word: &str| word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() > DIGITS_MAX;
+    let is_text = matches!(literal.syntax, Syntax::Quoted(_));
+    if !is_text && operand.split(|letter: char| !letter.is_alphanumeric()).any(is_too_long) {
+        return Err(format!("an integer in a condition has at most {DIGITS_MAX} digits"));
     }
+    Ok(literal)
 }
 
+/// Reads the operand of `=` or `!=`. The bare name of a variant with fields matches any fields.
 fn equality(literal: Literal, ty: DataType, words: &Vocabulary) -> Result<Test, String> {
-    let variant = match (typed::without_option(ty), &literal.syntax) {
-        (DataType::Dynamic, _) => {
-            return dynamic::check(&literal, words).map(|()| Test::EqualsDynamic(literal));
-        }
-        (DataType::Named(named), Syntax::Bare) if named.is_enum => {
-            typed::variant_of(named, literal.source).filter(|variant| !variant.fields.is_empty())
-        }
-        _ => None,
-    };
-    match variant {
-        Some(variant) => Ok(Test::IsVariant(variant.name)),
-        None => words.term(&literal, ty).map(Test::Equals),
+    let inner = typed::without_option(ty);
+    if matches!(inner, DataType::Dynamic) {
+        dynamic::check(&literal, words)?;
+        return Ok(Test::EqualsDynamic(literal));
     }
+
+    if let (DataType::Named(named), Syntax::Bare) = (inner, &literal.syntax)
+        && named.is_enum
+        && let Some(variant) = typed::variant_of(named, literal.source)
+        && !variant.fields.is_empty()
+    {
+        return Ok(Test::IsVariant(variant.name));
+    }
+    words.term(&literal, ty).map(Test::Equals)
 }
 
+/// Reads the operand of `has` as a value, or else as a process. Refuses a type that cannot hold it.
 fn has(literal: &Literal, ty: DataType, words: &Vocabulary) -> Result<Test, String> {
     let value = words.term(literal, DataType::Value);
     let wanted = value.or_else(|why| words.term(literal, DataType::Process).map_err(|_| why))?;
@@ -218,12 +256,14 @@ fn bound(
     path: &mut Vec<String>,
     words: &Vocabulary,
 ) -> Result<Term, String> {
-    let (ty, parts) = (typed::without_option(ty), typed::parts(ty));
+    let parts = typed::parts(ty);
+    let ty = typed::without_option(ty);
     match (ty, &parts[..]) {
         (DataType::Dynamic, _) => dynamic::number(literal.source)
             .ok_or_else(|| format!("{} is no number", literal.source)),
         (DataType::Int | DataType::Process, _) => words.term(literal, ty),
         (DataType::Value, _) if words.are_values_numbers() => words.term(literal, ty),
+        // The limit ends the descent into a type that contains itself.
         (_, [(name, inner)]) if path.len() < 64 => {
             path.push(name.clone());
             bound(literal, *inner, path, words)

@@ -1,4 +1,14 @@
 //! The syntax of an operand in a condition, which is that of literals in Rust and in Python.
+//!
+//! The *operand* is the right side of a test such as `votes = {p0, p1}`. This parser knows no
+//! types. It reads the grammar below by recursive descent, and *words* are any characters but
+//! brackets, quotes, `,`, `:` and `=`.
+//!
+//! ```text
+//! literal = words | quoted text | [words] "(" items ")" | [words] "{" items "}" | "[" items "]"
+//! items   = item, item, ...
+//! item    = literal | literal ":" literal | literal "=" literal
+//! ```
 
 /// The deepest nesting of brackets that is read.
 const DEPTH_MAX: usize = 64;
@@ -49,10 +59,12 @@ impl Literal {
 type Item = (Option<Literal>, Literal);
 
 struct Parser {
+    /// The text that has not been read yet.
     rest: &'static str,
 }
 
 impl Parser {
+    /// Returns the sentence that refuses the rest of the text.
     fn unexpected(&self) -> String {
         match self.rest.trim() {
             "" => "the operand ends too early".into(),
@@ -68,14 +80,19 @@ impl Parser {
         Some(next)
     }
 
+    /// Reads one literal that stands within `depth` brackets. The limit on the depth keeps the
+    /// recursion from overflowing the stack.
     fn literal(&mut self, depth: usize) -> Result<Literal, String> {
         if depth > DEPTH_MAX {
             return Err(format!("an operand has at most {DEPTH_MAX} levels of brackets"));
         }
+
         let start = self.rest.trim_start();
         let end = start.find(|letter| "()[]{},:=\"'".contains(letter)).unwrap_or(start.len());
         let words = start[..end].trim_end();
         self.rest = &start[words.len()..];
+
+        // After words, a bracket begins the fields of a struct or a class of that name.
         let openers: &[char] =
             if words.is_empty() { &['(', '[', '{', '"', '\''] } else { &['(', '{'] };
         let syntax = match self.take(openers) {
@@ -98,6 +115,7 @@ impl Parser {
             '[' => ']',
             _ => '}',
         };
+
         let mut items = Vec::new();
         while self.take(&[close]).is_none() {
             let first = self.literal(depth + 1)?;
@@ -114,18 +132,24 @@ impl Parser {
 
     /// Reads the rest of a text that began with `quote`.
     fn quoted(&mut self, quote: char) -> Result<String, String> {
-        let (mut text, mut letters) = (String::new(), self.rest.chars());
+        let mut text = String::new();
+        let mut letters = self.rest.chars();
         loop {
-            text.push(match letters.next().ok_or("a text has no closing quote")? {
-                letter if letter == quote => break,
-                '\\' => match letters.next() {
-                    Some(letter @ ('\\' | '"' | '\'')) => letter,
-                    Some('n') => '\n',
-                    Some('r') => '\r',
-                    Some('t') => '\t',
-                    _ => return Err(r#"a text has only the escapes \\, \", \', \n, \r, \t"#.into()),
-                },
-                letter => letter,
+            let letter = letters.next().ok_or("a text has no closing quote")?;
+            if letter == quote {
+                break;
+            }
+            if letter != '\\' {
+                text.push(letter);
+                continue;
+            }
+
+            text.push(match letters.next() {
+                Some(escaped @ ('\\' | '"' | '\'')) => escaped,
+                Some('n') => '\n',
+                Some('r') => '\r',
+                Some('t') => '\t',
+                _ => return Err(r#"a text has only the escapes \\, \", \', \n, \r, \t"#.into()),
             });
         }
         self.rest = letters.as_str();
@@ -135,29 +159,41 @@ impl Parser {
 
 /// Returns what the items between brackets make, or `None` if they have keys where none can be.
 fn bracketed(name: &'static str, open: char, items: Vec<Item>) -> Option<Syntax> {
-    let has_keys = items.iter().any(|(key, _)| key.is_some());
-    let items = items.into_iter();
-    Some(match (open, has_keys) {
-        _ if !name.is_empty() => {
-            let field = |(key, content): Item| (key.map_or("", |key| key.source), content);
-            Syntax::Call(name, items.map(field).collect())
+    if !name.is_empty() {
+        let field = |(key, content): Item| (key.map_or("", |key| key.source), content);
+        return Some(Syntax::Call(name, items.into_iter().map(field).collect()));
+    }
+
+    // Without a name only a map has keys, and then each of its items needs one.
+    if items.iter().any(|(key, _)| key.is_some()) {
+        if open != '{' {
+            return None;
         }
-        ('{', true) => {
-            Syntax::Map(items.map(|(key, value)| Some((key?, value))).collect::<Option<_>>()?)
-        }
-        (_, true) => return None,
-        ('(', _) => Syntax::Tuple(items.map(|(_, element)| element).collect()),
-        ('[', _) => Syntax::List(items.map(|(_, element)| element).collect()),
-        _ => Syntax::Set(items.map(|(_, member)| member).collect()),
+        let entries = items.into_iter().map(|(key, value)| Some((key?, value)));
+        return entries.collect::<Option<_>>().map(Syntax::Map);
+    }
+
+    let elements = items.into_iter().map(|(_, element)| element).collect();
+    Some(match open {
+        '(' => Syntax::Tuple(elements),
+        '[' => Syntax::List(elements),
+        _ => Syntax::Set(elements),
     })
 }
 
 /// Returns the index of the variant that `word` names. Diagrams write variants in lower case, so
 /// the case counts only where two variants differ in nothing else.
 pub(super) fn find_variant(word: &str, variants: &[&str]) -> Option<usize> {
-    let mut similar = (0..variants.len()).filter(|at| variants[*at].eq_ignore_ascii_case(word));
-    let only = similar.next().filter(|_| similar.next().is_none());
-    variants.iter().position(|variant| *variant == word).or(only)
+    if let Some(exact) = variants.iter().position(|variant| *variant == word) {
+        return Some(exact);
+    }
+
+    let mut similar =
+        (0..variants.len()).filter(|index| variants[*index].eq_ignore_ascii_case(word));
+    match (similar.next(), similar.next()) {
+        (Some(only), None) => Some(only),
+        _ => None,
+    }
 }
 
 /// Returns the given fields in the order of `names`, or `None` unless each is given exactly once,
@@ -166,10 +202,16 @@ pub(super) fn in_field_order<'l>(
     given: &'l [(&str, Literal)],
     names: &[&str],
 ) -> Option<Vec<&'l Literal>> {
-    let find = |(position, name): (usize, &&str)| {
+    if given.len() != names.len() {
+        return None;
+    }
+
+    let mut ordered = Vec::new();
+    for (position, name) in names.iter().enumerate() {
         let positional = given.get(position).filter(|(key, _)| key.is_empty());
-        let named = || given.iter().find(|(key, _)| key == name && !key.is_empty());
-        Some(&positional.or_else(named)?.1)
-    };
-    (given.len() == names.len()).then(|| names.iter().enumerate().map(find).collect())?
+        let named = given.iter().find(|(key, _)| key == name && !key.is_empty());
+        let (_, field) = positional.or(named)?;
+        ordered.push(field);
+    }
+    Some(ordered)
 }

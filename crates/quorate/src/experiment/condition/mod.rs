@@ -1,4 +1,16 @@
 //! Reads "can this happen?" as a requirement, such as `never accepted has 0 then accepted has 1`.
+//!
+//! A *condition* is a list of *clauses*, joined by `and`. A clause is about one named process, or
+//! about a number of processes, and is a list of *atoms* joined by `then`. An atom says that a rule
+//! fires, or tests a field. The requirement is violated once all clauses are true.
+//!
+//! The engines ask in three stages. [`Facts::of`] gives the *facts* of a step: the atoms that are
+//! true at its process. [`Facts::remember`] adds them to the *memory* of that process, which says
+//! how far each clause has come. [`Facts::truth`] judges the memories of all processes. Facts and
+//! memories are sets in which bit k stands for atom k.
+//!
+//! An atom whose meaning is unclear counts as false, so it causes no counterexample. That is
+//! recorded as an [`Ambiguity`], so that it causes no proof either.
 
 mod dynamic;
 mod field_test;
@@ -25,6 +37,9 @@ pub const NEVER: &str = "never ";
 
 /// The most contents of a field that are listed if a test of it is never true.
 const LISTED_MAX: usize = 8;
+
+/// The most atoms of a condition, since each has one bit of a `u64`.
+const ATOMS_MAX: usize = 64;
 
 /// A condition is a list of clauses that must all be true at one time.
 #[derive(Debug)]
@@ -53,12 +68,14 @@ pub(crate) enum Ambiguity {
 struct Clause {
     text: &'static str,
     who: Who,
+    /// The positions of the clause's atoms among those of the condition.
     atoms: std::ops::Range<usize>,
 }
 
 #[derive(Debug)]
 enum Who {
     Named(Process),
+    /// The clause must be true at this many processes.
     AtLeast(usize),
 }
 
@@ -69,7 +86,7 @@ enum Atom {
     Field {
         test: FieldTest,
         /// Some contents that the field has had, or `None` once it has passed the test.
-        others: Mutex<Option<BTreeSet<String>>>,
+        contents_seen: Mutex<Option<BTreeSet<String>>>,
     },
 }
 
@@ -83,9 +100,12 @@ impl Condition {
         fields: &InitialFields,
     ) -> Result<Self> {
         let name: &'static str = name.to_owned().leak();
-        let (mut clauses, mut atoms) = (Vec::new(), Vec::new());
         let words = Vocabulary { n, values: values.to_vec() };
+
+        let mut clauses = Vec::new();
+        let mut atoms = Vec::new();
         for clause in split_outside(&name[NEVER.len()..], " and ") {
+            // A clause may begin with `p2:` or `3:`. Without that, any one process will do.
             let prefix = clause.split_once(':').filter(|(who, _)| !who.trim().contains(' '));
             let (who, text) = prefix.map_or(("1", clause), |(who, text)| (who.trim(), text.trim()));
             let who = match (who.parse(), read_id(who)) {
@@ -93,6 +113,7 @@ impl Condition {
                 (Err(_), Ok(id)) if id < n => Who::Named(Process(id)),
                 _ => refuse!("require" => "{who:?} is no process, and no number from 1 to {n}"),
             };
+
             let first = atoms.len();
             for atom in split_outside(text, " then ") {
                 let atom = Atom::read(atom.trim(), protocol, fields, &words);
@@ -100,8 +121,9 @@ impl Condition {
             }
             clauses.push(Clause { text, who, atoms: first..atoms.len() });
         }
-        if atoms.len() > 64 {
-            refuse!("require" => "a condition has at most 64 parts");
+
+        if atoms.len() > ATOMS_MAX {
+            refuse!("require" => "a condition has at most {ATOMS_MAX} parts");
         }
         Ok(Self { name, clauses, atoms, words, ambiguous: OnceLock::new() })
     }
@@ -110,18 +132,22 @@ impl Condition {
     /// The operand of that test may be misspelt.
     pub(crate) fn unmatched(&self) -> impl Iterator<Item = (&'static str, BTreeSet<String>)> {
         self.atoms.iter().filter_map(|atom| {
-            let Atom::Field { test, others } = atom else { return None };
-            let others = others.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
-            (!others.is_empty()).then_some((test.field, others))
+            let Atom::Field { test, contents_seen } = atom else { return None };
+            let contents = contents_seen.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
+            (!contents.is_empty()).then_some((test.field, contents))
         })
     }
 
-    fn is_true(&self, atom: &Atom, rules: u64, field: FieldLookup<'_>) -> Option<bool> {
-        let (test, others) = match atom {
-            Atom::Rule(bit) => return Some(rules & bit != 0),
-            Atom::Field { test, others } => (test, others),
+    /// Returns true if an atom is clearly true after a step in which `rules` have fired. Also
+    /// records what the step shows about a test: an ambiguity, or a content that does not match.
+    fn is_true(&self, atom: &Atom, rules: u64, field: FieldLookup<'_>) -> bool {
+        let (test, contents_seen) = match atom {
+            Atom::Rule(bit) => return rules & bit != 0,
+            Atom::Field { test, contents_seen } => (test, contents_seen),
         };
-        let result = test.apply(&field(test.field, Form::Exact)?, &self.words);
+        let Some(content) = field(test.field, Form::Exact) else { return false };
+        let result = test.apply(&content, &self.words);
+
         let name = |value: quorate_kernel::Value| {
             let name = self.words.values.get(usize::from(value.0));
             name.cloned().unwrap_or_else(|| value.to_string())
@@ -130,18 +156,28 @@ impl Condition {
         if result == Some(Match::Unclear) {
             self.ambiguous
                 .get_or_init(|| Ambiguity::Content(test.field, shown().unwrap_or_default()));
-            return None;
+            return false;
         }
-        let mut others = others.lock().unwrap_or_else(PoisonError::into_inner);
-        others.take_if(|_| result == Some(Match::Yes));
-        if let Some(others) = others.as_mut().filter(|others| others.len() < LISTED_MAX) {
-            others.extend(shown());
+
+        let mut contents_seen = contents_seen.lock().unwrap_or_else(PoisonError::into_inner);
+        if result == Some(Match::Yes) {
+            *contents_seen = None;
+        } else if let Some(contents) = contents_seen.as_mut()
+            && contents.len() < LISTED_MAX
+        {
+            contents.extend(shown());
         }
-        Some((result? == Match::Yes) != test.is_negated)
+
+        match result {
+            Some(Match::Yes) => !test.is_negated,
+            Some(Match::No) => test.is_negated,
+            Some(Match::Unclear) | None => false,
+        }
     }
 }
 
 impl Atom {
+    /// Reads `rule ID` or `FIELD OPERATOR OPERAND`. The error is a sentence for the user.
     fn read(
         text: &'static str,
         protocol: &CatalogueEntry,
@@ -154,55 +190,82 @@ impl Atom {
             let index = ids().position(|known| known == id);
             return Ok(Self::Rule(1 << index.ok_or_else(|| unknown(&missing, id, ids()))?));
         }
+
         let parts = text.split_once(' ').and_then(|(subject, rest)| {
             let (operator, operand) = rest.trim().split_once(' ')?;
             Some([subject, operator, operand.trim()])
         });
+        // In `a = 1 or b = 2` the operand would be the words `1 or b = 2`, which never match.
         let is_keyword = |word| OPERATORS.contains(&word) || ["or", "and", "then"].contains(&word);
         let parts = parts.filter(|[_, operator, operand]| {
             OPERATORS.contains(operator) && !split_outside(operand, " ").into_iter().any(is_keyword)
         });
         let Some(parts) = parts else {
-            let own = protocol.properties.iter().filter_map(|own| own.name.strip_prefix(NEVER));
-            let own: String = own.map(|name| format!("{name}, ")).collect();
+            let names = protocol.properties.iter().map(|property| property.name);
+            let declared = names.filter_map(|name| name.strip_prefix(NEVER));
+            let declared: String = declared.map(|name| format!("{name}, ")).collect();
             return Err(format!(
-                "{text:?} is no condition: write {own}rule ID, FIELD = DATA, FIELD != DATA, \
+                "{text:?} is no condition: write {declared}rule ID, FIELD = DATA, FIELD != DATA, \
                  FIELD > NUMBER or FIELD has VALUE. The fields are {}",
                 Vec::from_iter(fields.keys().copied()).join(", ")
             ));
         };
+
         let test =
             FieldTest::read(parts, fields, words).map_err(|why| format!("in `{text}`, {why}"))?;
-        Ok(Self::Field { test, others: Mutex::new(Some(BTreeSet::new())) })
+        Ok(Self::Field { test, contents_seen: Mutex::new(Some(BTreeSet::new())) })
     }
+}
+
+/// Returns true if a set of atoms has the atom with this index.
+fn contains(atoms: u64, index: usize) -> bool {
+    atoms >> index & 1 == 1
 }
 
 impl Facts for Condition {
     fn rules(&self) -> u64 {
-        let bit = |atom: &Atom| if let Atom::Rule(bit) = atom { *bit } else { 0 };
-        self.atoms.iter().fold(0, |rules, atom| rules | bit(atom))
+        let mut rules = 0;
+        for atom in &self.atoms {
+            if let Atom::Rule(bit) = atom {
+                rules |= bit;
+            }
+        }
+        rules
     }
 
     fn of(&self, _: Process, rules: u64, field: FieldLookup<'_>) -> u64 {
-        let bit = |atom| u64::from(self.is_true(atom, rules, field) == Some(true));
-        self.atoms.iter().rev().fold(0, |facts, atom| facts << 1 | bit(atom))
+        let mut facts = 0;
+        for (index, atom) in self.atoms.iter().enumerate().rev() {
+            if self.is_true(atom, rules, field) {
+                facts |= 1 << index;
+            }
+        }
+        facts
     }
 
     /// Bit k of a memory says that the clause of atom k has come as far as that atom.
     fn remember(&self, memory: u64, facts: u64) -> u64 {
         let mut next = 0;
         for Clause { text, atoms, .. } in &self.clauses {
-            for at in atoms.clone() {
-                // A rule must fire after what precedes it. A last test of a field must hold now.
-                let is_rule = matches!(self.atoms[at], Atom::Rule(_));
+            for index in atoms.clone() {
+                // A rule must fire in a later step than what precedes it. A test of a field may
+                // become true in the same step.
+                let is_rule = matches!(self.atoms[index], Atom::Rule(_));
                 let earlier = if is_rule { memory } else { next };
-                let is_due = at == atoms.start || earlier >> (at - 1) & 1 == 1;
-                let kept = if is_rule || at + 1 < atoms.end { memory } else { 0 };
-                next |= (kept | if is_due { facts } else { 0 }) & 1 << at;
-                if let [.., Atom::Rule(first), Atom::Rule(second)] = self.atoms[atoms.start..=at]
+                let is_due = index == atoms.start || contains(earlier, index - 1);
+
+                // What was reached stays reached, but a last test of a field must hold now.
+                let is_kept = is_rule || index + 1 < atoms.end;
+                if (is_kept && contains(memory, index)) || (is_due && contains(facts, index)) {
+                    next |= 1 << index;
+                }
+
+                // If two rules fire in one step, the second may or may not have come second.
+                if let [.., Atom::Rule(first), Atom::Rule(second)] = self.atoms[atoms.start..=index]
                     && first != second
                     && !is_due
-                    && (next >> (at - 1)) & (facts >> at) & 1 == 1
+                    && contains(next, index - 1)
+                    && contains(facts, index)
                 {
                     self.ambiguous.get_or_init(|| Ambiguity::Order(text));
                 }
@@ -211,18 +274,27 @@ impl Facts for Condition {
         next
     }
 
+    /// The requirement holds unless every clause has reached its last atom at enough processes.
     fn truth(&self, memories: &[u64]) -> Truth {
-        let shown = |Clause { text, who, atoms }: &Clause| {
-            let is_asked = |process| !matches!(who, Who::Named(named) if *named != process);
-            let is_true = |process: &Process| {
-                is_asked(*process) && memories[process.index()] >> (atoms.end - 1) & 1 == 1
-            };
-            let all = (0..memories.len() as u16).map(Process).filter(is_true);
-            let all = Vec::from_iter(all.map(|process| process.to_string()));
+        let mut witnesses = Vec::new();
+        for Clause { text, who, atoms } in &self.clauses {
+            let mut names = Vec::new();
+            for process in (0..memories.len() as u16).map(Process) {
+                let is_meant = match who {
+                    Who::Named(named) => *named == process,
+                    Who::AtLeast(_) => true,
+                };
+                if is_meant && contains(memories[process.index()], atoms.end - 1) {
+                    names.push(process.to_string());
+                }
+            }
+
             let needed = if let Who::AtLeast(count) = who { *count } else { 1 };
-            (all.len() >= needed).then(|| format!("at {}: {text}", all.join(" and ")))
-        };
-        let all: Option<Vec<String>> = self.clauses.iter().map(shown).collect();
-        all.map_or(Truth::True, |all| Truth::False(all.join("; ").into()))
+            if names.len() < needed {
+                return Truth::True;
+            }
+            witnesses.push(format!("at {}: {text}", names.join(" and ")));
+        }
+        Truth::False(witnesses.join("; ").into())
     }
 }

@@ -1,4 +1,9 @@
 //! Reads an operand as the declared type of a field of a Rust protocol.
+//!
+//! The *operand* is the right side of a test such as `vote = Some(p1)`, and is given as a
+//! [`Literal`]. It is converted to the [`Term`] that the field has if it holds that data, so that
+//! the test is a comparison of terms. An operand that does not fit the type is refused, because a
+//! test that can never be true would give a meaningless proof.
 
 use quorate_kernel::{DataType, NamedType, Process, Term, Value, Variant};
 use quorate_trace::text::hint;
@@ -18,8 +23,11 @@ pub(super) struct Vocabulary {
 impl Vocabulary {
     /// Returns the value that has this name.
     pub(super) fn named_value(&self, word: &str) -> Option<Value> {
-        let index = self.values.iter().position(|name| name == word);
-        index.map(|index| Value(index as u16)).or((word == "⊥").then_some(Value::BOTTOM))
+        match self.values.iter().position(|name| name == word) {
+            Some(index) => Some(Value(index as u16)),
+            None if word == "⊥" => Some(Value::BOTTOM),
+            None => None,
+        }
     }
 
     /// Returns true if each value is called by its number, so that values have an evident order.
@@ -39,10 +47,11 @@ impl Vocabulary {
     /// # Errors
     /// A sentence that names the part of the literal that does not fit the type, with a near miss.
     pub(super) fn term(&self, literal: &Literal, ty: DataType) -> Result<Term, String> {
-        let all = |items: &[Literal], ty: fn() -> DataType| {
+        let terms_of = |items: &[Literal], ty: fn() -> DataType| {
             items.iter().map(|item| self.term(item, ty())).collect::<Result<Vec<_>, _>>()
         };
         let word = literal.source;
+
         let term = match (ty, &literal.syntax) {
             (DataType::Option(content), _) => return self.option(literal, content()),
             (DataType::Named(named), _) => return self.named(literal, named),
@@ -54,27 +63,26 @@ impl Vocabulary {
                 read_id(word).ok().filter(|id| *id < self.n).map(|id| Term::Process(Process(id)))
             }
             (DataType::Value, Syntax::Quoted(name)) => self.named_value(name).map(Term::Value),
-            (DataType::Value, Syntax::Bare) => {
-                let index = word.parse().ok().filter(|at| usize::from(*at) < self.values.len());
-                let index = index.filter(|_| !self.has_misleading_numbers());
-                self.named_value(word).or(index.map(Value)).map(Term::Value)
-            }
+            (DataType::Value, Syntax::Bare) => self.bare_value(word).map(Term::Value),
             (DataType::Tuple(types), Syntax::Tuple(items)) if types.len() == items.len() => {
                 let elements = items.iter().zip(types).map(|(item, ty)| self.term(item, ty()));
                 Some(Term::Tuple(elements.collect::<Result<_, _>>()?))
             }
             (DataType::List(element), Syntax::List(items)) => {
-                Some(Term::List(all(items, element)?))
+                Some(Term::List(terms_of(items, element)?))
             }
+            // The terms of sets and maps are sorted, so that equal data has equal terms.
             (DataType::Set(member), Syntax::Set(items)) => {
-                let mut members = all(items, member)?;
+                let mut members = terms_of(items, member)?;
                 members.sort();
                 members.dedup();
                 Some(Term::Set(members))
             }
             (DataType::Map(..), Syntax::Set(items)) if items.is_empty() => Some(Term::Map(vec![])),
-            (DataType::Map(key, value), Syntax::Map(items)) => {
-                let entry = |(k, v): &_| Ok((self.term(k, key())?, self.term(v, value())?));
+            (DataType::Map(key_type, value_type), Syntax::Map(items)) => {
+                let entry = |(key, value): &_| {
+                    Ok((self.term(key, key_type())?, self.term(value, value_type())?))
+                };
                 let mut entries = items.iter().map(entry).collect::<Result<Vec<_>, String>>()?;
                 entries.sort();
                 let has_key_twice = entries.windows(2).any(|pair| pair[0].0 == pair[1].0);
@@ -85,6 +93,20 @@ impl Vocabulary {
         term.ok_or_else(|| self.misfit(literal, ty))
     }
 
+    /// Returns the value that has this name, or else this number if no name can be mistaken for it.
+    fn bare_value(&self, word: &str) -> Option<Value> {
+        if let Some(value) = self.named_value(word) {
+            return Some(value);
+        }
+        if self.has_misleading_numbers() {
+            return None;
+        }
+        let number: u16 = word.parse().ok()?;
+        (usize::from(number) < self.values.len()).then_some(Value(number))
+    }
+
+    /// Reads an `Option` with this type of content. `Some(..)` may be left out, and `None` is
+    /// refused if a value or a variant has that name too.
     fn option(&self, literal: &Literal, content: DataType) -> Result<Term, String> {
         match (&literal.syntax, literal.source) {
             (Syntax::Bare, "None")
@@ -101,10 +123,13 @@ impl Vocabulary {
         }
     }
 
+    /// Reads a struct or an enum: in the type's own notation if it has one, or else as a variant
+    /// with all its fields.
     fn named(&self, literal: &Literal, ty: NamedType) -> Result<Term, String> {
         if let Some(term) = ty.read.and_then(|read| read(literal.source)) {
             return Ok(term);
         }
+
         let (name, given) = match &literal.syntax {
             Syntax::Call(name, fields) => (*name, &fields[..]),
             _ => (literal.source, &[][..]),
@@ -119,10 +144,12 @@ impl Vocabulary {
             (None, [only @ Variant { fields: [_], .. }]) if !ty.is_enum => (only, vec![literal]),
             (None, _) => return Err(self.misfit(literal, DataType::Named(ty))),
         };
-        let field =
-            |((name, ty), content): (&(_, fn() -> _), _)| Ok((*name, self.term(content, ty())?));
-        let fields = variant.fields.iter().zip(given).map(field);
-        Ok(Term::node(variant.name, fields.collect::<Result<_, String>>()?))
+
+        let mut fields = Vec::new();
+        for ((name, field_type), content) in variant.fields.iter().zip(given) {
+            fields.push((*name, self.term(content, field_type())?));
+        }
+        Ok(Term::node(variant.name, fields))
     }
 
     /// Returns the sentence that refuses a literal for a type.
@@ -134,6 +161,7 @@ impl Vocabulary {
         let one_of = |what: &str, names: Vec<&str>| {
             format!("{what} ({}){}", names.join(", "), hint(word, names.iter().copied()))
         };
+
         let wanted = match ty {
             DataType::Dynamic => "comparable with this field as a whole".into(),
             DataType::Bool => "true or false".into(),
@@ -149,7 +177,9 @@ impl Vocabulary {
             DataType::Set(_) => "a set such as {_, _}".into(),
             DataType::Map(..) => "a map such as {_: _}, with each key once".into(),
             DataType::Named(NamedType { is_enum: false, variants: [only], .. }) => template(only),
-            DataType::Named(named) => one_of(&format!("a variant of {}", named.name), names(named)),
+            DataType::Named(named) => {
+                one_of(&format!("a variant of {}", named.name), variant_names(named))
+            }
         };
         format!("{} is not {wanted}", literal.source)
     }
@@ -164,14 +194,14 @@ pub(super) fn read_bool(word: &str) -> Option<bool> {
     }
 }
 
-fn names(ty: NamedType) -> Vec<&'static str> {
+fn variant_names(ty: NamedType) -> Vec<&'static str> {
     ty.variants.iter().map(|variant| variant.name).collect()
 }
 
 /// Returns the variant of a type that is called `word`, or `Type::word`.
 pub(super) fn variant_of(ty: NamedType, word: &str) -> Option<&'static Variant> {
     let word = word.strip_prefix(ty.name).and_then(|rest| rest.strip_prefix("::")).unwrap_or(word);
-    Some(&ty.variants[find_variant(word, &names(ty))?])
+    Some(&ty.variants[find_variant(word, &variant_names(ty))?])
 }
 
 /// Returns how a variant is written, as in `Vote(term: _, granted: _)`.
@@ -192,12 +222,15 @@ pub(super) fn without_option(ty: DataType) -> DataType {
 pub(super) fn parts(ty: DataType) -> Vec<(String, DataType)> {
     match without_option(ty) {
         DataType::Tuple(types) => {
-            (0..).zip(types).map(|(at, ty)| (format!("{at}"), ty())).collect()
+            types.iter().enumerate().map(|(index, ty)| (index.to_string(), ty())).collect()
         }
         DataType::Named(NamedType { is_enum: false, variants: [only], .. }) => {
-            let name =
-                |at: usize, name: &str| if name.is_empty() { at.to_string() } else { name.into() };
-            only.fields.iter().enumerate().map(|(at, (own, ty))| (name(at, own), ty())).collect()
+            let mut parts = Vec::new();
+            for (index, (name, ty)) in only.fields.iter().enumerate() {
+                let name = if name.is_empty() { index.to_string() } else { (*name).to_owned() };
+                parts.push((name, ty()));
+            }
+            parts
         }
         _ => Vec::new(),
     }
@@ -216,7 +249,12 @@ pub(super) fn can_hold(ty: DataType, wanted: &Term, depth: usize) -> bool {
         DataType::Tuple(types) => types.iter().any(within),
         DataType::Map(key, value) => within(&key) || within(&value),
         DataType::Named(named) => {
-            depth > 32 || named.variants.iter().flat_map(|one| one.fields).any(|(_, ty)| within(ty))
+            depth > 32
+                || named
+                    .variants
+                    .iter()
+                    .flat_map(|variant| variant.fields)
+                    .any(|(_, ty)| within(ty))
         }
     }
 }
