@@ -1,4 +1,7 @@
 //! Configures the protocol of an experiment, for a network or for synchronous rounds.
+//!
+//! A protocol is configured with the group, the values and the parameters of the question, and may
+//! refuse them. Its requirements depend on that configuration, so they are selected here too.
 
 use std::sync::Arc;
 
@@ -24,13 +27,15 @@ impl Experiment {
         let protocol = self.set_up(|| {
             let protocol = (self.code.configure)(&setup)?;
             let requests = protocol.requests(&setup, &self.run_inputs());
-            match requests.iter().find(|request| request.process.0 >= self.everyone().n) {
-                Some(request) => {
-                    Err(format!("a request is for {}, {NO_SUCH_PROCESS}", request.process))
-                }
-                None => Ok(protocol),
+            // The engines index their processes by these numbers, which a user's code has chosen.
+            if let Some(request) =
+                requests.iter().find(|request| request.process.0 >= self.everyone().n)
+            {
+                return Err(format!("a request is for {}, {NO_SUCH_PROCESS}", request.process));
             }
+            Ok(protocol)
         })?;
+
         let has_deadline = protocol.deadline_ticks(setup.group).is_some();
         let selection = self.select(AnyProtocol::requirements(protocol.config()), has_deadline)?;
         Ok((protocol.into(), selection))
@@ -42,6 +47,8 @@ impl Experiment {
             refuse!("{} does not run in synchronous rounds", self.descriptor.name)
         };
         let protocol = self.set_up(|| configure(&self.setup()))?;
+
+        // If the question sets the number of rounds, the protocol's own deadline is not judged.
         let has_deadline = self.question.subject.rounds.is_none();
         let selection = self.select(AnyRounds::requirements(protocol.config()), has_deadline)?;
         Ok((protocol, selection))

@@ -1,4 +1,12 @@
 //! The network of an experiment: its model, and its script in the simulator's terms.
+//!
+//! The *model* says what may happen in a run: the timing, the links and the faults. The *script*
+//! lists events that do happen, such as a crash at 150 ms. An event that the model does not allow
+//! is refused, so that a verdict is about the model that it names.
+//!
+//! The *group* is the n processes of which f may fail. A *role* is a further kind of process, such
+//! as a client, with a count and an f of its own. *GST* is the time from which a partially
+//! synchronous network is timely.
 
 use quorate_kernel::{Faults, Links, Process, Setup, Timing, Value};
 use quorate_simulator::semantics::{FaultEvent, RoleFaults, Roles, SystemModel};
@@ -6,7 +14,7 @@ use quorate_simulator::{ByzantineTwin, MessageOutcome, Probability, ScriptedFaul
 
 use crate::error::{Result, refuse};
 use crate::experiment::Experiment;
-use crate::question::{Method, Model, Question};
+use crate::question::{Model, Question};
 use crate::script::{Event, Message, Moment, NEVER, after_any_end};
 
 /// The largest number of processes on a network.
@@ -21,34 +29,47 @@ pub struct Network {
     pub(crate) scripted: ScriptedFaults,
     /// The requests that are given, each with its time.
     pub(crate) requests: Vec<(u64, Process, Value)>,
+    /// The traitors that are made of honest copies of a process.
     pub(crate) twins: Vec<ByzantineTwin>,
 }
 
 impl Network {
+    /// Resolves the model, and checks and translates each event of the script.
     pub(super) fn new(experiment: &Experiment) -> Result<Self> {
         if experiment.group.n > PROCESSES_MAX {
             refuse!("n" => "a network of {} processes is too large: take at most \
                 {PROCESSES_MAX}", experiment.group.n);
         }
-        let (model, scripted) = (model(experiment), ScriptedFaults::default());
-        let mut new = Self { model, scripted, requests: Vec::new(), twins: Vec::new() };
+
+        let mut network = Self {
+            model: model(experiment),
+            scripted: ScriptedFaults::default(),
+            requests: Vec::new(),
+            twins: Vec::new(),
+        };
         for event in experiment.question.script.iter() {
-            new.check(event, experiment)?;
-            new.scripted.fault_events.extend(event.faults(0));
-            new.add(event, experiment)?;
+            network.check(event, experiment)?;
+            network.scripted.fault_events.extend(event.faults(0));
+            network.add(event, experiment)?;
         }
-        new.scripted.faulty.extend(experiment.silent_traitors().iter());
-        new.scripted.faulty.sort();
-        new.scripted.faulty.dedup();
-        Ok(new)
+
+        let faulty = &mut network.scripted.faulty;
+        faulty.extend(experiment.silent_traitors().iter());
+        faulty.sort();
+        faulty.dedup();
+        Ok(network)
     }
 
     /// Returns true if the network is called synchronous, and the script breaks its bounds on time.
+    /// `counts_timers` says whether a scripted timeout is such a breach.
     pub(crate) fn breaks_synchrony(&self, counts_timers: bool) -> bool {
-        let (
-            ScriptedFaults { message_outcomes, fault_events, timers, slow, delay_ticks, .. },
-            model,
-        ) = (&self.scripted, &self.model);
+        let model = &self.model;
+        if model.timing != Timing::Synchronous {
+            return false;
+        }
+
+        let ScriptedFaults { message_outcomes, fault_events, timers, slow, delay_ticks, .. } =
+            &self.scripted;
         let is_late = |outcome: &MessageOutcome| match *outcome {
             MessageOutcome::Arrives(delay @ ..NEVER)
             | MessageOutcome::Duplicated(delay @ ..NEVER, _) => delay > model.delay_ticks,
@@ -59,22 +80,23 @@ impl Network {
             fault.is_clock_fault()
                 || matches!(fault, FaultEvent::Cut { .. }) && model.links != Links::Lossy
         };
-        model.timing == Timing::Synchronous
-            && (message_outcomes.values().any(is_late)
-                || fault_events.iter().any(|(_, fault)| delays(fault))
-                || counts_timers && !timers.is_empty()
-                || *slow > Some(Probability::NEVER)
-                || delay_ticks.is_some_and(|(_, max)| max > model.delay_ticks))
+        message_outcomes.values().any(is_late)
+            || fault_events.iter().any(|(_, fault)| delays(fault))
+            || (counts_timers && !timers.is_empty())
+            || *slow > Some(Probability::NEVER)
+            || delay_ticks.is_some_and(|(_, max)| max > model.delay_ticks)
     }
 
     /// Refuses an event that the model does not allow.
     fn check(&self, event: &Event, experiment: &Experiment) -> Result<()> {
+        let script = &experiment.question.script;
         let is_lossy = self.model.links == Links::Lossy;
         // A process that detects a flipped bit stops too.
-        let stops = |other: &Event| {
-            matches!(other, Event::Crash { .. } | Event::Flip { .. })
-                && other.processes()[0] == event.processes()[0]
+        let stops_same_process = |scripted: &Event| {
+            matches!(scripted, Event::Crash { .. } | Event::Flip { .. })
+                && scripted.processes()[0] == event.processes()[0]
         };
+
         let flaw = match event {
             Event::Crash { .. } if experiment.descriptor.in_rounds => return Ok(()),
             _ if matches!(event.moment(), Some(Moment::Round(_))) => {
@@ -93,7 +115,7 @@ impl Network {
             {
                 "crashes a process, and its role never fails: give that role an f"
             }
-            Event::Restart { .. } if !experiment.question.script.iter().any(stops) => {
+            Event::Restart { .. } if !script.iter().any(stops_same_process) => {
                 "restarts a process that is up: add the crash that comes before"
             }
             _ if duplicates(event) && !(is_lossy && self.model.duplicates) => {
@@ -112,11 +134,7 @@ impl Network {
             }
             Event::Gst(gst)
                 if self.model.timing == Timing::Partial
-                    && experiment
-                        .question
-                        .script
-                        .iter()
-                        .any(|other| disturbs_until(other) > *gst) =>
+                    && script.iter().any(|fault| disturbs_until(fault) > *gst) =>
             {
                 "comes before a partition, a pause or a jump of a clock is over: take a later time"
             }
@@ -130,7 +148,12 @@ impl Network {
     fn add(&mut self, event: &Event, experiment: &Experiment) -> Result<()> {
         let scripted = &mut self.scripted;
         let id = event.message().and_then(Message::id);
-        let mut set = |outcome| scripted.message_outcomes.extend(id.map(|id| (id, outcome)));
+        let mut set_outcome = |outcome| {
+            if let Some(id) = id {
+                scripted.message_outcomes.insert(id, outcome);
+            }
+        };
+
         match *event {
             Event::Faulty { process } => scripted.faulty.push(Process(process)),
             Event::Twin { process, ref input } => {
@@ -141,14 +164,14 @@ impl Network {
             }
             Event::Lie { message, .. } => scripted.faulty.push(Process(message.from)),
             Event::Omit { message } => {
-                set(MessageOutcome::Omitted);
+                set_outcome(MessageOutcome::Omitted);
                 scripted.faulty.push(Process(message.from));
             }
             Event::OmitReceive { message, delay } => {
-                set(MessageOutcome::Missed(delay.unwrap_or(Setup::DELAY_TICKS / 2)));
+                set_outcome(MessageOutcome::Missed(delay.unwrap_or(Setup::DELAY_TICKS / 2)));
                 scripted.faulty.push(Process(message.to));
             }
-            Event::Deliver { ref delays, .. } => set(match delays[..] {
+            Event::Deliver { ref delays, .. } => set_outcome(match delays[..] {
                 [] => MessageOutcome::Lost,
                 [delay] => MessageOutcome::Arrives(delay),
                 [first, again, ..] => MessageOutcome::Duplicated(first, again),
@@ -166,12 +189,9 @@ impl Network {
             }
             Event::Delay { min, max } => {
                 scripted.delay_ticks = Some((min, max));
-                if !experiment
-                    .question
-                    .script
-                    .iter()
-                    .any(|other| matches!(other, Event::DelayBound(_)))
-                {
+                // The longest delay is also the model's bound, unless the script gives a bound.
+                let mut events = experiment.question.script.iter();
+                if !events.any(|event| matches!(event, Event::DelayBound(_))) {
                     self.model.delay_ticks = max;
                 }
             }
@@ -199,6 +219,7 @@ fn disturbs_until(event: &Event) -> u64 {
     }
 }
 
+/// Returns true if an event can make a message arrive more than once.
 fn duplicates(event: &Event) -> bool {
     matches!(event, Event::Duplicate(1..))
         || matches!(event, Event::Deliver { delays, .. } if delays.len() > 1)
@@ -206,8 +227,8 @@ fn duplicates(event: &Event) -> bool {
 
 /// Returns the model that is given, or that the script needs, or the protocol's own.
 fn model(experiment: &Experiment) -> SystemModel {
-    let (descriptor, Question { method, model, bounds, script, .. }) =
-        (&experiment.descriptor, &experiment.question);
+    let descriptor = &experiment.descriptor;
+    let Question { model, bounds, script, .. } = &experiment.question;
     // The generator of runs gets the requests, and the experiment has resolved the rest.
     let Model {
         faults: _,
@@ -224,20 +245,24 @@ fn model(experiment: &Experiment) -> SystemModel {
         max_flips: _,
         protect,
     } = *model;
+
     let needs_lossy = script.iter().any(|event| match event {
         Event::Deliver { delays, .. } => delays.len() != 1,
         event => matches!(event, Event::Loss(_) | Event::Duplicate(_)),
     });
     let given = experiment.given_links();
     let links = given.unwrap_or(if needs_lossy { Links::Lossy } else { descriptor.links });
+
     // A search can tell that a message is lost only if it has no copies.
     let counts_losses =
-        bounds.max_losses.is_some() || descriptor.counts_losses && *method == Method::Check;
+        bounds.max_losses.is_some() || (descriptor.counts_losses && experiment.task.is_check());
     let replaces_order = experiment.capabilities.links_include_order && model.links.is_some();
-    let (roles, usual) = (roles(experiment), timing.unwrap_or(descriptor.timing));
-    let usual = SystemModel::of(experiment.group, usual, links, experiment.faults);
+
+    let roles = roles(experiment);
+    let timing = timing.unwrap_or(descriptor.timing);
+    let usual = SystemModel::of(experiment.group, timing, links, experiment.faults);
     SystemModel {
-        fifo: fifo || descriptor.fifo && !replaces_order && !reorder,
+        fifo: fifo || (descriptor.fifo && !replaces_order && !reorder),
         queues_self_messages: queue_self_messages || descriptor.queues_self_messages,
         duplicates: !no_duplicates && !counts_losses && (descriptor.duplicates || given.is_some()),
         restarts: experiment.restarts_beside(experiment.faults),
@@ -251,25 +276,33 @@ fn model(experiment: &Experiment) -> SystemModel {
     }
 }
 
-/// Returns the faults of the group and of each role. A role fails only by crashes.
+/// Returns the faults of the group and of each role, in that order. A role fails only by crashes.
 ///
-/// Those restart that are made to. If none is, a question about restarts is about all that can
-/// crash, or else about the group.
+/// If the model has restarts, the parts restart that the protocol declares to. If it declares none,
+/// the question has asked for them: then every part that can crash restarts, or else the group.
 fn roles(experiment: &Experiment) -> Roles {
-    let (descriptor, group, faults) = (&experiment.descriptor, experiment.group, experiment.faults);
+    let descriptor = &experiment.descriptor;
     if descriptor.roles.is_empty() {
         return Roles::default();
     }
-    let (has_restarts, is_asked) = (experiment.restarts_beside(faults), !descriptor.has_restarts());
-    let mut next = group.n;
-    let others = Vec::from_iter(descriptor.roles.iter().map(|role| {
+    let Experiment { group, faults, .. } = *experiment;
+    let has_restarts = experiment.restarts_beside(faults);
+    let declares_none = !descriptor.has_restarts();
+
+    // The processes of the roles are numbered after those of the group.
+    let mut roles = Vec::new();
+    let mut first = group.n;
+    for role in descriptor.roles.iter() {
         let f = if faults == Faults::Crash { role.f } else { 0 };
-        next += role.count;
-        let restarts = faults <= Faults::Crash && (role.restarts || is_asked && f > 0);
-        RoleFaults { processes: next - role.count..next, f, restarts: has_restarts && restarts }
-    }));
+        let may_restart = faults <= Faults::Crash && (role.restarts || (declares_none && f > 0));
+        let processes = first..first + role.count;
+        roles.push(RoleFaults { processes, f, restarts: has_restarts && may_restart });
+        first += role.count;
+    }
+
     let f = if faults == Faults::None { 0 } else { group.f };
-    let may_crash = f > 0 || !others.iter().any(RoleFaults::may_fail);
-    let restarts = has_restarts && (descriptor.restarts || is_asked && may_crash);
-    Roles([RoleFaults { processes: 0..group.n, f, restarts }].into_iter().chain(others).collect())
+    let may_crash = f > 0 || !roles.iter().any(RoleFaults::may_fail);
+    let restarts = has_restarts && (descriptor.restarts || (declares_none && may_crash));
+    roles.insert(0, RoleFaults { processes: 0..group.n, f, restarts });
+    Roles(roles)
 }

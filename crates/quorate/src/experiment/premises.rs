@@ -1,4 +1,7 @@
 //! Says in words what an experiment assumes.
+//!
+//! A *premise* is a short phrase, such as "FIFO links" or "at most 1 lost message". A verdict lists
+//! its premises so that nobody takes it for a statement about a wider model.
 
 use quorate_kernel::{Inputs, Links, Process};
 
@@ -10,72 +13,101 @@ impl Experiment {
     /// Returns the model besides group, faults and timing. A verdict about a single run needs no
     /// inputs, and no parameters that were not set.
     pub(crate) fn premises(&self, is_of_one_run: bool) -> Vec<String> {
-        let Question { subject, model, bounds, search, .. } = &self.question;
-        let links = self
-            .model()
-            .map(|model| model.links)
-            .or(self.given_links())
-            .filter(|links| *links != Links::Reliable);
-        let has = |is_so: bool, phrase: &str| is_so.then(|| phrase.to_owned());
-        let mut all = vec![
-            has(self.model().is_some_and(|model| model.fifo), "FIFO links"),
-            links.map(|links| format!("{} links", links.name())),
-            has(
-                links == Some(Links::Lossy) && self.model().is_some_and(|model| !model.duplicates),
-                "no duplicates",
-            ),
-            bounds
-                .max_losses
-                .and_then(Max::count)
-                .map(|max| format!("at most {}", count(max, "lost message"))),
-            model.max_flips.filter(|max| *max > Max::Count(0)).map(|max| {
-                max.count().map_or("any flipped bits".into(), |max| {
-                    format!("at most {}", count(max, "flipped bit"))
-                })
-            }),
-            model
-                .protect
-                .filter(|code| !code.is_none())
-                .map(|code| format!("protected by {}", code.name())),
-            has(search.fairness == Some(Fairness::Strong), "strong fairness"),
-            subject
-                .last_round()
-                .filter(|_| self.descriptor.in_rounds && self.network.is_some())
-                .map(|last| count(last, "round")),
-            has(search.adversarial_coins, "adversarial coins"),
-            has(
-                self.model().is_some_and(|model| model.queues_self_messages),
-                "queued messages to oneself",
-            ),
-            has(self.has_optional_requests(), "optional requests"),
-            has(self.repeats_requests() == Some(true), "unfinished requests made again"),
-        ];
+        let Question { subject, search, .. } = &self.question;
+        let mut premises = self.fault_premises();
+
+        if search.fairness == Some(Fairness::Strong) {
+            premises.push("strong fairness".into());
+        }
+        if let Some(last_round) = subject.last_round()
+            && self.descriptor.in_rounds
+            && self.network.is_some()
+        {
+            premises.push(count(last_round, "round"));
+        }
+        if search.adversarial_coins {
+            premises.push("adversarial coins".into());
+        }
+        if self.model().is_some_and(|model| model.queues_self_messages) {
+            premises.push("queued messages to oneself".into());
+        }
+        if self.has_optional_requests() {
+            premises.push("optional requests".into());
+        }
+        if self.repeats_requests() == Some(true) {
+            premises.push("unfinished requests made again".into());
+        }
+
         let mut parameters = subject.set.clone();
         if !is_of_one_run {
-            all.push(self.input_premise());
+            premises.extend(self.input_premise());
             for parameter in self.descriptor.parameters {
                 parameters.entry(parameter.key.into()).or_insert(parameter.values[0].into());
             }
         }
         // This parameter is a rule of the model, which is said in words above.
         parameters.remove(REPEAT_REQUESTS);
-        all.into_iter()
-            .flatten()
-            .chain(parameters.iter().map(|(key, value)| format!("{key}={value}")))
-            .collect()
+        premises.extend(parameters.iter().map(|(key, value)| format!("{key}={value}")));
+        premises
+    }
+
+    /// Returns the premises about links and flipped bits. Reliable links go without saying.
+    fn fault_premises(&self) -> Vec<String> {
+        let Question { model, bounds, .. } = &self.question;
+        let mut premises = Vec::new();
+
+        if self.model().is_some_and(|model| model.fifo) {
+            premises.push("FIFO links".into());
+        }
+        let links = self.model().map(|model| model.links).or(self.given_links());
+        if let Some(links) = links
+            && links != Links::Reliable
+        {
+            premises.push(format!("{} links", links.name()));
+        }
+        if links == Some(Links::Lossy) && self.model().is_some_and(|model| !model.duplicates) {
+            premises.push("no duplicates".into());
+        }
+        if let Some(losses) = bounds.max_losses.and_then(Max::count) {
+            premises.push(format!("at most {}", count(losses, "lost message")));
+        }
+
+        if let Some(flips) = model.max_flips
+            && flips > Max::Count(0)
+        {
+            premises.push(match flips.count() {
+                Some(flips) => format!("at most {}", count(flips, "flipped bit")),
+                None => "any flipped bits".into(),
+            });
+        }
+        if let Some(code) = model.protect
+            && !code.is_none()
+        {
+            premises.push(format!("protected by {}", code.name()));
+        }
+        premises
     }
 
     /// Returns which processes have inputs, unless the question gives those.
     fn input_premise(&self) -> Option<String> {
+        if self.inputs.is_some() || self.has_requests() {
+            return None;
+        }
+
         let kinds = self.input_kinds();
-        let with_input = (0..).zip(&kinds).filter(|(_, kind)| **kind != Inputs::None);
-        let who = match kinds.contains(&Inputs::None) {
-            true => self.names.list(with_input.map(|(id, _)| Process(id))),
-            false => "every process".into(),
+        let who = if kinds.contains(&Inputs::None) {
+            let with_input = (0..).zip(&kinds).filter(|(_, kind)| **kind != Inputs::None);
+            self.names.list(with_input.map(|(id, _)| Process(id)))
+        } else {
+            "every process".into()
         };
-        let values =
-            kinds.contains(&Inputs::Values).then(|| format!("{} values, ", self.domain.size));
-        (self.inputs.is_none() && !self.has_requests() && !who.is_empty())
-            .then(|| format!("{}input at {who}", values.unwrap_or_default()))
+
+        if who.is_empty() {
+            None
+        } else if kinds.contains(&Inputs::Values) {
+            Some(format!("{} values, input at {who}", self.domain.size))
+        } else {
+            Some(format!("input at {who}"))
+        }
     }
 }

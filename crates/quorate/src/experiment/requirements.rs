@@ -1,4 +1,12 @@
 //! Selects the requirements that are judged.
+//!
+//! A protocol's problem, such as consensus, has requirements, and the protocol may add invariants.
+//! A *claim* of the protocol says that a requirement holds in a certain model. A requirement is
+//! *claimed* if that is so for any model, and *promised* if it is so for the model of the question.
+//! The engines judge a requirement by its *monitor*.
+//!
+//! If a question names requirements, those are judged. Otherwise the promised ones are, with those
+//! that [`Unclaimed`] adds. A claimed requirement that is not judged is listed as left out.
 
 use quorate_catalogue::capabilities::OnPanic;
 use quorate_kernel::any::{AnyProblem, Modality, is_no_panic};
@@ -70,19 +78,26 @@ pub(crate) struct Selection {
 }
 
 impl Experiment {
+    /// Decides what is judged besides the promises. If the question goes beyond the model that the
+    /// protocol is made for, its author presumably wants to see what breaks there.
     pub(super) fn default_unclaimed(&self) -> Unclaimed {
-        let (descriptor, settings) = (&self.descriptor, self.settings());
+        let descriptor = &self.descriptor;
+        let settings = self.settings();
         let is_own_network = |model: &SystemModel| {
             model.timing <= descriptor.timing
                 && model.links <= descriptor.links
                 && !model.lossy_disks
         };
-        let is_own_model = self.model().map_or(!self.fault_model().is_lossy(), is_own_network)
+        let has_own_links_and_timing = match self.model() {
+            Some(model) => is_own_network(model),
+            None => !self.fault_model().is_lossy(),
+        };
+        // A setting that voids a claim also leaves the protocol's own model.
+        let is_voided = |claim: &Claim| !claim.applies_with(&settings) && claim.applies_with(&[]);
+        let is_own_model = has_own_links_and_timing
             && self.faults <= descriptor.faults
-            && descriptor
-                .claims
-                .iter()
-                .all(|claim| claim.applies_with(&settings) || !claim.applies_with(&[]));
+            && !descriptor.claims.iter().any(is_voided);
+
         let is_outside_bound = self.is_outside_bound();
         match self.task {
             Task::Run => Unclaimed::Elsewhere,
@@ -99,11 +114,12 @@ impl Experiment {
 
     /// Returns the model in the terms of a protocol's claims.
     pub(crate) fn assumptions(&self) -> SystemAssumptions {
-        let (group, faults) = (self.group, self.faults);
+        let Self { group, faults, .. } = *self;
         let Some(network @ Network { model, .. }) = &self.network else {
             let links = if self.fault_model().is_lossy() { Links::Lossy } else { Links::Strong };
             return SystemAssumptions { links, ..SystemAssumptions::synchronous(group, faults) };
         };
+
         // A script also times the actions. Only its run shows whether a timer misses its duration.
         let timing = if network.breaks_synchrony(!self.scope.has_exact_durations()) {
             Timing::Partial
@@ -118,15 +134,18 @@ impl Experiment {
 
     /// Refuses a selection of no requirement, or of too many.
     fn check_count(&self, count: usize, left_out: &[&str]) -> Result<()> {
-        let (named, claims) = (&self.question.subject.require, &self.descriptor.claims);
+        let named = &self.question.subject.require;
+        let claims = &self.descriptor.claims;
         let is_empty = count == 0
             && named.is_empty()
             && !claims.iter().any(|claim| is_no_panic(claim.requirement));
         if is_empty && self.task != Task::Run && self.reachability().count() == 0 {
-            let (name, failure) = (self.descriptor.name, (self.code.no_panic)().name);
-            let remedy = left_out
-                .first()
-                .map_or(text!("give it an invariant"), |first| text!("add `require = {first}`"));
+            let name = self.descriptor.name;
+            let failure = (self.code.no_panic)().name;
+            let remedy = match left_out.first() {
+                Some(first) => text!("add `require = {first}`"),
+                None => text!("give it an invariant"),
+            };
             refuse!(
                 "nothing is required of {name} here: {remedy:text}, or ask for `require = {failure}`"
             );
@@ -140,82 +159,134 @@ impl Experiment {
         Ok(())
     }
 
-    /// Selects the requirements that are named, or else those that are claimed. `known` are
-    /// those of the problem.
+    /// Selects the requirements that are named, or else those that are claimed. `known` are those
+    /// of the problem, and `has_deadline` says whether its deadline applies.
     pub(crate) fn select(
         &self,
         known: Vec<Requirement<AnyProblem>>,
         has_deadline: bool,
     ) -> Result<Selection> {
-        let mut known = self.with_invariants(known)?;
-        let (settings, claims, terms) =
-            (self.settings(), &self.descriptor.claims, self.assumptions());
-        // A claim that needs a setting says nothing of the protocol without that setting.
-        let is_made = |claim: &&Claim| claim.settings().is_empty() || claim.applies_with(&settings);
-        let is_claimed = |name: &str| {
-            claims
-                .iter()
-                .filter(is_made)
-                .any(|claim| claim.requirement == name && claim.is_promise())
+        let known = self.with_invariants(known)?;
+        let (mut monitors, left_out) = if self.question.subject.require.is_empty() {
+            self.select_claimed(known, has_deadline)
+        } else {
+            (self.select_named(&known)?, Vec::new())
         };
-        let (mut monitors, mut left_out) = (Vec::<Requirement<AnyProblem>>::new(), Vec::new());
-        let named = &self.question.subject.require;
-        let (capabilities, contains_panics) =
-            (self.capabilities, self.capabilities.contains_panics());
-        for name in named.iter().filter(|name| !contains_panics || !is_no_panic(name)) {
-            let one = self.find_requirement(&known, name)?;
-            if self.is_auxiliary(one.name) {
-                assert!(self.judges_auxiliary_outputs(), "{} must have no alias", one.name);
+        self.check_count(monitors.len(), &left_out)?;
+
+        // The absence of panics comes last, which the engines rely on.
+        if self.judges_panics() {
+            monitors.push((self.code.no_panic)());
+        }
+        let required = monitors.iter().map(|monitor| self.required_by(monitor)).collect();
+        Ok(Selection { monitors, required, left_out })
+    }
+
+    /// Returns the requirements that the question names, each once.
+    fn select_named(
+        &self,
+        known: &[Requirement<AnyProblem>],
+    ) -> Result<Vec<Requirement<AnyProblem>>> {
+        let mut monitors = Vec::<Requirement<AnyProblem>>::new();
+        for name in &self.question.subject.require {
+            // The absence of panics is no requirement of the problem. The caller adds it.
+            if self.capabilities.contains_panics() && is_no_panic(name) {
+                continue;
+            }
+
+            let requirement = self.find_requirement(known, name)?;
+            if self.is_auxiliary(requirement.name) {
+                assert!(self.judges_auxiliary_outputs(), "{} must have no alias", requirement.name);
                 if matches!(self.task, Task::Bivalence(_)) {
                     refuse!("undecided" => "a search for a run without a decision does not judge \
                         {name}: leave out one of the two");
                 }
             }
-            monitors
-                .extend(monitors.iter().all(|other| other.name != one.name).then(|| one.clone()));
-        }
-        if named.is_empty() {
-            let here = promised(claims, terms, &settings);
-            known.retain(|one| has_deadline || one.name != "deadline");
-            known.retain(|required| {
-                self.judges_auxiliary_outputs() || !self.is_auxiliary(required.name)
-            });
-            known.retain(|one| self.reachability().all(|name| name != one.name));
-            let (claimed, others): (Vec<_>, Vec<_>) =
-                known.into_iter().partition(|one| here.contains(&one.name) || is_claimed(one.name));
-            for one in claimed {
-                let counts = match self.unclaimed {
-                    Unclaimed::Nothing => false,
-                    Unclaimed::Safety => !one.class.is_progress(),
-                    Unclaimed::Elsewhere | Unclaimed::All => true,
-                };
-                if counts || here.contains(&one.name) {
-                    monitors.push(one)
-                } else {
-                    left_out.push(one.name)
-                }
-            }
-            if self.unclaimed == Unclaimed::All || monitors.is_empty() {
-                monitors.extend(others);
+            if monitors.iter().all(|monitor| monitor.name != requirement.name) {
+                monitors.push(requirement.clone());
             }
         }
-        self.check_count(monitors.len(), &left_out)?;
-        monitors.extend(self.judges_panics().then(self.code.no_panic));
-        let required =
-            monitors.iter().map(|monitor @ &Requirement { name, text, class, .. }| {
-                // A finite asynchronous run is also one before GST. Tested claims say so
-                // themselves.
-                let is_finite = !capabilities.trusts_declarations() && !class.is_progress();
-                let timing =
-                    if is_finite { terms.timing.min(Timing::Partial) } else { terms.timing };
-                let terms = SystemAssumptions { timing, ..terms };
-                let promised = is_no_panic(name) || is_promised(name, claims, terms, &settings);
-                let (is_claimed, asks_if_reachable) =
-                    (is_claimed(name), self.asks_if_reachable(name));
-                let is_own = !monitor.is_standard() && !is_no_panic(name);
-                Required { name, text, class, promised, is_claimed, is_own, asks_if_reachable }
-            });
-        Ok(Selection { required: required.collect(), monitors, left_out })
+        Ok(monitors)
+    }
+
+    /// Returns the requirements that are judged if the question names none, and the names of the
+    /// claimed ones that are left out.
+    fn select_claimed(
+        &self,
+        mut known: Vec<Requirement<AnyProblem>>,
+        has_deadline: bool,
+    ) -> (Vec<Requirement<AnyProblem>>, Vec<&'static str>) {
+        if !has_deadline {
+            known.retain(|requirement| requirement.name != "deadline");
+        }
+        if !self.judges_auxiliary_outputs() {
+            known.retain(|requirement| !self.is_auxiliary(requirement.name));
+        }
+        // The protocol says that these can happen, so their violation would be no error.
+        known.retain(|requirement| self.reachability().all(|name| name != requirement.name));
+
+        let settings = self.settings();
+        let promises = promised(&self.descriptor.claims, self.assumptions(), &settings);
+        let mut monitors = Vec::new();
+        let mut left_out = Vec::new();
+        let mut never_claimed = Vec::new();
+        for requirement in known {
+            let counts_without_promise = match self.unclaimed {
+                Unclaimed::Nothing => false,
+                Unclaimed::Safety => !requirement.class.is_progress(),
+                Unclaimed::Elsewhere | Unclaimed::All => true,
+            };
+            if promises.contains(&requirement.name) {
+                monitors.push(requirement);
+            } else if !self.claims_in_any_model(requirement.name) {
+                never_claimed.push(requirement);
+            } else if counts_without_promise {
+                monitors.push(requirement);
+            } else {
+                left_out.push(requirement.name);
+            }
+        }
+
+        // A protocol without claims is judged by its whole problem.
+        if self.unclaimed == Unclaimed::All || monitors.is_empty() {
+            monitors.extend(never_claimed);
+        }
+        (monitors, left_out)
+    }
+
+    /// Returns true if the protocol, with the settings of the question, claims a requirement.
+    fn claims_in_any_model(&self, name: &str) -> bool {
+        let settings = self.settings();
+        self.descriptor.claims.iter().any(|claim| {
+            // A claim that needs a setting says nothing of the protocol without that setting.
+            let is_made = claim.settings().is_empty() || claim.applies_with(&settings);
+            is_made && claim.requirement == name && claim.is_promise()
+        })
+    }
+
+    /// Describes the requirement that a monitor judges, with what the protocol claims of it.
+    fn required_by(&self, monitor: &Requirement<AnyProblem>) -> Required {
+        let &Requirement { name, text, class, .. } = monitor;
+
+        // Safety is violated by a finite run, and a finite asynchronous run is also a partially
+        // synchronous one before GST. So a user's claim for partial synchrony covers it. Tested
+        // claims say so themselves.
+        let mut terms = self.assumptions();
+        if !self.capabilities.trusts_declarations() && !class.is_progress() {
+            terms.timing = terms.timing.min(Timing::Partial);
+        }
+        let promised = is_no_panic(name)
+            || is_promised(name, &self.descriptor.claims, terms, &self.settings());
+
+        Required {
+            name,
+            text,
+            class,
+            promised,
+            is_claimed: self.claims_in_any_model(name),
+            is_own: !monitor.is_standard() && !is_no_panic(name),
+            asks_if_reachable: self.asks_if_reachable(name),
+        }
     }
 
     /// Returns true if the protocol promises a requirement even where timers miss their durations.
@@ -224,12 +295,16 @@ impl Experiment {
         is_no_panic(name) || is_promised(name, &self.descriptor.claims, terms, &self.settings())
     }
 
+    /// Returns true if a panic of the protocol's code counts as a violation.
     fn judges_panics(&self) -> bool {
         self.capabilities.on_panic == OnPanic::Violation
     }
 
+    /// Returns true if a requirement only asks whether some state can be reached.
     fn asks_if_reachable(&self, name: &str) -> bool {
-        self.properties.iter().any(|own| own.name == name && own.modality == Modality::Never)
+        self.properties
+            .iter()
+            .any(|property| property.name == name && property.modality == Modality::Never)
     }
 
     /// Adds the protocol's own requirements, and checks that it claims none that does not exist.
@@ -237,18 +312,18 @@ impl Experiment {
         &self,
         mut known: Vec<Requirement<AnyProblem>>,
     ) -> Result<Vec<Requirement<AnyProblem>>> {
-        for own @ &Requirement { name, .. } in &self.invariants {
-            if name.is_empty()
-                || name.contains(',') && !self.conditions.iter().any(|known| known.name == name)
-                || name.trim() != name
-            {
+        for invariant @ &Requirement { name, .. } in &self.invariants {
+            // `require` separates names by commas, except within the brackets of a condition.
+            let is_condition = self.conditions.iter().any(|condition| condition.name == name);
+            if name.is_empty() || (name.contains(',') && !is_condition) || name.trim() != name {
                 refuse!("`require` could not name {name:?}: take a name like one-leader");
             }
-            if is_no_panic(name) || known.iter().any(|one| one.name == name) {
+            if is_no_panic(name) || known.iter().any(|requirement| requirement.name == name) {
                 refuse!("two requirements are called {name:?}: rename yours");
             }
-            known.push(own.clone());
+            known.push(invariant.clone());
         }
+
         for claim in self.descriptor.claims.iter().filter(|claim| !is_no_panic(claim.requirement)) {
             if let Err(error) = self.find_requirement(&known, claim.requirement) {
                 refuse!("{} promises {:?}, but {error}", self.descriptor.name, claim.requirement);
@@ -257,24 +332,25 @@ impl Experiment {
         Ok(known)
     }
 
+    /// Finds a requirement by its name, or else by an alias. The error lists the names that exist.
     fn find_requirement<'k>(
         &self,
         known: &'k [Requirement<AnyProblem>],
         name: &str,
     ) -> Result<&'k Requirement<AnyProblem>> {
-        let exact = known.iter().find(|one| one.name == name);
-        exact.or_else(|| known.iter().find(|one| one.aliases.contains(&name))).ok_or_else(|| {
-            let names: Vec<&str> = known.iter().map(|one| one.name).collect();
-            let own = &self.descriptor;
-            let (problem, all, near) = (
-                if own.requirements.is_empty() { own.name } else { own.problem },
-                if names.is_empty() { "none".into() } else { names.join(", ") },
-                hint(name, names),
-            );
-            Error::key(
-                "require",
-                format!("{problem} has no requirement {name:?}; it has {all}{near}"),
-            )
-        })
+        let by_name = known.iter().find(|requirement| requirement.name == name);
+        let by_alias = || known.iter().find(|requirement| requirement.aliases.contains(&name));
+        if let Some(requirement) = by_name.or_else(by_alias) {
+            return Ok(requirement);
+        }
+
+        let descriptor = &self.descriptor;
+        let problem =
+            if descriptor.requirements.is_empty() { descriptor.name } else { descriptor.problem };
+        let names: Vec<&str> = known.iter().map(|requirement| requirement.name).collect();
+        let listed = if names.is_empty() { "none".into() } else { names.join(", ") };
+        let near = hint(name, names);
+        let text = format!("{problem} has no requirement {name:?}; it has {listed}{near}");
+        Err(Error::key("require", text))
     }
 }

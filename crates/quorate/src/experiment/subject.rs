@@ -1,4 +1,9 @@
 //! Finds the protocol, the group, the values and the inputs of a question.
+//!
+//! The *group* is the n processes of which f may fail, and the protocol's *bound* says which groups
+//! it tolerates, such as n > 3f. A *role* is a further kind of process, such as a client. A *value*
+//! is what a process can propose, and has a number and a name. A *mutant* is a protocol with a
+//! deliberate bug. What a question leaves out gets a default here, and what is wrong is refused.
 
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::{
@@ -40,17 +45,21 @@ pub fn find_protocol<'c>(
         refuse!("protocol" => "unknown protocol or scenario {name:?}{near} (`quorate list` shows \
             the protocols, `quorate list --scenarios` the scenarios)");
     };
-    let (name, capabilities) = (entry.descriptor.name, entry.capabilities);
+
+    // The description of a built-in protocol is tested. A user's is validated here.
+    let name = entry.descriptor.name;
+    let capabilities = entry.capabilities;
     if !capabilities.trusts_declarations()
         && let Err(why) =
             catch_panics::call("describe", || entry.validate()).and_then(|result| result)
     {
         refuse!("{why}");
     }
+
     let variant = |suffix| {
         catalogue
             .find(&format!("{name}-{suffix}"))
-            .filter(|other| other.capabilities.origin == capabilities.origin)
+            .filter(|found| found.capabilities.origin == capabilities.origin)
     };
     let is_untimed = question.model.timing.is_some_and(|timing| timing != Timing::Synchronous);
     if question.subject.signed && !entry.descriptor.signed {
@@ -66,24 +75,24 @@ pub fn find_protocol<'c>(
 /// Says that a catalogue without the built-in protocols has none of this name, and where they are.
 fn not_in_this_program(catalogue: &Catalogue, name: &str) -> String {
     let names = Vec::from_iter(catalogue.descriptors().map(|known| known.name));
-    let present = match names.is_empty() {
-        true => "no protocol".into(),
-        false => format!("only {}", names.join(", ")),
-    };
+    let present =
+        if names.is_empty() { "no protocol".into() } else { format!("only {}", names.join(", ")) };
     format!(
         "unknown protocol {name:?}: this program has {present}. Quorate's own protocols are in the \
          program `quorate`, and in the crate quorate-built-in"
     )
 }
 
+/// Returns the mutant of a protocol that has this name, or `None` if no name is given.
 pub(super) fn mutant(
     descriptor: &ProtocolDescriptor,
     name: Option<&str>,
 ) -> Result<Option<MutantInfo>> {
     let Some(name) = name else { return Ok(None) };
-    let (all, protocol) = (&descriptor.mutant_variants, descriptor.name);
-    let Some(mutant) = all.iter().find(|mutant| mutant.id == name) else {
-        let names = Vec::from_iter(all.iter().map(|mutant| mutant.id.as_str()));
+    let mutants = &descriptor.mutant_variants;
+    let protocol = descriptor.name;
+    let Some(mutant) = mutants.iter().find(|mutant| mutant.id == name) else {
+        let names = Vec::from_iter(mutants.iter().map(|mutant| mutant.id.as_str()));
         if name.starts_with("without-") {
             let written = if names.is_empty() { "none".into() } else { names.join(", ") };
             refuse!("mutant" => "{protocol} has no mutant {name:?}. A rule cannot be left out \
@@ -97,37 +106,64 @@ pub(super) fn mutant(
     Ok(Some(mutant.clone()))
 }
 
-pub(super) fn group(descriptor: &ProtocolDescriptor, &Size { n, f }: &Size) -> Result<Group> {
+/// Returns the group of a question. If n or f is not given, it comes from the size that the
+/// protocol declares, or else from its bound. A group outside the bound is allowed.
+pub(super) fn group(
+    descriptor: &ProtocolDescriptor,
+    &Size { mut n, mut f }: &Size,
+) -> Result<Group> {
     for (key, given) in [("n", n), ("f", f)] {
-        if let Some(given) = given.filter(|given| *given > N_MAX) {
+        if let Some(given) = given
+            && given > N_MAX
+        {
             refuse!(key => "{key} must be between 0 and {N_MAX}, not {given}");
         }
     }
-    // All n processes may fail if there are others.
-    let fewest_correct = u16::from(descriptor.roles.is_empty());
-    let (n, f) = descriptor.size.map_or((n, f), |own| {
-        let n = n.unwrap_or(own.n);
-        (Some(n), f.or(Some(own.f.min(n.saturating_sub(fewest_correct)))))
-    });
-    let admits = |n, f| (descriptor.bound.admits)(Group { n, f });
-    let usual = u16::from(admits(2, 1) || admits(N_MAX, 1));
-    let most =
-        |n: u16| (1..n).rev().find(|f| admits(n, *f)).unwrap_or(usual.min(n.saturating_sub(1)));
-    let f = f.unwrap_or_else(|| n.map_or(usual, most));
-    let fits =
-        |tolerated| (f.max(2) + 1..=N_MAX).chain((f + 1..3).rev()).find(|n| admits(*n, tolerated));
-    // If no n tolerates f faults, one is chosen that at least suits the protocol without faults.
-    match n.or_else(|| fits(f)).or_else(|| fits(0)).unwrap_or(f.max(2) + 1) {
-        0 => refuse!("n" => "n must be at least 1"),
-        n if f > n && fewest_correct == 0 => refuse!("f" => "f can be at most n, which is {n}"),
-        n if f >= n && fewest_correct > 0 => {
-            refuse!("f" => "f must be below n: with n = {n}, at most {} of them can be faulty",
-                n - 1)
-        }
-        n => Ok(Group { n, f }),
+
+    // All n processes may fail if there are others, in roles.
+    let may_all_fail = !descriptor.roles.is_empty();
+    if let Some(declared) = descriptor.size {
+        let members = *n.get_or_insert(declared.n);
+        let faulty_max = if may_all_fail { members } else { members.saturating_sub(1) };
+        f.get_or_insert(declared.f.min(faulty_max));
     }
+    let f = f.unwrap_or_else(|| default_f(descriptor, n));
+    let n = n.unwrap_or_else(|| default_n(descriptor, f));
+
+    if n == 0 {
+        refuse!("n" => "n must be at least 1");
+    }
+    if may_all_fail && f > n {
+        refuse!("f" => "f can be at most n, which is {n}");
+    }
+    if !may_all_fail && f >= n {
+        refuse!("f" => "f must be below n: with n = {n}, at most {} of them can be faulty", n - 1);
+    }
+    Ok(Group { n, f })
 }
 
+/// Returns the most faults that the bound admits among `n` processes. If it admits none, or n is
+/// not given, returns 1 for a protocol that can tolerate a fault at all, and 0 for any other.
+fn default_f(descriptor: &ProtocolDescriptor, n: Option<u16>) -> u16 {
+    let admits = |n, f| (descriptor.bound.admits)(Group { n, f });
+    let usual = if admits(2, 1) || admits(N_MAX, 1) { 1 } else { 0 };
+    let Some(n) = n else { return usual };
+    (1..n).rev().find(|f| admits(n, *f)).unwrap_or(usual.min(n.saturating_sub(1)))
+}
+
+/// Returns the smallest n above `f` that the bound admits. Fewer than three processes show little,
+/// so they are taken only if no larger group is admitted.
+fn default_n(descriptor: &ProtocolDescriptor, f: u16) -> u16 {
+    let preferred = f.max(2) + 1;
+    let tolerating = |faults| {
+        let mut sizes = (preferred..=N_MAX).chain((f + 1..3).rev());
+        sizes.find(|n| (descriptor.bound.admits)(Group { n: *n, f: faults }))
+    };
+    // If no n tolerates f faults, one is chosen that at least suits the protocol without faults.
+    tolerating(f).or_else(|| tolerating(0)).unwrap_or(preferred)
+}
+
+/// Returns the commander, first king or first leader: the given process, or else p0.
 pub(super) fn commander(
     descriptor: &ProtocolDescriptor,
     given: Option<Process>,
@@ -173,7 +209,7 @@ fn given_names(descriptor: &ProtocolDescriptor, question: &Question) -> Result<N
     for (id, name) in processes.iter().enumerate() {
         let is_word =
             name.starts_with(char::is_alphabetic) && name.chars().all(char::is_alphanumeric);
-        let is_other_id = read_id(name).is_ok_and(|other| usize::from(other) != id);
+        let is_other_id = read_id(name).is_ok_and(|named_id| usize::from(named_id) != id);
         if !is_word || is_other_id || processes[..id].contains(name) {
             refuse!(
                 "{name:?} cannot name a process: take different words of letters and digits that \
@@ -198,6 +234,7 @@ fn names_by_role(descriptor: &ProtocolDescriptor, group: Group) -> Vec<String> {
     names(descriptor.singular, group.n).into_iter().chain(others).collect()
 }
 
+/// Returns the name of each value: the given names, or words that suit the problem, or numbers.
 fn value_names(descriptor: &ProtocolDescriptor, values: Option<&Values>) -> Result<Vec<String>> {
     let size = match values {
         None => 2,
@@ -207,6 +244,7 @@ fn value_names(descriptor: &ProtocolDescriptor, values: Option<&Values>) -> Resu
     if !(2..=1000).contains(&size) {
         refuse!("values" => "there must be between 2 and 1000 values to propose, not {size}");
     }
+
     let has_orders = descriptor.one_input || descriptor.problem == CoordinatedAttack::NAME;
     let names = match values {
         Some(Values::Names(names)) => names.clone(),
@@ -216,7 +254,8 @@ fn value_names(descriptor: &ProtocolDescriptor, values: Option<&Values>) -> Resu
         _ if size == 2 && has_orders => vec!["retreat".into(), "attack".into()],
         _ => (0..size).map(|number| number.to_string()).collect(),
     };
-    for (at, name) in names.iter().enumerate() {
+
+    for (index, name) in names.iter().enumerate() {
         // Names appear in lists and in lies.
         let is_separator =
             |letter: char| letter.is_whitespace() || letter.is_control() || ",;=#".contains(letter);
@@ -224,7 +263,7 @@ fn value_names(descriptor: &ProtocolDescriptor, values: Option<&Values>) -> Resu
             refuse!("values" =>
                 "{name:?} cannot be the name of a value: take a word without blanks and commas");
         }
-        if names[..at].contains(name) {
+        if names[..index].contains(name) {
             refuse!("values" => "two values have the name {name:?}");
         }
     }
@@ -244,14 +283,17 @@ impl Experiment {
         }
     }
 
+    /// Returns the input of each process, or `None` if the question gives no inputs. On a network,
+    /// `-` stands for no input.
     pub(super) fn given_inputs(&self) -> Result<Option<Vec<Option<Value>>>> {
-        let (descriptor, n) = (&self.descriptor, self.everyone().size());
-        let read = |text: &String| match text == "-" && !descriptor.in_rounds {
-            true => Ok(None),
-            false => self.value("inputs", text).map(Some),
-        };
-        let mut inputs =
-            self.question.subject.inputs.iter().map(read).collect::<Result<Vec<_>>>()?;
+        let descriptor = &self.descriptor;
+        let mut inputs = Vec::new();
+        for text in &self.question.subject.inputs {
+            let is_absent = text == "-" && !descriptor.in_rounds;
+            inputs.push(if is_absent { None } else { Some(self.value("inputs", text)?) });
+        }
+
+        let n = self.everyone().size();
         match inputs.len() {
             0 => return Ok(None),
             1 if descriptor.one_input => inputs = inputs.repeat(n),
@@ -266,12 +308,9 @@ impl Experiment {
             }
             _ => {}
         }
-        Ok(Some(
-            self.everyone()
-                .processes()
-                .map(|p| inputs[p.index()].filter(|_| self.proposes(p)))
-                .collect(),
-        ))
+
+        let input_of = |who: Process| if self.proposes(who) { inputs[who.index()] } else { None };
+        Ok(Some(self.everyone().processes().map(input_of).collect()))
     }
 
     /// Returns inputs as a question gives them.
@@ -290,6 +329,7 @@ impl Experiment {
         self.descriptor.inputs_of(self.group, self.distinguished)
     }
 
+    /// Returns true if the script gives requests.
     pub(crate) fn has_requests(&self) -> bool {
         self.network.as_ref().is_some_and(|network| !network.requests.is_empty())
     }
@@ -297,13 +337,23 @@ impl Experiment {
     /// Returns each process's input in a single run. Unless inputs or requests are given, these are
     /// 1 for a commander, or the protocol's default input, or 0, 1, 0, 1, ...
     pub fn run_inputs(&self) -> Vec<Option<Value>> {
+        if let Some(given) = &self.inputs {
+            return given.clone();
+        }
+
         let kinds = self.input_kinds();
-        let usual = |who: Process| match self.descriptor.default_input {
-            _ if self.has_requests() || kinds[who.index()] == Inputs::None => None,
-            _ if kinds[who.index()] == Inputs::Unread => Some(Value(0)),
-            _ if self.descriptor.one_input => Some(Value(1)),
-            default => default.or(Some(Value(who.0 % self.domain.size))),
+        let usual = |who: Process| {
+            let kind = &kinds[who.index()];
+            if self.has_requests() || *kind == Inputs::None {
+                None
+            } else if *kind == Inputs::Unread {
+                Some(Value(0))
+            } else if self.descriptor.one_input {
+                Some(Value(1))
+            } else {
+                Some(self.descriptor.default_input.unwrap_or(Value(who.0 % self.domain.size)))
+            }
         };
-        self.inputs.clone().unwrap_or_else(|| self.everyone().processes().map(usual).collect())
+        self.everyone().processes().map(usual).collect()
     }
 }

@@ -1,7 +1,12 @@
 //! Finds out how a process shows that it waits, if its protocol declares no final states.
 //!
 //! Each process makes a request in a run in which no other does. The fields that the request sets,
-//! and that have their initial content again when that run is over, mark an unserved request.
+//! and that have their initial content again when that run is over, *mark* an unserved request. For
+//! example, `state` goes from `Idle` to `Wanting` and back in a protocol for mutual exclusion.
+//!
+//! A request is an input, or an *action*: a step that a process may take by itself, which is kept
+//! like a timer. The marks are a guess about the protocol, so a violation names the fields on which
+//! it rests, and a protocol without marks is refused.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
@@ -28,7 +33,9 @@ const STEPS_MAX: usize = 500;
 pub(super) struct QuietRun<'e> {
     experiment: &'e Experiment,
     config: AnyConfig,
+    /// The volatile state and the stable storage of each process.
     processes: Vec<(Option<AnyProtocol>, AnyStable)>,
+    /// The messages in transit, each with its sender and its receiver.
     messages: VecDeque<(Process, Process, AnyMessage)>,
     /// The running timers and the enabled actions, with their durations.
     timers: BTreeMap<(Process, AnyData), u64>,
@@ -37,12 +44,14 @@ pub(super) struct QuietRun<'e> {
 impl<'e> QuietRun<'e> {
     /// Boots all processes.
     pub(super) fn new(experiment: &'e Experiment, protocol: &dyn ConfiguredProtocol) -> Self {
-        let (config, all) =
-            (protocol.config().with(experiment.instrumentation()), experiment.everyone());
-        let processes = vec![(None, AnyProtocol::initial_stable(&config)); all.size()];
+        let config = protocol.config().with(experiment.instrumentation());
+        let everyone = experiment.everyone();
+        let processes = vec![(None, AnyProtocol::initial_stable(&config)); everyone.size()];
         let mut run =
             Self { experiment, config, processes, messages: [].into(), timers: [].into() };
-        all.processes().for_each(|who| run.step(who, HandlerEvent::Boot));
+        for who in everyone.processes() {
+            run.step(who, HandlerEvent::Boot);
+        }
         run
     }
 
@@ -50,24 +59,32 @@ impl<'e> QuietRun<'e> {
     pub(super) fn each_field(&self, who: Process, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         let (state, stable) = &self.processes[who.index()];
         stable.fields(each);
-        state.iter().for_each(|state| state.fields(each));
+        if let Some(state) = state {
+            state.fields(each);
+        }
     }
 
+    /// Returns the content of each field of a process.
     fn fields(&self, who: Process) -> BTreeMap<&'static str, Term> {
-        let mut all = BTreeMap::new();
-        self.each_field(who, &mut |name, content| _ = all.insert(name, Term::exact(content)));
-        all
+        let mut contents = BTreeMap::new();
+        self.each_field(who, &mut |name, content| {
+            contents.insert(name, Term::exact(content));
+        });
+        contents
     }
 
+    /// Lets a process handle an event, and keeps the messages and the timers that result.
     fn step(&mut self, who: Process, event: HandlerEvent<AnyProtocol>) {
         let Some((state, stable)) = self.processes.get_mut(who.index()) else { return };
         if let HandlerEvent::Timer(timer) = &event {
             self.timers.remove(&(who, timer.clone()));
         }
+
         let notes = Annotations::new(false).with_mutation(self.experiment.mutation());
-        let (place, mut effects) =
-            ((who, self.experiment.everyone(), &self.config), Effects::default());
+        let place = (who, self.experiment.everyone(), &self.config);
+        let mut effects = Effects::default();
         engine::step(place, state, event, stable, &mut effects, &mut FirstChoice, &notes);
+
         let Ok(mut released) = effects.store(|_| Ok::<(), Infallible>(()));
         self.messages.extend(released.sends().map(|(to, message)| (who, to, message)));
         for command in released.timers() {
@@ -78,15 +95,17 @@ impl<'e> QuietRun<'e> {
         }
     }
 
-    /// Takes the next step that is none of the `requests`. Returns false if there is none.
+    /// Delivers the oldest message, or else fires the shortest timer that is none of the
+    /// `requests`. Returns false if there is neither.
     fn advance(&mut self, requests: &[(Process, AnyData)]) -> bool {
-        let timer = self.timers.iter().filter(|(timer, _)| !requests.contains(timer));
-        let timer = timer.min_by_key(|(_, ticks)| **ticks).map(|(timer, _)| timer.clone());
-        match (self.messages.pop_front(), timer) {
-            (Some((from, to, message)), _) => self.step(to, HandlerEvent::Message(from, message)),
-            (None, Some((who, timer))) => self.step(who, HandlerEvent::Timer(timer)),
-            (None, None) => return false,
+        if let Some((from, to, message)) = self.messages.pop_front() {
+            self.step(to, HandlerEvent::Message(from, message));
+            return true;
         }
+
+        let timers = self.timers.iter().filter(|(timer, _)| !requests.contains(timer));
+        let Some(((who, timer), _)) = timers.min_by_key(|(_, ticks)| **ticks) else { return false };
+        self.step(*who, HandlerEvent::Timer(timer.clone()));
         true
     }
 
@@ -99,26 +118,29 @@ impl<'e> QuietRun<'e> {
     ) -> Vec<Mark> {
         let idle = self.fields(who);
         self.step(who, request);
+
         let mut states = vec![self.fields(who)];
         while self.advance(requests) {
             states.push(self.fields(who));
             if states.len() > STEPS_MAX {
                 // Heartbeats keep a run going long after its request is served.
-                if states[STEPS_MAX / 2..].windows(2).all(|two| two[0] == two[1]) {
+                if states[STEPS_MAX / 2..].windows(2).all(|pair| pair[0] == pair[1]) {
                     break;
                 }
                 return Vec::new();
             }
         }
-        let mark = |(field, idle): (&'static str, Term)| {
+
+        let mut marks = Vec::new();
+        for (field, idle) in idle {
             let held: Vec<&Term> = states.iter().filter_map(|state| state.get(field)).collect();
-            (**held.first()? != idle && **held.last()? == idle).then(|| Mark {
-                field,
-                idle,
-                held: held.into_iter().cloned().collect(),
-            })
-        };
-        idle.into_iter().filter_map(mark).collect()
+            let is_set_by_request = held.first().is_some_and(|first| **first != idle);
+            let is_cleared = held.last().is_some_and(|last| **last == idle);
+            if is_set_by_request && is_cleared {
+                marks.push(Mark { field, idle, held: held.into_iter().cloned().collect() });
+            }
+        }
+        marks
     }
 }
 
@@ -143,7 +165,9 @@ struct Mark {
 
 /// The predicate that not all processes wait, or that none does.
 pub(super) struct Waiting {
+    /// The marks of each process that has any. A process waits if all its marks are set.
     marks: BTreeMap<Process, Vec<Mark>>,
+    /// Whether some processes may wait at the end of a run, as long as not all do.
     allows_some: bool,
 }
 
@@ -161,10 +185,12 @@ impl Waiting {
         let inputs = protocol.requests(&experiment.setup(), &experiment.run_inputs());
         let inputs =
             inputs.into_iter().map(|request| (request.process, HandlerEvent::Input(request.input)));
+        let action_events =
+            actions.iter().map(|(who, timer)| (*who, HandlerEvent::Timer(timer.clone())));
+
+        // Only the first request of each process is tried.
         let mut marks = BTreeMap::new();
-        for (who, request) in inputs
-            .chain(actions.iter().map(|(who, timer)| (*who, HandlerEvent::Timer(timer.clone()))))
-        {
+        for (who, request) in inputs.chain(action_events) {
             marks.entry(who).or_insert_with(|| run.clone().marks(who, request, &actions));
         }
         marks.retain(|_, marks| !marks.is_empty());
@@ -173,23 +199,30 @@ impl Waiting {
 }
 
 impl Facts for Waiting {
+    /// Returns 1 if the process waits, and otherwise 0.
     fn of(&self, who: Process, _: u64, field: FieldLookup<'_>) -> u64 {
         let is_set = |mark: &Mark| {
             field(mark.field, Form::Exact).is_some_and(|content| {
                 content != mark.idle && (!is_word(&content) || mark.held.contains(&content))
             })
         };
-        self.marks.get(&who).is_some_and(|marks| marks.iter().all(is_set)).into()
+        let is_waiting = self.marks.get(&who).is_some_and(|marks| marks.iter().all(is_set));
+        u64::from(is_waiting)
     }
 
+    /// Judges the end of a run. `memories` has the latest result of [`Self::of`] for each process.
     fn truth(&self, memories: &[u64]) -> Truth {
         let waiting = || self.marks.iter().filter(|(who, _)| memories[who.index()] == 1);
         let names = Vec::from_iter(waiting().map(|(who, _)| who.to_string()));
         let fields =
             BTreeSet::from_iter(waiting().flat_map(|(_, marks)| marks).map(|mark| mark.field));
+
         // A process that is the only one to make requests waits for no other request.
-        let holds = names.len() < if self.allows_some { self.marks.len().max(2) } else { 1 };
-        let (fields, names) = (Vec::from_iter(fields).join(" and "), names.join(" and "));
+        let fewest_violating = if self.allows_some { self.marks.len().max(2) } else { 1 };
+        let holds = names.len() < fewest_violating;
+
+        let fields = Vec::from_iter(fields).join(" and ");
+        let names = names.join(" and ");
         Truth::of(holds, &format!("{fields} stays set at {names}; a request alone clears it"))
     }
 }
