@@ -1,5 +1,9 @@
 //! Random runs in synchronous rounds. They cross-check a search, stand in for one that is too
 //! large, and sample messages for Byzantine processes to send.
+//!
+//! A *traitor* is a Byzantine process, and a *lie* is a message that it may send. An *adversary*
+//! chooses the faults of each round, and writes them into a *script* from which the run can be
+//! repeated. Each run is determined by its seed.
 
 use quorate_catalogue::run;
 use quorate_checker::ScriptedRun;
@@ -49,6 +53,7 @@ impl RoundAdversary<AnyRounds> for MessageSamplingAdversary<'_> {
         if world.faulty().iter().any(|from| group.others(from).any(|to| has_lie(from, to))) {
             return Err("the protocol declares lies".into());
         }
+
         for (from, sent) in group.processes().zip(outgoing) {
             let sent = group.others(from).filter_map(|to| sent.to(to).cloned());
             add_lies(self.lies, sent, self.runner.experiment.domain);
@@ -66,7 +71,7 @@ impl RoundsRunner<'_> {
         let mut adversary = RandomAdversary::new(seed);
         let pick = |options: Vec<Option<Value>>| options[adversary.below(options.len())];
         let inputs = self.all_inputs().into_iter().map(pick).collect();
-        let mut faulty: ProcessSet = self.experiment.traitors.iter().map(|(p, _)| *p).collect();
+        let mut faulty: ProcessSet = self.experiment.traitors.iter().map(|(who, _)| *who).collect();
         if faulty.is_empty() {
             faulty = adversary.faulty(self.experiment.group.n, &self.model);
         }
@@ -79,6 +84,7 @@ impl RoundsRunner<'_> {
         if self.experiment.capabilities.trusts_declarations() || !self.has_traitors() {
             return None;
         }
+
         let mut lies = Vec::new();
         for seed in 0..LIE_SAMPLE_RUNS {
             let (adversary, inputs, _) = self.sample_setup(seed);
@@ -86,6 +92,7 @@ impl RoundsRunner<'_> {
             let faulty = [traitor].into_iter().collect();
             let mut collector =
                 MessageSamplingAdversary { adversary, lies: &mut lies, runner: self };
+            // The collector aborts the run if the protocol has lies, and then none are needed.
             run(self.arena(), &self.model, &erase_inputs(&inputs), faulty, &mut collector, None)
                 .ok()?;
         }
@@ -95,20 +102,27 @@ impl RoundsRunner<'_> {
     /// Returns true if every lie is listed, as an interpreter does and as signatures need, and a
     /// larger group may have too many.
     pub(crate) fn lists_many_lies(&self) -> bool {
-        let size = || {
-            let SplittingAdversary { inputs, traitors, .. } = SplittingAdversary::new(self, 0);
-            let from = traitors.iter().next()?;
-            let (to, inputs) = (self.experiment.group.others(from).next()?, erase_inputs(&inputs));
-            let mut world =
-                RoundEngine::start(self.arena(), self.model.clone(), &inputs, traitors, None)
-                    .ok()?;
-            world.send_phase(&[]).ok()?;
-            world.with_lie_space(from, to, |space| space.size())
-        };
+        if !self.has_traitors() {
+            return false;
+        }
+        if self.experiment.descriptor.signed {
+            return true;
+        }
         let is_interpreted = self.experiment.capabilities.handler_cost > 1;
-        self.has_traitors()
-            && (self.experiment.descriptor.signed
-                || is_interpreted && size().is_none_or(|size| size > FEW_LIES))
+        is_interpreted && self.lies_in_first_round().is_none_or(|count| count > FEW_LIES)
+    }
+
+    /// Returns the number of lies on one link of a traitor in the first round, if it is known.
+    fn lies_in_first_round(&self) -> Option<u64> {
+        let SplittingAdversary { inputs, traitors, .. } = SplittingAdversary::new(self, 0);
+        let from = traitors.iter().next()?;
+        let to = self.experiment.group.others(from).next()?;
+
+        let inputs = erase_inputs(&inputs);
+        let mut world =
+            RoundEngine::start(self.arena(), self.model.clone(), &inputs, traitors, None).ok()?;
+        world.send_phase(&[]).ok()?;
+        world.with_lie_space(from, to, |space| space.size())
     }
 
     /// Returns the work of a random run, as one such run predicts. It grows with the size of the
@@ -132,7 +146,7 @@ impl RoundsRunner<'_> {
     ) -> Result<Option<usize>, String> {
         let done = run(self.arena(), &self.model, inputs, faulty.clone(), adversary, None)?;
         *rules |= done.cited;
-        Ok(done.check(&self.monitors).iter().position(|one| one.violation.is_some()))
+        Ok(done.check(&self.monitors).iter().position(|checked| checked.violation.is_some()))
     }
 
     /// Makes the run with independent random faults that `seed` selects.
@@ -144,7 +158,7 @@ impl RoundsRunner<'_> {
         let (mut adversary, inputs, faulty) = self.sample_setup(seed);
         let inputs = erase_inputs(&inputs);
         let violated = self.violated(&inputs, &faulty, &mut adversary, rules)?;
-        Ok(violated.map(|at| (ScriptedRun { inputs, faulty, script: adversary.script }, at)))
+        Ok(violated.map(|index| (ScriptedRun { inputs, faulty, script: adversary.script }, index)))
     }
 
     /// Makes the run with splitting traitors that `seed` selects.
@@ -154,9 +168,10 @@ impl RoundsRunner<'_> {
         rules: &mut u64,
     ) -> Result<Option<Violation>, String> {
         let mut adversary = SplittingAdversary::new(self, seed);
-        let (inputs, faulty) = (erase_inputs(&adversary.inputs), adversary.traitors.clone());
+        let inputs = erase_inputs(&adversary.inputs);
+        let faulty = adversary.traitors.clone();
         let violated = self.violated(&inputs, &faulty, &mut adversary, rules)?;
-        Ok(violated.map(|at| (ScriptedRun { inputs, faulty, script: adversary.script }, at)))
+        Ok(violated.map(|index| (ScriptedRun { inputs, faulty, script: adversary.script }, index)))
     }
 
     /// Removes the faults that the violation does not need, one at a time.
@@ -169,12 +184,14 @@ impl RoundsRunner<'_> {
         if self.experiment.descriptor.signed {
             return found;
         }
-        for at in (0..found.script.faults.len()).rev().take(MINIMISE_RUNS) {
+
+        // Going backwards keeps the positions of the faults that are still to be tried. A removal
+        // is kept only if the run stays in the model and violates the same requirement.
+        for position in (0..found.script.faults.len()).rev().take(MINIMISE_RUNS) {
             let mut script = found.script.clone();
-            script.faults.remove(at);
-            if self.violated(&found.inputs, &found.faulty, &mut script, &mut 0)
-                == Ok(Some(requirement))
-            {
+            script.faults.remove(position);
+            let violated = self.violated(&found.inputs, &found.faulty, &mut script, &mut 0);
+            if violated == Ok(Some(requirement)) {
                 found.script = script;
             }
         }

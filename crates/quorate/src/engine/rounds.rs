@@ -1,4 +1,12 @@
 //! A protocol that is configured for synchronous rounds, and its single runs.
+//!
+//! In a round every process sends its messages, and all of them arrive together. An *adversary*
+//! chooses the faults of each round: it follows the script of a question, repeats a run that a
+//! search has found, or draws at random. All end in [`RoundsRunner::record`], which fails if the
+//! adversary leaves the model.
+//!
+//! A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//! honest one. A process is *hit* if one of its bits has flipped.
 
 use std::collections::BTreeMap;
 
@@ -60,8 +68,9 @@ impl<'e> RoundsRunner<'e> {
     /// If it has no rounds, or refuses the experiment.
     pub fn new(experiment: &'e Experiment) -> Result<Self> {
         let (protocol, Selection { monitors, required, .. }) = experiment.configure_for_rounds()?;
-        let (Question { subject, script, .. }, model) =
-            (&experiment.question, experiment.fault_model());
+        let Question { subject, script, .. } = &experiment.question;
+
+        let model = experiment.fault_model();
         if model.is_lossy() && (experiment.has_omissions() || model.flips_max > 0) {
             refuse!("links" => "lossy links in rounds go with crashes and traitors, and not with \
                 omissions or flipped bits: leave those out (`omit-receive` loses one message)");
@@ -69,18 +78,21 @@ impl<'e> RoundsRunner<'e> {
         if model.faults == Faults::Crash && !script.faulty(model.is_lossy()).is_empty() {
             refuse!("faulty" => "in rounds a process is faulty once it crashes: take `crash`");
         }
-        let own =
+
+        let usual_rounds =
             experiment.set_up(|| Ok(AnyRounds::rounds(experiment.group, protocol.config())))?;
-        let last_round = subject.last_round().unwrap_or(own);
+        let last_round = subject.last_round().unwrap_or(usual_rounds);
         for event in script.iter() {
-            if let Some(round) = event.moment().filter(|moment| *moment > Moment::Round(last_round))
+            if let Some(round) = event.moment()
+                && round > Moment::Round(last_round)
             {
                 refuse!(event.kind() => "nothing can fail in round {round}: this run has \
                     {last_round} (more with `rounds`)");
             }
         }
+
         let config = protocol.config().with(experiment.instrumentation());
-        let mut new = Self {
+        let mut runner = Self {
             experiment,
             protocol,
             model,
@@ -90,18 +102,20 @@ impl<'e> RoundsRunner<'e> {
             config,
             declares_lies: true,
         };
-        if let Some(lies) = new.generic_lies() {
-            new.declares_lies = false;
+        if let Some(lies) = runner.generic_lies() {
+            runner.declares_lies = false;
             // Messages of honest processes carry their signatures, which a traitor cannot forge.
             let lies = (!experiment.descriptor.signed).then_some(lies);
-            new.config = new.config.with(Instrumentation { lies, ..experiment.instrumentation() });
+            runner.config =
+                runner.config.with(Instrumentation { lies, ..experiment.instrumentation() });
         }
-        Ok(new)
+        Ok(runner)
     }
 
     /// Returns the setup that all runs of the experiment share.
     pub fn arena(&self) -> RoundSetup<'_, AnyRounds> {
-        let (group, mutation) = (self.experiment.group, self.experiment.mutation());
+        let group = self.experiment.group;
+        let mutation = self.experiment.mutation();
         RoundSetup { group, config: &self.config, last: self.last_round, mutation }
     }
 
@@ -130,6 +144,7 @@ impl<'e> RoundsRunner<'e> {
         }
     }
 
+    /// Returns true if a run has few enough messages to keep its trace in memory.
     pub(super) fn is_recordable(&self) -> bool {
         u64::from(self.experiment.group.n).pow(2) * u64::from(self.last_round)
             <= RECORDED_MESSAGES_MAX
@@ -137,9 +152,10 @@ impl<'e> RoundsRunner<'e> {
 
     /// Makes the one run that the question scripts.
     pub(super) fn run(&self) -> Result<Run> {
-        let (group, rounds) = (self.experiment.group, u64::from(self.last_round));
-        let (n, formula) =
-            (u64::from(group.n), self.protocol.cost(group, &self.experiment.run_inputs()));
+        let group = self.experiment.group;
+        let n = u64::from(group.n);
+        let rounds = u64::from(self.last_round);
+        let formula = self.protocol.cost(group, &self.experiment.run_inputs());
         let messages = formula.map_or(n * n * rounds, |cost| cost.messages);
         if messages.saturating_add(n * rounds) > MESSAGES_MAX {
             let [messages, rounds, max] =
@@ -149,9 +165,12 @@ impl<'e> RoundsRunner<'e> {
                     at most {max}: take a smaller n or f"
             );
         }
+
         let mut run = self.run_with_worst_traitors()?;
         let has_flipped = run.notes.iter().any(|note| matches!(note, Note::Flip { .. }));
-        run.notes.extend((self.experiment.flips > 0 && !has_flipped).then_some(Note::NoFlip));
+        if self.experiment.flips > 0 && !has_flipped {
+            run.notes.push(Note::NoFlip);
+        }
         Ok(run)
     }
 
@@ -168,23 +187,24 @@ impl<'e> RoundsRunner<'e> {
         let run = self.record(given.run_inputs(), faulty, &mut ScriptedAdversary::new(given));
         run.map_err(|why| {
             if given.is_time_up() {
-                Error::Unfinished(why)
-            } else {
-                Error::Question {
-                    key: given.question.script.iter().next_back().map(|event| event.kind()),
-                    text: why.into(),
-                }
+                return Error::Unfinished(why);
             }
+            // The engine does not say which event it has refused, so the last one is blamed.
+            let key = given.question.script.iter().next_back().map(|event| event.kind());
+            Error::Question { key, text: why.into() }
         })
     }
 
     /// Returns the labels of the possible lies, for the first lie of the script whose label is not
     /// among them.
     pub(super) fn offered_lies(&self) -> Result<Vec<String>> {
-        let (given, mut adversary) = (self.experiment, ScriptedAdversary::new(self.experiment));
+        let given = self.experiment;
+        let mut adversary = ScriptedAdversary::new(given);
         let faulty = self.faulty_in(given);
-        let run = self.record(given.run_inputs(), faulty, &mut adversary).map(|_| Vec::new());
-        run.or_else(|why| adversary.offered.take().ok_or_else(|| Error::question(why)))
+        match self.record(given.run_inputs(), faulty, &mut adversary) {
+            Ok(_) => Ok(Vec::new()),
+            Err(why) => adversary.offered.take().ok_or_else(|| Error::question(why)),
+        }
     }
 
     /// Repeats a run that an engine has found.
@@ -219,30 +239,23 @@ impl<'e> RoundsRunner<'e> {
             adversary,
             recorder,
         )?;
+
         let statuses = done.check(&self.monitors).into_iter().map(|checked| {
             checked.violation.map_or(Status::Holds, |violation| {
                 Status::Violated(Witness::new(experiment, &violation))
             })
         });
         let process = |who: Process| {
-            let output = done
-                .observations
-                .decision(who)
-                .map(|(decision, round)| (decision, Moment::Round(round as u16)));
-            ProcessSummary::new(
-                experiment,
-                inputs[who.index()],
-                output,
-                fault_of(
-                    who,
-                    experiment.has_omissions() && faulty.contains(who),
-                    &done.end,
-                    &done.hit,
-                ),
-            )
+            let decision = done.observations.decision(who);
+            let output = decision.map(|(value, round)| (value, Moment::Round(round as u16)));
+            let omits = experiment.has_omissions() && faulty.contains(who);
+            let fault = fault_of(who, omits, &done.end, &done.hit);
+            ProcessSummary::new(experiment, inputs[who.index()], output, fault)
         };
+        // The protocol's formula for its cost is about a whole run without faults.
         let is_usual =
             done.end.faulty.is_empty() && done.hit.is_empty() && question.subject.rounds.is_none();
+
         let run = Run {
             experiment: experiment.clone(),
             plan: None,
@@ -252,14 +265,15 @@ impl<'e> RoundsRunner<'e> {
             requirements: self.required.iter().copied().zip(statuses).collect(),
             processes: group.processes().map(process).collect(),
             cost: done.cost,
-            formula: is_usual.then(|| self.protocol.cost(*group, &inputs)).flatten(),
+            formula: if is_usual { self.protocol.cost(*group, &inputs) } else { None },
             fired_rules: done.cited,
             notes: if done.hit.is_empty() { Vec::new() } else { self.flip_notes(&done) },
             trace: None,
             inputs,
         };
         let header = run.header(self.last_round);
-        Ok(run.with_trace(header, Some(done.events).filter(|events| !events.is_empty()), None))
+        let events = if done.events.is_empty() { None } else { Some(done.events) };
+        Ok(run.with_trace(header, events, None))
     }
 
     /// Says which requirements survive a flipped bit, and which only if its process counts as
@@ -269,16 +283,17 @@ impl<'e> RoundsRunner<'e> {
             faulty: done.end.faulty.iter().chain(done.hit.iter()).collect(),
             ..done.end.clone()
         };
-        let others = check_requirements(&self.monitors, &done.observations, &spared);
+        let without_hit = check_requirements(&self.monitors, &done.observations, &spared);
         let hit = self.experiment.names.list(done.hit.iter());
+
         let mut names = BTreeMap::<_, Vec<_>>::new();
-        for (all, rest) in done.check(&self.monitors).iter().zip(&others) {
-            let survival = match (&all.violation, &rest.violation) {
+        for (strict, lenient) in done.check(&self.monitors).iter().zip(&without_hit) {
+            let survival = match (&strict.violation, &lenient.violation) {
                 (None, _) => Survival::Everywhere(hit.clone()),
                 (Some(_), None) => Survival::Elsewhere(hit.clone()),
                 (Some(_), Some(_)) => Survival::Nowhere,
             };
-            names.entry(survival).or_default().push(all.requirement.name);
+            names.entry(survival).or_default().push(strict.requirement.name);
         }
         names
             .into_iter()

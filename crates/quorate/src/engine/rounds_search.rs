@@ -1,4 +1,12 @@
-//! Searches every run in synchronous rounds.
+//! Searches every run in synchronous rounds, and turns the result into evidence.
+//!
+//! The checker is not trusted alone: each of its counterexamples is replayed, and random runs
+//! *cross-check* each finished search without one. If a group is too large to search, random runs
+//! *sample* it, which proves nothing.
+//!
+//! Processes are *symmetric* if exchanging them maps runs to runs, so that the search needs only
+//! one state of each such class. That is sound only if the protocol's declaration of symmetry is
+//! true. A *traitor* is a Byzantine process, and its messages are *lies*.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -99,10 +107,13 @@ impl RoundsRunner<'_> {
         Arc::new(covered)
     }
 
+    /// Searches all runs, and returns a finding for each requirement.
     pub(super) fn search(&self) -> Result<Evidence> {
-        let (experiment, started) = (self.experiment, Instant::now());
+        let experiment = self.experiment;
+        let started = Instant::now();
         let (mut answer, is_assumed) =
             searching(experiment, |progress| self.search_with_symmetry(progress));
+
         let RoundsSearchStats { runs, states, transitions, depth, .. } = answer.work;
         let mut evidence = Evidence::new(experiment);
         evidence.work = Work::STEP.times(transitions);
@@ -119,18 +130,21 @@ impl RoundsRunner<'_> {
             assumptions: if is_assumed { vec![Assumed::DeclaredSymmetry] } else { Vec::new() },
             ..SearchStatistics::default()
         });
-        evidence.notes.extend((!self.declares_lies).then(|| Note::undeclared_lies(experiment)));
+        if !self.declares_lies {
+            evidence.notes.push(Note::undeclared_lies(experiment));
+        }
+
         // The simplest violation comes first.
         answer.findings.sort_by_key(|found| (found.faults, found.lost, found.requirement));
         for found in &answer.findings {
-            let share = Source::Rounds { violating: found.runs, all: runs };
-            let source = answer.stopped.map_or(share, |_| Source::Unfinished);
-            evidence.findings.push(self.violation(
-                self.replay(&found.run)?,
-                found.requirement,
-                source,
-            ));
+            let source = match answer.stopped {
+                None => Source::Rounds { violating: found.runs, all: runs },
+                Some(_) => Source::Unfinished,
+            };
+            let run = self.replay(&found.run)?;
+            evidence.findings.push(self.violation(run, found.requirement, source));
         }
+
         if answer.findings.is_empty() {
             match answer.stopped {
                 None => self.cross_check(transitions, is_assumed, &mut evidence)?,
@@ -144,9 +158,17 @@ impl RoundsRunner<'_> {
         if evidence.findings.is_empty() {
             self.add_example(&answer, &mut evidence)?;
         }
+
+        // If a random run has a violation that the search has missed, then the search says nothing
+        // about the other requirements either.
+        if was_missed {
+            return Ok(evidence);
+        }
         for (index, required) in self.required.iter().enumerate() {
+            if evidence.finding(required.name).is_some() {
+                continue;
+            }
             let finding = match answer.stopped {
-                _ if evidence.finding(required.name).is_some() || was_missed => continue,
                 Some(_) => Finding::Open(OpenReason::Stopped),
                 None if answer.tested >> index & 1 == 0 => Finding::Vacuous,
                 None => Finding::Holds(self.covered_scope()),
@@ -156,6 +178,7 @@ impl RoundsRunner<'_> {
         Ok(evidence)
     }
 
+    /// Returns the finding that `run` violates the requirement with this index.
     fn violation(&self, run: Run, requirement: usize, source: Source) -> (Required, Finding) {
         let found =
             Counterexample { run: Arc::new(run), ending: CounterexampleKind::Prefix, source };
@@ -169,14 +192,16 @@ impl RoundsRunner<'_> {
         progress: &SearchProgress,
     ) -> (RoundsSearchResult<AnyRounds>, bool) {
         let experiment = self.experiment;
-        let (budget, threads) = (
-            search_budget(experiment, AFTER_VIOLATION.count_of(Work::STEP)),
-            experiment.resources.threads,
-        );
+        let budget = search_budget(experiment, AFTER_VIOLATION.count_of(Work::STEP));
+        let threads = experiment.resources.threads;
+        // A property of states may tell apart processes that the protocol treats alike.
         let symmetry = !experiment.question.search.no_symmetry
             && experiment.instrumentation().properties.is_empty();
         let question = self.question(budget, symmetry);
         let RoundSetup { group, config, .. } = question.arena;
+
+        // An interpreter can test the declared symmetry on the steps that a search has taken. A
+        // failed test withdraws some of that symmetry, so the search is repeated until one passes.
         let must_stop = || {
             progress.halt.load(Relaxed)
                 || progress.memory_full.load(Relaxed)
@@ -191,6 +216,9 @@ impl RoundsRunner<'_> {
                 }
             }
         }
+
+        // Otherwise a user's declaration is only assumed. A small search without symmetry needs no
+        // such assumption, so it is tried first.
         let mut pairs = group.processes().flat_map(|p| group.others(p).map(move |q| (p, q)));
         let is_assumed = !experiment.capabilities.trusts_declarations()
             && symmetry
@@ -213,13 +241,15 @@ impl RoundsRunner<'_> {
         is_assumed: bool,
         evidence: &mut Evidence,
     ) -> Result<()> {
-        let per_run = u64::from(self.experiment.group.n).pow(2) * u64::from(self.last_round).max(1);
+        let messages_per_run =
+            u64::from(self.experiment.group.n).pow(2) * u64::from(self.last_round).max(1);
         let messages = MESSAGES_MIN.max(transitions / TRANSITIONS_PER_MESSAGE);
-        let mut seeds = 0..messages.div_ceil(per_run).min(RUNS_MAX);
+        let mut seeds = 0..messages.div_ceil(messages_per_run).min(RUNS_MAX);
         let Some(found) = seeds.find_map(|seed| self.random_violation(seed, &mut 0).transpose())
         else {
             return Ok(());
         };
+
         let (run, requirement) = found.map_err(Error::Defect)?;
         evidence.notes.push(Note::Missed(match self.model.faults {
             _ if is_assumed => "processes declared symmetric behave differently",
@@ -246,10 +276,13 @@ impl RoundsRunner<'_> {
                 .findings
                 .extend(self.required.iter().map(|required| (*required, Finding::Sampled)));
         }
-        let stopped = evidence.stopped.or(self.experiment.is_time_up().then_some(Stop::TIME));
-        Ok(Evidence { stopped, ..evidence })
+        if evidence.stopped.is_none() && self.experiment.is_time_up() {
+            evidence.stopped = Some(Stop::TIME);
+        }
+        Ok(evidence)
     }
 
+    /// Returns true if some process may be Byzantine.
     pub(super) fn has_traitors(&self) -> bool {
         self.model.faults == Faults::Byzantine && self.model.faulty_max > 0
     }
@@ -257,18 +290,24 @@ impl RoundsRunner<'_> {
     /// Makes random runs until one has a violation, or the work is done. In three of four, traitors
     /// split the group.
     fn add_samples(&self, evidence: &mut Evidence, work: Option<Work>) -> Result<()> {
-        let (experiment, progress) = (self.experiment, SweepProgress::default());
+        let experiment = self.experiment;
+        // Each shard of a check makes its share of the runs, from a seed of its own.
         let shard = experiment.question.sweep.shard.unwrap_or(Shard::WHOLE);
-        let random = Random::new(experiment.seed() ^ (shard.number - 1) << 32);
-        let each = self.work_of_a_run();
-        let most = work.map_or(u64::MAX, |work| work.count_of(each).max(1));
-        let runs = experiment.share_of(SAMPLE_RUNS).div_ceil(shard.count).min(most);
+        let random = Random::new(experiment.seed() ^ ((shard.number - 1) << 32));
+        let work_per_run = self.work_of_a_run();
+        let affordable = work.map_or(u64::MAX, |work| work.count_of(work_per_run).max(1));
+        let runs = experiment.share_of(SAMPLE_RUNS).div_ceil(shard.count).min(affordable);
+
+        let progress = SweepProgress::default();
         simulating(&progress, runs, || self.add_runs(evidence, random, runs, &progress))?;
-        evidence.work += each.times(evidence.statistics.runs);
-        evidence.stopped = progress.stop.into_inner().then_some(Stop::HALT).or(evidence.stopped);
+        evidence.work += work_per_run.times(evidence.statistics.runs);
+        if progress.stop.into_inner() {
+            evidence.stopped = Some(Stop::HALT);
+        }
         Ok(())
     }
 
+    /// Makes up to `runs` random runs, and adds the first counterexample, minimised, to `evidence`.
     fn add_runs(
         &self,
         evidence: &mut Evidence,
@@ -277,14 +316,18 @@ impl RoundsRunner<'_> {
         progress: &SweepProgress,
     ) -> Result<()> {
         let experiment = self.experiment;
-        let may_go_on = |_: &u64| !experiment.is_time_up() && !progress.stop.load(Relaxed);
-        for run in (1..=runs).take_while(may_go_on) {
+        for run in 1..=runs {
+            if experiment.is_time_up() || progress.stop.load(Relaxed) {
+                break;
+            }
             progress.runs.store(run, Relaxed);
             evidence.statistics.runs = run;
+
             let rules = &mut evidence.statistics.fired_rules;
-            let found = match self.has_traitors() && run % 4 > 0 {
-                true => self.split_violation(random.bits(), rules),
-                false => self.random_violation(random.bits(), rules),
+            let found = if self.has_traitors() && run % 4 > 0 {
+                self.split_violation(random.bits(), rules)
+            } else {
+                self.random_violation(random.bits(), rules)
             };
             if let Some((found, requirement)) = found.map_err(Error::Defect)? {
                 let run = self.replay(&self.minimised(found, requirement))?;
@@ -303,14 +346,19 @@ impl RoundsRunner<'_> {
         evidence: &mut Evidence,
     ) -> Result<()> {
         let mut given = self.experiment.clone();
-        let traitor = given.traitors.drain(..).next().map_or(given.distinguished, |first| first.0);
+        let traitor = given.traitors.first().map_or(given.distinguished, |(who, _)| *who);
+        given.traitors.clear();
         given.question.script.events.clear();
         let mut example = self.follow(&given)?;
         evidence.statistics.usual_cost = Some(example.cost);
+
+        // A protocol stops early if it promises an earlier decision for runs without failures.
         let promised =
             |failures| AnyRounds::deadline(self.experiment.group, self.protocol.config(), failures);
         let latest = answer.slowest.iter().rev().max_by_key(|slowest| slowest.round);
-        if let Some(latest) = latest.filter(|_| promised(0) < promised(self.model.faulty_max)) {
+        if let Some(latest) = latest
+            && promised(0) < promised(self.model.faulty_max)
+        {
             evidence.notes.extend(answer.slowest.iter().map(|slowest| Note::Slowest {
                 failures: slowest.failures,
                 round: slowest.round,

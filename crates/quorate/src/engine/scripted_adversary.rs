@@ -1,4 +1,12 @@
 //! The adversary that follows a script in synchronous rounds.
+//!
+//! An *adversary* chooses the faults of each round, and a *script* is the list of events that a
+//! question gives. The round engine refuses faults that are outside the model.
+//!
+//! A *traitor* is a Byzantine process, and a *lie* is what it sends on one link in place of the
+//! honest message. A script names a lie by its index among the protocol's lies, or by its *label*,
+//! the text with which a trace shows it. A *silent traitor* is a process that the script crashes in
+//! a Byzantine model, where a crash is silence on every link.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -8,15 +16,19 @@ use quorate_kernel::{Bits as _, Domain, Message as _, Outgoing, Process, Rounds 
 use quorate_simulator::semantics::{RoundAdversary, RoundEngine, RoundFault, StrategyAdversary};
 
 use crate::experiment::Experiment;
-use crate::question::Method;
 use crate::script::{Event, Lie, Message, Moment, Strategy, Target, set_of};
+use crate::task::Task;
 
 /// The most lies among which a label is looked for.
 const LIES_MAX: usize = 1 << 20;
 
+/// The most lies whose labels an error lists.
+const LISTED_MAX: usize = 8;
+
 /// Injects the faults of a script, and lets traitors follow their strategies where it has none.
 pub(super) struct ScriptedAdversary<'e> {
     experiment: &'e Experiment,
+    /// Chooses what the script leaves open: the lies of a strategy, and which bit of a state flips.
     strategist: StrategyAdversary<AnyMessage>,
     /// The labels of the possible lies. They are set once a scripted lie matches none of them.
     pub(super) offered: OnceCell<Vec<String>>,
@@ -28,6 +40,7 @@ impl<'e> ScriptedAdversary<'e> {
         strategist
             .strategies
             .extend(experiment.traitors.iter().map(|&(who, how)| (who, how.into())));
+
         for event in experiment.question.script.iter() {
             if let Event::Flip {
                 process,
@@ -42,26 +55,46 @@ impl<'e> ScriptedAdversary<'e> {
         Self { experiment, strategist, offered: OnceCell::new() }
     }
 
+    /// Returns the events of the script that happen in a round.
     fn events(&self, round: u16) -> impl Iterator<Item = &'e Event> {
-        self.experiment
-            .question
-            .script
-            .iter()
-            .filter(move |event| event.moment() == Some(Moment::Round(round)))
+        let events = self.experiment.question.script.iter();
+        events.filter(move |event| event.moment() == Some(Moment::Round(round)))
+    }
+
+    /// Fails if the task is a single run, and its time is up. The search for the worst lie may
+    /// spend the whole budget, so its example is still made.
+    fn check_time(&self, round: u16, last: u16) -> Result<(), String> {
+        let experiment = self.experiment;
+        let is_searched =
+            |event: &Event| matches!(event, Event::Traitor { strategy: Strategy::Worst, .. });
+        if experiment.task == Task::Run
+            && experiment.is_time_up()
+            && !experiment.question.script.iter().any(is_searched)
+        {
+            return Err(format!(
+                "the time was up in round {round} of {last} (raise it with --budget)"
+            ));
+        }
+        Ok(())
     }
 
     /// Returns the links on which a traitor sends nothing in a round, because it has crashed.
     fn silenced_links(&self, round: u16) -> BTreeSet<(Process, Process)> {
-        let (silent, mut links) = (self.experiment.silent_traitors(), BTreeSet::new());
+        let silent = self.experiment.silent_traitors();
+        let mut links = BTreeSet::new();
         for event in self.experiment.question.script.iter() {
             if let Event::Crash { process, at: Moment::Round(at), .. } = *event
                 && at <= round
                 && silent.contains(Process(process))
             {
-                let (from, reached) = (Process(process), event.processes());
-                let others = self.experiment.group.others(from);
-                let unreached = others.filter(|to| at < round || !reached.contains(&to.0));
-                links.extend(unreached.map(|to| (from, to)));
+                // In the round of the crash, the receivers that the event lists are still reached.
+                let from = Process(process);
+                let reached = event.processes();
+                for to in self.experiment.group.others(from) {
+                    if at < round || !reached.contains(&to.0) {
+                        links.insert((from, to));
+                    }
+                }
             }
         }
         links
@@ -76,9 +109,12 @@ impl<'e> ScriptedAdversary<'e> {
         content: &Lie,
         outgoing: &[Outgoing<AnyMessage>],
     ) -> Result<RoundFault<AnyMessage>, String> {
-        let (from, to, round) = (Process(message.from), Process(message.to), world.round());
-        let (honest, domain) =
-            (outgoing[from.index()].to(to), AnyRounds::domain(world.setup().config));
+        let from = Process(message.from);
+        let to = Process(message.to);
+        let round = world.round();
+        let honest = outgoing[from.index()].to(to);
+        let domain = AnyRounds::domain(world.setup().config);
+
         let (lie_index, message) = world.with_lie_space(from, to, |space| match content {
             Lie::Index(index) => match space.lie(index) {
                 None => Err(format!("{from} has no lie {content} for {to} in round {round}")),
@@ -86,25 +122,25 @@ impl<'e> ScriptedAdversary<'e> {
             },
             Lie::Label(label) => {
                 let candidates = || {
-                    let declared = space
-                        .indices()
-                        .take(LIES_MAX)
-                        .filter_map(|index| space.lie(&index).map(|lie| (Some(index), lie)));
+                    let indices = space.indices().take(LIES_MAX);
+                    let declared =
+                        indices.filter_map(|index| space.lie(&index).map(|lie| (Some(index), lie)));
                     let flipped = honest
                         .into_iter()
                         .flat_map(|message| with_flipped_bit(message, domain).map(|(_, lie)| lie));
-                    declared
-                        .chain(honest.cloned().into_iter().chain(flipped).map(|lie| (None, lie)))
+                    let without_index = honest.cloned().into_iter().chain(flipped);
+                    declared.chain(without_index.map(|lie| (None, lie)))
                 };
-                find_label(self.experiment, label, candidates)
-                    .map(|(index, lie)| (index, Some(lie)))
-                    .map_err(|others| {
-                        let others = listed(self.offered.get_or_init(|| others));
-                        format!(
+                match find_label(self.experiment, label, candidates) {
+                    Ok((index, lie)) => Ok((index, Some(lie))),
+                    Err(labels) => {
+                        let possible = listed(self.offered.get_or_init(|| labels));
+                        Err(format!(
                             "{from} cannot say {label:?} to {to} in round {round}; it can say \
-                        {others}"
-                        )
-                    })
+                             {possible}"
+                        ))
+                    }
+                }
             }
             _ => Ok((None, None)),
         })?;
@@ -115,12 +151,12 @@ impl<'e> ScriptedAdversary<'e> {
 impl RoundAdversary<AnyRounds> for ScriptedAdversary<'_> {
     fn state_flips(&mut self, world: &RoundEngine<'_, AnyRounds>) -> Vec<(Process, u32)> {
         let mut flips = self.strategist.state_flips(world);
-        flips.extend(self.events(world.round() + 1).filter_map(|event| match *event {
-            Event::Flip { process, target: Target::State, bit, .. } => {
-                Some((Process(process), bit?))
+        // The engine asks for the flips of a round before it begins that round.
+        for event in self.events(world.round() + 1) {
+            if let Event::Flip { process, target: Target::State, bit: Some(bit), .. } = *event {
+                flips.push((Process(process), bit));
             }
-            _ => None,
-        }));
+        }
         flips
     }
 
@@ -129,25 +165,19 @@ impl RoundAdversary<AnyRounds> for ScriptedAdversary<'_> {
         world: &RoundEngine<'_, AnyRounds>,
         outgoing: &[Outgoing<AnyMessage>],
     ) -> Result<Vec<RoundFault<AnyMessage>>, String> {
-        let (round, last) = (world.round(), world.setup().last);
-        // The search for the worst lie may spend the whole budget, and its example is still made.
-        let is_searched =
-            |event: &Event| matches!(event, Event::Traitor { strategy: Strategy::Worst, .. });
-        let question = &self.experiment.question;
-        if question.method == Method::Run
-            && self.experiment.is_time_up()
-            && !question.script.iter().any(is_searched)
-        {
-            return Err(format!(
-                "the time was up in round {round} of {last} (raise it with --budget)"
-            ));
-        }
-        let (silent, mut lied) = (self.experiment.silent_traitors(), self.silenced_links(round));
+        let round = world.round();
+        self.check_time(round, world.setup().last)?;
+
+        let silent = self.experiment.silent_traitors();
+        let silenced = self.silenced_links(round);
         let silence = |&(from, to)| RoundFault::Lie { from, to, message: None, lie_index: None };
-        let (silenced, mut faults) = (lied.clone(), Vec::from_iter(lied.iter().map(silence)));
+        let mut faults = Vec::from_iter(silenced.iter().map(silence));
+
+        let mut scripted_links = silenced.clone();
         for event in self.events(round) {
             let named = event.processes();
-            let (from, to) = (Process(named[0]), Process(named[named.len() - 1]));
+            let from = Process(named[0]);
+            let to = Process(named[named.len() - 1]);
             faults.push(match event {
                 Event::Crash { .. } if silent.contains(from) => continue,
                 Event::Lie { .. } if silenced.contains(&(from, to)) => {
@@ -163,17 +193,22 @@ impl RoundAdversary<AnyRounds> for ScriptedAdversary<'_> {
                     RoundFault::FlipMessage { from, to, bit: bit.unwrap_or(0) }
                 }
                 Event::Lie { message, content } => {
-                    lied.insert((from, to));
+                    scripted_links.insert((from, to));
                     self.lie(world, *message, content, outgoing)?
                 }
                 _ => continue,
             });
         }
-        let is_free = |fault: &RoundFault<_>| {
-            !matches!(*fault, RoundFault::Lie { from, to,
-            .. } if lied.contains(&(from, to)))
-        };
-        faults.extend(self.strategist.faults(world, outgoing)?.into_iter().filter(is_free));
+
+        // On a link for which the script has a lie, that lie overrides the traitor's strategy.
+        for fault in self.strategist.faults(world, outgoing)? {
+            if let RoundFault::Lie { from, to, .. } = fault
+                && scripted_links.contains(&(from, to))
+            {
+                continue;
+            }
+            faults.push(fault);
+        }
         Ok(faults)
     }
 }
@@ -198,12 +233,22 @@ pub(super) fn find_label<K, I: Iterator<Item = (K, AnyMessage)>>(
     candidates: impl Fn() -> I,
 ) -> Result<(K, AnyMessage), Vec<String>> {
     let by_name = |message: &AnyMessage| message.label(&|value| experiment.names.of(value));
-    let by_number = || candidates().find(|(_, lie)| lie.label(&|value| value.to_string()) == label);
-    candidates().find(|(_, lie)| by_name(lie) == label).or_else(by_number).ok_or_else(|| {
-        let mut seen = BTreeSet::new();
-        let labels = candidates().take(8).map(|(_, lie)| by_name(&lie));
-        labels.filter(|label| seen.insert(label.clone())).collect()
-    })
+    if let Some(found) = candidates().find(|(_, lie)| by_name(lie) == label) {
+        return Ok(found);
+    }
+    let by_number = |message: &AnyMessage| message.label(&|value| value.to_string());
+    if let Some(found) = candidates().find(|(_, lie)| by_number(lie) == label) {
+        return Ok(found);
+    }
+
+    let mut labels = Vec::new();
+    for (_, lie) in candidates().take(LISTED_MAX) {
+        let known = by_name(&lie);
+        if !labels.contains(&known) {
+            labels.push(known);
+        }
+    }
+    Err(labels)
 }
 
 /// Returns labels as an error lists them.

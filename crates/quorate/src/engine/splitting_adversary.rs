@@ -1,6 +1,10 @@
-//! Traitors in synchronous rounds that split the correct processes in two, and tell each side a
-//! story of its own. A wrong threshold shows only if they act together, which random lies seldom
-//! do.
+//! Traitors (Byzantine processes) in synchronous rounds that split the correct processes in two
+//! *sides*, and tell each side a *story* of its own. A wrong threshold shows only if they act
+//! together, which random lies seldom do.
+//!
+//! The *lie space* of a link holds the messages that a traitor can send on it. A lie is addressed
+//! by an *index* of several digits, each below its *radix*. Every lie here comes from that space,
+//! so the run stays in the model.
 
 use quorate_fuzzer::Random;
 use quorate_kernel::any::{AnyMessage, AnyRounds};
@@ -24,6 +28,7 @@ enum Story {
     Echo(u32),
 }
 
+/// The adversary of one run, which is determined by a seed.
 pub(super) struct SplittingAdversary {
     random: Random,
     pub(super) traitors: ProcessSet,
@@ -39,7 +44,8 @@ pub(super) struct SplittingAdversary {
 impl SplittingAdversary {
     /// Draws the traitors, unless they are named, and two sides with an input for each.
     pub(super) fn new(runner: &RoundsRunner<'_>, seed: u64) -> Self {
-        let (group, mut random) = (runner.experiment.group, Random::new(seed));
+        let group = runner.experiment.group;
+        let mut random = Random::new(seed);
         let mut traitors: ProcessSet =
             runner.experiment.traitors.iter().map(|traitor| traitor.0).collect();
         if traitors.is_empty() {
@@ -47,16 +53,20 @@ impl SplittingAdversary {
             let f = runner.model.faulty_max;
             traitors = draw_set(random.pick(&[f + 1, group.n]), f.into(), &mut random);
         }
+
+        // One side has the first input, and each process of the second side has any later one.
         let side = draw_side(group.n, &mut random);
-        let input = |(who, options): (_, Vec<_>)| match side.contains(who) && options.len() > 1 {
-            true => random.pick(&options[1..]),
-            false => options[0],
-        };
-        let inputs = group.processes().zip(runner.all_inputs()).map(input).collect();
+        let mut inputs = Vec::new();
+        for (who, options) in group.processes().zip(runner.all_inputs()) {
+            let differs = side.contains(who) && options.len() > 1;
+            inputs.push(if differs { random.pick(&options[1..]) } else { options[0] });
+        }
+
         let changes = random.pick(&[0, 1, 3, 8]);
         Self { random, traitors, inputs, side, changes, script: FaultScript::default() }
     }
 
+    /// Draws the story of side 0 or 1 for one round. An echo confirms what that side believes.
     fn story(&mut self, side: u32) -> Story {
         if !self.random.chance(self.changes) {
             return Story::Echo(side);
@@ -68,9 +78,9 @@ impl SplittingAdversary {
 
 /// Draws `size` of the first `n` processes.
 fn draw_set(n: u16, size: usize, random: &mut Random) -> ProcessSet {
-    let mut all = Vec::from_iter((0..n).map(Process));
-    random.shuffle(&mut all);
-    all.into_iter().take(size).collect()
+    let mut processes = Vec::from_iter((0..n).map(Process));
+    random.shuffle(&mut processes);
+    processes.into_iter().take(size).collect()
 }
 
 /// Draws a set of any size, and often about half of the processes.
@@ -80,18 +90,26 @@ fn draw_side(n: u16, random: &mut Random) -> ProcessSet {
 }
 
 impl Story {
-    /// Returns the index of the lie for a process that sends `own`, or `None` for silence.
-    fn index(self, space: &LieSpace<'_, AnyMessage>, own: Option<&AnyMessage>) -> Option<Vec<u32>> {
+    /// Returns the index of the lie for a process that sends `echo`, or `None` for silence.
+    fn index(
+        self,
+        space: &LieSpace<'_, AnyMessage>,
+        echo: Option<&AnyMessage>,
+    ) -> Option<Vec<u32>> {
         match self {
             Self::Truth | Self::Silence => None,
             Self::Lie(digit) => {
                 space.radices().iter().map(|radix| digit.checked_rem(*radix)).collect()
             }
-            Self::Echo(digit) => own
-                .and_then(|_| {
-                    space.indices().take(ECHOES_MAX).find(|index| space.lie(index).as_ref() == own)
-                })
-                .or_else(|| Self::Lie(digit).index(space, own)),
+            Self::Echo(digit) => {
+                if echo.is_some() {
+                    let mut indices = space.indices().take(ECHOES_MAX);
+                    if let Some(index) = indices.find(|index| space.lie(index).as_ref() == echo) {
+                        return Some(index);
+                    }
+                }
+                Self::Lie(digit).index(space, echo)
+            }
         }
     }
 }
@@ -110,10 +128,16 @@ impl RoundAdversary<AnyRounds> for SplittingAdversary {
         if self.random.chance(self.changes) {
             self.side = draw_side(group.n, &mut self.random);
         }
-        let (stories, mut faults) = ([self.story(0), self.story(1)], Vec::new());
+        let first_story = self.story(0);
+        let second_story = self.story(1);
+
+        let mut faults = Vec::new();
         for to in group.processes().filter(|to| !self.traitors.contains(*to)) {
-            let story = stories[usize::from(self.side.contains(to))];
-            for from in self.traitors.iter().filter(|_| !matches!(story, Story::Truth)) {
+            let story = if self.side.contains(to) { second_story } else { first_story };
+            if matches!(story, Story::Truth) {
+                continue;
+            }
+            for from in self.traitors.iter() {
                 let lie = world.with_lie_space(from, to, |space| {
                     let index = story.index(space, outgoing[to.index()].to(from))?;
                     Some((space.lie(&index)?, index))
@@ -122,6 +146,7 @@ impl RoundAdversary<AnyRounds> for SplittingAdversary {
                 faults.push(RoundFault::Lie { from, to, message, lie_index });
             }
         }
+
         self.script.faults.extend(faults.iter().map(|fault| (world.round(), fault.clone())));
         Ok(faults)
     }

@@ -1,5 +1,10 @@
 //! What the traitors of a single run do if no strategy is given: break a requirement if they can,
 //! and else lie as clearly as possible.
+//!
+//! A *traitor* is a Byzantine process, and its *strategy* says how it lies. A traitor without one
+//! is called a *worst* traitor. A requirement is *promised* if the protocol claims it in this
+//! model. This module only chooses a run. That run is judged like any other, and its notes say how
+//! far the search for harmful lies has gone.
 
 use std::collections::BTreeMap;
 
@@ -61,7 +66,7 @@ fn clearest_lie(events: &[quorate_trace::Event], traitors: &[Process]) -> Decept
             found = found.max(Deception::Falsehood);
         }
         let key = (event.process, event.round, event.at, honest.as_str());
-        if sent.insert(key, message).is_some_and(|other| other != message) {
+        if sent.insert(key, message).is_some_and(|earlier| earlier != message) {
             found = Deception::Equivocation;
         }
     }
@@ -69,49 +74,58 @@ fn clearest_lie(events: &[quorate_trace::Event], traitors: &[Process]) -> Decept
 }
 
 /// Returns the strategy and the seed with which the traitors lie most clearly, and a note on them.
+/// `trace_of` makes the run for a strategy and a seed. If that run has no trace, nothing can be
+/// compared, so its strategy is taken.
 fn clearest_strategy(
     seed: u64,
-    (traitors, names): (&[Process], &str),
+    traitors: &[Process],
+    names: &str,
     trace_of: impl Fn(Strategy, u64) -> Option<Trace>,
 ) -> (Strategy, u64, Note) {
-    let random = (seed..seed.saturating_add(RANDOM_LIE_SEEDS)).map(|seed| (Strategy::Random, seed));
-    let mut best = (Strategy::Equivocate, seed);
+    let random_seeds = seed..seed.saturating_add(RANDOM_LIE_SEEDS);
+    let mut candidates = vec![(Strategy::Equivocate, seed)];
+    candidates.extend(random_seeds.map(|seed| (Strategy::Random, seed)));
+    candidates.extend([(Strategy::Flip, seed), (Strategy::Silent, seed)]);
+
+    let mut best = candidates[0];
     let mut clearest = Deception::None;
-    for (strategy, seed) in
-        [best].into_iter().chain(random).chain([(Strategy::Flip, seed), (Strategy::Silent, seed)])
-    {
-        let found = trace_of(strategy, seed)
-            .map_or(Deception::Equivocation, |trace| clearest_lie(&trace.events, traitors));
+    for (strategy, seed) in candidates {
+        let found = match trace_of(strategy, seed) {
+            Some(trace) => clearest_lie(&trace.events, traitors),
+            None => Deception::Equivocation,
+        };
         if found > clearest {
-            (best, clearest) = ((strategy, seed), found);
+            best = (strategy, seed);
+            clearest = found;
         }
         if found == Deception::Equivocation {
             break;
         }
     }
+
+    let (strategy, seed) = best;
     let note = if clearest == Deception::None {
         Note::CannotLie(names.into())
     } else {
-        Note::ExampleOfLies(best.0)
+        Note::ExampleOfLies(strategy)
     };
-    (best.0, best.1, note)
+    (strategy, seed, note)
 }
 
+/// Returns the traitors for which the question gives no strategy.
 fn worst_traitors(experiment: &Experiment) -> Vec<Process> {
-    experiment
-        .traitors
-        .iter()
-        .filter(|traitor| traitor.1 == Strategy::Worst)
-        .map(|traitor| traitor.0)
-        .collect()
+    let worst = experiment.traitors.iter().filter(|(_, strategy)| *strategy == Strategy::Worst);
+    worst.map(|(who, _)| *who).collect()
 }
 
 fn breaks_a_promise(run: &Run) -> bool {
-    let mut all = run.requirements.iter();
-    all.any(|(required, status)| required.promised && matches!(status, Status::Violated(_)))
+    let mut statuses = run.requirements.iter();
+    statuses.any(|(required, status)| required.promised && matches!(status, Status::Violated(_)))
 }
 
 impl NetworkRunner<'_> {
+    /// Returns a plan in which the worst traitors do harm, if a random run has one. Otherwise
+    /// returns `plan` with the strategy that shows their lies best. The notes say which it is.
     pub(super) fn with_worst_traitors(&self, plan: RunPlan) -> (RunPlan, Vec<Note>) {
         let traitors = worst_traitors(self.experiment);
         let names = self.experiment.names.list(traitors.iter().copied());
@@ -121,50 +135,57 @@ impl NetworkRunner<'_> {
         if let Some((drawn, requirement)) = self.harmful_run() {
             return (self.minimised(&drawn, requirement), vec![Note::WorstFound(names)]);
         }
+
         let lying = |strategy: Strategy, seed| {
             let mut lying = RunPlan { seed, ..plan.clone() };
-            lying
-                .traitors
-                .iter_mut()
-                .filter(|traitor| traitors.contains(&traitor.0))
-                .for_each(|traitor| traitor.1 = strategy.into());
+            for (who, planned) in &mut lying.traitors {
+                if traitors.contains(who) {
+                    *planned = strategy.into();
+                }
+            }
             lying
         };
-        let (strategy, seed, note) =
-            clearest_strategy(plan.seed, (&traitors, &names), |how, seed| {
-                self.record(&lying(how, seed)).trace
-            });
+        let trace_of = |strategy, seed| self.record(&lying(strategy, seed)).trace;
+        let (strategy, seed, note) = clearest_strategy(plan.seed, &traitors, &names, trace_of);
         (lying(strategy, seed), vec![Note::WorstNotFound(names), note])
     }
 
     /// Returns the first random run that violates a requirement. A promised one is preferred.
     fn harmful_run(&self) -> Option<(RunPlan, usize)> {
-        let (simulator, mut left, mut unclaimed) = (self.simulator(), WORST_EVENTS, None);
-        for seed in (1..=WORST_RUNS).take_while(|_| !self.experiment.is_time_up()) {
+        let simulator = self.simulator();
+        let mut events_left = WORST_EVENTS;
+        let mut unpromised = None;
+        for seed in 1..=WORST_RUNS {
+            if events_left == 0 || self.experiment.is_time_up() {
+                break;
+            }
             let drawn = simulator.plan(seed);
-            let checked = simulator.run(&drawn, left);
+            let checked = simulator.run(&drawn, events_left);
+            events_left = events_left.saturating_sub(checked.outcome.events + 1);
+
             let mut violated = checked.violations.iter().map(|(index, _)| *index);
             if let Some(index) = violated.clone().find(|index| self.required[*index].promised) {
                 return Some((drawn, index));
             }
-            unclaimed = unclaimed.or_else(|| violated.next().map(|index| (drawn, index)));
-            left = left.saturating_sub(checked.outcome.events + 1);
-            if left == 0 {
-                break;
+            if unpromised.is_none() {
+                unpromised = violated.next().map(|index| (drawn, index));
             }
         }
-        unclaimed
+        unpromised
     }
 }
 
 impl RoundsRunner<'_> {
     /// Makes the scripted run. Traitors without a strategy tell the fewest lies that do harm.
     pub(super) fn run_with_worst_traitors(&self) -> Result<Run> {
-        let (experiment, traitors) = (self.experiment, worst_traitors(self.experiment));
+        let experiment = self.experiment;
+        let traitors = worst_traitors(experiment);
         let names = self.experiment.names.list(traitors.iter().copied());
         if traitors.is_empty() {
             return self.follow(experiment);
         }
+
+        // The search takes no script, so it fits only if the script has nothing but these traitors.
         let can_search = traitors.len() == experiment.question.script.events.len()
             && experiment.flips == 0
             && experiment.group.n <= SEARCHED_MAX;
@@ -177,29 +198,41 @@ impl RoundsRunner<'_> {
             run.notes.insert(0, Note::WorstFound(names));
             return Ok(run);
         }
+
         let lying = |strategy, seed| {
             let mut lying = experiment.clone();
             lying.question.subject.seed = Some(seed);
-            lying
-                .traitors
-                .iter_mut()
-                .filter(|traitor| traitor.1 == Strategy::Worst)
-                .for_each(|traitor| traitor.1 = strategy);
+            for (_, planned) in &mut lying.traitors {
+                if *planned == Strategy::Worst {
+                    *planned = strategy;
+                }
+            }
             self.follow(&lying)
         };
+
         // The search knows no crashes beside traitors, so random lies take its place.
         let is_sampled =
             !experiment.silent_traitors().is_empty() && experiment.group.n <= SEARCHED_MAX;
-        let seeds = (0..WORST_ROUND_RUNS).take_while(|_| is_sampled && !experiment.is_time_up());
-        let mut sampled = seeds.filter_map(|seed| lying(Strategy::Random, seed).ok());
-        if let Some(mut run) = sampled.find(breaks_a_promise) {
-            run.notes.insert(0, Note::WorstFound(names));
-            return Ok(run);
+        if is_sampled {
+            for seed in 0..WORST_ROUND_RUNS {
+                if experiment.is_time_up() {
+                    break;
+                }
+                if let Ok(mut run) = lying(Strategy::Random, seed)
+                    && breaks_a_promise(&run)
+                {
+                    run.notes.insert(0, Note::WorstFound(names));
+                    return Ok(run);
+                }
+            }
         }
-        let trace_of =
-            |strategy, seed| self.is_recordable().then(|| lying(strategy, seed).ok()?.trace)?;
+
+        // No harmful lie was found, so the run only illustrates lying.
+        let trace_of = |strategy, seed| {
+            if self.is_recordable() { lying(strategy, seed).ok()?.trace } else { None }
+        };
         let (strategy, seed, note) =
-            clearest_strategy(experiment.seed(), (&traitors, &names), trace_of);
+            clearest_strategy(experiment.seed(), &traitors, &names, trace_of);
         let why = match answer {
             None if is_sampled => Note::WorstNotFound(names),
             None => Note::WorstNotSearched,
@@ -211,8 +244,10 @@ impl RoundsRunner<'_> {
         Ok(run)
     }
 
+    /// Searches the lies of the traitors for the inputs of this run, until the first violation. If
+    /// the protocol promises any requirements, only those count.
     fn search_lies(&self) -> RoundsSearchResult<AnyRounds> {
-        let (deadline, resources) = (self.experiment.deadline(), &self.experiment.question.budget);
+        let deadline = self.experiment.deadline();
         let steps_max = deadline.is_none().then_some(WORST_STEPS);
         let budget = SearchBudget {
             deadline,
@@ -221,18 +256,18 @@ impl RoundsRunner<'_> {
             ..SearchBudget::default()
         };
         let mut question = self.question(budget, true);
-        question.inputs = erase_inputs(&self.experiment.run_inputs())
-            .into_iter()
-            .map(|input| vec![input])
-            .collect();
-        if self.required.iter().any(|required| required.promised) {
-            question.requirements.retain(|one| {
-                self.required.iter().any(|required| required.promised && required.name == one.name)
-            });
+        let inputs = erase_inputs(&self.experiment.run_inputs());
+        question.inputs = inputs.into_iter().map(|input| vec![input]).collect();
+        let promised = Vec::from_iter(self.required.iter().filter(|required| required.promised));
+        if !promised.is_empty() {
+            let is_promised = |name| promised.iter().any(|required| required.name == name);
+            question.requirements.retain(|monitor| is_promised(monitor.name));
         }
+
         // Steps are counted for each thread, so only a single one stops at the same point each
         // time.
-        let threads = if deadline.is_some() { resources.threads() } else { 1 };
+        let threads =
+            if deadline.is_some() { self.experiment.question.budget.threads() } else { 1 };
         searching(self.experiment, |progress| {
             quorate_checker::search_erased(&question, threads, progress)
         })
