@@ -1,4 +1,12 @@
 //! One guided search of the fuzzer, of the question or of a variation of it (decision 0047).
+//!
+//! A *variation* is the question with another group, model or parameter for which the protocol also
+//! claims to be correct. A guided search proves nothing: its evidence is a counterexample, or the
+//! list of requirements that it has sampled. So it may skip any run, but must not report a run
+//! that is outside the model.
+//!
+//! A set of requirements is a `u64` in which bit k stands for requirement k. A *library* is outside
+//! code that runs behind an adapter.
 
 use std::cell::Cell;
 use std::fmt;
@@ -74,18 +82,18 @@ impl fmt::Display for GuidedSearch {
     }
 }
 
-/// Makes a guided search. `own` is the runner of the question itself. The evidence says nothing if
-/// the protocol refuses every variation that is drawn, or claims nothing for any.
+/// Makes a guided search. `asked` is the runner of the question itself. The evidence says nothing
+/// if the protocol refuses every variation that is drawn, or claims nothing for any.
 pub(super) fn search(
-    own: &NetworkRunner<'_>,
+    asked: &NetworkRunner<'_>,
     options: &GuidedSearch,
     work: Work,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Evidence> {
-    let (asked, mut random) = (own.experiment, options.random.clone());
+    let original = asked.experiment;
     let search_of = |experiment: &Experiment, random: &mut Random| {
-        if experiment.question == asked.question {
-            return Some(own.fuzz(options, u64::MAX, random, work, is_cancelled));
+        if experiment.question == original.question {
+            return Some(asked.fuzz(options, u64::MAX, random, work, is_cancelled));
         }
         let runner = NetworkRunner::new(experiment).ok()?;
         let mut evidence = runner.fuzz(options, claimed(&runner)?, random, work, is_cancelled);
@@ -93,19 +101,22 @@ pub(super) fn search(
         evidence.notes.push(Note::Variation(Box::new(experiment.question.bare())));
         Some(evidence)
     };
+
+    let mut random = options.random.clone();
     let evidence = match options.target {
-        Target::Question => search_of(asked, &mut random),
+        Target::Question => search_of(original, &mut random),
         Target::Variation(ref experiment) => search_of(experiment, &mut random),
+        // The first draw that can be searched is the only one that is.
         Target::Drawn { group_eighths, must_differ } => (0..DRAWS_MAX).find_map(|_| {
-            let drawn = draw_variation(asked, random.pick(group_eighths), &mut random);
-            if drawn == asked.question {
-                return (!must_differ).then(|| search_of(asked, &mut random))?;
+            let drawn = draw_variation(original, random.pick(group_eighths), &mut random);
+            if drawn == original.question {
+                return if must_differ { None } else { search_of(original, &mut random) };
             }
-            let experiment = without_unclaimed_restarts(asked.with(drawn).ok()?, &mut random)?;
+            let experiment = without_unclaimed_restarts(original.with(drawn).ok()?, &mut random)?;
             search_of(&experiment, &mut random)
         }),
     };
-    Ok(evidence.unwrap_or_else(|| Evidence::new(asked)))
+    Ok(evidence.unwrap_or_else(|| Evidence::new(original)))
 }
 
 impl NetworkRunner<'_> {
@@ -143,18 +154,24 @@ impl NetworkRunner<'_> {
         work: Work,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Evidence {
-        let (experiment, mut evidence) = (self.experiment, Evidence::new(self.experiment));
-        let (polls, stopped) = (Cell::new(0u64), Cell::new(None));
+        let experiment = self.experiment;
+        let mut evidence = Evidence::new(experiment);
+
+        let polls = Cell::new(0u64);
+        let stopped = Cell::new(None);
         let is_stopped = || {
-            let looks = polls.replace(polls.get() + 1).is_multiple_of(POLLS_PER_LOOK);
+            let looks_at_memory = polls.get().is_multiple_of(POLLS_PER_LOOK);
+            polls.set(polls.get() + 1);
             if experiment.is_time_up() {
                 stopped.set(Some(Stop::TIME));
-            } else if looks && experiment.is_memory_full() {
+            } else if looks_at_memory && experiment.is_memory_full() {
                 stopped.set(Some(Stop::Engine(StopReason::Memory)));
             }
             stopped.get().is_some() || is_cancelled()
         };
-        let (seed, work) = (random.bits() >> 32, work.count_of(Work::STEP));
+
+        let seed = random.bits() >> 32;
+        let work = work.count_of(Work::STEP);
         let wanted = judged & self.mask(|required| options.vacuous.contains(&required.name));
         let (tested, result) = self.with_job(|job| {
             let tested =
@@ -164,8 +181,12 @@ impl NetworkRunner<'_> {
         evidence.work = Work::STEP.times(result.work);
         evidence.statistics.recoveries = result.recoveries;
         evidence.statistics.unfinished_recoveries = result.unfinished_recoveries;
+
         // Minimising takes a second or two, which is wasted if an earlier job has a violation.
-        if let Some(found) = result.finding.filter(|found| !is_cancelled() && self.is_real(found)) {
+        if let Some(found) = result.finding
+            && !is_cancelled()
+            && self.is_real(&found)
+        {
             let (plan, source) = match found.found_by {
                 FoundBy::RandomRun => {
                     (self.minimised(&found.plan, found.requirement), Source::Random)
@@ -176,13 +197,20 @@ impl NetworkRunner<'_> {
                 FoundBy::Views => (found.plan, Source::Views),
                 FoundBy::CoinGame => (found.plan, Source::CoinGame),
             };
-            evidence.notes.extend(matches!(source, Source::CoinGame).then_some(Note::CoinGame));
+            if matches!(source, Source::CoinGame) {
+                evidence.notes.push(Note::CoinGame);
+            }
             evidence.findings.push(self.violation(&plan, found.requirement, source));
             return evidence;
         }
-        let tested = (0..).zip(&self.required).filter(|(index, _)| tested >> index & 1 == 1);
-        evidence.findings.extend(tested.map(|(_, required)| (*required, Finding::Sampled)));
+
+        for (index, required) in self.required.iter().enumerate() {
+            if tested >> index & 1 == 1 {
+                evidence.findings.push((*required, Finding::Sampled));
+            }
+        }
         evidence.stopped = stopped.get();
+
         // A library has no other random runs.
         let is_library = experiment.capabilities.has_opaque_states();
         evidence.statistics.runs = result.runs + if is_library { result.long_runs } else { 0 };
@@ -209,7 +237,8 @@ impl NetworkRunner<'_> {
             return true;
         }
         let run = self.record(&found.plan);
-        !run.misorders_timers && !(scope.has_exact_durations() && run.is_untimely)
+        let misses_durations = scope.has_exact_durations() && run.is_untimely;
+        !run.misorders_timers && !misses_durations
     }
 
     /// Returns a set of requirements as the engines take it: bit k stands for requirement k.
@@ -221,18 +250,27 @@ impl NetworkRunner<'_> {
 
 /// Returns the requirements that count in a variation, or `None` if it can break no claim.
 fn claimed(runner: &NetworkRunner<'_>) -> Option<u64> {
-    let (experiment, settings) = (runner.experiment, runner.experiment.settings());
+    let experiment = runner.experiment;
+    let settings = experiment.settings();
     let applies = |claim: &&Claim| {
         claim_applies(claim, experiment.assumptions()) && claim.applies_with(&settings)
     };
     let claims = experiment.descriptor.claims.iter().filter(applies);
     let claimed =
         runner.mask(|required| claims.clone().any(|claim| claim.requirement == required.name));
-    let judged = (claimed != 0).then(|| claimed | runner.mask(|own| is_no_panic(own.name)))?;
+    if claimed == 0 {
+        return None;
+    }
+
+    let judged = claimed | runner.mask(|required| is_no_panic(required.name));
     if experiment.inputs.is_none() {
         return Some(judged);
     }
-    // A process without an input is one whose request has not come yet, so nothing is due to it.
-    let safety = runner.mask(|required| !required.class.is_progress());
-    runner.instance.plan_generator.late_requests.then_some(judged & safety)
+
+    // A variation with given inputs may leave a process without one. That stands for a request
+    // that has not come yet, so the model must allow late requests, and no progress is due.
+    if !runner.instance.plan_generator.late_requests {
+        return None;
+    }
+    Some(judged & runner.mask(|required| !required.class.is_progress()))
 }

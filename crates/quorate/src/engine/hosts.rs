@@ -1,4 +1,7 @@
 //! Reads the hosts file and connects the machines of a distributed search.
+//!
+//! Every machine (*host*) runs the same command with the same file, which has one address with a
+//! port on each line. The position of its address in that file is a host's number.
 
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
 use std::path::Path;
@@ -21,10 +24,15 @@ pub(super) fn connect(
     let Some(file) = &sharing.hosts else { return Ok(None) };
     let question = experiment.explicit().group(experiment.group);
     let addresses = read_addresses(file)?;
+
+    // This host is the first address that it can listen on, so several can share one machine.
     let bind = |(index, address)| Some((index, TcpListener::bind(address).ok()?));
     let (index, listener) = addresses.iter().enumerate().find_map(bind).ok_or_else(|| {
         Error::File(format!("{} has no free address of this machine", file.display()))
     })?;
+
+    // Hosts with different versions or questions would exchange states that do not fit, so they
+    // compare this hash when they connect.
     let count = addresses.len();
     let question_hash =
         blake3::hash(format!("{} {count} {question}", env!("CARGO_PKG_VERSION")).as_bytes());
@@ -40,23 +48,26 @@ pub(super) fn connect(
     Ok(Some(connection))
 }
 
+/// Reads at most 256 different addresses. A `#` begins a comment, and blank lines are skipped.
 fn read_addresses(file: &Path) -> Result<Vec<SocketAddr>> {
-    let mut all = Vec::new();
-    for (line, number) in
-        std::fs::read_to_string(file).map_err(Error::reading(file))?.lines().zip(1..)
-    {
+    let content = std::fs::read_to_string(file).map_err(Error::reading(file))?;
+    let mut addresses = Vec::new();
+    for (line, number) in content.lines().zip(1..) {
         let text = line.split('#').next().unwrap_or_default().trim();
+        if text.is_empty() {
+            continue;
+        }
+
         let wrong =
             |why| Error::File(format!("{}, line {number}: `{text:.80}` {why}", file.display()));
         match text.to_socket_addrs().ok().and_then(|mut found| found.next()) {
-            _ if text.is_empty() => {}
-            Some(address) if all.contains(&address) => return Err(wrong("is named twice")),
-            Some(_) if all.len() > u8::MAX.into() => {
+            Some(address) if addresses.contains(&address) => return Err(wrong("is named twice")),
+            Some(_) if addresses.len() > u8::MAX.into() => {
                 return Err(wrong("is one more than 256 hosts"));
             }
-            Some(address) if address.port() != 0 => all.push(address),
+            Some(address) if address.port() != 0 => addresses.push(address),
             _ => return Err(wrong("is no known address with a port, such as 10.0.0.1:2101")),
         }
     }
-    Ok(all)
+    Ok(addresses)
 }

@@ -1,4 +1,8 @@
 //! Fits a single run to the time at which the protocol has done its work.
+//!
+//! A user who scripts a fault cannot know that time. A fault after it would test nothing, and a run
+//! that goes on long after it shows only heartbeats. The work is *done* once every liveness
+//! obligation is met. Times are in ticks of the simulator.
 
 use quorate_kernel::{Process, Value};
 use quorate_simulator::semantics::FaultEvent;
@@ -15,33 +19,44 @@ impl NetworkRunner<'_> {
     /// If the scripted faults come after all work is done, adds a request after them, which shows
     /// whether the group still makes progress.
     pub(super) fn with_late_request(&self) -> Result<(Experiment, Option<Note>)> {
-        let (experiment, plan) = (self.experiment, self.plan()?);
+        let experiment = self.experiment;
+        let plan = self.plan()?;
         let unchanged = |note| Ok((experiment.clone(), note));
+
+        // A script with requests, an end or traitors of its own is left as it is.
+        let says_more = |event: &Event| matches!(event.kind(), "request" | "until" | "traitor");
+        if experiment.question.script.iter().any(says_more) {
+            return unchanged(None);
+        }
         let faults = plan.fault_events.iter().filter(|(_, fault)| is_disruptive(fault));
         let times: Vec<u64> = faults.map(|(at, _)| *at).collect();
-        let says_more = |event: &Event| matches!(event.kind(), "request" | "until" | "traitor");
-        let (Some(&first), Some(&last), false) =
-            (times.first(), times.last(), experiment.question.script.iter().any(says_more))
-        else {
+        let (Some(&first), Some(&last)) = (times.first(), times.last()) else {
             return unchanged(None);
         };
+
         let fault_free = RunPlan { fault_events: Vec::new(), ..plan.clone() };
         let Some(done) = self.simulator().run(&fault_free, EVENTS_MAX).outcome.done_at else {
             return unchanged(None);
         };
+        // A protocol that decides once takes no second request, so the user only gets a note.
         if self.decides_once() {
             return unchanged((done < first).then_some(Note::FaultTooLate { done, first }));
         }
-        let Some(who) = self.target_after_faults(&plan).filter(|_| done < last) else {
+        if done >= last {
+            return unchanged(None);
+        }
+        let Some(who) = self.target_after_faults(&plan) else {
             return unchanged(None);
         };
+
+        // The request comes one message delay after the last fault, at a whole millisecond.
         let at = (plan.last_fault_end() - 1).next_multiple_of(TICKS_PER_MS)
             + plan.model.delay_ticks.next_multiple_of(TICKS_PER_MS);
         let value = experiment.names.of(Value(experiment.domain.size - 1));
-        let mut more = experiment.question.clone().inputs(experiment.input_names(&plan.inputs));
-        more.script.push(Event::Request { process: who.0, at, value: value.clone() });
+        let mut extended = experiment.question.clone().inputs(experiment.input_names(&plan.inputs));
+        extended.script.push(Event::Request { process: who.0, at, value: value.clone() });
         let who = experiment.names.process(who);
-        Ok((experiment.with(more)?, Some(Note::LateRequest { done, who, value, at })))
+        Ok((experiment.with(extended)?, Some(Note::LateRequest { done, who, value, at })))
     }
 
     /// Shortens a run to end soon after all liveness obligations are met, if processes would keep
@@ -52,17 +67,21 @@ impl NetworkRunner<'_> {
         if self.network.scripted.end_time.is_some() || ends_by_itself {
             return;
         }
+
         let runner = self.simulator();
         let whole = runner.run(plan, EVENTS_MAX);
-        let Some(done) = whole.outcome.done_at.filter(|_| whole.violations.is_empty()) else {
+        if !whole.violations.is_empty() {
             return;
-        };
-        let last_request = plan.requests.last().map_or(0, |one| one.at);
+        }
+        let Some(done) = whole.outcome.done_at else { return };
+
+        let last_request = plan.requests.last().map_or(0, |request| request.at);
         let last = done.max(last_request).max(plan.last_fault_end()).max(plan.gst);
         let over_at = last.saturating_add(4 * plan.model.delay_ticks);
         if over_at >= whole.outcome.end.end_time {
             return;
         }
+
         let shorter = RunPlan { end_time: over_at, ..plan.clone() };
         let checked = runner.run(&shorter, EVENTS_MAX);
         if checked.violations.is_empty() && checked.undecided.is_empty() {
@@ -81,8 +100,9 @@ impl NetworkRunner<'_> {
             });
             !matches!(last, Some((_, FaultEvent::Crash { .. })))
         };
-        let all = vec![Some(Value(0)); self.experiment.everyone().size()];
-        let targets = self.instance.requests(&all, &[]).into_iter().map(|one| one.process);
+        let inputs = vec![Some(Value(0)); self.experiment.everyone().size()];
+        let targets =
+            self.instance.requests(&inputs, &[]).into_iter().map(|request| request.process);
         targets.filter(is_up).min()
     }
 }

@@ -1,4 +1,12 @@
 //! A protocol that is configured for a network, with its workload and its random faults.
+//!
+//! A *plan* ([`RunPlan`]) determines one run: its seed, requests, faults and delays. Every engine
+//! describes a counterexample by a plan, which [`NetworkRunner::record`] simulates and judges.
+//!
+//! A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//! honest one. A *library* is outside code that runs behind an adapter, and whose states are
+//! opaque. *GST* is the time from which the network is timely. The declarations of a protocol, such
+//! as its time to recover, are *trusted* if it is built in, and not if a user has written it.
 
 use std::sync::Arc;
 
@@ -22,9 +30,9 @@ use crate::error::{Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source};
 use crate::experiment::{Experiment, Network, Required, Selection};
 use crate::note::Note;
-use crate::question::Method;
 use crate::run::{ProcessSummary, Run, Status, Witness, fault_of};
 use crate::script::{Event, Moment, Strategy};
+use crate::task::Task;
 use crate::text::text;
 
 /// The fewest events before a run is given up, if the protocol declares no time to recover.
@@ -67,23 +75,27 @@ impl<'e> NetworkRunner<'e> {
             experiment.configure_for_network()?;
         let mut instance = instantiate(experiment, network, &protocol);
         instance.requirements = monitors;
+
         let has_traitors = experiment.faults == Faults::Byzantine && experiment.group.f > 0;
-        // The traitors of a library are always twins.
+        // The traitors of a library are always twins: honest copies that share an identity.
         let has_liars = has_traitors && !experiment.capabilities.has_opaque_states();
-        let lies = has_liars.then(|| sampled_lies(experiment, network, &protocol)).flatten();
+        let lies = if has_liars { sampled_lies(experiment, network, &protocol) } else { None };
         let declares_lies = lies.is_none();
         // Messages of honest processes carry their signatures, which a traitor cannot forge.
         if !experiment.descriptor.signed {
             instance.config =
                 instance.config.with(Instrumentation { lies, ..experiment.instrumentation() });
         }
-        let new = Self { experiment, protocol, instance, required, network, declares_lies };
-        new.check_requests().map(|()| new)
+
+        let runner = Self { experiment, protocol, instance, required, network, declares_lies };
+        runner.check_requests()?;
+        Ok(runner)
     }
 
     /// Refuses the requests that the protocol's problem does not have.
     fn check_requests(&self) -> Result<()> {
-        let (experiment, mut inputs) = (self.experiment, self.experiment.run_inputs());
+        let experiment = self.experiment;
+        let mut inputs = experiment.run_inputs();
         for &(_, who, value) in &self.network.requests {
             let why = if experiment.descriptor.in_rounds {
                 text!("begins with all its inputs: give them with `inputs`")
@@ -101,25 +113,26 @@ impl<'e> NetworkRunner<'e> {
 
     /// Returns the simulator, which draws and executes the plans of runs.
     pub fn simulator(&self) -> Box<dyn SimulationRunner + '_> {
-        match self.declares_lies && !AnyProtocol::observes_states(&self.instance.config) {
-            true => (self.experiment.code.runner)(self.instance.as_dyn()),
+        if self.declares_lies && !AnyProtocol::observes_states(&self.instance.config) {
+            (self.experiment.code.runner)(self.instance.as_dyn())
+        } else {
             // Only the type-erased configuration has the sampled lies and the properties.
-            false => self.instance.as_dyn().runner(),
+            self.instance.as_dyn().runner()
         }
     }
 
     /// Returns true if each process outputs a single decision.
     pub fn decides_once(&self) -> bool {
         let known = AnyProtocol::requirements(&self.instance.config);
-        let has = |name| known.iter().any(|one| one.name == name);
+        let has = |name| known.iter().any(|requirement| requirement.name == name);
         has("termination") && !has("log-agreement")
     }
 
     /// Returns an empty recorder of a run's events.
     pub fn recorder(&self) -> TraceRecorder {
-        let (Experiment { names, .. }, rules) =
-            (self.experiment, &self.experiment.descriptor.rules);
-        TraceRecorder::new(self.instance.group.n, names.clone(), rules, self.decides_once())
+        let names = self.experiment.names.clone();
+        let rules = &self.experiment.descriptor.rules;
+        TraceRecorder::new(self.instance.group.n, names, rules, self.decides_once())
     }
 
     /// Simulates a plan, and records its events.
@@ -128,12 +141,12 @@ impl<'e> NetworkRunner<'e> {
         let run = self.conclude(plan, simulate(plan));
         let is_violated =
             run.requirements.iter().any(|(_, status)| matches!(status, Status::Violated(_)));
-        if self.experiment.question.method != Method::Run
-            || !is_violated
-            || !self.is_unfair(plan, &run)
-        {
+        if self.experiment.task != Task::Run || !is_violated || !self.is_unfair(plan, &run) {
             return run;
         }
+
+        // A script can starve any protocol, so an unfair run says nothing about liveness. It is
+        // judged again as an unfinished run, which keeps its violations of safety.
         let finite = RunPlan { cycle_start: None, ..plan.clone() };
         let mut prefix = simulate(&finite);
         prefix.outcome.end.complete = false;
@@ -143,38 +156,39 @@ impl<'e> NetworkRunner<'e> {
     /// Returns true if a single run holds back for ever what must happen. It is then only the
     /// prefix of a run of its model.
     fn is_unfair(&self, plan: &RunPlan, run: &Run) -> bool {
-        let count = |is_one: fn(&FaultEvent) -> bool| {
-            plan.fault_events.iter().filter(|(_, fault)| is_one(fault)).count()
-        };
-        let holds_back = count(|fault| matches!(fault, FaultEvent::Cut { .. }))
-            > count(|fault| matches!(fault, FaultEvent::Heal { .. }))
-            || plan
-                .message_outcomes
-                .values()
-                .any(|outcome| matches!(outcome, MessageOutcome::Arrives(NEVER..)));
+        // Fairness is judged on the end of the run: its cycle, or the last half after GST.
         let since = plan.cycle_start.unwrap_or(plan.gst.midpoint(plan.end_time));
+        if may_withhold_messages(plan)
+            && let Some(trace) = &run.trace
+            && validate(trace, CounterexampleKind::Fair(since)).is_err()
+        {
+            return true;
+        }
+
+        let has_cycle = plan.cycle_start.is_some();
+        if !has_cycle && plan.timers.is_empty() {
+            return false;
+        }
+
+        // An event is starved if a correct process has waited for it during all that time, and
+        // either the cycle repeats without the event or the script says that it never comes.
         let is_correct = |who: Process| {
             run.processes.get(who.index()).is_some_and(|process| process.fault.is_none())
         };
-        let has_cycle = plan.cycle_start.is_some();
-        let starves = |pending: &ScheduledEvent<AnyProtocol>| {
-            pending.since <= since
-                && match &pending.event {
-                    EnabledEvent::Timer(who, ..) => {
-                        is_correct(*who) && (has_cycle || pending.due >= NEVER)
-                    }
-                    EnabledEvent::Message(id, _) => {
-                        is_correct(id.to) && has_cycle && pending.due < NEVER
-                    }
+        let is_starved = |pending: &ScheduledEvent<AnyProtocol>| {
+            if pending.since > since {
+                return false;
+            }
+            match &pending.event {
+                EnabledEvent::Timer(who, ..) => {
+                    is_correct(*who) && (has_cycle || pending.due >= NEVER)
                 }
+                EnabledEvent::Message(id, _) => {
+                    is_correct(id.to) && has_cycle && pending.due < NEVER
+                }
+            }
         };
-        holds_back
-            && run
-                .trace
-                .as_ref()
-                .is_some_and(|trace| validate(trace, CounterexampleKind::Fair(since)).is_err())
-            || (has_cycle || !plan.timers.is_empty())
-                && self.instance.as_dyn().pending(plan).iter().any(starves)
+        self.instance.as_dyn().pending(plan).iter().any(is_starved)
     }
 
     /// Returns the evidence of a run of real processes, whose events are in `ran`.
@@ -183,7 +197,12 @@ impl<'e> NetworkRunner<'e> {
     /// If more processes are scripted to fail than may.
     pub(crate) fn observed(&self, ran: SimulatedRun<AnyProtocol>) -> Result<Evidence> {
         let mut run = self.conclude(&self.plan()?, ran);
-        run.trace.iter_mut().for_each(|trace| trace.header.observed = true);
+        if let Some(trace) = &mut run.trace {
+            trace.header.observed = true;
+        }
+
+        // Nobody sees the states of all real processes at one instant, so a property of states
+        // stays open.
         let mut evidence = Evidence::of_run(run, &Source::Observed);
         for (required, finding) in &mut evidence.findings {
             if self.experiment.properties.iter().any(|property| property.name == required.name) {
@@ -193,79 +212,103 @@ impl<'e> NetworkRunner<'e> {
         Ok(evidence)
     }
 
+    /// Judges the requirements on a finished simulation of `plan`, and returns the run with its
+    /// trace.
     fn conclude(&self, plan: &RunPlan, ran: SimulatedRun<AnyProtocol>) -> Run {
         let experiment = self.experiment;
         let checked = self.instance.check(&ran);
-        let CheckedRun { outcome, violations, undecided } = &checked;
-        let status = |index: usize| {
-            let among = |all: &[(usize, Violation)]| {
-                all.iter()
-                    .find(|entry| entry.0 == index)
-                    .map(|(_, violation)| Witness::new(experiment, violation))
-            };
-            among(violations)
-                .map(Status::Violated)
-                .or(among(undecided).map(Status::Pending))
-                .unwrap_or(Status::Holds)
+        let outcome = &checked.outcome;
+
+        let is_stuck_library = self.is_stuck_library(&checked);
+        let notes = match &ran.events {
+            Some(events) if is_stuck_library => vec![what_repeats(events, plan.gst)],
+            _ => self.notes(plan, &checked),
         };
-        let process = |who: Process| {
-            let is_named = plan.faulty.contains(&who)
-                || plan.omitting.iter().any(|omission| omission.process == who);
-            let omits = experiment.has_omissions() && (is_named || !outcome.hit.contains(who));
-            let is_asked = plan.requests.iter().any(|request| request.process == who);
-            let input = plan.inputs.get(who.index()).copied().flatten().filter(|_| is_asked);
-            let output =
-                ran.observations.decision(who).map(|(output, at)| (output, Moment::Time(at)));
-            ProcessSummary::new(
-                experiment,
-                input,
-                output,
-                fault_of(who, omits, &outcome.end, &outcome.hit),
-            )
-        };
+
+        let mut requirements = Vec::new();
+        for (index, required) in self.required.iter().enumerate() {
+            requirements.push((*required, self.status(&checked, index)));
+        }
+        let summary = |who| self.process_summary(who, plan, &ran, outcome);
+        let processes = experiment.everyone().processes().map(summary).collect();
+
+        // The protocol's formula for its cost is about a whole run without faults.
         let is_usual = plan.faults() == 0
             && plan.faulty.is_empty()
             && outcome.lost == 0
             && outcome.end.complete
             && experiment.question.subject.rounds.is_none()
             && !experiment.has_requests();
+        let formula =
+            if is_usual { self.protocol.cost(experiment.group, &plan.inputs) } else { None };
+
         let RunOutcome { messages, bits, .. } = *outcome;
-        let mut notes = self.notes(plan, &checked);
-        if let Some(events) = ran.events.as_ref().filter(|_| self.is_stuck_library(&checked)) {
-            notes = vec![what_repeats(events, plan.gst)];
-        }
         let rounds = outcome.rounds.unwrap_or(0).min(u16::MAX.into()) as u16;
         let run = Run {
             experiment: experiment.clone(),
             inputs: plan.inputs.clone(),
             plan: Some(plan.clone()),
-            requirements: self
-                .required
-                .iter()
-                .enumerate()
-                .map(|(index, required)| (*required, status(index)))
-                .collect(),
-            processes: experiment.everyone().processes().map(process).collect(),
+            requirements,
+            processes,
             cost: SynchronousRunCost { rounds, messages, items: messages, bits },
-            formula: is_usual.then(|| self.protocol.cost(experiment.group, &plan.inputs)).flatten(),
+            formula,
             fired_rules: outcome.cited,
             misorders_timers: outcome.misorders_timers,
             is_untimely: outcome.is_untimely,
-            is_given_up: self.is_given_up(plan, &checked) && !self.is_stuck_library(&checked),
+            is_given_up: self.is_given_up(plan, &checked) && !is_stuck_library,
             notes,
             trace: None,
         };
-        let rounds =
-            experiment.question.subject.last_round().filter(|_| experiment.descriptor.in_rounds);
-        let header = Header {
-            time: Some(self.assumptions(plan, outcome)),
-            ..run.header(rounds.unwrap_or(0))
+
+        let last_round = match experiment.question.subject.last_round() {
+            Some(round) if experiment.descriptor.in_rounds => round,
+            _ => 0,
         };
+        let time = Some(self.assumptions(plan, outcome));
+        let header = Header { time, ..run.header(last_round) };
         run.with_trace(header, ran.events, outcome.done_at)
     }
 
+    /// Returns what a run says about the requirement with this index.
+    fn status(&self, checked: &CheckedRun, index: usize) -> Status {
+        let witness_in = |violations: &[(usize, Violation)]| {
+            let (_, violation) = violations.iter().find(|(violated, _)| *violated == index)?;
+            Some(Witness::new(self.experiment, violation))
+        };
+        match (witness_in(&checked.violations), witness_in(&checked.undecided)) {
+            (Some(witness), _) => Status::Violated(witness),
+            (None, Some(witness)) => Status::Pending(witness),
+            (None, None) => Status::Holds,
+        }
+    }
+
+    /// Returns the input, the decision and the fault of a process in a run.
+    fn process_summary(
+        &self,
+        who: Process,
+        plan: &RunPlan,
+        ran: &SimulatedRun<AnyProtocol>,
+        outcome: &RunOutcome,
+    ) -> ProcessSummary {
+        // A process has its input only if the plan has a request for it.
+        let has_request = plan.requests.iter().any(|request| request.process == who);
+        let input =
+            if has_request { plan.inputs.get(who.index()).copied().flatten() } else { None };
+        let output = ran.observations.decision(who).map(|(output, at)| (output, Moment::Time(at)));
+
+        // A flipped bit explains the fault of a process, unless the plan also names it as faulty.
+        let is_named = plan.faulty.contains(&who)
+            || plan.omitting.iter().any(|omission| omission.process == who);
+        let omits = self.experiment.has_omissions() && (is_named || !outcome.hit.contains(who));
+        let fault = fault_of(who, omits, &outcome.end, &outcome.hit);
+        ProcessSummary::new(self.experiment, input, output, fault)
+    }
+
+    /// Returns the model and the plan for the header of a trace, from which the run can be
+    /// validated and replayed.
     fn assumptions(&self, plan: &RunPlan, outcome: &RunOutcome) -> TimingAssumptions {
-        let (Experiment { question, names, .. }, model) = (self.experiment, &plan.model);
+        let Experiment { question, names, .. } = self.experiment;
+        let model = &plan.model;
         let inputs = plan.inputs.iter().map(|input| input.map(|value| names.of(value)));
         let requests =
             question.script.iter().filter(|event| matches!(event, Event::Request { .. }));
@@ -286,6 +329,7 @@ impl<'e> NetworkRunner<'e> {
         }
     }
 
+    /// Returns true if the protocol is a library, and the run violates liveness.
     fn is_stuck_library(&self, CheckedRun { violations, .. }: &CheckedRun) -> bool {
         self.experiment.capabilities.has_opaque_states()
             && violations.iter().any(|(index, _)| self.required[*index].class.is_liveness())
@@ -300,24 +344,32 @@ impl<'e> NetworkRunner<'e> {
             && checked.violations.iter().any(|(index, _)| self.required[*index].class.is_liveness())
     }
 
+    /// Returns the notes on what limits the meaning of a run, such as an early end.
     fn notes(&self, plan: &RunPlan, checked: &CheckedRun) -> Vec<Note> {
         let CheckedRun { outcome, violations, undecided } = checked;
-        let is_given_up = self.is_given_up(plan, checked);
-        let is_early = !outcome.end.complete && !undecided.is_empty() && violations.is_empty();
-        let notes = [
-            (outcome.broken_assumptions > 0)
-                .then_some(Note::LateMessages(outcome.broken_assumptions.into())),
-            outcome.truncated.then_some(Note::Truncated(outcome.events)),
-            is_given_up.then_some(Note::GivenUp(outcome.end.end_time)),
-            is_early.then_some(Note::EndedEarly(outcome.end.end_time)),
-        ];
-        notes.into_iter().flatten().collect()
+        let mut notes = Vec::new();
+        if outcome.broken_assumptions > 0 {
+            notes.push(Note::LateMessages(outcome.broken_assumptions.into()));
+        }
+        if outcome.truncated {
+            notes.push(Note::Truncated(outcome.events));
+        }
+        if self.is_given_up(plan, checked) {
+            notes.push(Note::GivenUp(outcome.end.end_time));
+        }
+        if !outcome.end.complete && !undecided.is_empty() && violations.is_empty() {
+            notes.push(Note::EndedEarly(outcome.end.end_time));
+        }
+        notes
     }
 
+    /// Returns what the validator must check of a counterexample. Any prefix of a run can refute
+    /// safety, but a run refutes liveness only if it is fair from its cycle, or from GST, on.
     pub(super) fn ending(&self, plan: &RunPlan, requirement: usize) -> CounterexampleKind {
-        match self.required[requirement].class.is_liveness() {
-            true => CounterexampleKind::Fair(plan.cycle_start.unwrap_or(plan.gst)),
-            false => CounterexampleKind::Prefix,
+        if self.required[requirement].class.is_liveness() {
+            CounterexampleKind::Fair(plan.cycle_start.unwrap_or(plan.gst))
+        } else {
+            CounterexampleKind::Prefix
         }
     }
 
@@ -328,7 +380,8 @@ impl<'e> NetworkRunner<'e> {
         requirement: usize,
         source: Source,
     ) -> (Required, Finding) {
-        let (run, ending) = (Arc::new(self.record(plan)), self.ending(plan, requirement));
+        let run = Arc::new(self.record(plan));
+        let ending = self.ending(plan, requirement);
         (self.required[requirement], Finding::Violated(Counterexample { run, ending, source }))
     }
 
@@ -337,9 +390,10 @@ impl<'e> NetworkRunner<'e> {
     /// Validating every candidate takes several times as long, so that is done only if minimising
     /// without it leaves the model.
     pub(super) fn minimised(&self, sampled: &RunPlan, requirement: usize) -> RunPlan {
-        let (simulator, Required { name, class, .. }) =
-            (self.simulator(), self.required[requirement]);
+        let simulator = self.simulator();
+        let Required { name, class, .. } = self.required[requirement];
         let capabilities = self.experiment.capabilities;
+
         // The fuzzer knows no bounds on delays, so it would leave a synchronous model.
         if capabilities.has_opaque_states()
             && self.experiment.timing() == Timing::Asynchronous
@@ -348,47 +402,69 @@ impl<'e> NetworkRunner<'e> {
         {
             return plan;
         }
-        let keeps_given = |plan: &RunPlan| {
-            let has = |&(who, how): &(Process, Strategy)| {
-                plan.traitors.iter().any(|traitor| {
-                    traitor.0 == who && (how == Strategy::Worst || traitor.1 == how.into())
-                })
-            };
-            self.experiment.traitors.iter().all(has)
-                && self.instance.plan_generator.scripted.are_in(plan)
-                && (capabilities.trusts_declarations() || has_request_prefixes(plan, sampled))
-        };
-        let is_scripted = !self.network.scripted.fault_events.is_empty()
-            || !self.network.scripted.message_outcomes.is_empty();
+
+        let keeps_given = |plan: &RunPlan| self.keeps_given(plan, sampled);
         let is_valid = |plan: &RunPlan| {
             let run = self.record(plan);
-            let ending = if is_scripted {
-                CounterexampleKind::Prefix
-            } else {
+            let scripted = &self.network.scripted;
+            let ending = if scripted.fault_events.is_empty() && scripted.message_outcomes.is_empty()
+            {
                 self.ending(plan, requirement)
+            } else {
+                CounterexampleKind::Prefix
             };
             keeps_given(plan)
                 && run.violates(name)
                 && run.trace.is_none_or(|trace| validate(&trace, ending).is_ok())
         };
+
         let events =
             if capabilities.has_opaque_states() { LIBRARY_EVENTS } else { MINIMISE_EVENTS };
-        let attempts =
-            [&keeps_given as &dyn Fn(&RunPlan) -> bool, &is_valid].into_iter().map(|admits| {
-                CounterexampleMinimiser::new(&*simulator, (requirement, class), events)
-                    .within(admits)
-                    .minimise(sampled)
-            });
-        attempts.into_iter().find(|plan| is_valid(plan)).unwrap_or_else(|| sampled.clone())
+        for admits in [&keeps_given as &dyn Fn(&RunPlan) -> bool, &is_valid] {
+            let plan = CounterexampleMinimiser::new(&*simulator, (requirement, class), events)
+                .within(admits)
+                .minimise(sampled);
+            if is_valid(&plan) {
+                return plan;
+            }
+        }
+        sampled.clone()
+    }
+
+    /// Returns true if `plan`, a simpler form of `sampled`, still has the traitors and the events
+    /// that the question gives. A user's protocol may rely on the order of its requests, so it can
+    /// lose only the last requests of a process.
+    fn keeps_given(&self, plan: &RunPlan, sampled: &RunPlan) -> bool {
+        let has_traitor = |&(who, strategy): &(Process, Strategy)| {
+            plan.traitors.iter().any(|&(traitor, planned)| {
+                traitor == who && (strategy == Strategy::Worst || planned == strategy.into())
+            })
+        };
+        let is_trusted = self.experiment.capabilities.trusts_declarations();
+        self.experiment.traitors.iter().all(has_traitor)
+            && self.instance.plan_generator.scripted.are_in(plan)
+            && (is_trusted || has_request_prefixes(plan, sampled))
     }
 }
 
 /// Returns true if each process's requests in `plan` are a prefix of its requests in `whole`.
 fn has_request_prefixes(plan: &RunPlan, whole: &RunPlan) -> bool {
-    let of = |plan: &RunPlan, who: Process| -> Vec<u32> {
-        plan.requests.iter().filter(|one| one.process == who).map(|one| one.number).collect()
+    let numbers_at = |plan: &RunPlan, who: Process| -> Vec<u32> {
+        let requests = plan.requests.iter().filter(|request| request.process == who);
+        requests.map(|request| request.number).collect()
     };
-    plan.requests.iter().all(|one| of(whole, one.process).starts_with(&of(plan, one.process)))
+    let mut processes = plan.requests.iter().map(|request| request.process);
+    processes.all(|who| numbers_at(whole, who).starts_with(&numbers_at(plan, who)))
+}
+
+/// Returns true if a plan has a cut that never heals, or a message that is delayed for ever.
+fn may_withhold_messages(plan: &RunPlan) -> bool {
+    let faults = || plan.fault_events.iter().map(|(_, fault)| fault);
+    let cuts = faults().filter(|fault| matches!(fault, FaultEvent::Cut { .. })).count();
+    let heals = faults().filter(|fault| matches!(fault, FaultEvent::Heal { .. })).count();
+    let never_arrives =
+        |outcome: &MessageOutcome| matches!(outcome, MessageOutcome::Arrives(NEVER..));
+    cuts > heals || plan.message_outcomes.values().any(never_arrives)
 }
 
 /// Returns the protocol with its workload and its generator of faults, and without requirements.
@@ -397,18 +473,24 @@ fn instantiate(
     network: &Network,
     protocol: &Arc<dyn ConfiguredProtocol>,
 ) -> ProtocolInstance<AnyProtocol, ProposalWorkload> {
-    let (Experiment { question, traitors, .. }, setup, group) =
-        (experiment, experiment.setup(), experiment.everyone());
+    let Experiment { question, traitors, .. } = experiment;
+    let setup = experiment.setup();
+    let group = experiment.everyone();
+
+    // A scripted request stands for the requests that the protocol makes of that input alone.
     let generate =
         |inputs: Vec<Option<Value>>| quorate_catalogue::requests(&**protocol, &setup, &inputs);
     // Requests that come whatever the inputs are must not be added again.
     let unconditional = generate(vec![None; group.size()]);
     let mut scripted_requests = Vec::new();
     for &(at, process, value) in &network.requests {
-        let own =
-            generate(group.processes().map(|who| (who == process).then_some(value)).collect());
-        let own = own.into_iter().filter(|request| !unconditional.contains(request));
-        scripted_requests.extend(own.map(|(after, who, input)| (at + after, who, input)));
+        let inputs = group.processes().map(|who| (who == process).then_some(value)).collect();
+        for request in generate(inputs) {
+            if !unconditional.contains(&request) {
+                let (after, who, input) = request;
+                scripted_requests.push((at + after, who, input));
+            }
+        }
     }
     let inputs = match experiment.inputs {
         None if experiment.has_optional_requests() => {
@@ -417,7 +499,10 @@ fn instantiate(
         None if scripted_requests.is_empty() => ProposalSource::Random(experiment.input_kinds()),
         _ => ProposalSource::Fixed(experiment.run_inputs()),
     };
-    let (recovery_ticks, mut scripted) = (protocol.recovery_ticks(group), network.scripted.clone());
+
+    let recovery_ticks = protocol.recovery_ticks(group);
+    let mut scripted = network.scripted.clone();
+    // The time of a fault in a round is known only now that the protocol is configured.
     if let Some(round_ticks) = protocol.round_ticks() {
         scripted.fault_events =
             question.script.iter().flat_map(|event| event.faults(round_ticks)).collect();
@@ -428,6 +513,7 @@ fn instantiate(
     {
         scripted.events_min = EVENTS_MIN;
     }
+
     let starts_together = protocol.needs_simultaneous_start() || question.model.requests_first;
     let plan_generator = FaultPlanGenerator {
         group,
@@ -465,10 +551,12 @@ fn sampled_lies(
     protocol: &Arc<dyn ConfiguredProtocol>,
 ) -> Option<Vec<AnyMessage>> {
     let mut plain = experiment.clone();
-    (plain.inputs, plain.recorder) = (None, None);
+    plain.inputs = None;
+    plain.recorder = None;
     plain.traitors.clear();
     plain.question.script.events.clear();
     plain.question.model.requests_first = false;
+
     let model = SystemModel { flips_max: 0, ..network.model.clone() };
     let network = Network { model, scripted: ScriptedFaults::default(), ..network.clone() };
     instantiate(&plain, &network, protocol).as_dyn().generic_lies()

@@ -1,4 +1,11 @@
 //! The one run on a network that a script gives.
+//!
+//! A *script* is the list of events in a question, such as a crash or the delay of one message. It
+//! is turned into a *plan* for the simulator, which draws all that is left open from the seed.
+//!
+//! A *lie* is a message that a traitor (a Byzantine process) sends in place of the honest one. A
+//! script may name it by its *label*, the text with which a trace shows that message. *GST* is the
+//! time from which the network is timely.
 
 use std::time::{Duration, Instant};
 
@@ -23,23 +30,28 @@ pub(super) fn run_once(experiment: &Experiment) -> Result<Run> {
     if experiment.network.is_none() {
         return RoundsRunner::new(experiment)?.run();
     }
-    let (experiment, note) = NetworkRunner::new(experiment)?.within_budget().with_late_request()?;
+
+    let (experiment, late_note) =
+        NetworkRunner::new(experiment)?.within_budget().with_late_request()?;
     let runner = NetworkRunner::new(&experiment)?;
     runner.check_no_rounds()?;
     let (mut plan, mut notes) = runner.plan_with_lies()?;
     let runner = runner.within_budget();
+
+    // An event about a message that is never sent has no effect, which the user should learn.
     let scripted = &runner.network.scripted.message_outcomes;
     if !scripted.is_empty() {
         let sent = runner.simulator().message_outcomes(&plan);
         let unsent = scripted.keys().filter(|id| !sent.contains_key(id));
         notes.extend(unsent.map(|id| Note::NeverSent((*id).into())));
     }
+
     runner.end_when_done(&mut plan);
     let mut run = runner.record(&plan);
     if experiment.is_time_up() && run.is_truncated() {
         return Err(Error::Unfinished(format!("the run has not ended: {TIME_IS_UP}")));
     }
-    run.notes.splice(..0, notes.into_iter().chain(note));
+    run.notes.splice(..0, notes.into_iter().chain(late_note));
     Ok(run)
 }
 
@@ -51,7 +63,7 @@ impl Experiment {
     pub fn lies(&self, message: Message) -> Result<Vec<String>> {
         // No message has this label, so the search for it meets all others.
         const UNKNOWN: &str = "?";
-        let with = |content| {
+        let with_lie = |content| {
             let mut question = self.question.clone();
             question.script.events.retain(|event| {
                 !matches!(event, Event::Lie { .. }) || event.message() != Some(message)
@@ -60,11 +72,15 @@ impl Experiment {
             self.with(question)
         };
         let Some(id) = message.id() else {
-            return RoundsRunner::new(&with(Lie::Label(UNKNOWN.into()))?)?.offered_lies();
+            return RoundsRunner::new(&with_lie(Lie::Label(UNKNOWN.into()))?)?.offered_lies();
         };
-        let (silent, mut labels) = (with(Lie::Silence)?, Vec::new());
+
+        let silent = with_lie(Lie::Silence)?;
         let runner = NetworkRunner::new(&silent)?;
-        let _ = runner.find_lie(&runner.plan_with_lies()?.0, id, UNKNOWN, &mut labels);
+        let (plan, _) = runner.plan_with_lies()?;
+        let mut labels = Vec::new();
+        // The search is meant to fail, and then fills in the labels.
+        let _ = runner.find_lie(&plan, id, UNKNOWN, &mut labels);
         Ok(labels)
     }
 }
@@ -93,8 +109,12 @@ impl NetworkRunner<'_> {
     /// # Errors
     /// If more processes fail than may, or a request does not exist.
     pub fn plan(&self) -> Result<RunPlan> {
-        let (experiment, generator) = (self.experiment, &self.instance.plan_generator);
-        let (model, scripted) = (&generator.model, generator.scripted.clone());
+        let experiment = self.experiment;
+        let generator = &self.instance.plan_generator;
+        let model = &generator.model;
+        let scripted = generator.scripted.clone();
+
+        // If the question asks for a network without synchrony, a fifth of the messages are slow.
         let is_slow =
             experiment.question.model.timing.is_some_and(|timing| timing != Timing::Synchronous);
         let link_model = RandomLinkModel {
@@ -107,7 +127,8 @@ impl NetworkRunner<'_> {
             duplication: scripted.duplication.unwrap_or_default(),
             orphaned: Probability::NEVER,
         };
-        let loses = link_model.loss.max(link_model.duplication) > Probability::NEVER;
+        let has_random_faults = link_model.loss.max(link_model.duplication) > Probability::NEVER;
+
         let mut plan = RunPlan {
             link_model,
             inputs: experiment.run_inputs(),
@@ -124,11 +145,26 @@ impl NetworkRunner<'_> {
         };
         self.add_events_of_one_run(&mut plan)?;
         plan.sort();
-        plan.gst = scripted.gst.unwrap_or(match 20 * model.delay_ticks {
-            unstable if is_slow && model.timing == Timing::Partial => unstable,
-            unstable => plan.last_fault_end().max(if loses { unstable } else { 0 }),
-        });
+
+        // Slow and lost messages need some time before GST in which they can occur.
+        let unstable_ticks = 20 * model.delay_ticks;
+        plan.gst = match scripted.gst {
+            Some(gst) => gst,
+            None if is_slow && model.timing == Timing::Partial => unstable_ticks,
+            None if has_random_faults => plan.last_fault_end().max(unstable_ticks),
+            None => plan.last_fault_end(),
+        };
         plan.end_time = scripted.end_time.unwrap_or_else(|| self.liveness_due(&plan));
+
+        self.check_failures(&plan)?;
+        Ok(plan)
+    }
+
+    /// Refuses a plan in which more processes fail permanently than their role or the group
+    /// tolerates. Such a run is outside the model, so a violation in it would prove nothing.
+    fn check_failures(&self, plan: &RunPlan) -> Result<()> {
+        let experiment = self.experiment;
+        let model = &self.instance.plan_generator.model;
         let failing = plan.failing();
         for (role, faults) in experiment.descriptor.roles.iter().zip(model.roles.others()) {
             let failed = failing.iter().filter(|who| faults.processes.contains(&who.0)).count();
@@ -137,6 +173,7 @@ impl NetworkRunner<'_> {
                     restart them, or raise its f", role.name, faults.f);
             }
         }
+
         let failed = failing.iter().filter(|who| who.0 < experiment.group.n).count();
         let f = model.faulty_members_max();
         if failed > 0 && model.faults == Faults::None {
@@ -145,41 +182,50 @@ impl NetworkRunner<'_> {
             refuse!("f" => "{failed} processes fail permanently, but f is {f}: take `f = \
                 {failed}`");
         }
-        Ok(plan)
+        Ok(())
     }
 
     /// Adds the requests, and the events that a sweep cannot give to each of its runs.
     fn add_events_of_one_run(&self, plan: &mut RunPlan) -> Result<()> {
-        let (usual, mut named) =
-            (self.instance.requests(&plan.inputs, &plan.twins), None::<Vec<ScheduledRequest>>);
+        // The run has all requests of its inputs, unless the script lists the requests that occur.
+        let usual = self.instance.requests(&plan.inputs, &plan.twins);
+        let mut listed_requests: Option<Vec<ScheduledRequest>> = None;
+
         for event in self.experiment.question.script.iter() {
             match *event {
                 // A request that is added to a saved run is made too.
                 Event::Request { process, at, .. } => {
-                    let own = usual
+                    let added = usual
                         .iter()
                         .rfind(|request| request.process.0 == process && request.at == at);
-                    named.iter_mut().for_each(|named| named.extend(own));
+                    if let Some(requests) = &mut listed_requests {
+                        requests.extend(added);
+                    }
                 }
-                Event::NoInput => _ = named.get_or_insert_default(),
+                Event::NoInput => {
+                    listed_requests.get_or_insert_default();
+                }
                 Event::Input { process, at, number } => {
-                    let Some(one) = usual
+                    let Some(request) = usual
                         .iter()
                         .find(|request| request.number == number && request.process.0 == process)
                     else {
                         refuse!("request" =>
                             "the inputs give p{process} no request with the number {number}");
                     };
-                    named
-                        .get_or_insert_default()
-                        .push(ScheduledRequest { at: after_any_end(at), ..*one });
+                    let retimed = ScheduledRequest { at: after_any_end(at), ..*request };
+                    listed_requests.get_or_insert_default().push(retimed);
                 }
+                // The first two copies of a message are already in its outcome.
                 Event::Deliver { message, ref delays } => {
-                    plan.extra_duplicates.extend(
-                        delays.iter().skip(2).filter_map(|delay| Some((message.id()?, *delay))),
-                    );
+                    if let Some(id) = message.id() {
+                        plan.extra_duplicates
+                            .extend(delays.iter().skip(2).map(|delay| (id, *delay)));
+                    }
                 }
-                Event::Coin { toss, heads } => _ = plan.coins.insert(toss, heads),
+                Event::Coin { toss, heads } => {
+                    plan.coins.insert(toss, heads);
+                }
                 Event::Slow { factor, .. } => plan.link_model.slow_factor = factor,
                 Event::CrashLoss(permille) => {
                     plan.link_model.orphaned = Probability::permille(permille)
@@ -188,7 +234,8 @@ impl NetworkRunner<'_> {
                 _ => {}
             }
         }
-        plan.requests = named.unwrap_or(usual);
+
+        plan.requests = listed_requests.unwrap_or(usual);
         Ok(())
     }
 
@@ -198,15 +245,17 @@ impl NetworkRunner<'_> {
         let stretch =
             if plan.model.timing == Timing::Asynchronous { plan.link_model.slow_factor } else { 1 };
         let recovery = self.instance.plan_generator.recovery_ticks.saturating_mul(stretch.into());
-        let delays = plan.message_outcomes.values().map(|outcome| match *outcome {
-            MessageOutcome::Arrives(delay @ ..NEVER)
-            | MessageOutcome::Duplicated(delay @ ..NEVER, _) => delay,
-            _ => 0,
-        });
+
         let requests = plan.requests.iter().map(|request| request.at).filter(|at| *at < NEVER);
-        delays
-            .chain([recovery])
-            .fold(requests.fold(plan.gst.max(plan.last_fault_end()), u64::max), u64::saturating_add)
+        let mut due = requests.fold(plan.gst.max(plan.last_fault_end()), u64::max);
+        for outcome in plan.message_outcomes.values() {
+            if let MessageOutcome::Arrives(delay @ ..NEVER)
+            | MessageOutcome::Duplicated(delay @ ..NEVER, _) = *outcome
+            {
+                due = due.saturating_add(delay);
+            }
+        }
+        due.saturating_add(recovery)
     }
 
     /// Adds the lies in their order, since each may change the messages that follow.
@@ -238,27 +287,29 @@ impl NetworkRunner<'_> {
             refuse!("lie" => "{}", Note::NeverSent(id.into()))
         };
         let domain = AnyProtocol::domain(&self.instance.config);
-        let (width, truth) =
-            (honest.bits(domain), honest.label(&|value| self.experiment.names.of(value)));
+        let width = honest.bits(domain);
+        let truth = honest.label(&|value| self.experiment.names.of(value));
+
+        // A traitor can tell a lie of the protocol, or flip one bit of the honest message.
         let candidates = || {
             let declared =
                 lies.iter().map(|(index, lie)| (LieChoice::Index(index.clone()), lie.clone()));
-            declared.chain(
-                with_flipped_bit(&honest, domain)
-                    .map(|(bit, lie)| (LieChoice::bit_flip(bit, width), lie)),
-            )
+            let flipped = with_flipped_bit(&honest, domain)
+                .map(|(bit, lie)| (LieChoice::bit_flip(bit, width), lie));
+            declared.chain(flipped)
         };
-        find_label(self.experiment, label, candidates).map(|(lie, _)| lie).map_err(|others| {
-            *labels = others;
-            let others = listed(labels);
-            let (MessageId { from, to, .. }, message) = (id, Message::from(id));
-            Error::key(
-                "lie",
-                format!(
-                    "{from} cannot say {label:?} to {to} in place of {message} \
-                ({truth:?}); it can say {others}"
-                ),
-            )
-        })
+        match find_label(self.experiment, label, candidates) {
+            Ok((lie, _)) => return Ok(lie),
+            Err(known) => *labels = known,
+        }
+
+        let possible = listed(labels);
+        let MessageId { from, to, .. } = id;
+        let message = Message::from(id);
+        let text = format!(
+            "{from} cannot say {label:?} to {to} in place of {message} ({truth:?}); it can say \
+             {possible}"
+        );
+        Err(Error::key("lie", text))
     }
 }

@@ -1,4 +1,11 @@
 //! Makes the run of a trace again, and compares the two event by event.
+//!
+//! A *trace* is a saved run. Its header has the protocol and the model, and on a network also the
+//! *plan* that determines the run. Its footer has the verdict and the cost. The file is not
+//! trusted: the run is simulated anew, and the trace is accepted only if both agree.
+//!
+//! The exception is a *library*, which is outside code behind an adapter. It may have changed since
+//! the trace was written, so it follows the saved events as far as it can, and is judged anew.
 
 use quorate_catalogue::Catalogue;
 use quorate_fuzzer::Followed;
@@ -24,60 +31,23 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
              `method = run`"
         );
     }
+
     let question = question_of(trace).map_err(Error::question)?;
     let mut run = match &trace.header.time {
-        Some(time) => on_network(catalogue, question, (&trace.header, time))?,
-        None => {
-            let inputs = trace.events.iter().filter_map(|event| match &event.kind {
-                EventKind::Input { value } => Some(value),
-                _ => None,
-            });
-            let mut question = question.inputs(inputs).script(Script::of_rounds(trace, true));
-            question.model.links = trace
-                .header
-                .model
-                .faults
-                .is_some_and(|faults| faults.losses)
-                .then_some(Links::Lossy);
-            run_once(&Experiment::new(catalogue, &question)?)?
-        }
+        Some(time) => on_network(catalogue, question, &trace.header, time)?,
+        None => in_rounds(catalogue, question, trace)?,
     };
     let Some(again) = &run.trace else { refuse!("the run is too long to be replayed") };
-    let mut footer = again.footer.clone();
-    // A trace need not say of which class its requirements are.
-    for (now, saved) in footer.requirements.iter_mut().zip(&trace.footer.requirements) {
-        if saved.class.is_none() {
-            (now.class, now.asks_if_reachable) = (None, false);
-        }
-    }
-    if !run.experiment.capabilities.trusts_declarations() && trace.header.time.is_some() {
-        // In a search, such a protocol may report the bound in place of a later round.
-        footer.rounds = trace.footer.rounds;
-    }
-    let other_end =
-        || (trace.footer != footer).then(|| "the verdict or the cost is not what it was".into());
-    if let Some(what) = difference(trace, again).or_else(other_end) {
+
+    if let Some(what) = mismatch(&run.experiment, trace, again) {
         // A library may have been repaired since the trace was written.
         if run.experiment.capabilities.has_opaque_states() {
-            if let Err(why) = validate(trace, CounterexampleKind::Prefix) {
-                refuse!("it is damaged: {why}");
-            } else if trace.events.iter().any(|event| event.copy > 0) {
-                refuse!(
-                    "the library answers otherwise, and a run with twins can only be repeated \
-                    exactly: check it again with `faults = byzantine`"
-                );
-            }
-            let runner = NetworkRunner::new(&run.experiment)?;
-            let (Followed { plan, skipped }, events) = runner.follow(trace, false);
-            let notes = vec![Note::Followed { events, skipped }];
-            let mut run = Run { notes, ..runner.record(&plan) };
-            run.trace
-                .iter_mut()
-                .for_each(|again| again.header.reproduce.clone_from(&trace.header.reproduce));
-            return Ok(run);
+            return follow_with_library(&run.experiment, trace);
         }
         refuse!("it does not fit this program (written by version {}): {what}", trace.header.build);
     }
+
+    // The saved events are kept, with the header and the drawings of the repeated run.
     let header = Header { reproduce: trace.header.reproduce.clone(), ..again.header.clone() };
     let mut saved = Trace { header, ..trace.clone() };
     for (saved, repeated) in saved.events.iter_mut().zip(&again.events) {
@@ -86,6 +56,61 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
     run.trace = Some(saved);
     run.notes.insert(0, Note::Replayed);
     Ok(run)
+}
+
+/// Describes how a repeated run differs from the saved one, in an event or else in its footer.
+fn mismatch(experiment: &Experiment, saved: &Trace, repeated: &Trace) -> Option<String> {
+    if let Some(what) = difference(saved, repeated) {
+        return Some(what);
+    }
+
+    let mut footer = repeated.footer.clone();
+    // A trace need not say of which class its requirements are.
+    for (now, before) in footer.requirements.iter_mut().zip(&saved.footer.requirements) {
+        if before.class.is_none() {
+            now.class = None;
+            now.asks_if_reachable = false;
+        }
+    }
+    if !experiment.capabilities.trusts_declarations() && saved.header.time.is_some() {
+        // In a search, a user's protocol may report the bound in place of a later round.
+        footer.rounds = saved.footer.rounds;
+    }
+    (saved.footer != footer).then(|| "the verdict or the cost is not what it was".into())
+}
+
+/// Makes a new run of a library that takes the steps of a trace, as far as they are still possible.
+fn follow_with_library(experiment: &Experiment, trace: &Trace) -> Result<Run> {
+    if let Err(why) = validate(trace, CounterexampleKind::Prefix) {
+        refuse!("it is damaged: {why}");
+    }
+    if trace.events.iter().any(|event| event.copy > 0) {
+        refuse!(
+            "the library answers otherwise, and a run with twins can only be repeated \
+            exactly: check it again with `faults = byzantine`"
+        );
+    }
+
+    let runner = NetworkRunner::new(experiment)?;
+    let (Followed { plan, skipped }, events) = runner.follow(trace, false);
+    let mut run = runner.record(&plan);
+    run.notes = vec![Note::Followed { events, skipped }];
+    if let Some(followed) = &mut run.trace {
+        followed.header.reproduce.clone_from(&trace.header.reproduce);
+    }
+    Ok(run)
+}
+
+/// Repeats a run in synchronous rounds, whose inputs and faults are read from its events.
+fn in_rounds(catalogue: &Catalogue, question: Question, trace: &Trace) -> Result<Run> {
+    let inputs = trace.events.iter().filter_map(|event| match &event.kind {
+        EventKind::Input { value } => Some(value),
+        _ => None,
+    });
+    let mut question = question.inputs(inputs).script(Script::of_rounds(trace, true));
+    let has_losses = trace.header.model.faults.is_some_and(|faults| faults.losses);
+    question.model.links = has_losses.then_some(Links::Lossy);
+    run_once(&Experiment::new(catalogue, &question)?)
 }
 
 /// Returns what the header and the footer of any trace say of its question.
@@ -107,26 +132,32 @@ fn question_of(Trace { header, footer, .. }: &Trace) -> Result<Question, String>
         ..question.subject
     };
     question.labels.names.clone_from(&header.names);
+
     let protection = Some(&header.model.protection).filter(|name| !name.is_empty());
     question.model.protect = protection.map(|name| name.parse()).transpose()?;
     question.model.max_flips = (header.time.is_some() && faults.flips).then_some(1.into());
     Ok(question)
 }
 
+/// Repeats a run on a network, whose model and plan are in the header of its trace.
 fn on_network(
     catalogue: &Catalogue,
     mut question: Question,
-    (header, time): (&Header, &TimingAssumptions),
+    header: &Header,
+    time: &TimingAssumptions,
 ) -> Result<Run> {
     let descriptor = &find_protocol(catalogue, &question)?.descriptor;
+    // A trace counts all processes, but a question leaves out those in other roles.
     question.group.n = question.group.n.map(|n| n.saturating_sub(descriptor.nonmembers()));
-    let has_one = descriptor.one_input && time.plan.inputs.iter().any(Option::is_some);
-    let inputs = time.plan.inputs.iter().filter(|input| input.is_some() || !has_one);
+    let has_single_input = descriptor.one_input && time.plan.inputs.iter().any(Option::is_some);
+    let inputs = time.plan.inputs.iter().filter(|input| input.is_some() || !has_single_input);
     let mut question =
         question.inputs(inputs.map(|input| input.as_deref().unwrap_or("-"))).links(time.links);
+
     let TimingAssumptions { fifo, no_duplicates, lossy_disks, restarts, delay_ticks, gst, .. } =
         *time;
-    let (reorder, queue_self_messages) = (descriptor.fifo && !fifo, time.queues_self_messages);
+    let reorder = descriptor.fifo && !fifo;
+    let queue_self_messages = time.queues_self_messages;
     question.model =
         Model { fifo, reorder, no_duplicates, queue_self_messages, lossy_disks, ..question.model };
     question.script.push(Event::Delay { min: delay_ticks, max: delay_ticks });
@@ -135,21 +166,29 @@ fn on_network(
             .script
             .push(read_event("request", request, &mut read_id).map_err(Error::question)?);
     }
+
     let mut experiment = Experiment::new(catalogue, &question)?;
     if let Some(network) = &mut experiment.network {
         network.model.restarts = restarts;
-        let roles = network.model.roles.0.iter_mut().zip(&header.roles);
-        roles.for_each(|(role, saved)| role.restarts = saved.restarts);
+        for (role, saved) in network.model.roles.0.iter_mut().zip(&header.roles) {
+            role.restarts = saved.restarts;
+        }
     }
+
     let runner = NetworkRunner::new(&experiment)?;
     let mut plan = RunPlan { gst, requests: Vec::new(), ..runner.plan()? };
     plan.load_record(&time.plan, experiment.everyone().n).map_err(Error::question)?;
-    let all = runner.instance.requests(&plan.inputs, &plan.twins);
+
+    // The trace has only the number and the time of a request. Its content follows from the inputs.
+    let possible = runner.instance.requests(&plan.inputs, &plan.twins);
     for &(number, at, process) in &time.plan.requests {
-        match all.iter().find(|one| one.number == number && one.process.0 == process) {
-            Some(one) => plan.requests.push(ScheduledRequest { at, ..*one }),
-            None => refuse!("its plan has a request {number} that does not exist"),
-        }
+        let Some(request) = possible
+            .iter()
+            .find(|request| request.number == number && request.process.0 == process)
+        else {
+            refuse!("its plan has a request {number} that does not exist");
+        };
+        plan.requests.push(ScheduledRequest { at, ..*request });
     }
     Ok(runner.record(&plan))
 }
@@ -163,12 +202,17 @@ pub(crate) fn difference(before: &Trace, now: &Trace) -> Option<String> {
         }
         event
     };
-    let (had, has) = (before.events.len(), now.events.len());
-    match before.events.iter().zip(&now.events).find(|(before, now)| plain(before) != plain(now)) {
-        Some((before, now)) => Some(format!(
-            "event {} was {:?} at p{} and is now {:?} at p{}",
-            before.i, before.kind, before.process, now.kind, now.process
-        )),
-        None => (had != has).then(|| format!("it has {had} events and the run now has {has}")),
+
+    for (saved, repeated) in before.events.iter().zip(&now.events) {
+        if plain(saved) != plain(repeated) {
+            return Some(format!(
+                "event {} was {:?} at p{} and is now {:?} at p{}",
+                saved.i, saved.kind, saved.process, repeated.kind, repeated.process
+            ));
+        }
     }
+
+    let had = before.events.len();
+    let has = now.events.len();
+    (had != has).then(|| format!("it has {had} events and the run now has {has}"))
 }

@@ -1,5 +1,8 @@
-//! Saves the results of a sweep (a batch of seeded random runs) to disk, to resume it or to merge
-//! its shards.
+//! Saves the results of a sweep to disk, to resume it or to merge its shards.
+//!
+//! A *sweep* makes one random run for each seed of a range. A *shard* is a consecutive part of that
+//! range, which one machine runs in order. Merging must count no seed twice, and must notice the
+//! seeds that nobody has run, because a sweep with such a gap is incomplete.
 
 use std::path::{Path, PathBuf};
 
@@ -29,7 +32,9 @@ pub(super) struct SweepShardResults {
     pub(super) to: u64,
     /// The first seed that has not been run yet.
     pub(super) next: u64,
+    /// The time that the runs have taken, over all resumptions.
     pub(super) seconds: f64,
+    /// The statistics of the runs of the seeds `from..next`.
     pub(super) tally: SweepStats,
 }
 
@@ -61,23 +66,27 @@ impl SweepShardResults {
     }
 }
 
-/// Returns the half-open seed range of shard `k` of `parts`.
-fn shard_seeds(whole: (u64, u64), (k, parts): (u64, u64)) -> (u64, u64) {
-    let runs = u128::from(whole.1.saturating_sub(whole.0));
-    let end = |k: u64| whole.0 + (runs * u128::from(k) / u128::from(parts.max(1))) as u64;
-    (end(k.saturating_sub(1)), end(k))
+/// Returns the half-open range of seeds of a shard, whose number counts from 1. Each shard begins
+/// where the previous one ends, so together they have every seed once.
+fn shard_seeds((first, end): (u64, u64), (number, shards): (u64, u64)) -> (u64, u64) {
+    let runs = u128::from(end.saturating_sub(first));
+    let end_of =
+        |number: u64| first + (runs * u128::from(number) / u128::from(shards.max(1))) as u64;
+    (end_of(number.saturating_sub(1)), end_of(number))
 }
 
+/// Writes the results to a temporary file and renames that, so that a process that is killed
+/// meanwhile leaves the previous results intact.
 pub(super) fn save_results(path: &Path, results: &SweepShardResults) -> Result<()> {
     let name = path.display();
     let text = serde_json::to_string(results)
         .map_err(|error| Error::Defect(format!("{name} cannot be written: {error}")))?;
     let temporary = path.with_extension("part");
-    let written =
-        std::fs::write(&temporary, text + "\n").and_then(|()| std::fs::rename(&temporary, path));
-    written.map_err(Error::writing(path))
+    std::fs::write(&temporary, text + "\n").map_err(Error::writing(path))?;
+    std::fs::rename(&temporary, path).map_err(Error::writing(path))
 }
 
+/// Reads the results of a shard, and refuses a file of another format or with inconsistent seeds.
 fn read_results(path: &Path) -> Result<SweepShardResults> {
     let name = path.display();
     let text = std::fs::read_to_string(path).map_err(Error::reading(path))?;
@@ -96,8 +105,8 @@ fn read_results(path: &Path) -> Result<SweepShardResults> {
 /// Loads saved results to resume from, checking that they belong to the same sweep.
 pub(super) fn resume_results(path: &Path, fresh: &SweepShardResults) -> Result<SweepShardResults> {
     let results = read_results(path)?;
-    let same = results.experiment == fresh.experiment && results.from == fresh.from;
-    if !same || results.next > fresh.to {
+    let is_same_sweep = results.experiment == fresh.experiment && results.from == fresh.from;
+    if !is_same_sweep || results.next > fresh.to {
         return Err(Error::File(format!(
             "{} holds the results of another sweep ({}, seeds {} to {}): take another file",
             path.display(),
@@ -109,40 +118,61 @@ pub(super) fn resume_results(path: &Path, fresh: &SweepShardResults) -> Result<S
     Ok(SweepShardResults { to: fresh.to, whole: fresh.whole, shard: fresh.shard, ..results })
 }
 
-/// Merges the results of shards. A duplicated shard counts once, and missing seeds are reported.
+/// Merges the results of shards of the sweep with this command `line`. A duplicated shard counts
+/// once, and missing seeds are reported.
 pub(super) fn merge_shards(paths: &[PathBuf], line: &str) -> Result<Swept> {
     let (parts, mut notes) = deduplicate(read_all(paths, line)?)?;
-    let whole = parts.iter().fold((u64::MAX, 0), |(from, to), (_, results)| {
-        (from.min(results.whole.0).min(results.from), to.max(results.whole.1).max(results.to))
-    });
-    let shards = parts.iter().map(|(_, results)| results.shard.1).max().unwrap_or(1);
-    let mut missing = Vec::new();
-    let mut next = whole.0;
+
+    // Each file names the seeds of the whole sweep, so a missing first or last shard is noticed.
+    let mut first_seed = u64::MAX;
+    let mut end_seed = 0;
     for (_, results) in &parts {
-        missing.extend((next < results.from).then_some((next, results.from)));
-        next = results.next;
+        first_seed = first_seed.min(results.whole.0).min(results.from);
+        end_seed = end_seed.max(results.whole.1).max(results.to);
     }
-    missing.extend((next < whole.1).then_some((next, whole.1)));
-    let mut all = parts.into_iter().map(|(_, results)| results);
-    let Some(mut sum) = all.next() else {
+    let whole = (first_seed, end_seed);
+    let shards = parts.iter().map(|(_, results)| results.shard.1).max().unwrap_or(1);
+    let missing = missing_seeds(&parts, whole);
+
+    let mut parts = parts.into_iter().map(|(_, results)| results);
+    let Some(mut sum) = parts.next() else {
         return Err(Error::question("there are no results to put together"));
     };
-    for part in all {
+    for part in parts {
         sum.tally.merge(&part.tally);
         sum.seconds += part.seconds;
-        (sum.to, sum.next) = (part.to, part.next);
+        sum.to = part.to;
+        sum.next = part.next;
     }
-    let is_cut = !missing.is_empty() && sum.tally.violations.is_empty();
-    if is_cut {
+
+    // A shard may stop at its first violation, so missing seeds are then expected.
+    let is_incomplete = !missing.is_empty() && sum.tally.violations.is_empty();
+    if is_incomplete {
         notes.extend(missing.into_iter().map(|range| missing_seeds_note(range, whole, shards)));
     }
-    Ok(Swept { results: sum, stopped: None, notes, is_incomplete: is_cut })
+    Ok(Swept { results: sum, stopped: None, notes, is_incomplete })
+}
+
+/// Returns the half-open ranges of seeds that no part has run. The parts are sorted and disjoint.
+fn missing_seeds(parts: &LoadedShardResults<'_>, (first, end): (u64, u64)) -> Vec<(u64, u64)> {
+    let mut missing = Vec::new();
+    let mut next = first;
+    for (_, results) in parts {
+        if next < results.from {
+            missing.push((next, results.from));
+        }
+        next = results.next;
+    }
+    if next < end {
+        missing.push((next, end));
+    }
+    missing
 }
 
 /// Returns the note on a range of missing seeds, naming the shards to run again.
 fn missing_seeds_note((from, to): (u64, u64), whole: (u64, u64), shards: u64) -> Note {
-    let touches = |k: &u64| {
-        let (begin, end) = shard_seeds(whole, (*k, shards));
+    let touches = |number: &u64| {
+        let (begin, end) = shard_seeds(whole, (*number, shards));
         begin < to && from < end
     };
     Note::SeedsMissing {
@@ -154,7 +184,8 @@ fn missing_seeds_note((from, to): (u64, u64), whole: (u64, u64), shards: u64) ->
 
 type LoadedShardResults<'a> = Vec<(&'a Path, SweepShardResults)>;
 
-/// Reads the result files of all shards of a sweep, sorted by first seed.
+/// Reads the result files of all shards of a sweep, sorted by first seed. Of two with the same
+/// first seed, the one with more runs comes first, and is the one that [`deduplicate`] keeps.
 fn read_all<'a>(paths: &'a [PathBuf], line: &str) -> Result<LoadedShardResults<'a>> {
     let mut parts = Vec::new();
     for path in paths {
@@ -179,13 +210,13 @@ fn deduplicate(parts: LoadedShardResults<'_>) -> Result<(LoadedShardResults<'_>,
     let mut notes = Vec::new();
     for (path, part) in parts {
         match results.last() {
-            Some((other, known)) if (known.from, known.to) == (part.from, part.to) => {
-                notes.push(Note::SameSeeds(other.into(), path.into()));
+            Some((known_path, known)) if (known.from, known.to) == (part.from, part.to) => {
+                notes.push(Note::SameSeeds(known_path.into(), path.into()));
             }
-            Some((other, known)) if part.from < known.next => {
+            Some((known_path, known)) if part.from < known.next => {
                 return Err(Error::File(format!(
                     "{} and {} share some seeds but not all: give parts of one division",
-                    other.display(),
+                    known_path.display(),
                     path.display()
                 )));
             }

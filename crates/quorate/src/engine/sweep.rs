@@ -1,24 +1,32 @@
-//! Many random runs on a network, one for each seed.
+//! Many random runs on a network, one for each seed. They can refute a requirement, and prove none.
+//!
+//! A *sweep* makes the runs that the user asks for, and may be divided into *shards* of seeds. A
+//! *sample* is a sweep within a check, with as many short runs as fit into its work. A *probe* is a
+//! few runs that look for an easy counterexample before a check searches.
+//!
+//! A *plan* determines one run, and is drawn from its seed. A requirement is *promised* if the
+//! protocol claims it in this model, and *vacuous* if the runs examined could not have violated it.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use quorate_kernel::Links;
-use quorate_simulator::{CheckedRun, EVENTS_MAX, RunPlan, SeedSweep, SweepProgress};
+use quorate_simulator::{CheckedRun, EVENTS_MAX, RunPlan, SeedSweep, SweepProgress, SweepStats};
 
 use crate::engine::NetworkRunner;
 use crate::engine::shards::{SweepShardResults, Swept, merge_shards, resume_results, save_results};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source, Stop};
+use crate::experiment::Required;
 use crate::note::Note;
 use crate::progress::simulating;
-use crate::question::{Method, Question, SWEEP_RUNS, Sweep};
+use crate::question::{Question, SWEEP_RUNS, Sweep};
 use crate::run::Run;
 use crate::script::{Event, NEVER};
 use crate::statistics::{Statistics, SweepStatistics};
+use crate::task::Task;
 use crate::work::Work;
 
 /// The most runs that are examined to learn which requirements a run can violate.
@@ -31,35 +39,54 @@ const SAMPLE_RUNS: u64 = 20_000;
 const PILOTS: u64 = 8;
 /// The mean events after which the runs of a sample are cut off: ten times those of a usual run.
 const SAMPLE_RUN_EVENTS: u64 = 5_000;
+/// The number of seeds that are run before the results are first saved.
+const FIRST_BLOCK: u64 = 4_096;
+
+/// A requirement that some runs of a sweep have violated.
+struct Failure {
+    /// The index of the requirement.
+    index: usize,
+    /// The first seed whose run violates it.
+    seed: u64,
+    /// The number of runs that violate it.
+    violating: u64,
+}
 
 impl NetworkRunner<'_> {
     /// Makes a few runs, and keeps the violation that matters most.
     pub(super) fn probe(&self, work: Work) -> Evidence {
+        let experiment = self.experiment;
         // Only the type-erased runner records coverage, which tells whether there are ballots.
-        let (experiment, simulator) = (self.experiment, self.instance.as_dyn().runner());
-        let mut left = work.count_of(Work::EVENT);
-        let mut all = Vec::new();
+        let simulator = self.instance.as_dyn().runner();
+        let mut events_left = work.count_of(Work::EVENT);
+
+        let mut found = Vec::new();
         for run in 0..PROBE_RUNS {
             let mut plan = simulator.plan(experiment.seed().wrapping_add(run));
             let CheckedRun { outcome, mut violations, .. } =
-                simulator.run_until(&plan, left, experiment.deadline());
-            left = left.saturating_sub(outcome.events);
+                simulator.run_until(&plan, events_left, experiment.deadline());
+            events_left = events_left.saturating_sub(outcome.events);
             if outcome.truncated && !violations.is_empty() {
                 // A plan ends at a time, and so has all events of that moment. A proposal among
-                // them can make a decision valid.
+                // them can make a decision valid, so each violation is checked again.
                 plan.end_time = outcome.end.end_time;
-                violations.retain(|(at, _)| simulator.run_to_violation(&plan, *at).violates(*at));
+                violations
+                    .retain(|&(index, _)| simulator.run_to_violation(&plan, index).violates(index));
             }
-            all.extend(violations.into_iter().map(|(index, _)| (index, plan.clone())));
-            if left == 0 {
+            found.extend(violations.into_iter().map(|(index, _)| (index, plan.clone())));
+            if events_left == 0 {
                 break;
             }
         }
-        let worst = all.into_iter().min_by_key(|(index, _)| self.required[*index].rank());
-        let findings =
-            worst.iter().map(|(index, plan)| self.violation(plan, *index, Source::Probe));
-        let work = work.without(Work::EVENT.times(left));
-        Evidence { findings: findings.collect(), work, ..Evidence::new(experiment) }
+
+        let mut findings = Vec::new();
+        if let Some((index, plan)) =
+            found.iter().min_by_key(|(index, _)| self.required[*index].rank())
+        {
+            findings.push(self.violation(plan, *index, Source::Probe));
+        }
+        let work = work.without(Work::EVENT.times(events_left));
+        Evidence { findings, work, ..Evidence::new(experiment) }
     }
 
     /// Makes as many runs as fit into the work.
@@ -68,37 +95,46 @@ impl NetworkRunner<'_> {
         let simulator = self.simulator();
         let events = |seed| simulator.run(&simulator.plan(seed), SAMPLE_RUN_EVENTS).outcome.events;
         let mean = (0..PILOTS).map(events).sum::<u64>().div_ceil(PILOTS);
-        let runs = self
-            .experiment
-            .share_of(SAMPLE_RUNS.min(work.count_of(Work::EVENT.times(mean.max(1)))));
+        let affordable = work.count_of(Work::EVENT.times(mean.max(1)));
+        let runs = self.experiment.share_of(SAMPLE_RUNS.min(affordable));
+
         let swept = self.run_seeds(runs, SAMPLE_RUN_EVENTS)?;
         let mut evidence = self.evidence(swept);
-        let sweep = evidence.statistics.sweep.take();
-        if let Some(SweepStatistics { tally, .. }) =
-            sweep.filter(|sweep| sweep.expected.len() > 1 && sweep.tally.violations.is_empty())
+
+        // A check does not show the statistics of a sweep. If the protocol predicts in which round
+        // it decides, a note gives the percentage of runs that have decided by each round.
+        if let Some(SweepStatistics { tally, expected, .. }) = evidence.statistics.sweep.take()
+            && expected.len() > 1
+            && tally.violations.is_empty()
         {
-            let shares = tally.rounds.counts().take(6).scan(0, |done, (round, count)| {
-                *done += count;
-                Some((round, 100.0 * *done as f64 / tally.runs as f64))
-            });
-            evidence.notes.push(Note::DecidedByRound(shares.collect()));
+            let mut shares = Vec::new();
+            let mut decided = 0;
+            for (round, count) in tally.rounds.counts().take(6) {
+                decided += count;
+                shares.push((round, 100.0 * decided as f64 / tally.runs as f64));
+            }
+            evidence.notes.push(Note::DecidedByRound(shares));
         }
         Ok(evidence)
     }
 
+    /// Makes the runs that the question asks for, or merges the saved results of their shards.
     pub(super) fn sweep(&self) -> Result<Evidence> {
         self.check_sweepable()?;
         let Question { sweep, files, .. } = &self.experiment.question;
-        Ok(self.evidence(match &files.merge[..] {
-            [] => self.run_seeds(sweep.runs.unwrap_or(SWEEP_RUNS), EVENTS_MAX)?,
-            paths => merge_shards(paths, &self.identity())?,
-        }))
+        let swept = if files.merge.is_empty() {
+            self.run_seeds(sweep.runs.unwrap_or(SWEEP_RUNS), EVENTS_MAX)?
+        } else {
+            merge_shards(&files.merge, &self.identity())?
+        };
+        Ok(self.evidence(swept))
     }
 
     /// Refuses the events that only a single run can have.
     fn check_sweepable(&self) -> Result<()> {
         self.check_no_rounds()?;
         self.plan()?;
+
         let must_deliver = self.network.model.links != Links::Lossy;
         for event in self.experiment.question.script.iter() {
             let is_of_one_run = match event {
@@ -123,72 +159,91 @@ impl NetworkRunner<'_> {
         Question { sweep: Sweep::default(), ..self.experiment.explicit() }.command()
     }
 
+    /// Makes this shard's part of `runs` runs, each of at most `events_max` events. If the question
+    /// names a file of results that exists, the runs in it are not made again.
     fn run_seeds(&self, runs: u64, events_max: u64) -> Result<Swept> {
-        let (experiment, Question { method, sweep, files, budget, .. }) =
-            (self.experiment, &self.experiment.question);
+        let experiment = self.experiment;
+        let Question { sweep, files, .. } = &experiment.question;
         let seeds = (experiment.seed(), experiment.seed().saturating_add(runs));
-        let fresh = SweepShardResults::new(
-            &self.identity(),
-            seeds,
-            sweep.shard.map_or((1, 1), |shard| (shard.number, shard.count)),
-        );
+        let shard = sweep.shard.map_or((1, 1), |shard| (shard.number, shard.count));
+        let fresh = SweepShardResults::new(&self.identity(), seeds, shard);
         let mut results = match &files.results {
             Some(path) if path.exists() => resume_results(path, &fresh)?,
             _ => fresh,
         };
-        let names: Vec<_> = self.required.iter().map(|required| required.name).collect();
-        let unpromised: Vec<_> = self
-            .required
-            .iter()
-            .filter(|required| !required.promised)
-            .map(|required| required.name)
-            .collect();
+
         let progress = &SweepProgress::default();
         let stopped = simulating(progress, results.to - results.next, || {
-            let mut block = 4_096;
-            while results.next < results.to {
-                let batch = SeedSweep {
-                    runner: &*self.simulator(),
-                    requirements: &names,
-                    unpromised: &unpromised,
-                    seeds: (results.next, results.to.min(results.next.saturating_add(block))),
-                    threads: budget.threads(),
-                    keep_going: sweep.keep_going,
-                    check_determinism: sweep.check_determinism,
-                    events_max,
-                    until: experiment.deadline(),
-                    progress,
-                };
-                let (begun, swept) = (Instant::now(), batch.run());
-                swept.determinism_error.map_or(Ok(()), |why| Err(Error::Defect(why)))?;
-                results.tally.merge(&swept.stats);
-                results.next = swept.next_seed;
-                results.seconds += begun.elapsed().as_secs_f64();
-                files.results.iter().try_for_each(|path| save_results(path, &results))?;
-                if batch.ends_with(swept.failure.as_ref()) || results.next >= results.to {
-                    break;
-                } else if progress.stop.load(Relaxed) {
-                    return Ok(Some(Stop::HALT));
-                } else if experiment.is_time_up() {
-                    return Ok(Some(Stop::TIME));
-                }
-                block <<= u32::from(begun.elapsed() < Duration::from_secs(1));
-            }
-            Ok(None)
+            self.run_blocks(&mut results, events_max, progress)
         })?;
-        let note = stopped.map(|_| Note::RunsMade {
-            done: results.next - results.from,
-            all: results.to - results.from,
-        });
+
+        let mut notes = Vec::new();
+        if stopped.is_some() {
+            let done = results.next - results.from;
+            notes.push(Note::RunsMade { done, all: results.to - results.from });
+        }
         // A sweep with a budget and without a number of runs makes as many as fit.
         let may_stop =
-            *method == Method::Sweep && sweep.runs.is_none() && stopped == Some(Stop::TIME);
-        Ok(Swept {
-            results,
-            stopped,
-            notes: note.into_iter().collect(),
-            is_incomplete: stopped.is_some() && !may_stop,
-        })
+            experiment.task == Task::Sweep && sweep.runs.is_none() && stopped == Some(Stop::TIME);
+        Ok(Swept { results, stopped, notes, is_incomplete: stopped.is_some() && !may_stop })
+    }
+
+    /// Runs the remaining seeds of `results` in blocks, and saves the results after each. Returns
+    /// why it has stopped early, unless that was for a violation.
+    fn run_blocks(
+        &self,
+        results: &mut SweepShardResults,
+        events_max: u64,
+        progress: &SweepProgress,
+    ) -> Result<Option<Stop>> {
+        let experiment = self.experiment;
+        let Question { sweep, files, budget, .. } = &experiment.question;
+        let names = Vec::from_iter(self.required.iter().map(|required| required.name));
+        let unpromised = self.required.iter().filter(|required| !required.promised);
+        let unpromised = Vec::from_iter(unpromised.map(|required| required.name));
+
+        let mut block = FIRST_BLOCK;
+        while results.next < results.to {
+            let batch = SeedSweep {
+                runner: &*self.simulator(),
+                requirements: &names,
+                unpromised: &unpromised,
+                seeds: (results.next, results.to.min(results.next.saturating_add(block))),
+                threads: budget.threads(),
+                keep_going: sweep.keep_going,
+                check_determinism: sweep.check_determinism,
+                events_max,
+                until: experiment.deadline(),
+                progress,
+            };
+            let begun = Instant::now();
+            let swept = batch.run();
+            if let Some(why) = swept.determinism_error {
+                return Err(Error::Defect(why));
+            }
+
+            results.tally.merge(&swept.stats);
+            results.next = swept.next_seed;
+            results.seconds += begun.elapsed().as_secs_f64();
+            if let Some(path) = &files.results {
+                save_results(path, results)?;
+            }
+
+            if batch.ends_with(swept.failure.as_ref()) || results.next >= results.to {
+                break;
+            }
+            if progress.stop.load(Relaxed) {
+                return Ok(Some(Stop::HALT));
+            }
+            if experiment.is_time_up() {
+                return Ok(Some(Stop::TIME));
+            }
+            // Blocks grow until one takes a second, so that saving costs little.
+            if begun.elapsed() < Duration::from_secs(1) {
+                block <<= 1;
+            }
+        }
+        Ok(None)
     }
 
     /// Records a run until soon after it has violated a requirement. Returns that plan with it.
@@ -209,69 +264,55 @@ impl NetworkRunner<'_> {
     /// Returns a bit for each requirement that none of the first runs of these seeds can violate.
     fn untested(&self, seeds: Range<u64>) -> u64 {
         let simulator = self.simulator();
-        seeds.take(TESTED_RUNS).fold((1 << self.required.len()) - 1, |left, seed| {
-            if left == 0 { 0 } else { left & !simulator.tested(&simulator.plan(seed), left) }
-        })
+        let mut untested: u64 = (1 << self.required.len()) - 1;
+        for seed in seeds.take(TESTED_RUNS) {
+            if untested == 0 {
+                break;
+            }
+            untested &= !simulator.tested(&simulator.plan(seed), untested);
+        }
+        untested
     }
 
+    /// Turns the results of the runs into a finding for each requirement, and statistics.
     fn evidence(&self, Swept { results, stopped, mut notes, is_incomplete }: Swept) -> Evidence {
-        let (experiment, simulator) = (self.experiment, self.simulator());
+        let experiment = self.experiment;
         let SweepShardResults { from, next, seconds, tally, .. } = results;
-        let failures = self.required.iter().enumerate().filter_map(|(index, required)| {
-            tally
-                .violations
-                .get(required.name)
-                .map(|&(count, seed)| (required.rank(), seed, index, count))
-        });
-        let (failures, mut findings) = (BTreeSet::from_iter(failures), Vec::new());
-        // One run may violate many requirements, and a long one takes seconds to record.
-        let mut recorded: Vec<(RunPlan, Arc<Run>)> = Vec::new();
-        for &(_, seed, index, violating) in &failures {
-            let (plan, required) = (simulator.plan(seed), self.required[index]);
-            let source = Source::Sweep { violating, all: tally.runs, seed };
-            if findings.is_empty() && !experiment.question.sweep.no_minimise {
-                let minimised = self.minimised(&plan, index);
-                let size = |plan: &RunPlan| (plan.faults(), plan.requests.len());
-                notes.push(Note::Minimised { seed, before: size(&plan), after: size(&minimised) });
-                findings.push(self.violation(&minimised, index, source));
-                continue;
-            }
-            let known = recorded
-                .iter()
-                .find(|(plan, run)| plan.seed == seed && run.violates(required.name))
-                .cloned();
-            let (plan, run) = known.unwrap_or_else(|| {
-                let new = self.record_to_violation(plan, index);
-                recorded.push(new.clone());
-                new
-            });
-            let ending = self.ending(&plan, index);
-            findings.push((required, Finding::Violated(Counterexample { run, ending, source })));
-        }
+
+        let failures = self.failures(&tally);
+        let mut findings = self.counterexamples(&failures, tally.runs, &mut notes);
+
         let untested = self.untested(from..next);
         for (index, required) in self.required.iter().enumerate() {
-            findings.push((
-                *required,
-                match untested >> index & 1 {
-                    _ if tally.violations.contains_key(required.name) => continue,
-                    _ if is_incomplete || tally.runs == 0 => Finding::Open(OpenReason::Stopped),
-                    // Runs that end before liveness is due say nothing about it.
-                    _ if required.class.is_liveness()
-                        && self.network.scripted.end_time.is_some()
-                        && tally.unsettled > 0 =>
-                    {
-                        Finding::Open(OpenReason::Pending)
-                    }
-                    0 => Finding::Sampled,
-                    _ => Finding::Vacuous,
-                },
-            ));
+            if tally.violations.contains_key(required.name) {
+                continue;
+            }
+            // Runs that end before liveness is due say nothing about it.
+            let is_pending = required.class.is_liveness()
+                && self.network.scripted.end_time.is_some()
+                && tally.unsettled > 0;
+            let finding = if is_incomplete || tally.runs == 0 {
+                Finding::Open(OpenReason::Stopped)
+            } else if is_pending {
+                Finding::Open(OpenReason::Pending)
+            } else if untested >> index & 1 == 1 {
+                Finding::Vacuous
+            } else {
+                Finding::Sampled
+            };
+            findings.push((*required, finding));
         }
-        notes.extend((tally.unsettled > 0).then_some(Note::Unsettled(tally.unsettled)));
-        let (inputs, rounds) = (experiment.run_inputs(), tally.rounds.max().min(10_000) as u32);
+        if tally.unsettled > 0 {
+            notes.push(Note::Unsettled(tally.unsettled));
+        }
+
+        // The protocol's prediction for each round, to compare with the rounds of the runs.
+        let inputs = experiment.run_inputs();
+        let rounds = tally.rounds.max().min(10_000) as u32;
         let tails: Vec<_> = (0..=rounds)
             .map_while(|round| self.protocol.tail(experiment.group, &inputs, round))
             .collect();
+
         let mut statistics =
             Statistics { runs: tally.runs, fired_rules: tally.cited, ..Statistics::default() };
         let work = Work::EVENT.times(tally.events);
@@ -281,8 +322,60 @@ impl NetworkRunner<'_> {
             seeds: from..next,
             expected: (0..).zip(tails.iter().map(|tail| tail.probability)).collect(),
             is_exact: experiment.inputs.is_some() && tails.iter().all(|tail| tail.exact),
-            first_failure: failures.first().map(|(_, seed, ..)| *seed),
+            first_failure: failures.first().map(|failure| failure.seed),
         });
         Evidence { findings, stopped, statistics, notes, work, ..Evidence::new(experiment) }
+    }
+
+    /// Returns the violated requirements, ordered by how much they matter and then by their seeds.
+    fn failures(&self, tally: &SweepStats) -> Vec<Failure> {
+        let mut failures = Vec::new();
+        for (index, required) in self.required.iter().enumerate() {
+            if let Some(&(violating, seed)) = tally.violations.get(required.name) {
+                failures.push(Failure { index, seed, violating });
+            }
+        }
+        failures.sort_by_key(|failure| (self.required[failure.index].rank(), failure.seed));
+        failures
+    }
+
+    /// Records a counterexample for each failure among `runs` runs. Only the first is minimised,
+    /// because that takes seconds.
+    fn counterexamples(
+        &self,
+        failures: &[Failure],
+        runs: u64,
+        notes: &mut Vec<Note>,
+    ) -> Vec<(Required, Finding)> {
+        let simulator = self.simulator();
+        let mut findings = Vec::new();
+        let mut recorded: Vec<(RunPlan, Arc<Run>)> = Vec::new();
+        for &Failure { index, seed, violating } in failures {
+            let plan = simulator.plan(seed);
+            let required = self.required[index];
+            let source = Source::Sweep { violating, all: runs, seed };
+            if findings.is_empty() && !self.experiment.question.sweep.no_minimise {
+                let minimised = self.minimised(&plan, index);
+                let size = |plan: &RunPlan| (plan.faults(), plan.requests.len());
+                notes.push(Note::Minimised { seed, before: size(&plan), after: size(&minimised) });
+                findings.push(self.violation(&minimised, index, source));
+                continue;
+            }
+
+            // One run may violate many requirements, and a long one takes seconds to record.
+            let known = recorded
+                .iter()
+                .find(|(plan, run)| plan.seed == seed && run.violates(required.name));
+            let (plan, run) = if let Some(known) = known {
+                known.clone()
+            } else {
+                let recording = self.record_to_violation(plan, index);
+                recorded.push(recording.clone());
+                recording
+            };
+            let ending = self.ending(&plan, index);
+            findings.push((required, Finding::Violated(Counterexample { run, ending, source })));
+        }
+        findings
     }
 }

@@ -1,5 +1,9 @@
 //! Draws variations of a question: the group, the values, the parameters and the model (swarm
 //! testing: Groce et al. 2012). All are cases in which the protocol claims to be correct.
+//!
+//! A *claim* says that a requirement holds in a model, for the groups that its bound admits, such
+//! as n > 3f. A variation can only add counterexamples, so no proof depends on what is drawn. The
+//! draws come in a fixed order, because a seed must give the same variation every time.
 
 use quorate_fuzzer::Random;
 use quorate_kernel::{Claim, Group};
@@ -14,8 +18,8 @@ const MORE_PROCESSES: u16 = 2;
 /// The size of the largest tight group.
 const PROCESSES_MAX: u16 = 16;
 
-/// Returns a variation of the question. It keeps every option
-/// that is set. The protocol may still refuse its combination of parameters.
+/// Returns a variation of the question, which keeps every option that is set. The protocol may
+/// still refuse its combination of parameters.
 ///
 /// The group is varied with a probability of `eighths` / 8, and the model and inputs less often.
 pub(super) fn draw_variation(
@@ -26,6 +30,7 @@ pub(super) fn draw_variation(
     let descriptor = &experiment.descriptor;
     let mut drawn = experiment.question.clone();
     let mut bound = descriptor.bound;
+
     let claims = claims_in_other_models(experiment);
     let has_other_model = !claims.is_empty() && random.chance(eighths / 2);
     if has_other_model {
@@ -42,14 +47,18 @@ pub(super) fn draw_variation(
         drawn.subject.set = claim.settings().into_iter().chain(drawn.subject.set).collect();
         bound = claim.within;
     }
+
     // A protocol may rely on two values and on its usual processes without declaring that.
     let is_trusted = experiment.capabilities.trusts_declarations();
     let fewest = if is_trusted { 2 } else { experiment.group.n };
-    let groups = groups(fewest, experiment.group).filter(|group| (bound.admits)(*group));
-    let groups: Vec<Group> = groups.filter(|_| descriptor.size.is_none()).collect();
+    let mut groups = Vec::new();
+    if descriptor.size.is_none() {
+        groups.extend(groups_near(fewest, experiment.group).filter(|group| (bound.admits)(*group)));
+    }
     if !groups.is_empty() && (has_other_model || random.chance(eighths)) {
         drawn = drawn.group(random.pick(&groups));
     }
+
     if random.chance(4) && is_trusted && experiment.may_vary(&Dimension::Values) {
         drawn.subject.values = Some(Values::Count(3));
     }
@@ -57,6 +66,7 @@ pub(super) fn draw_variation(
         let n = drawn.group.n.unwrap_or(experiment.group.n);
         drawn = drawn.inputs((0..n).map(|_| random.pick(&["0", "1", "-"])));
     }
+
     // The fewer parameters there are, the more often each is set.
     let eighths = if descriptor.ranges.len() > 3 { random.pick(&[2, 3, 5]) } else { 5 };
     for (key, values) in descriptor.ranges.iter().filter(|(_, values)| !values.is_empty()) {
@@ -75,7 +85,10 @@ pub(super) fn without_unclaimed_restarts(
     let has_claim =
         drawn.descriptor.claims.iter().any(|claim| claim.is_promise() && !claim.restarts);
     let mut question = drawn.question.clone();
-    question.model.crash_stop = has_claim && random.chance(3) && drawn.model()?.restarts;
+    question.model.crash_stop = false;
+    if has_claim && random.chance(3) {
+        question.model.crash_stop = drawn.model()?.restarts;
+    }
     drawn.with(question).ok()
 }
 
@@ -115,7 +128,7 @@ pub(crate) fn tight_groups(experiment: &Experiment) -> Vec<Group> {
 }
 
 /// Returns the groups near `usual`, from `fewest` processes on.
-fn groups(fewest: u16, usual: Group) -> impl Iterator<Item = Group> {
+fn groups_near(fewest: u16, usual: Group) -> impl Iterator<Item = Group> {
     let sizes = fewest..=usual.n + MORE_PROCESSES;
     sizes.flat_map(move |n| (0..n.min(usual.f + 2)).map(move |f| Group { n, f }))
 }
