@@ -1,10 +1,21 @@
-//! Questions about somebody's library, which an adapter runs (decision 0057).
+//! Questions about a third-party library, which an adapter runs (decision 0057).
+//!
+//! - An *adapter* passes events to the nodes of a library and answers with lines of text, such as
+//!   `state`, `agree` or `done`. A *session* is one start of an adapter, with its answers so far.
+//! - The *history* of a node is the sequence of its events. A search merges two histories if the
+//!   adapter gives them the same `state`.
+//! - An *audit* tests that merging: it repeats steps after other histories of the same state, and
+//!   compares the answers.
+//! - The *ledger* holds the evidence of a question's searches, from which the judge makes a
+//!   verdict.
+//! - A *guided* search steers random runs by coverage. It can find bugs, but proves nothing.
+//! - A *twin* is a second copy of a node. The two together act as one Byzantine node.
 //!
 //! The adapter is not trusted. Its evidence reaches the judge only after an audit, and after each
-//! run has been repeated by a fresh adapter whose `state` counts for nothing.
+//! counterexample has been repeated by a fresh adapter, in which no histories are merged.
 //!
-//! A panic of the library fails every question. It also ends the search, so a second one then looks
-//! for a wrong answer that it may have hidden (decision 0071).
+//! A panic of the library fails every question. It also ends the search, so a second search then
+//! looks for a wrong answer that the panic may have hidden (decision 0071).
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -31,6 +42,7 @@ use crate::run::Run;
 use crate::scope::Dimension;
 use crate::script::Event;
 use crate::statistics::Statistics;
+use crate::task::Task;
 
 /// The largest number of nodes that a question about a library can have.
 const NODES_MAX: u16 = 16;
@@ -113,51 +125,64 @@ impl Adapter {
     /// # Errors
     /// If the question is invalid, or the adapter fails or contradicts itself.
     pub fn ask(&self, question: &Question) -> Result<Verdict> {
-        let locate =
-            |error| question.origin.iter().fold(error, |error, origin| origin.locate(error));
-        let question = Question { node: self.command.clone(), ..with_defaults(question.clone()) };
-        let answer = self.watched(move |this| {
-            let (name, n) = (question.subject.protocol.as_deref(), question.group.n.unwrap_or(0));
-            // The engines look at the clock too seldom for a slow adapter.
-            let deadline = question.budget.budget.and_then(|time| {
-                Instant::now().checked_add(time.saturating_add(time / 10 + GRACE))
-            });
-            let naming =
-                if question.method == Method::Run { Naming::History } else { Naming::State };
-            let open = || this.open(name, n, naming, deadline);
-            let session = open()?;
-            check_keys(&question)?;
-            let mut asked = experiment(&session, question.clone())?;
+        let completed = Question { node: self.command.clone(), ..with_defaults(question.clone()) };
+        let answer = self.watched(move |adapter| adapter.answer(&completed));
+        match &question.origin {
+            Some(origin) => answer.map_err(|error| origin.locate(error)),
+            None => answer,
+        }
+    }
 
-            let mut ledger = search(&asked);
+    /// Answers a question that has its defaults, with up to three searches: the one that was asked
+    /// for, one with further liveness requirements, and one beyond a panic.
+    fn answer(&self, question: &Question) -> Result<Verdict> {
+        let name = question.subject.protocol.as_deref();
+        let n = question.group.n.unwrap_or(0);
+        // The engines look at the clock too seldom for a slow adapter, so the session has a
+        // deadline too.
+        let deadline = question
+            .budget
+            .budget
+            .and_then(|time| Instant::now().checked_add(time.saturating_add(time / 10 + GRACE)));
+        // A single run gains nothing from merged histories, so it need not rely on `state`.
+        let naming = if question.method == Method::Run { Naming::History } else { Naming::State };
+
+        let session = self.open(name, n, naming, deadline)?;
+        check_keys(question)?;
+        let mut asked = experiment(&session, question.clone())?;
+
+        // A failure of the adapter voids the search, so it is reported before an error of the
+        // search.
+        let mut ledger = search(&asked);
+        session.check().map_err(Error::Adapter)?;
+
+        let is_clean = ledger
+            .as_ref()
+            .is_ok_and(|ledger| violated(ledger).next().is_none() && !ledger.is_interrupted());
+        if is_clean && let Some(judged) = late_liveness(&session, &asked)? {
+            asked = asked.with_code(entry(&session, judged, question.model.faults))?;
+            ledger = search(&asked);
             session.check().map_err(Error::Adapter)?;
-            let is_clean = ledger
-                .as_ref()
-                .is_ok_and(|ledger| violated(ledger).next().is_none() && !ledger.is_interrupted());
-            if is_clean && let Some(judged) = late_liveness(&session, &asked)? {
-                asked = asked.with_code(entry(&session, judged, question.model.faults))?;
-                ledger = search(&asked);
-                session.check().map_err(Error::Adapter)?;
-            }
-            if let Some(ledger) = ledger.as_mut().ok().filter(|ledger| may_hide_worse(ledger))
-                && !session.is_overdue()
-            {
-                // This search has its own session, so that it cannot make the first one overdue.
-                match this.search_beyond_panics(&open()?, &asked) {
-                    Ok(Some(worse)) => return Ok(worse),
-                    Ok(None) => {
-                        let panic =
-                            ledger.evidence.iter_mut().find(|evidence| evidence.is_violated());
-                        panic.expect("it has a panic").notes.push(Note::NothingBeyondPanic);
-                    }
-                    // The panic stands, even if the time has run out since.
-                    Err(Error::Unfinished(_)) => {}
-                    Err(other) => return Err(other),
+        }
+
+        if let Ok(ledger) = &mut ledger
+            && may_hide_worse(ledger)
+            && !session.is_overdue()
+        {
+            // This search has its own session, so that it cannot make the first session overdue.
+            let second_session = self.open(name, n, naming, deadline)?;
+            match self.search_beyond_panics(&second_session, &asked) {
+                Ok(Some(worse)) => return Ok(worse),
+                Ok(None) => {
+                    let panic = ledger.evidence.iter_mut().find(|evidence| evidence.is_violated());
+                    panic.expect("it has a panic").notes.push(Note::NothingBeyondPanic);
                 }
+                // The panic stands, even if the time has run out since.
+                Err(Error::Unfinished(_)) => {}
+                Err(error) => return Err(error),
             }
-            this.judge(&session, &asked, ledger)
-        });
-        answer.map_err(locate)
+        }
+        self.judge(&session, &asked, ledger)
     }
 
     /// Makes the run of a trace again. If the library answers otherwise, as a repaired one does, it
@@ -167,20 +192,23 @@ impl Adapter {
     /// If the trace is not one of a library, or the adapter fails or contradicts itself.
     pub fn replay(&self, trace: &Trace) -> Result<Verdict> {
         let trace = trace.clone();
-        self.watched(move |this| {
-            let judged = Judged::among(trace.footer.requirements.iter().map(|one| &one.name));
-            let verdict = this.repeat(trace.clone(), judged)?;
+        self.watched(move |adapter| {
+            let judged = Judged::among(
+                trace.footer.requirements.iter().map(|requirement| &requirement.name),
+            );
+            let verdict = adapter.repeat(trace.clone(), judged)?;
 
             // The trace may be of a wrong answer beyond a panic. If only that answer is repaired,
             // the panic still fails the run.
             let has_panicked = verdict.notes.iter().any(|note| matches!(note, Note::Panics { .. }));
             if has_panicked && !judged.panics && verdict.outcome != Outcome::Violated {
-                return this.repeat(trace, Judged { panics: true, ..judged });
+                return adapter.repeat(trace, Judged { panics: true, ..judged });
             }
             Ok(verdict)
         })
     }
 
+    /// Repeats the run of a trace with a fresh adapter, and judges the requirements in `judged`.
     fn repeat(&self, mut trace: Trace, judged: Judged) -> Result<Verdict> {
         let session =
             self.open(Some(&trace.header.protocol), trace.header.n, Naming::History, None)?;
@@ -188,10 +216,15 @@ impl Adapter {
         let (catalogue, name) = catalogue(&session, judged, faults);
         trace.header.protocol = name.into();
 
+        // If the adapter has failed, that is the cause of any error of the run.
         let run = repeat(&catalogue, &trace);
-        let mut run = session.check().map_err(Error::Adapter).and(run)?;
+        session.check().map_err(Error::Adapter)?;
+        let mut run = run?;
+
+        // The verdict's question must be valid for a library: it has the adapter and no `values`.
         run.experiment.question.node.clone_from(&self.command);
         run.experiment.question.subject.values = None;
+
         let asked = run.experiment.clone();
         let evidence = vec![Evidence::of_run(run, &evidence::Source::Script)];
         self.judge(&session, &asked, Ok(Ledger { evidence, ..Ledger::new(&asked) }))
@@ -223,13 +256,14 @@ impl Adapter {
         &self,
         work: impl FnOnce(&Self) -> Result<Verdict> + Send + 'static,
     ) -> Result<Verdict> {
-        let this = self.clone();
-        match self.command {
-            Some(_) => work(self),
-            None => watched(&Budget::default(), move || work(&this)),
+        if self.command.is_some() {
+            return work(self);
         }
+        let adapter = self.clone();
+        watched(&Budget::default(), move || work(&adapter))
     }
 
+    /// Starts a session for `n` nodes. `name` is the protocol that a scenario or a trace names.
     fn open(
         &self,
         name: Option<&str>,
@@ -237,95 +271,144 @@ impl Adapter {
         naming: Naming,
         deadline: Option<Instant>,
     ) -> Result<Arc<Session>> {
-        if let Some(name) = name.filter(|name| !name.starts_with(LIBRARY_PREFIX)) {
+        if let Some(name) = name
+            && !name.starts_with(LIBRARY_PREFIX)
+        {
             refuse!("protocol" => "{name} is no library: leave out that or `node`");
-        } else if n > NODES_MAX {
+        }
+        if n > NODES_MAX {
             refuse!("n" => "a library is run with at most {NODES_MAX} nodes, not {n}");
         }
         Session::open(&self.source, n, naming, deadline).map_err(Error::Adapter)
     }
 
-    /// Audits the adapter and repeats the runs, and only then lets the judge see the evidence.
+    /// Audits the adapter and repeats the counterexamples, and only then lets the judge see the
+    /// evidence.
     fn judge(
         &self,
         session: &Session,
         asked: &Experiment,
         ledger: Result<Ledger>,
     ) -> Result<Verdict> {
+        // If the adapter has failed, or the deadline has kept a step from an engine, whatever the
+        // search has returned is void.
         session.check().map_err(Error::Adapter)?;
-        let too_slow =
-            || Error::Unfinished(format!("the library's steps have not ended: {TIME_IS_UP}"));
         if session.is_overdue() {
             return Err(too_slow());
         }
+        let mut ledger = ledger?;
+
         let last_round =
             asked.question.subject.set.get("rounds").and_then(|last| last.parse().ok());
-        let (mut ledger, coverage) = (ledger?, session.coverage(last_round.unwrap_or(u32::MAX)));
+        let coverage = session.coverage(last_round.unwrap_or(u32::MAX));
         let is_clean = !ledger.evidence.iter().any(Evidence::is_violated);
+
+        // A clean verdict on convergence must not rest on a view that was never compared.
         let judges_views = asked.descriptor.promises.contains(&Facts::CONVERGES);
-        if let Some(view) = coverage.unreadable_view.as_ref().filter(|_| is_clean && judges_views) {
+        if is_clean
+            && judges_views
+            && let Some(view) = &coverage.unreadable_view
+        {
             return Err(Error::Adapter(format!(
                 "writes `now {view}`, which cannot be compared with the nodes that are up: list \
                 only those, as in `now alive p0 p2` or `now leader p1`, and give other data \
                 another key"
             )));
         }
-        let is_whole =
+
+        let is_complete_search =
             |evidence: &Evidence| evidence.network_search().is_some() && evidence.stopped.is_none();
-        let may_prove = is_clean && ledger.evidence.iter().any(is_whole);
-        let (wanted, grace) = if may_prove {
-            (coverage.steps * 100, GRACE)
-        } else {
-            (coverage.steps / 10, GRACE / 5)
-        };
-        let wanted = wanted.clamp(AUDIT_STEPS_MIN, AUDIT_STEPS_MAX);
-        let end = asked.deadline().map(|deadline| deadline.max(Instant::now()) + grace);
-        let is_late = || end.is_some_and(|end| Instant::now() > end);
-        let steps = session.audit(wanted, asked.seed(), &is_late).map_err(Error::Adapter)?;
-        if may_prove && steps < wanted {
-            return Err(too_slow());
-        }
+        let may_prove = is_clean && ledger.evidence.iter().any(is_complete_search);
+        let audited_steps = audit(session, asked, &coverage, may_prove)?;
+
         let mut statistics = Statistics::default();
-        ledger.evidence.iter().for_each(|one| statistics.add(&one.statistics));
-        let mut notes = notes(asked, &coverage, is_clean.then_some(steps));
+        for evidence in &ledger.evidence {
+            statistics.add(&evidence.statistics);
+        }
+
+        let mut notes = notes(asked, &coverage, is_clean.then_some(audited_steps));
         // A step may also panic beyond the bounds, in a traitor, or while a run is being minimised.
-        if !violated(&ledger).any(|required| is_no_panic(required.name)) {
-            let panics = coverage.panics.clone();
-            notes.extend(panics.map(|(steps, first)| Note::Panics { steps, first }));
+        let reports_panic = violated(&ledger).any(|required| is_no_panic(required.name));
+        if !reports_panic && let Some((steps, first)) = coverage.panics.clone() {
+            notes.push(Note::Panics { steps, first });
         }
         notes.extend(notes_on_time(session, asked, &ledger, &statistics)?);
-        for one in &mut ledger.evidence {
-            one.counterexamples().try_for_each(|(_, found)| self.confirm(session, &found.run))?;
-            limit_to(&coverage, &statistics, one);
+
+        for evidence in &mut ledger.evidence {
+            for (_, counterexample) in evidence.counterexamples() {
+                self.confirm(session, &counterexample.run)?;
+            }
+            withdraw_unsupported(&coverage, &statistics, evidence);
         }
-        let shown = ledger.evidence.iter().position(Evidence::is_violated);
-        let shown = shown.unwrap_or(ledger.evidence.len().saturating_sub(1));
-        ledger.evidence.get_mut(shown).into_iter().for_each(|one| one.notes.extend(notes.clone()));
+
+        // The notes go with the first evidence of a violation, or else with the last evidence.
+        let first_violation = ledger.evidence.iter().position(Evidence::is_violated);
+        let shown = first_violation.unwrap_or(ledger.evidence.len().saturating_sub(1));
+        if let Some(evidence) = ledger.evidence.get_mut(shown) {
+            evidence.notes.extend(notes);
+        }
         ledger.verdict()
     }
 
-    /// Repeats a run with a fresh adapter, whose nodes get nothing but the events of that run.
+    /// Repeats a run with a fresh adapter, whose nodes get nothing but the events of that run. If
+    /// the two runs agree, the counterexample does not come from a wrong merging of histories.
     fn confirm(&self, session: &Session, run: &Run) -> Result<()> {
         let fresh = self.open(None, run.experiment.group.n, Naming::History, None)?;
         let judged = Judged::among(run.requirements.iter().map(|(required, _)| required.name));
         let entry = entry(&fresh, judged, Some(run.experiment.faults));
         let experiment = run.experiment.with_code(entry)?;
+
         let plan = run.plan.as_ref().expect("a library runs on a network");
-        let again = NetworkRunner::new(&experiment)?.record(plan);
-        fresh.check().and_then(|()| session.audit_histories_of(&fresh)).map_err(Error::Adapter)?;
-        let (Some(before), Some(now)) = (&run.trace, &again.trace) else {
+        let repeated = NetworkRunner::new(&experiment)?.record(plan);
+        fresh.check().map_err(Error::Adapter)?;
+        session.audit_histories_of(&fresh).map_err(Error::Adapter)?;
+
+        let (Some(before), Some(now)) = (&run.trace, &repeated.trace) else {
             return Err(Error::Unfinished("the run that was found is too long to repeat".into()));
         };
-        difference(before, now).map_or(Ok(()), |what| {
-            Err(Error::Adapter(format!("is not deterministic: after a new start of it, {what}")))
-        })
+        if let Some(what) = difference(before, now) {
+            let why = format!("is not deterministic: after a new start of it, {what}");
+            return Err(Error::Adapter(why));
+        }
+        Ok(())
     }
 }
 
-fn search(asked: &Experiment) -> Result<Ledger> {
-    gather(asked).and_then(|ledger| recover_afresh(asked, ledger))
+/// Returns the error for a library whose steps have outlasted the budget.
+fn too_slow() -> Error {
+    Error::Unfinished(format!("the library's steps have not ended: {TIME_IS_UP}"))
 }
 
+/// Audits the adapter, and returns the number of steps that were repeated.
+///
+/// A proof relies on the merging of histories, so if the evidence `may_prove` something, the audit
+/// is longer and must finish. Any other audit may end early when the time is up.
+fn audit(
+    session: &Session,
+    asked: &Experiment,
+    coverage: &Coverage,
+    may_prove: bool,
+) -> Result<u64> {
+    let wanted = if may_prove { coverage.steps * 100 } else { coverage.steps / 10 };
+    let wanted = wanted.clamp(AUDIT_STEPS_MIN, AUDIT_STEPS_MAX);
+
+    let grace = if may_prove { GRACE } else { GRACE / 5 };
+    let end = asked.deadline().map(|deadline| deadline.max(Instant::now()) + grace);
+    let is_late = || end.is_some_and(|end| Instant::now() > end);
+
+    let steps = session.audit(wanted, asked.seed(), &is_late).map_err(Error::Adapter)?;
+    if may_prove && steps < wanted {
+        return Err(too_slow());
+    }
+    Ok(steps)
+}
+
+/// Runs the jobs that the plan chooses for the experiment, and returns their evidence.
+fn search(asked: &Experiment) -> Result<Ledger> {
+    recover_afresh(asked, gather(asked)?)
+}
+
+/// Returns the requirement of each counterexample in the ledger.
 fn violated(ledger: &Ledger) -> impl Iterator<Item = &Required> {
     ledger.evidence.iter().flat_map(Evidence::counterexamples).map(|(required, _)| required)
 }
@@ -337,22 +420,30 @@ fn is_wrong_answer(required: &Required) -> bool {
 
 /// Returns true if a panic has ended a search that also looks for wrong answers.
 fn may_hide_worse(ledger: &Ledger) -> bool {
-    let (asked, files) = (&ledger.asked, &ledger.asked.question.files);
+    let asked = &ledger.asked;
+    let has_panic = violated(ledger).any(|required| is_no_panic(required.name));
     let asks_for_answers =
         asked.requirements().is_ok_and(|selection| selection.required.iter().any(is_wrong_answer));
-    // The saved results of a sweep belong to one search.
+
+    // The saved results of a sweep belong to one search, so they rule out a second search.
+    let files = &asked.question.files;
     let has_results = files.results.is_some() || !files.merge.is_empty();
     let is_stopped = ledger.is_interrupted() || asked.is_time_up();
-    violated(ledger).any(|required| is_no_panic(required.name))
-        && asks_for_answers
-        && !(has_results || is_stopped)
+
+    has_panic && asks_for_answers && !has_results && !is_stopped
 }
 
-/// An adapter does not say whether its library is made for traitors, so the question is believed.
+/// Presents the library of a session to the engines as a protocol. `judged` says which of the
+/// optional requirements it has, and `faults` is the kind of faults that the question names.
 fn entry(session: &Arc<Session>, judged: Judged, faults: Option<Faults>) -> CatalogueEntry {
-    let (mut description, session) =
-        (session.description(LIBRARY_PREFIX, judged), Arc::clone(session));
-    description.faults = faults.filter(|it| *it == Faults::Byzantine).unwrap_or(description.faults);
+    let mut description = session.description(LIBRARY_PREFIX, judged);
+    // An adapter does not say whether its library is made for traitors, so the question is
+    // believed.
+    if faults == Some(Faults::Byzantine) {
+        description.faults = Faults::Byzantine;
+    }
+
+    let session = Arc::clone(session);
     let configure = move |setup: &_| Config::new(&session, setup, judged);
     let on_panic = if judged.panics { OnPanic::Violation } else { OnPanic::StopsNode };
     CatalogueEntry {
@@ -372,31 +463,35 @@ fn catalogue(
     (Catalogue::from_iter([entry]), name)
 }
 
-/// Checks a question about a library. Only a guided search of an asynchronous network has calls
-/// without a limit, and judges liveness that is not named.
+/// Validates a question about a library, and returns its experiment. Only a guided search of an
+/// asynchronous network has calls without a limit, and judges liveness that is not named.
 fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experiment> {
-    let new = |question: &Question, judged| {
+    let resolve = |question: &Question, judged| {
         let (catalogue, name) = catalogue(session, judged, question.model.faults);
         Experiment::new(&catalogue, &question.clone().protocol(name))
     };
+
+    // The question is resolved twice, because its defaults depend on the kind of search.
     let named = Judged { panics: true, ..Judged::among(&question.subject.require) };
-    let asked = new(&question, named)?;
+    let asked = resolve(&question, named)?;
     let is_guided = is_guided(&asked);
     check_model(&asked, session, is_guided)?;
+
     if is_guided && question.subject.require.is_empty() {
-        return new(&question, usual_liveness(session, &asked));
+        return resolve(&question, usual_liveness(session, &asked));
     }
-    let has_own_calls = question.script.iter().any(|event| matches!(event, Event::Input { .. }));
-    if session.has_calls() && !is_guided && !has_own_calls {
+
+    let scripts_calls = question.script.iter().any(|event| matches!(event, Event::Input { .. }));
+    if session.has_calls() && !is_guided && !scripts_calls {
         question.subject.set.entry("each".into()).or_insert_with(|| FEW_CALLS.into());
     }
-    new(&question, named)
+    resolve(&question, named)
 }
 
+/// Returns true if the library gets a guided search, as it does in a check of an asynchronous
+/// network without bounds.
 fn is_guided(asked: &Experiment) -> bool {
-    asked.question.method == Method::Check
-        && !asked.is_bounded()
-        && asked.timing() == Timing::Asynchronous
+    asked.task.is_check() && !asked.is_bounded() && asked.timing() == Timing::Asynchronous
 }
 
 /// Returns what a check must judge, if its search has shown that this is more than the first boot
@@ -405,38 +500,51 @@ fn late_liveness(session: &Session, asked: &Experiment) -> Result<Option<Judged>
     if !is_guided(asked) || !asked.question.subject.require.is_empty() {
         return Ok(None);
     }
+
     let judged = Judged::among(asked.requirements()?.required.iter().map(|required| required.name));
     let wanted = usual_liveness(session, asked);
-    let is_more = wanted.progress && !judged.progress || wanted.converges && !judged.converges;
+    let is_more = (wanted.progress && !judged.progress) || (wanted.converges && !judged.converges);
     Ok(is_more.then_some(wanted))
 }
 
+/// Returns the number of nodes that are not members of the group at first.
 fn joiners(question: &Question) -> u16 {
     question.subject.set.get("joiners").and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
+/// Returns the liveness requirements that the adapter's answers so far call for.
 fn usual_liveness(session: &Session, asked: &Experiment) -> Judged {
     session.usual_liveness(asked.group.n.saturating_sub(joiners(&asked.question)))
 }
 
+/// Gives the group of a scripted run that is stuck its whole time to recover from the same faults,
+/// and takes that run in place of the scripted run if the group recovers.
+///
 /// A saved run of a stuck group also fixes the times after its faults, which suit no repaired
-/// library. So if the group is stuck, it gets its whole time to recover from the same faults.
+/// library. Without this step, such a run would go on failing after the repair.
 fn recover_afresh(asked: &Experiment, mut ledger: Ledger) -> Result<Ledger> {
-    let is_stuck = |run: &Run| {
-        let mut all = run.requirements.iter().map(|(required, _)| required);
-        all.any(|required| required.class.is_liveness() && run.violates(required.name))
-    };
-    let is_saved = asked.question.method == Method::Run && asked.faults != Faults::Byzantine;
-    for one in ledger.evidence.iter_mut().filter(|_| is_saved) {
-        let stuck = one.example.as_ref().filter(|run| is_stuck(run));
-        let Some(trace) = stuck.and_then(|run| run.trace.as_ref()) else { continue };
-        let runner = NetworkRunner::new(asked)?;
-        let again = runner.record(&runner.follow(trace, false).0.plan);
-        if !is_stuck(&again) {
-            *one = Evidence::of_run(again, &evidence::Source::Script);
+    if asked.task != Task::Run || asked.faults == Faults::Byzantine {
+        return Ok(ledger);
+    }
+
+    for evidence in &mut ledger.evidence {
+        if let Some(run) = &evidence.example
+            && violates_liveness(run)
+            && let Some(trace) = &run.trace
+        {
+            let runner = NetworkRunner::new(asked)?;
+            let unhurried = runner.record(&runner.follow(trace, false).0.plan);
+            if !violates_liveness(&unhurried) {
+                *evidence = Evidence::of_run(unhurried, &evidence::Source::Script);
+            }
         }
     }
     Ok(ledger)
+}
+
+fn violates_liveness(run: &Run) -> bool {
+    let mut requirements = run.requirements.iter();
+    requirements.any(|(required, _)| required.class.is_liveness() && run.violates(required.name))
 }
 
 /// Fills in the defaults for a library: the smallest group with one fault, the most faults for the
@@ -444,68 +552,100 @@ fn recover_afresh(asked: &Experiment, mut ledger: Ledger) -> Result<Ledger> {
 fn with_defaults(mut question: Question) -> Question {
     let joiners = joiners(&question);
     let Question { method, group, subject, model, sweep, budget, .. } = &mut question;
+
+    // A group needs 2f + 1 members for f crashes, and 3f + 1 for f traitors. Any group of two or
+    // more nodes gets at least one fault.
     let per_fault = if model.faults == Some(Faults::Byzantine) { 3 } else { 2 };
-    let fewest = group.f.unwrap_or(1).max(1).saturating_mul(per_fault).saturating_add(1);
-    let others = group.n.get_or_insert(fewest.saturating_add(joiners)).saturating_sub(1);
-    group.f.get_or_insert((others / per_fault).max(others.min(1)));
+    let fewest_members = group.f.unwrap_or(1).max(1).saturating_mul(per_fault).saturating_add(1);
+    let n = *group.n.get_or_insert(fewest_members.saturating_add(joiners));
+    let peers = n.saturating_sub(1);
+    group.f.get_or_insert((peers / per_fault).max(peers.min(1)));
+
     budget.threads = Some(1);
+
     // As a parameter, the last round binds every engine, and asks for no search of all runs.
-    let last = subject.rounds.take_if(|last| *last != Max::Any).and_then(Max::count);
-    subject.set.extend(last.map(|last| ("rounds".into(), last.to_string())));
+    let last_round = subject.rounds.take_if(|last| *last != Max::Any).and_then(Max::count);
+    if let Some(last_round) = last_round {
+        subject.set.insert("rounds".into(), last_round.to_string());
+    }
+
     if *method == Method::Sweep && budget.budget.is_none() {
         sweep.runs.get_or_insert(SWEEP_RUNS);
     }
     question
 }
 
+/// Refuses the first option or scripted event that does not apply to a library.
 fn check_keys(question: &Question) -> Result<()> {
-    let keys = question.entries().map(|(key, _)| (key.name, key.section));
-    for (name, section) in
-        keys.chain(question.script.iter().map(|event| (event.kind(), Section::Script)))
-    {
-        let steers = !matches!(name, "guided" | "wide-fingerprints" | "no-reduction");
-        if REFUSED.contains(&name) || section == Section::Search && steers {
+    let options = question.entries().map(|(key, _)| (key.name, key.section));
+    let events = question.script.iter().map(|event| (event.kind(), Section::Script));
+
+    for (name, section) in options.chain(events) {
+        let is_refused_search_option = section == Section::Search
+            && !matches!(name, "guided" | "wide-fingerprints" | "no-reduction");
+        if REFUSED.contains(&name) || is_refused_search_option {
             refuse!(name => "`{name}` does not apply to a library: leave it out");
         }
     }
     Ok(())
 }
 
+/// Refuses the requirements, faults and timing that cannot be checked for this library.
 fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result<()> {
-    let Question { subject, script, model, method, .. } = &asked.question;
-    let is_known =
-        |name: &str| Facts::requirements().iter().any(|one| one.name == name) || is_no_panic(name);
-    let is_saved = *method == Method::Run && script.iter().any(|it| matches!(it, Event::Until(_)));
-    let is_async = asked.timing() == Timing::Asynchronous;
-    let (named, has_twins) = (Judged::among(&subject.require), asked.faults == Faults::Byzantine);
+    let Question { subject, script, model, .. } = &asked.question;
+    // The script of a run that a search has found always has its end.
+    let is_saved_run =
+        asked.task == Task::Run && script.iter().any(|event| matches!(event, Event::Until(_)));
+
+    // Requirements and calls.
+    let is_known = |name: &str| {
+        Facts::requirements().iter().any(|known| known.name == name) || is_no_panic(name)
+    };
     if let Some(name) = subject.require.iter().find(|name| !is_known(name)) {
         refuse!("require" => "a library has no requirement {name:?}; it has agreement, \
             fresh-reads, progress, converges and no-panic");
-    } else if named.has_liveness() && !is_guided && !is_saved {
+    }
+    let named = Judged::among(&subject.require);
+    if named.has_liveness() && !is_guided && !is_saved_run {
         refuse!("require" => "only a guided search judges the liveness of a library: use \
             `method = check` without bounds and without `timing`");
-    } else if named.progress && !session.has_calls() {
+    }
+    if named.progress && !session.has_calls() {
         refuse!("require" => "progress is about commands: let the adapter name a call");
-    } else if asked.has_requests() {
+    }
+    if asked.has_requests() {
         refuse!("request" => "a library gets its calls by `set = calls=NAME,...`, `set = each=K` \
             and `inputs = 0,-,-`");
-    } else if asked.faults > Faults::Crash && (!has_twins || model.faults.is_none())
-        || script.iter().any(|event| matches!(event, Event::Traitor { .. } | Event::Lie { .. }))
-    {
+    }
+
+    // Faults. The only ones beyond crashes are twins, and the question must ask for those itself.
+    let has_twins = asked.faults == Faults::Byzantine;
+    let asks_for_twins = has_twins && model.faults.is_some();
+    let scripts_traitor =
+        script.iter().any(|event| matches!(event, Event::Traitor { .. } | Event::Lie { .. }));
+    if (asked.faults > Faults::Crash && !asks_for_twins) || scripts_traitor {
         refuse!("faults" => "the nodes of a library can only crash, or be twins: take `faults = \
             crash`, none or byzantine, and name no traitor");
-    } else if has_twins && !is_guided && !is_saved {
+    }
+    if has_twins && !is_guided && !is_saved_run {
         refuse!("faults" => "only a guided search runs the twins of a library: use `method = \
             check` without bounds and without `timing`");
-    } else if has_twins && asked.group.n + asked.group.f > NODES_MAX {
+    }
+    if has_twins && asked.group.n + asked.group.f > NODES_MAX {
         refuse!("n" => "a library is run with at most {NODES_MAX} nodes, and each twin is one");
-    } else if asked.model().is_some_and(|model| model.lossy_disks) {
+    }
+    if asked.model().is_some_and(|model| model.lossy_disks) {
         refuse!("lossy-disks" => "the adapter says what a disk can lose, with its lines \
             `unsynced`");
-    } else if asked.timing() != Timing::Asynchronous && !session.has_exact_durations() {
+    }
+
+    // Timing.
+    let is_timed = asked.timing() != Timing::Asynchronous;
+    if is_timed && !session.has_exact_durations() {
         refuse!("timing" => "the timers of this library may fire at any time: leave out `timing`, \
             or let its adapter answer hello with `durations exact`");
-    } else if asked.timing() == Timing::Partial || asked.is_bounded() && !is_async {
+    }
+    if asked.timing() == Timing::Partial || (is_timed && asked.is_bounded()) {
         refuse!("timing" => "durations bind the messages of a library only in random runs: take \
             `timing = synchronous` without bounds, or leave out `timing`");
     }
@@ -513,52 +653,84 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
 }
 
 /// Returns the notes that say what a verdict rests on. A verdict without a violation rests on an
-/// audit, whose number of steps is `audited`.
+/// audit, whose number of steps is `audited`. For a violation, `audited` is `None`.
 fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<Note> {
-    let (own, has_states) = (&asked.descriptor, coverage.has_states);
-    let has_worse_links = asked.model().is_some_and(|model| {
-        let has_duplicates = model.links == Links::Lossy && model.duplicates;
-        model.links > own.links || own.fifo && !model.fifo || has_duplicates && !own.duplicates
-    });
-    let mut notes =
-        Vec::from_iter((has_worse_links && audited.is_none()).then_some(Note::WorseLinks));
-    let (Group { n, f }, has_twins) = (asked.group, asked.faults == Faults::Byzantine);
-    notes.extend((has_twins && f > 0).then_some(Note::LibraryTwins { are_too_many: 3 * f >= n }));
-    if asked.question.method != Method::Run {
-        let is_searched = asked.is_bounded() && audited.is_some();
-        notes.push(audited.map_or(Note::Confirmed, |steps| Note::Audited { steps, has_states }));
-        notes.extend((is_searched && !has_states).then_some(Note::UnnamedStates));
-        let judges_progress = asked.descriptor.promises.contains(&Facts::PROGRESS);
-        notes.extend(unexercised(coverage, judges_progress).filter(|_| audited.is_some()));
-        let judges_views = asked.descriptor.promises.contains(&Facts::CONVERGES);
-        let lacks_views = judges_views && coverage.changing_facts > 0 && !coverage.has_views;
-        notes.extend((lacks_views && audited.is_some()).then_some(Note::NoViews));
-        // The steps that have met a bound were asked for too, and their rounds do not count.
-        let last_round = if asked.is_bounded() { 0 } else { coverage.last_round };
-        notes.push(Note::Coverage(Coverage { last_round, ..coverage.clone() }));
+    let mut notes = Vec::new();
+    if audited.is_none() && has_worse_links(asked) {
+        notes.push(Note::WorseLinks);
     }
+    let Group { n, f } = asked.group;
+    if asked.faults == Faults::Byzantine && f > 0 {
+        notes.push(Note::LibraryTwins { are_too_many: 3 * f >= n });
+    }
+    if asked.task == Task::Run {
+        return notes;
+    }
+
+    if let Some(steps) = audited {
+        notes.push(Note::Audited { steps, has_states: coverage.has_states });
+        if asked.is_bounded() && !coverage.has_states {
+            notes.push(Note::UnnamedStates);
+        }
+
+        let promises = &asked.descriptor.promises;
+        notes.extend(unexercised(coverage, promises.contains(&Facts::PROGRESS)));
+        let judges_views = promises.contains(&Facts::CONVERGES);
+        if judges_views && coverage.changing_facts > 0 && !coverage.has_views {
+            notes.push(Note::NoViews);
+        }
+    } else {
+        notes.push(Note::Confirmed);
+    }
+
+    // The steps that have met a bound were asked for too, and their rounds do not count.
+    let last_round = if asked.is_bounded() { 0 } else { coverage.last_round };
+    notes.push(Note::Coverage(Coverage { last_round, ..coverage.clone() }));
     notes
+}
+
+/// Returns true if the question's links may lose, reorder or duplicate messages in a way that the
+/// library is not made for. A violation may then be no bug of the library.
+fn has_worse_links(asked: &Experiment) -> bool {
+    let Some(model) = asked.model() else { return false };
+    let library = &asked.descriptor;
+
+    let has_duplicates = model.links == Links::Lossy && model.duplicates;
+    model.links > library.links
+        || (library.fifo && !model.fifo)
+        || (has_duplicates && !library.duplicates)
 }
 
 /// Returns the note that names what a reader might take for tested, and what never happened.
 fn unexercised(coverage: &Coverage, judges_progress: bool) -> Option<Note> {
-    let Coverage { calls, keys, last_index, reads, member_sets, messages, .. } = coverage;
-    let idle = calls.iter().filter(|(_, has_effect)| !**has_effect);
-    let mut all = Vec::from_iter(idle.map(|(name, _)| format!("any effect of the call {name}")));
-    let has_log = *last_index > 0 || keys.contains_key("log");
-    let has_snapshots = messages.iter().any(|kind| kind.to_lowercase().contains("snap"));
-    let others = [
-        (judges_progress && !coverage.shows_progress(), "a line `done`, by which progress shows"),
-        (
-            judges_progress && has_log && *last_index == 0,
-            "a line `reach`, by which old commands are followed",
-        ),
-        (*member_sets == 1, "a change of members"),
-        (*reads == (true, false), "the answer to a read"),
-        (has_log && !has_snapshots, "a message that is named like a snapshot"),
-    ];
-    all.extend(others.into_iter().filter(|it| it.0).map(|(_, text)| text.into()));
-    (!all.is_empty()).then_some(Note::Unexercised(all))
+    let mut missing = Vec::new();
+    for (name, has_effect) in &coverage.calls {
+        if !has_effect {
+            missing.push(format!("any effect of the call {name}"));
+        }
+    }
+
+    let has_log = coverage.last_index > 0 || coverage.keys.contains_key("log");
+    if judges_progress && !coverage.shows_progress() {
+        missing.push("a line `done`, by which progress shows".into());
+    }
+    if judges_progress && has_log && coverage.last_index == 0 {
+        missing.push("a line `reach`, by which old commands are followed".into());
+    }
+
+    if coverage.member_sets == 1 {
+        missing.push("a change of members".into());
+    }
+    let (has_read_begun, has_read_ended) = coverage.reads;
+    if has_read_begun && !has_read_ended {
+        missing.push("the answer to a read".into());
+    }
+    let has_snapshots = coverage.messages.iter().any(|kind| kind.to_lowercase().contains("snap"));
+    if has_log && !has_snapshots {
+        missing.push("a message that is named like a snapshot".into());
+    }
+
+    if missing.is_empty() { None } else { Some(Note::Unexercised(missing)) }
 }
 
 /// Returns the notes that say how liveness was tested or why it was not, and how long runs were.
@@ -570,70 +742,86 @@ fn notes_on_time(
 ) -> Result<Vec<Note>> {
     let runner = NetworkRunner::new(asked)?;
     let config = runner.instance.config.get::<Config>();
-    let Question { method, subject, .. } = &asked.question;
+    let mut notes = Vec::new();
+
     if violated(ledger).next().is_some() {
-        let is_stuck = violated(ledger).all(|required| required.class.is_liveness());
-        let is_assumed = is_stuck && !session.has_exact_durations();
-        return Ok(Vec::from_iter(is_assumed.then_some(Note::RestartedTimers)));
+        let is_only_stuck = violated(ledger).all(|required| required.class.is_liveness());
+        if is_only_stuck && !session.has_exact_durations() {
+            notes.push(Note::RestartedTimers);
+        }
+        return Ok(notes);
     }
-    let is_judged = config.judged.has_liveness();
-    let is_left_out = !is_judged && subject.require.is_empty() && *method != Method::Run;
-    let notes = [
-        (is_judged && *method == Method::Check).then(|| Note::Recovered {
+
+    let judges_liveness = config.judged.has_liveness();
+    if judges_liveness && asked.task.is_check() {
+        notes.push(Note::Recovered {
             runs: statistics.recoveries,
             unfinished: statistics.unfinished_recoveries,
             knows_members: config.knows_majorities(asked.group.n),
-        }),
-        (is_left_out && usual_liveness(session, asked).has_liveness())
-            .then_some(Note::LivenessLeftOut),
-        (asked.timing() == Timing::Synchronous && *method == Method::Check)
-            .then_some(Note::RunLength(runner.instance.plan_generator.recovery_ticks)),
-    ];
-    Ok(notes.into_iter().flatten().collect())
+        });
+    }
+
+    // A user who names no requirement may expect that all are judged.
+    let expects_all = asked.question.subject.require.is_empty() && asked.task != Task::Run;
+    if !judges_liveness && expects_all && usual_liveness(session, asked).has_liveness() {
+        notes.push(Note::LivenessLeftOut);
+    }
+
+    if asked.timing() == Timing::Synchronous && asked.task.is_check() {
+        notes.push(Note::RunLength(runner.instance.plan_generator.recovery_ticks));
+    }
+    Ok(notes)
 }
 
-/// Withdraws what the adapter's lines cannot support.
-fn limit_to(coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidence) {
-    let is_one_run = evidence.experiment.question.method == Method::Run;
-    let recoveries = statistics.recoveries.iter().sum::<u64>();
+/// Weakens each finding that the adapter's lines cannot support. The engines see only that no
+/// requirement has failed, which is also so if the adapter has never stated anything to compare.
+fn withdraw_unsupported(coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidence) {
+    let is_single_run = evidence.experiment.task == Task::Run;
+    let [recoveries_all_up, recoveries_some_down] = statistics.recoveries;
+    let recoveries = recoveries_all_up + recoveries_some_down;
+    let lacks_recoveries = !is_single_run && recoveries == 0;
+
     // A panic excuses a run from recovering.
-    let has_recovered = if is_one_run { coverage.panics.is_none() } else { recoveries > 0 };
-    let is_open = statistics.unfinished_recoveries > recoveries
-        || !is_one_run && recoveries == 0 && evidence.stopped.is_some();
+    let has_recovered = if is_single_run { coverage.panics.is_none() } else { recoveries > 0 };
+    let is_liveness_open = statistics.unfinished_recoveries > recoveries
+        || (lacks_recoveries && evidence.stopped.is_some());
+
     // A detector that never notices a death is right as long as all nodes stay up.
     let may_crash = evidence.experiment.faults == Faults::Crash && evidence.experiment.group.f > 0;
     let lacks_crashes =
-        coverage.has_views && may_crash && !is_one_run && statistics.recoveries[1] == 0;
+        coverage.has_views && may_crash && !is_single_run && recoveries_some_down == 0;
+
+    let has_facts_to_compare = coverage.changing_facts > 1;
+    let (_, has_read_ended) = coverage.reads;
+
     for (required, finding) in &mut evidence.findings {
+        // These findings do not claim that the requirement holds.
+        if matches!(finding, Finding::Violated(_) | Finding::Open(_)) {
+            continue;
+        }
+
+        let is_convergence = required.name == Facts::CONVERGES;
         let is_tested = match required.name {
             Facts::AGREEMENT => !coverage.keys.is_empty(),
-            Facts::FRESH_READS => coverage.reads.1 && coverage.last_index > 0,
+            Facts::FRESH_READS => has_read_ended && coverage.last_index > 0,
             Facts::PROGRESS => has_recovered,
-            Facts::CONVERGES => has_recovered && coverage.changing_facts > 1,
+            Facts::CONVERGES => has_recovered && has_facts_to_compare,
             _ => true,
         };
-        match finding {
-            Finding::Violated(_) | Finding::Open(_) => {}
-            _ if is_open && required.class.is_liveness() => {
-                *finding = Finding::Open(OpenReason::Unrecovered);
-            }
+
+        if is_liveness_open && required.class.is_liveness() {
+            *finding = Finding::Open(OpenReason::Unrecovered);
+        } else if is_convergence && lacks_recoveries && has_facts_to_compare {
             // The nodes have stated facts, and no run has shown whether those converge.
-            _ if required.name == Facts::CONVERGES && !is_one_run && recoveries == 0 => {
-                let has_facts = coverage.changing_facts > 1;
-                *finding = if has_facts {
-                    Finding::Open(OpenReason::NothingCompared)
-                } else {
-                    Finding::Vacuous
-                };
-            }
-            _ if !is_tested => *finding = Finding::Vacuous,
-            _ if lacks_crashes && required.name == Facts::CONVERGES => {
-                *finding = Finding::Open(OpenReason::NoLastingCrash);
-            }
-            Finding::Holds(covered) if !coverage.has_states => {
-                Arc::make_mut(covered).incomplete.push(Dimension::UnnamedStates);
-            }
-            _ => {}
+            *finding = Finding::Open(OpenReason::NothingCompared);
+        } else if !is_tested {
+            *finding = Finding::Vacuous;
+        } else if is_convergence && lacks_crashes {
+            *finding = Finding::Open(OpenReason::NoLastingCrash);
+        } else if !coverage.has_states
+            && let Finding::Holds(covered) = finding
+        {
+            Arc::make_mut(covered).incomplete.push(Dimension::UnnamedStates);
         }
     }
 }
