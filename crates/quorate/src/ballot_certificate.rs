@@ -1,4 +1,8 @@
 //! The file with the certificate of a proof for any number of ballots, and its verification.
+//!
+//! A *ballot* is a numbered attempt to decide, such as a ballot of Paxos or a term of Raft. The
+//! file holds the question and what the search has found. It is not trusted: the verifier checks it
+//! against the code of the protocol, and compares it with an exhaustive search with real ballots.
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -61,11 +65,15 @@ pub struct Verified {
 /// Returns the note that says what was done.
 pub(crate) fn write(asked: &Experiment, evidence: &[Evidence]) -> Result<Option<Note>> {
     let Some(path) = &asked.question.files.certificate else { return Ok(None) };
-    let Some((proof, certificate)) =
-        evidence.iter().find_map(|one| Some((one, one.ballots()?.certificate.as_ref()?)))
-    else {
+    let certified = evidence.iter().find_map(|proof| {
+        let certificate = proof.ballots()?.certificate.as_ref()?;
+        Some((proof, certificate))
+    });
+    let Some((proof, certificate)) = certified else {
         return Ok(Some(Note::NoCertificate(path.clone())));
     };
+
+    // The file has the question of the job that made the proof, which may differ from `asked`.
     let file = CertificateFile {
         path: path.clone(),
         schema: SCHEMA.into(),
@@ -81,12 +89,19 @@ impl CertificateFile {
     /// Reads a file. Returns `None` if it is no certificate for any number of ballots, and an error
     /// if it is a damaged one.
     pub fn read(path: &Path) -> Option<Result<Self>> {
-        let is_small =
-            std::fs::metadata(path).is_ok_and(|data| data.len() <= BYTES_MAX && data.is_file());
-        let text = is_small.then(|| std::fs::read_to_string(path).ok())??;
-        let file = text.contains(SCHEMA).then(|| serde_json::from_str::<Self>(&text))?;
-        let file = file.map_err(|error| refused(path, error));
-        Some(file.map(|file| Self { path: path.into(), ..file }))
+        let metadata = std::fs::metadata(path).ok()?;
+        if !metadata.is_file() || metadata.len() > BYTES_MAX {
+            return None;
+        }
+        let text = std::fs::read_to_string(path).ok()?;
+        if !text.contains(SCHEMA) {
+            return None;
+        }
+
+        Some(match serde_json::from_str::<Self>(&text) {
+            Ok(file) => Ok(Self { path: path.into(), ..file }),
+            Err(error) => Err(refused(path, error)),
+        })
     }
 
     /// Returns the name of the protocol that the certificate is about.
@@ -107,15 +122,20 @@ fn refused(path: &Path, why: impl Display) -> Error {
     Error::File(format!("{}: refused: {why}", path.display()))
 }
 
+/// Returns what the file proves, or says why it is refused.
 fn verify(catalogue: &Catalogue, file: &CertificateFile) -> Result<Verified, String> {
     let CertificateFile { schema, version, question, certificate, .. } = file;
-    if (schema.as_str(), *version) != (SCHEMA, VERSION) {
+    if schema != SCHEMA || *version != VERSION {
         return Err(format!("{SCHEMA} version {VERSION} is what can be read"));
-    } else if !question.has_any_rounds() || question.method != Method::Check {
+    }
+    if !question.has_any_rounds() || question.method != Method::Check {
         return Err("its question is no check of any number of rounds".into());
-    } else if certificate.requirements.is_empty() {
+    }
+    if certificate.requirements.is_empty() {
         return Err("it claims no requirement".into());
     }
+
+    // Anybody may have written the file, so the conditions of the method are checked again.
     let experiment = Experiment::new(catalogue, question).map_err(|error| error.to_string())?;
     let runner = NetworkRunner::new(&experiment).map_err(|error| error.to_string())?;
     if let Some(why) = runner.ballot_obstacle() {
@@ -126,21 +146,30 @@ fn verify(catalogue: &Catalogue, file: &CertificateFile) -> Result<Verified, Str
         Err(Rejection::Invalid(why)) => return Err(why),
         Err(Rejection::Stopped(why)) => return Err(Stop::Engine(why).to_string()),
     };
-    let bounds = [
-        checked.limits_entries.then(|| Limit::Entries.phrase(certificate.entries)),
-        checked.limits_retries.then(|| Limit::Retries.phrase(0)),
-    ];
+
+    let mut bounds = Vec::new();
+    if checked.limits_entries {
+        bounds.push(Limit::Entries.phrase(certificate.entries));
+    }
+    if checked.limits_retries {
+        bounds.push(Limit::Retries.phrase(0));
+    }
+    let mut assumes = Vec::new();
+    if !certificate.queues_self_messages {
+        assumes.push(assumed(Assumption::ImmediateSelfMessages));
+    }
+
     // The question must not seem to claim more than the certificate has.
     let mut question = experiment.explicit();
-    (question.subject.require, question.bounds.max_entries) = (Vec::new(), None);
+    question.subject.require = Vec::new();
+    question.bounds.max_entries = None;
+
     Ok(Verified {
         question,
         requirements: certificate.requirements.clone(),
         ballots: experiment.descriptor.ballots,
-        bounds: bounds.into_iter().flatten().collect(),
-        assumes: Vec::from_iter(
-            (!certificate.queues_self_messages).then(|| assumed(Assumption::ImmediateSelfMessages)),
-        ),
+        bounds,
+        assumes,
         states: checked.states,
         real: checked.real,
     })

@@ -1,4 +1,8 @@
 //! The file with the certificate of a proof for all sizes, and its verification.
+//!
+//! A certificate holds a threshold automaton, which describes a process that only counts messages,
+//! a theorem about that automaton, and the refutations that prove the theorem. The file also names
+//! the protocol, so that the automaton can be compared with the protocol's code.
 
 use quorate_all_sizes::certificate::Certificate;
 use quorate_catalogue::Catalogue;
@@ -7,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::all_sizes::question::extract;
 use crate::all_sizes::{SCHEMA, Verified};
 use crate::experiment::Experiment;
-use crate::question::Question;
+use crate::question::{Question, Subject};
 
 const VERSION: u32 = 1;
 
@@ -24,11 +28,13 @@ struct CertificateFile {
     certificate: Certificate,
 }
 
+/// Returns the contents of the file, as JSON.
 pub(super) fn to_bytes(experiment: &Experiment, certificate: &Certificate) -> Vec<u8> {
-    let crate::question::Subject { protocol, values, set, mutant, .. } =
-        experiment.explicit().subject;
-    let subject = crate::question::Subject { protocol, values, set, mutant, ..Default::default() };
+    // The theorem has the sizes, faults and requirements, so the question only selects the code.
+    let Subject { protocol, values, set, mutant, .. } = experiment.explicit().subject;
+    let subject = Subject { protocol, values, set, mutant, ..Subject::default() };
     let code = Question { subject, ..Question::default() };
+
     let file = CertificateFile {
         schema: SCHEMA.into(),
         version: VERSION,
@@ -38,39 +44,61 @@ pub(super) fn to_bytes(experiment: &Experiment, certificate: &Certificate) -> Ve
     serde_json::to_vec(&file).expect("the keys of a certificate are strings and numbers")
 }
 
+/// Returns the deepest nesting of arrays and objects in a JSON text, without parsing the text.
 fn depth(text: &str) -> i32 {
-    let (mut depth, mut deepest, mut is_quoted, mut is_escaped) = (0, 0, false, false);
+    let mut depth = 0;
+    let mut deepest = 0;
+    let mut is_in_string = false;
+    let mut is_escaped = false;
+
     for byte in text.bytes() {
-        depth += i32::from(!is_quoted)
-            * (i32::from(b"[{".contains(&byte)) - i32::from(b"]}".contains(&byte)));
+        match byte {
+            _ if is_escaped => is_escaped = false,
+            b'\\' if is_in_string => is_escaped = true,
+            b'"' => is_in_string = !is_in_string,
+            b'[' | b'{' if !is_in_string => depth += 1,
+            b']' | b'}' if !is_in_string => depth -= 1,
+            _ => {}
+        }
         deepest = deepest.max(depth);
-        is_quoted ^= byte == b'"' && !is_escaped;
-        is_escaped = is_quoted && byte == b'\\' && !is_escaped;
     }
     deepest
 }
 
-pub(super) fn verify_text(catalogue: &Catalogue, text: &str) -> Result<Verified, String> {
+/// Parses a file of the current version.
+fn parse(text: &str) -> Result<CertificateFile, String> {
+    // `DEPTH_MAX` replaces the parser's limit on nesting, which is too low for a certificate.
     if depth(text) > DEPTH_MAX {
         return Err(format!("it is nested more than {DEPTH_MAX} deep"));
     }
     let mut reader = serde_json::Deserializer::from_str(text);
     reader.disable_recursion_limit();
-    let file =
-        CertificateFile::deserialize(&mut reader).and_then(|file| reader.end().map(|()| file));
-    let CertificateFile { schema, version, code, certificate } =
-        file.map_err(|error| error.to_string())?;
-    if (schema.as_str(), version) != (SCHEMA, VERSION) {
+
+    let file = CertificateFile::deserialize(&mut reader).map_err(|error| error.to_string())?;
+    reader.end().map_err(|error| error.to_string())?;
+
+    if file.schema != SCHEMA || file.version != VERSION {
         return Err(format!("{SCHEMA} version {VERSION} is what can be read"));
     }
+    Ok(file)
+}
+
+/// Verifies the text of a file, or says why it is refused.
+///
+/// The refutations prove a theorem only about the certificate's automaton. So if the catalogue has
+/// the protocol, the automaton is read off its code again and must be the same. Otherwise the
+/// result names no code.
+pub(super) fn verify_text(catalogue: &Catalogue, text: &str) -> Result<Verified, String> {
+    let CertificateFile { code, certificate, .. } = parse(text)?;
     let theorem = certificate.theorem.clone();
-    let (Some(name), None) =
-        (&code.subject.protocol, code.key_other_than(&["values", "set", "mutant"]))
-    else {
+
+    let foreign_key = code.key_other_than(&["values", "set", "mutant"]);
+    let (Some(name), None) = (&code.subject.protocol, foreign_key) else {
         return Err("its code is a protocol with values, parameters and a mutant".into());
     };
-    let is_compared = catalogue.find(name).is_some();
-    if is_compared {
+
+    let has_code = catalogue.find(name).is_some();
+    if has_code {
         let experiment = Experiment::new(catalogue, &code).map_err(|error| error.to_string())?;
         let automaton = extract(&experiment, theorem.faults, theorem.has_restarts)
             .map_err(|error| error.to_string())?;
@@ -78,6 +106,7 @@ pub(super) fn verify_text(catalogue: &Catalogue, text: &str) -> Result<Verified,
             return Err(format!("its automaton is not that of the code of {code}"));
         }
     }
+
     let refutations = quorate_all_sizes::verify(&certificate)?;
-    Ok(Verified { theorem, code: is_compared.then_some(code), refutations })
+    Ok(Verified { theorem, code: has_code.then_some(code), refutations })
 }

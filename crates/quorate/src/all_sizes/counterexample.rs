@@ -1,4 +1,10 @@
-//! Finds a run of the real code at a size where the proof fails.
+//! Finds a run of the real code at a size where the proof for all sizes fails.
+//!
+//! A *size* is a number n of processes with a number f of faults. The proof is about an
+//! *automaton*, which describes a process that only counts messages. A failed proof is no
+//! counterexample, so two searches look for one: a search of the automaton that counts the
+//! processes in each state, and the ordinary check of one size. A run of the automaton is a
+//! *witness*. It is reported only after the real code has repeated it as a script.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -37,10 +43,13 @@ pub(super) struct RunFinder<'a> {
 }
 
 impl RunFinder<'_> {
+    /// Returns the question that checks these requirements at one size.
     fn at_size(&self, group: Group, requirements: &[String]) -> Question {
         let given = &self.question.experiment.question;
         let mut question =
             Question { search: Search::default(), budget: given.budget.clone(), ..given.bare() };
+
+        // A run cannot violate a requirement on quorums, so the protocol's usual ones are checked.
         question.subject.require =
             if self.question.is_of_quorums() { Vec::new() } else { requirements.into() };
         question.group(group)
@@ -48,17 +57,24 @@ impl RunFinder<'_> {
 
     /// Returns the violations that the judge accepts for a question about one size.
     fn ask(&self, mut question: Question) -> Result<Violations> {
-        question.budget.memory.take_if(|_| question.method != Method::Check);
+        if question.method != Method::Check {
+            question.budget.memory = None;
+        }
         (self.check)(&self.question.experiment.with(question)?)
     }
 
     /// Returns true if further sizes are not worth trying.
     pub(super) fn is_spent(&self) -> bool {
         let experiment = &self.question.experiment;
-        experiment.deadline().map_or(self.checks.get() >= CHECKS_MAX, |_| experiment.is_time_up())
+        if experiment.deadline().is_some() {
+            experiment.is_time_up()
+        } else {
+            self.checks.get() >= CHECKS_MAX
+        }
     }
 
-    /// Searches by counting processes, and replays what that finds on the real code.
+    /// Searches the automaton for at most `steps` steps for each requirement, and replays the first
+    /// witness on the real code. An empty result proves nothing.
     pub(super) fn by_counting(
         &self,
         group: Group,
@@ -66,56 +82,60 @@ impl RunFinder<'_> {
         steps: u64,
     ) -> Result<Violations> {
         let AllSizesQuestion { automaton, theorem, experiment, .. } = self.question;
+        let Group { n, f } = group;
+        let faults = theorem.faults;
         let must_stop = &|spent| spent > steps || experiment.is_time_up();
-        let (faults, Group { n, f }) = (theorem.faults, group);
         let search = |requirement: &String| {
             find_run(WitnessSearch { automaton, faults, requirement, n, f, must_stop })
         };
         let Some(witness) = requirements.iter().find_map(search) else { return Ok(Vec::new()) };
+
+        let is_on_network = experiment.network.is_some();
         let inputs = witness.inputs.iter().map(|value| experiment.names.of(Value(*value)));
-        let script =
-            if experiment.network.is_some() { on_network(&witness) } else { in_rounds(&witness) };
-        match self.ask(
-            self.at_size(group, requirements)
-                .bare()
-                .method(Method::Run)
-                .inputs(inputs)
-                .script(script),
-        ) {
-            Ok(mut found) if !found.is_empty() => {
-                for (_, one) in &mut found {
-                    one.source = Source::Counting;
-                    Arc::make_mut(&mut one.run).notes.clear();
+        let script = if is_on_network { on_network(&witness) } else { in_rounds(&witness) };
+        let replay = self.at_size(group, requirements).bare().method(Method::Run);
+
+        let why = match self.ask(replay.inputs(inputs).script(script)) {
+            Ok(violations) if violations.is_empty() => "it violates nothing".to_owned(),
+            Ok(mut violations) => {
+                for (_, counterexample) in &mut violations {
+                    counterexample.source = Source::Counting;
+                    Arc::make_mut(&mut counterexample.run).notes.clear();
                 }
-                Ok(found)
+                return Ok(violations);
             }
-            // A traitor's lies replace its honest messages, and so end if it would have halted.
-            _ if experiment.network.is_some() => Ok(Vec::new()),
-            other => {
-                let why =
-                    other.map_or_else(|error| error.to_string(), |_| "it violates nothing".into());
-                Err(Error::Defect(format!(
-                    "a run of the automaton at n = {n}, f = {f} is none of the code ({why})"
-                )))
-            }
+            Err(error) => error.to_string(),
+        };
+
+        // On a network, not every witness can be scripted: a traitor's lies replace its honest
+        // messages, and so end if it would have halted. In rounds, a failed replay is our bug.
+        if is_on_network {
+            return Ok(Vec::new());
         }
+        Err(Error::Defect(format!(
+            "a run of the automaton at n = {n}, f = {f} is none of the code ({why})"
+        )))
     }
 
-    /// Looks for runs of this size that violate the requirements.
+    /// Looks for runs of this size that violate the requirements. An empty result proves nothing.
     pub(super) fn find(&self, group: Group, requirements: &[String]) -> Result<Violations> {
         let experiment = &self.question.experiment;
-        let counted = self.by_counting(
-            group,
-            requirements,
-            experiment.deadline().map_or(WITNESS_STEPS, |_| u64::MAX),
-        )?;
-        let is_timed = experiment.network.is_some();
-        let is_small = group.n <= 4 || !is_timed && group.n <= 7 && group.f <= 1;
-        // The model checker finds a simpler run, and knows what the automaton leaves out.
-        if !is_small && (!counted.is_empty() || !is_timed || group.n > SEARCHED_MAX) {
+        let steps = if experiment.deadline().is_some() { u64::MAX } else { WITNESS_STEPS };
+        let counted = self.by_counting(group, requirements, steps)?;
+
+        // The model checker finds a simpler run, and knows what the automaton leaves out. So it
+        // checks every small group, and a large group on a network if counting has found nothing.
+        let is_on_network = experiment.network.is_some();
+        let is_small = group.n <= 4 || (!is_on_network && group.n <= 7 && group.f <= 1);
+        let is_worth_checking =
+            is_small || (counted.is_empty() && is_on_network && group.n <= SEARCHED_MAX);
+        if !is_worth_checking {
             return Ok(counted);
         }
-        self.checks.set(self.checks.get() + u32::from(is_timed && group.n > 2));
+        if is_on_network && group.n > 2 {
+            self.checks.set(self.checks.get() + 1);
+        }
+
         let mut question = self.at_size(group, requirements);
         if !is_small {
             let swept = self.ask(question.clone().method(Method::Sweep).runs(LARGE_RUNS))?;
@@ -124,8 +144,9 @@ impl RunFinder<'_> {
             }
             question.budget.budget.get_or_insert(experiment.resources.elapsed() + LARGE_TIME);
         }
+
         match self.ask(question) {
-            Ok(none) if none.is_empty() => Ok(counted),
+            Ok(violations) if violations.is_empty() => Ok(counted),
             // A large group has too many inputs for some searches.
             Err(Error::Question { .. }) if !is_small => Ok(counted),
             checked => checked,
@@ -133,22 +154,24 @@ impl RunFinder<'_> {
     }
 }
 
+/// Returns the event for a lie of a witness. An empty label means that the traitor sends nothing.
 fn lie((from, to, label): &(u16, u16, String), which: Which) -> Event {
     let content = if label.is_empty() { Lie::Silence } else { Lie::Label(label.clone()) };
     Event::Lie { message: Message { from: *from, to: *to, which }, content }
 }
 
+/// Scripts synchronous rounds. A traitor sends nothing but the lies of the witness.
 fn in_rounds(witness: &Witness) -> Script {
     let silent = |&process| Event::Traitor { process, strategy: Strategy::Silent };
     let mut script: Script = witness.traitors.iter().map(silent).collect();
+
     for (round, played) in (1..).zip(&witness.rounds) {
-        script.extend(played.lies.iter().map(|told| lie(told, Which::Round(round))));
-        script.extend(
-            played
-                .crashes
-                .iter()
-                .map(|(who, reached)| Event::crash_in_round(*who, round, reached.clone())),
-        );
+        for told in &played.lies {
+            script.push(lie(told, Which::Round(round)));
+        }
+        for (process, reached) in &played.crashes {
+            script.push(Event::crash_in_round(*process, round, reached.clone()));
+        }
     }
     script
 }
@@ -156,30 +179,37 @@ fn in_rounds(witness: &Witness) -> Script {
 /// Scripts asynchronous rounds: all messages take equally long, but those that are not heard never
 /// arrive. Message k of a link is that of round k + 1, or the announcement of a decision.
 fn on_network(witness: &Witness) -> Script {
-    let (n, end) =
-        (witness.inputs.len() as u16, DELAY * witness.rounds.len() as u64 + TICKS_PER_MS);
+    let n = witness.inputs.len() as u16;
+    let end = DELAY * witness.rounds.len() as u64 + TICKS_PER_MS;
     let mut script =
         Script::from_iter([Event::Delay { min: DELAY, max: DELAY }, Event::Until(end)]);
-    for (which, played) in (0..).map(Which::Number).zip(&witness.rounds) {
-        let links = (0..n).flat_map(|from| (0..n).map(move |to| (from, to)));
-        let unheard = links.filter(|link| {
-            link.0 != link.1 && !witness.traitors.contains(&link.1) && !played.heard.contains(link)
-        });
-        script.extend(unheard.map(|(from, to)| Event::Deliver {
-            message: Message { from, to, which },
-            delays: vec![NEVER],
-        }));
-        script.extend(played.lies.iter().map(|told| lie(told, which)));
+
+    for (number, played) in (0..).zip(&witness.rounds) {
+        let which = Which::Number(number);
+        for from in 0..n {
+            for to in 0..n {
+                // Only the messages to an honest process are held back.
+                let arrives = from == to
+                    || witness.traitors.contains(&to)
+                    || played.heard.contains(&(from, to));
+                if !arrives {
+                    let message = Message { from, to, which };
+                    script.push(Event::Deliver { message, delays: vec![NEVER] });
+                }
+            }
+        }
+        for told in &played.lies {
+            script.push(lie(told, which));
+        }
     }
+
     for process in 0..n {
         let coins =
             witness.rounds.iter().flat_map(|round| &round.coins).filter(|(who, _)| *who == process);
         let results: Vec<u32> = coins.map(|(_, coin)| u32::from(*coin)).collect();
-        script.extend((!results.is_empty()).then_some(Event::Choices {
-            process,
-            first: 0,
-            results,
-        }));
+        if !results.is_empty() {
+            script.push(Event::Choices { process, first: 0, results });
+        }
     }
     script
 }

@@ -1,4 +1,8 @@
-//! Proofs for every n and f (decision 0048).
+//! Proofs for all sizes: for every number n of processes and f of faults (decision 0048).
+//!
+//! `question` reads a threshold automaton off the protocol's handlers, and `proof` tries to prove
+//! the requirements of that automaton. Where it fails, `counterexample` looks for a run of the real
+//! code. A proof can be saved as a certificate, which [`verify`] checks without searching again.
 //!
 //! The prover is compiled only with the feature `all-sizes`. Without it, a check for all sizes and
 //! its certificate are refused.
@@ -62,16 +66,21 @@ pub struct Verified {
 
 /// Checks a file, or returns `None` if it is no certificate for all sizes.
 pub fn verify(catalogue: &Catalogue, path: &Path) -> Option<Result<Verified>> {
-    let is_small =
-        std::fs::metadata(path).is_ok_and(|data| data.len() <= BYTES_MAX && data.is_file());
-    let text = is_small
-        .then(|| std::fs::read_to_string(path).ok())?
-        .filter(|text| text.contains(SCHEMA))?;
+    let metadata = std::fs::metadata(path).ok()?;
+    if !metadata.is_file() || metadata.len() > BYTES_MAX {
+        return None;
+    }
+    let text = std::fs::read_to_string(path).ok()?;
+    if !text.contains(SCHEMA) {
+        return None;
+    }
+
     let refused = |why| Error::File(format!("{}: refused: {why}", path.display()));
     Some(verify_text(catalogue, &text).map_err(refused))
 }
 
 /// Writes a file, and returns the note that says so.
 pub(crate) fn write(path: &Path, bytes: &[u8]) -> Result<Note> {
-    std::fs::write(path, bytes).map(|()| Note::Wrote(path.into())).map_err(Error::writing(path))
+    std::fs::write(path, bytes).map_err(Error::writing(path))?;
+    Ok(Note::Wrote(path.into()))
 }

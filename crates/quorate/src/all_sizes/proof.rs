@@ -1,4 +1,9 @@
 //! Tries the proof for every n and f, and looks for a run at the sizes where it fails.
+//!
+//! A *size* is a number n of processes with a number f of faults, and a *bound* is a condition on
+//! sizes, such as n > 3f. The prover works on an automaton that is read off the protocol's code. It
+//! is incomplete, so a failed proof is not a violation: only a run of the real code is. A size with
+//! neither a proof nor such a run is *open*.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -39,40 +44,53 @@ const OPEN: &str = "?";
 
 /// Says whether a check of one size is also proved for all, if that is quick to find out.
 pub(crate) fn note(experiment: &Experiment) -> Option<Note> {
+    // Only a protocol with symbolic code has an automaton.
     experiment.code.symbolic.as_ref()?;
-    let mut open = Question { group: Size::default(), ..experiment.question.bare().all_sizes() };
-    open.subject.seed = None;
-    let mut all = experiment.clone();
-    all.question = open.clone();
-    let question = AllSizesQuestion::new(&all).ok()?;
-    let (AllSizesQuestion { automaton, theorem, .. }, Group { n, f }) =
-        (&question, experiment.group);
+
+    let mut unsized_question =
+        Question { group: Size::default(), ..experiment.question.bare().all_sizes() };
+    unsized_question.subject.seed = None;
+    let mut unsized_experiment = experiment.clone();
+    unsized_experiment.question = unsized_question.clone();
+    let question = AllSizesQuestion::new(&unsized_experiment).ok()?;
+
+    // The note would mislead if the theorem were not about the steps of the size that was checked.
+    let AllSizesQuestion { automaton, theorem, .. } = &question;
+    let Group { n, f } = experiment.group;
     if question.is_of_quorums() || theorem.requirements.is_empty() || !theorem.sizes.contains(n, f)
     {
         return None;
     }
+
     let prover = Prover::new(automaton, theorem.clone(), &|steps| steps > REMARK_STEPS_MAX);
-    Some(match prover.proves(theorem.sizes).ok()? {
-        true => Note::AlsoProved {
+    let is_proved = prover.proves(theorem.sizes).ok()?;
+    if is_proved {
+        Some(Note::AlsoProved {
             sizes: theorem.sizes,
             except: question.uncovered(),
-            question: Box::new(open),
-        },
-        false => Note::OtherSizeMayBreak(theorem.sizes, Box::new(open)),
-    })
+            question: Box::new(unsized_question),
+        })
+    } else {
+        Some(Note::OtherSizeMayBreak(theorem.sizes, Box::new(unsized_question)))
+    }
 }
 
 /// Tries the proof for all sizes. Where it fails, `check` looks for a run at single sizes.
 pub(crate) fn prove(experiment: &Experiment, check: CheckOneSize) -> Result<Evidence> {
-    let must_stop =
-        &|steps| experiment.deadline().map_or(steps > STEPS_MAX, |_| experiment.is_time_up());
     if experiment.resources.sharing.is_some() {
         refuse!("a proof for all sizes has no checkpoints or hosts");
     }
-    if let Some((key, _)) = experiment.question.subject.set.iter().find(|(_, value)| *value == OPEN)
-    {
+
+    // A budget replaces the limit on the solver's steps.
+    let must_stop = &|steps: u64| {
+        if experiment.deadline().is_some() { experiment.is_time_up() } else { steps > STEPS_MAX }
+    };
+
+    let parameters = &experiment.question.subject.set;
+    if let Some((key, _)) = parameters.iter().find(|(_, value)| *value == OPEN) {
         return open_threshold(experiment, key, must_stop);
     }
+
     let question = &AllSizesQuestion::new(experiment)?;
     let finder = RunFinder { question, check, checks: Cell::new(0) };
     Attempt { question, finder, must_stop }.evidence()
@@ -94,30 +112,41 @@ fn open_threshold(
     if *files != Files::default() || search.weakest_bound {
         refuse!("set" => "choose a formula for {key} to get a file or a weakest bound");
     }
-    let with = |formula: &str| {
+
+    let with_formula = |formula: &str| {
         AllSizesQuestion::new(&experiment.with(experiment.question.clone().set(key, formula))?)
     };
-    let (candidates, mut proved, mut stopped) = (thresholds::candidates(), Vec::new(), None);
+    let candidates = thresholds::candidates();
+    let mut proved = Vec::new();
+    let mut stopped = None;
     for formula in &candidates {
-        let AllSizesQuestion { automaton, theorem, .. } = with(formula)?;
-        match within_budget(
-            Prover::new(&automaton, theorem.clone(), must_stop).proves(theorem.sizes),
-        )? {
-            Some(is_proved) => proved
-                .extend((is_proved && !theorem.requirements.is_empty()).then(|| formula.clone())),
-            None => stopped = Some(Stop::TIME),
+        let AllSizesQuestion { automaton, theorem, .. } = with_formula(formula)?;
+        let prover = Prover::new(&automaton, theorem.clone(), must_stop);
+        let Some(is_proved) = within_budget(prover.proves(theorem.sizes))? else {
+            stopped = Some(Stop::TIME);
+            continue;
+        };
+        // A theorem without requirements is true of any formula.
+        if is_proved && !theorem.requirements.is_empty() {
+            proved.push(formula.clone());
         }
     }
-    let question = AllSizesQuestion { experiment: experiment.clone(), ..with("n")? };
-    let names = if proved.is_empty() { &[][..] } else { &question.theorem.requirements };
+
+    // The evidence needs only the requirements and the sizes, so the formula n stands for any.
+    let question = AllSizesQuestion { experiment: experiment.clone(), ..with_formula("n")? };
     let mut summary = question.summary(question.theorem.sizes);
-    summary.proved = proved.first().map(|_| summary.sizes);
+    let mut proved_requirements: &[String] = &[];
+    if !proved.is_empty() {
+        proved_requirements = &question.theorem.requirements;
+        summary.proved = Some(summary.sizes);
+    }
     summary.threshold = Some((key.into(), proved));
-    Ok(Evidence {
-        stopped,
-        notes: Vec::from_iter(stopped.is_none().then_some(Note::Formulas(candidates.len()))),
-        ..question.evidence(names, summary)
-    })
+
+    let mut notes = Vec::new();
+    if stopped.is_none() {
+        notes.push(Note::Formulas(candidates.len()));
+    }
+    Ok(Evidence { stopped, notes, ..question.evidence(proved_requirements, summary) })
 }
 
 /// Returns the prover's result, or `None` if the budget is spent.
@@ -139,6 +168,7 @@ struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
+    /// Returns a prover for the question's theorem at these sizes.
     fn prover(&self, sizes: Sizes) -> Prover<'_> {
         Prover::new(
             &self.question.automaton,
@@ -147,57 +177,68 @@ impl Attempt<'_> {
         )
     }
 
+    /// Tries the proof, looks for a counterexample if it fails, and writes the files that the
+    /// question names.
     fn evidence(&self) -> Result<Evidence> {
-        let (question, Question { search, files, .. }) =
-            (self.question, &self.question.experiment.question);
+        let question = self.question;
+        let Question { search, files, .. } = &question.experiment.question;
         let sizes =
             if search.weakest_bound { self.weakest_bound()? } else { question.theorem.sizes };
-        let (prover, mut summary, mut notes) =
-            (self.prover(sizes), question.summary(sizes), Vec::new());
+
+        let prover = self.prover(sizes);
+        let mut summary = question.summary(sizes);
         let Some(proof) = within_budget(prover.prove(files.smtlib.is_some()))? else {
             return Ok(Evidence { stopped: Some(Stop::TIME), ..question.evidence(&[], summary) });
         };
-        let (names, mut violations, mut example) =
-            (&proof.certificate.theorem.requirements, Vec::new(), None);
-        let is_proof = proof.unproved.is_empty() && !names.is_empty();
+
+        // The certificate's theorem has only the requirements that were proved.
+        let proved = &proof.certificate.theorem.requirements;
+        let is_proof = proof.unproved.is_empty() && !proved.is_empty();
+        let mut notes = Vec::new();
+        let mut violations = Vec::new();
+        let mut example = None;
         if is_proof {
-            summary = AllSizes {
-                proved: Some(sizes),
-                lemmas: proof.lemmas(),
-                queries: proof.queries,
-                ..summary
-            };
-            notes.extend(summary.is_of_quorums.then_some(Note::OnlyQuorums));
+            summary.proved = Some(sizes);
+            summary.lemmas = proof.lemmas();
+            summary.queries = proof.queries;
+            if summary.is_of_quorums {
+                notes.push(Note::OnlyQuorums);
+            }
             notes.push(Note::Verified(proof.certificate.refutations.len()));
             if search.weakest_bound {
                 example = self.run_outside(sizes, &prover, &mut notes)?;
             }
         } else if !proof.unproved.is_empty() {
-            notes.extend(search.weakest_bound.then_some(Note::NoWeakestBound));
+            if search.weakest_bound {
+                notes.push(Note::NoWeakestBound);
+            }
             violations = self.smallest_violation(&prover, &mut summary, &mut notes)?;
         }
+
         if files.plot.is_some() {
             let shown = violations.first().map(|(_, found)| &found.run).or(example.as_ref());
             summary.grid = self.grid(&proof, &prover, shown.map(|run| run.experiment.group))?;
         }
         if let Some(path) = &files.certificate {
-            let bytes = || certificate_file::to_bytes(&question.experiment, &proof.certificate);
-            notes.push(if is_proof {
-                write(path, &bytes())?
+            if is_proof {
+                let bytes = certificate_file::to_bytes(&question.experiment, &proof.certificate);
+                notes.push(write(path, &bytes)?);
             } else {
-                Note::NoCertificate(path.clone())
-            });
+                notes.push(Note::NoCertificate(path.clone()));
+            }
         }
         if let Some(path) = &files.smtlib {
             notes.push(write(path, proof.smtlib.as_deref().unwrap_or_default().as_bytes())?);
         }
+
         let stopped = (!is_proof && question.experiment.is_time_up()).then_some(Stop::TIME);
         let mut evidence =
-            Evidence { stopped, example, notes, ..question.evidence(names, summary) };
-        evidence.findings.splice(
-            ..0,
-            violations.into_iter().map(|(required, found)| (required, Finding::Violated(found))),
-        );
+            Evidence { stopped, example, notes, ..question.evidence(proved, summary) };
+
+        // The violations come before the other findings, in their order.
+        let violated =
+            violations.into_iter().map(|(required, found)| (required, Finding::Violated(found)));
+        evidence.findings.splice(..0, violated);
         Ok(evidence)
     }
 
@@ -208,10 +249,12 @@ impl Attempt<'_> {
             refuse!("weakest-bound" => "a weakest bound is about all n and f: leave out `n` and \
                 `f`");
         }
+        if theorem.requirements.is_empty() {
+            return Ok(theorem.sizes);
+        }
+
         let prover = self.prover(theorem.sizes);
-        for is_odd in
-            [None, Some(true), Some(false)].into_iter().filter(|_| !theorem.requirements.is_empty())
-        {
+        for is_odd in [None, Some(true), Some(false)] {
             if let Some(sizes) = within_budget(prover.weakest_bound(is_odd))?.flatten() {
                 return Ok(sizes);
             }
@@ -227,7 +270,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Finds a run at a size that misses the weakest bound by one process.
+    /// Finds a counterexample at a size that misses the weakest bound by one process. Such a run
+    /// shows that the bound is tight, and does not just reflect a weakness of the prover.
     fn run_outside(
         &self,
         sizes: Sizes,
@@ -238,6 +282,7 @@ impl Attempt<'_> {
             notes.push(Note::NoWeakerBound);
             return Ok(None);
         }
+
         let is_just_outside = |group: &Group| {
             group.f < group.n
                 && !sizes.contains(group.n, group.f)
@@ -245,62 +290,89 @@ impl Attempt<'_> {
         };
         let groups =
             (1..=48).flat_map(|n| (0..=4).map(move |f| Group { n, f })).filter(is_just_outside);
-        for group in groups.take(OPEN_SIZES_MAX).take_while(|_| !self.finder.is_spent()) {
-            if let Some((Required { name, .. }, found)) =
-                self.violations(prover, group)?.into_iter().next()
-            {
+
+        for group in groups.take(OPEN_SIZES_MAX) {
+            if self.finder.is_spent() {
+                break;
+            }
+            let violations = self.violations(prover, group)?;
+            if let Some((Required { name, .. }, found)) = violations.into_iter().next() {
                 let because = found.run.witness(name).cloned().unwrap_or_default().because;
                 notes.push(Note::Tight { group, name, because });
                 return Ok(Some(found.run));
             }
         }
+
         notes.push(Note::NotShownTight);
         Ok(None)
     }
 
-    /// Looks for a run at each size without a proof, from the smallest on.
+    /// Looks for a counterexample at each size without a proof, from the smallest on. Records in
+    /// `summary` up to which n the proof holds, and in `notes` which sizes stay open.
     fn smallest_violation(
         &self,
         prover: &Prover<'_>,
         summary: &mut AllSizes,
         notes: &mut Vec<Note>,
     ) -> Result<Violations> {
-        let (sizes, mut open, has_budget) =
-            (summary.sizes, Vec::new(), self.question.experiment.deadline().is_some());
+        let sizes = summary.sizes;
+        let has_budget = self.question.experiment.deadline().is_some();
+
+        let mut unproved = Vec::new();
         let flow = prover.visit_unproved(N_MAX, &mut |n, f| {
-            open.push(Group { n, f });
-            match self.violations(prover, Group { n, f }) {
-                Ok(none)
-                    if none.is_empty()
-                        && !self.finder.is_spent()
-                        && (open.len() < OPEN_SIZES_MAX || has_budget) =>
-                {
-                    ControlFlow::Continue(())
-                }
-                found => ControlFlow::Break(found),
+            let group = Group { n, f };
+            unproved.push(group);
+            let found = self.violations(prover, group);
+
+            let is_open = found.as_ref().is_ok_and(Vec::is_empty);
+            let may_try_more = has_budget || unproved.len() < OPEN_SIZES_MAX;
+            if is_open && may_try_more && !self.finder.is_spent() {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(found)
             }
         });
-        let (found, is_finished) = match within_budget(flow)? {
+        let (violations, has_visited_all) = match within_budget(flow)? {
             Some(ControlFlow::Break(found)) => (found?, false),
-            finished => (Vec::new(), finished.is_some()),
+            Some(ControlFlow::Continue(())) => (Vec::new(), true),
+            None => (Vec::new(), false),
         };
-        let n_proved = open.first().map(|first| first.n - 1).or(is_finished.then_some(N_MAX));
-        // If n is given, no smaller one was looked at.
-        let has_sizes = |most: &u16| {
-            sizes.n.is_none() && (1..=*most).any(|n| sizes.contains(n, sizes.f.map_or(0, |f| f[0])))
+
+        // The sizes come in the order of n, so every n below the first unproved size is proved.
+        let last_proved_n = match unproved.first() {
+            Some(first) => Some(first.n - 1),
+            None if has_visited_all => Some(N_MAX),
+            None => None,
         };
-        summary.proved =
-            n_proved.filter(has_sizes).map(|most| Sizes { n: Some([1, most]), ..sizes });
-        open.truncate(open.len() - usize::from(!found.is_empty()));
+        // If n is given, no smaller n was looked at. A range without any size is not reported.
+        let fewest_faults = sizes.f.map_or(0, |[fewest, _]| fewest);
+        summary.proved = None;
+        if let Some(last) = last_proved_n
+            && sizes.n.is_none()
+            && (1..=last).any(|n| sizes.contains(n, fewest_faults))
+        {
+            summary.proved = Some(Sizes { n: Some([1, last]), ..sizes });
+        }
+
+        // A violation is at the last size that was visited. It is known to be the smallest only if
+        // no size before it is open.
+        let mut open = unproved;
+        if !violations.is_empty() {
+            open.pop();
+        }
         if !open.is_empty() {
             notes.push(Note::OpenSizes(open));
-        } else if !found.is_empty() && (sizes.n.is_none() || sizes.f.is_none()) {
+        } else if !violations.is_empty() && (sizes.n.is_none() || sizes.f.is_none()) {
             notes.push(Note::SmallestSize(summary.proved));
         }
-        notes.extend(found.is_empty().then_some(Note::Incomplete));
-        Ok(found)
+        if violations.is_empty() {
+            notes.push(Note::Incomplete);
+        }
+        Ok(violations)
     }
 
+    /// Returns the status of each small (n, f), for a plot. `shown` is the size of the
+    /// counterexample that the verdict shows.
     fn grid(
         &self,
         proof: &Proof,
@@ -310,28 +382,42 @@ impl Attempt<'_> {
         let sizes = proof.certificate.theorem.sizes;
         let n_max = shown.map_or(0, |group| group.n.saturating_add(2)).clamp(16, 40);
         let f_max = (n_max / sizes.bound.per_f.max(2) + 1).min(10);
-        let status = |group @ Group { n, f }| {
-            let unproved = match proof.unproved.is_empty() && sizes.contains(n, f) {
-                true => Some(Vec::new()),
-                false => within_budget(prover.unproved(Sizes::exactly(n, f)))?,
-            };
-            Ok((
-                (n, f),
-                match unproved.filter(|_| !self.question.theorem.requirements.is_empty()) {
-                    _ if shown == Some(group) => SizeStatus::Violated,
-                    Some(names) if names.is_empty() => SizeStatus::Proved,
-                    Some(names)
-                        if !self.finder.by_counting(group, &names, PLOT_STEPS)?.is_empty() =>
-                    {
-                        SizeStatus::Violated
-                    }
-                    _ => SizeStatus::Open,
-                },
-            ))
-        };
-        (1..=n_max)
-            .flat_map(|n| (0..n.min(f_max + 1)).map(move |f| Group { n, f }))
-            .map(status)
-            .collect()
+
+        let mut grid = BTreeMap::new();
+        for n in 1..=n_max {
+            for f in 0..n.min(f_max + 1) {
+                let group = Group { n, f };
+                let unproved = if proof.unproved.is_empty() && sizes.contains(n, f) {
+                    Some(Vec::new())
+                } else {
+                    within_budget(prover.unproved(Sizes::exactly(n, f)))?
+                };
+
+                let status = if shown == Some(group) {
+                    SizeStatus::Violated
+                } else {
+                    self.status(group, unproved)?
+                };
+                grid.insert((n, f), status);
+            }
+        }
+        Ok(grid)
+    }
+
+    /// Returns the status of a size at which the requirements in `unproved` have no proof. They are
+    /// `None` if the prover has run out of budget.
+    fn status(&self, group: Group, unproved: Option<Vec<String>>) -> Result<SizeStatus> {
+        let Some(unproved) = unproved else { return Ok(SizeStatus::Open) };
+
+        // A theorem without requirements says nothing, although nothing in it is unproved.
+        if self.question.theorem.requirements.is_empty() {
+            return Ok(SizeStatus::Open);
+        }
+        if unproved.is_empty() {
+            return Ok(SizeStatus::Proved);
+        }
+
+        let violations = self.finder.by_counting(group, &unproved, PLOT_STEPS)?;
+        Ok(if violations.is_empty() { SizeStatus::Open } else { SizeStatus::Violated })
     }
 }

@@ -1,4 +1,10 @@
 //! Turns a question about all sizes into an automaton and a theorem about it.
+//!
+//! A *size* is a number n of processes with a number f of faults. The *automaton* describes a
+//! process that only counts messages, and is read off the protocol's handlers. For some protocols
+//! it has only the sizes of their quorums. The *theorem* says which requirements the automaton
+//! meets, at which sizes and with which faults. A requirement is *covered* if the method can state
+//! it for this automaton, and only covered requirements are in the theorem.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -69,24 +75,28 @@ pub(crate) fn extract(
              keep numbers in their state, and do not only count messages; {remedy:text}"
         );
     };
-    let (setup, has_traitors) = (experiment.setup(), faults == FaultKind::Byzantine);
-    let (mutation, values) = (experiment.mutation(), &experiment.names.values[..]);
-    let read = || {
-        (code.automaton)(&Extraction {
-            setup: &setup,
-            mutation,
-            values,
-            has_traitors,
-            has_restarts,
-        })
+
+    let setup = experiment.setup();
+    let extraction = Extraction {
+        setup: &setup,
+        mutation: experiment.mutation(),
+        values: &experiment.names.values[..],
+        has_traitors: faults == FaultKind::Byzantine,
+        has_restarts,
     };
-    let automaton = catch_panics::contain(read).map_err(|panic| format!("on some path it {panic}"));
+
+    // The extraction calls the protocol's handlers, which may panic.
+    let automaton = match catch_panics::contain(|| (code.automaton)(&extraction)) {
+        Ok(automaton) => automaton,
+        Err(panic) => Err(format!("on some path it {panic}")),
+    };
     automaton
-        .and_then(|result| result)
         .map_err(|why| Error::question(format!("{name} cannot be proved for all sizes: {why}")))
 }
 
 impl AllSizesQuestion {
+    /// Extracts the automaton and states the theorem. An option that the proof would ignore is
+    /// refused, so that the theorem answers the question that was asked.
     pub(super) fn new(experiment: &Experiment) -> Result<Self> {
         if let Some(key) = experiment.question.key_other_than(HONOURED) {
             refuse!(key => "a proof for all sizes covers every input and every fault of the \
@@ -107,35 +117,12 @@ impl AllSizesQuestion {
         }
         let has_restarts = experiment.model().is_some_and(|model| model.restarts);
         let has_losses = experiment.model().is_some_and(|model| model.links == Links::Lossy);
-        let (mut plain, named) = (experiment.clone(), &experiment.question.subject.require);
-        plain
-            .question
-            .subject
-            .require
-            .retain(|name| QUORUM_REQUIREMENTS.iter().all(|(known, _)| known != name));
-        let is_only_quorums = plain.question.subject.require.is_empty() && !named.is_empty();
-        let own = plain
-            .requirements()?
-            .required
-            .into_iter()
-            .filter(|required| !is_no_panic(required.name) && !is_only_quorums);
+
+        let of_protocol = protocol_requirements(experiment)?;
         let automaton = extract(experiment, faults, has_restarts)?;
-        let is_asked = |name: &str| match named.is_empty() {
-            true => matches!(automaton.body, Body::Quorums(_)),
-            false => named.iter().any(|other| other == name),
-        };
-        let quorums = QUORUM_REQUIREMENTS.into_iter().filter(|(name, _)| is_asked(name));
-        let class = RequirementClass::Safety;
-        let quorums = quorums.map(|(name, text)| Required {
-            name,
-            text,
-            class,
-            promised: true,
-            is_own: false,
-            is_claimed: true,
-            asks_if_reachable: false,
-        });
-        let required: Vec<Required> = quorums.chain(own).collect();
+        let mut required = quorum_requirements(experiment, &automaton);
+        required.extend(of_protocol);
+
         let mut theorem = Theorem {
             requirements: Vec::new(),
             sizes: sizes(experiment)?,
@@ -149,6 +136,7 @@ impl AllSizesQuestion {
         Ok(Self { experiment: experiment.clone(), automaton, theorem, required })
     }
 
+    /// Returns true if only the protocol's quorums are known, and not its steps.
     pub(super) fn is_of_quorums(&self) -> bool {
         matches!(self.automaton.body, Body::Quorums(_))
     }
@@ -175,61 +163,131 @@ impl AllSizesQuestion {
         }
     }
 
-    /// Returns the evidence that these requirements are `proved`. One that the method does not
-    /// cover is left out, unless it is named, or only the quorums of the protocol are known.
+    /// Returns the evidence that the requirements in `proved` hold, and that the others are open.
+    /// An uncovered requirement is left out, unless it is named or only the quorums of the protocol
+    /// are known. The summary lists it in any case.
     pub(super) fn evidence(&self, proved: &[String], summary: AllSizes) -> Evidence {
         let needs_all =
             !self.experiment.question.subject.require.is_empty() || self.is_of_quorums();
-        let finding = |required: &Required| match summary.uncovered.contains(&required.name) {
-            true => needs_all.then_some(Finding::Open(OpenReason::BeyondMethod)),
-            false if proved.iter().any(|name| name == required.name) => {
-                Some(Finding::Holds(Arc::new(self.experiment.scope.clone())))
-            }
-            false => Some(Finding::Open(OpenReason::Unproved)),
-        };
+
+        let mut findings = Vec::new();
+        for required in &self.required {
+            let finding = if summary.uncovered.contains(&required.name) {
+                if !needs_all {
+                    continue;
+                }
+                Finding::Open(OpenReason::BeyondMethod)
+            } else if proved.iter().any(|name| name == required.name) {
+                Finding::Holds(Arc::new(self.experiment.scope.clone()))
+            } else {
+                Finding::Open(OpenReason::Unproved)
+            };
+            findings.push((*required, finding));
+        }
+
         Evidence {
             explored: Explored::Sizes(summary.sizes),
-            findings: self
-                .required
-                .iter()
-                .filter_map(|required| Some((*required, finding(required)?)))
-                .collect(),
+            findings,
             statistics: Statistics { all_sizes: Some(summary), ..Statistics::default() },
             ..Evidence::new(&self.experiment)
         }
     }
 }
 
-/// Returns the sizes within the protocol's bound, with n or f fixed if the question gives it.
+/// Returns the protocol's requirements that the question asks for. `no-panic` is not among them,
+/// because a panic on any path already fails the extraction.
+fn protocol_requirements(experiment: &Experiment) -> Result<Vec<Required>> {
+    // The protocol does not know the requirements on quorums, and would refuse their names.
+    let mut without_quorums = experiment.clone();
+    let named = &mut without_quorums.question.subject.require;
+    named.retain(|name| QUORUM_REQUIREMENTS.iter().all(|(known, _)| known != name));
+    let names_only_quorums = named.is_empty() && !experiment.question.subject.require.is_empty();
+
+    let selection = without_quorums.requirements()?;
+    if names_only_quorums {
+        return Ok(Vec::new());
+    }
+    Ok(selection.required.into_iter().filter(|required| !is_no_panic(required.name)).collect())
+}
+
+/// Returns the requirements on quorums that the question names. If it names no requirement at all,
+/// they apply to an automaton that has only quorums.
+fn quorum_requirements(experiment: &Experiment, automaton: &Automaton) -> Vec<Required> {
+    let named = &experiment.question.subject.require;
+
+    let mut required = Vec::new();
+    for (name, text) in QUORUM_REQUIREMENTS {
+        let is_asked = if named.is_empty() {
+            matches!(automaton.body, Body::Quorums(_))
+        } else {
+            named.iter().any(|given| given == name)
+        };
+        if is_asked {
+            required.push(Required {
+                name,
+                text,
+                class: RequirementClass::Safety,
+                promised: true,
+                is_own: false,
+                is_claimed: true,
+                asks_if_reachable: false,
+            });
+        }
+    }
+    required
+}
+
+/// Returns the sizes within the protocol's bound, with n or f fixed if the question gives it. If it
+/// gives both, that one size is meant, even outside the bound.
 fn sizes(experiment: &Experiment) -> Result<Sizes> {
-    let (Size { n, f }, Group { n: given_n, f: given_f }) =
-        (&experiment.question.group, experiment.group);
+    let Size { n, f } = &experiment.question.group;
+    let Group { n: given_n, f: given_f } = experiment.group;
     if n.is_some() && f.is_some() {
         return Ok(Sizes::exactly(given_n, given_f));
     }
+
     let bound = experiment.descriptor.bound;
     let Some(mut sizes) = linear_sizes(bound) else {
         refuse!("the bound {bound:?} is not of the form an >= bf + c: give both `n` and `f`");
     };
-    sizes.n = n.map(|_| [given_n; 2]);
-    sizes.f = f.map(|_| [given_f; 2]).or(sizes.f);
-    if sizes.n.is_some() && !sizes.contains(given_n, 0) {
-        refuse!("no f fits n = {given_n} and {bound:?}: give `f` too");
+
+    if f.is_some() {
+        sizes.f = Some([given_f, given_f]);
+    }
+    if n.is_some() {
+        sizes.n = Some([given_n, given_n]);
+        if !sizes.contains(given_n, 0) {
+            refuse!("no f fits n = {given_n} and {bound:?}: give `f` too");
+        }
     }
     Ok(sizes)
 }
 
-/// Finds the linear form of a bound, which is known only as a predicate.
+/// Finds the linear form an >= bf + c of a bound, which is known only as a predicate.
+///
+/// The result is the first form that agrees with the predicate for all f <= 24 and n <= 400. If the
+/// two differed beyond that, the verdict would still be true, because it names the form.
 fn linear_sizes(bound: Bound) -> Option<Sizes> {
     let groups = || (0..=24).flat_map(|f| (f + 1..=400).map(move |n| Group { n, f }));
-    let fits = |sizes: &Sizes| {
+    let fits = |sizes: Sizes| {
         groups().all(|group| sizes.contains(group.n, group.f) == (bound.admits)(group))
     };
-    let constants = || [1].into_iter().chain(-8..=16);
-    let factors = (1..=4).flat_map(|per_n| (per_n..=12 * per_n).map(move |per_f| (per_n, per_f)));
-    let bounds = factors.flat_map(|(per_n, per_f)| {
-        constants().map(move |constant| Resilience { per_n, per_f, constant })
-    });
+
     let without_faults = Sizes { f: Some([0, 0]), ..Sizes::within(Resilience::ANY) };
-    [without_faults].into_iter().chain(bounds.map(Sizes::within)).find(fits)
+    if fits(without_faults) {
+        return Some(without_faults);
+    }
+
+    for per_n in 1..=4 {
+        for per_f in per_n..=12 * per_n {
+            // Several constants may fit, and 1 gives the usual form, as in n > 3f.
+            for constant in [1].into_iter().chain(-8..=16) {
+                let sizes = Sizes::within(Resilience { per_n, per_f, constant });
+                if fits(sizes) {
+                    return Some(sizes);
+                }
+            }
+        }
+    }
+    None
 }
