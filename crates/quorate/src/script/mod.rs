@@ -1,5 +1,9 @@
 //! Scripts: the events of a run that are given, and not drawn from its seed.
 //!
+//! A run is either in synchronous rounds, where an event has a round, or on a network, where it has
+//! a time. A *traitor* is a Byzantine process, and a *lie* is what it sends in place of an honest
+//! message. *GST* is the global stabilisation time, after which the network is timely.
+//!
 //! Processes are numbers, as in a trace. Times are ticks, which are microseconds.
 // The comment of a variant explains its fields.
 #![allow(missing_docs)]
@@ -240,9 +244,10 @@ impl Script {
 
     /// Adds an event. An event that is about the whole run replaces an earlier one of its kind.
     pub fn push(&mut self, event: Event) {
-        if event.processes().is_empty()
-            && !matches!(event, Event::Coin { .. } | Event::Partition { .. })
-        {
+        // A run has many tosses of the coin, and a partition with empty sides names no process.
+        let is_about_whole_run = event.processes().is_empty()
+            && !matches!(event, Event::Coin { .. } | Event::Partition { .. });
+        if is_about_whole_run {
             self.events.retain(|earlier| discriminant(earlier) != discriminant(&event));
         }
         self.events.push(event);
@@ -251,7 +256,9 @@ impl Script {
 
 impl Extend<Event> for Script {
     fn extend<I: IntoIterator<Item = Event>>(&mut self, events: I) {
-        events.into_iter().for_each(|event| self.push(event));
+        for event in events {
+            self.push(event);
+        }
     }
 }
 
@@ -333,71 +340,114 @@ impl Event {
             && !matches!(self.moment(), Some(Moment::Round(_)))
     }
 
-    /// Says what is wrong with an event that can happen in no run.
+    /// Says what is wrong with an event that can happen in no run. The text continues a sentence
+    /// whose subject is the event.
     pub(crate) fn flaw(&self) -> Option<&'static str> {
-        let (named, is_in_round) = (self.processes(), !self.needs_network());
-        let has_double = named.iter().collect::<BTreeSet<_>>().len() < named.len();
-        let is_added = matches!(self.message(), Some(Message { which: Which::Added(_), .. }));
-        Some(match self {
-            _ if self.moment() == Some(Moment::Round(0)) => "names no round: rounds are 1, 2, ...",
-            // An event that was built in code must keep to the ranges of one that was read.
-            _ if read_event(self.kind(), &self.to_string(), &mut read_id).as_ref() != Ok(self) => {
-                "has a field that is out of range"
-            }
-            Self::Crash { within, lost_records, .. }
-                if is_in_round
-                    && (*lost_records > 0
-                        || within
-                            .as_ref()
-                            .is_some_and(|step| step.skip > 0 || step.stored.is_some())) =>
-            {
-                "needs a time, and not a round"
-            }
-            Self::Flip {
-                target: Target::Record(_) | Target::Message { skip: 1.., .. }, ..
-            }
-            | Self::OmitReceive { delay: Some(_), .. }
-            | Self::Lie { content: Lie::Random(_) | Lie::Flip(_) | Lie::Equivocate, .. }
-                if is_in_round =>
-            {
-                "needs a time, and not a round"
-            }
+        if self.moment() == Some(Moment::Round(0)) {
+            return Some("names no round: rounds are 1, 2, ...");
+        }
+
+        // An event that was built in code must keep to the ranges of an event that was read.
+        let read_back = read_event(self.kind(), &self.to_string(), &mut read_id);
+        if read_back.as_ref() != Ok(self) {
+            return Some("has a field that is out of range");
+        }
+
+        if !self.needs_network() && self.has_timed_details() {
+            return Some("needs a time, and not a round");
+        }
+
+        match self {
             Self::Pause { from, until, .. }
             | Self::Partition { from: Some(from), until: Some(until), .. }
                 if from >= until =>
             {
-                "ends before it begins"
+                Some("ends before it begins")
             }
-            Self::Partition { sides, .. } if sides.len() < 2 => {
-                "has one side only: write 'p0,p1|p2,p3@100ms..2s'"
+            Self::Partition { sides, one_way, from, until } => {
+                self.partition_flaw(sides, *one_way, from.is_some() && until.is_some())
             }
-            // A random run may cut or heal no link.
-            Self::Partition { sides, one_way, from, until }
-                if sides.iter().any(Vec::is_empty) && (!one_way || from.and(*until).is_some()) =>
-            {
-                "has an empty side"
-            }
-            Self::Partition { sides, one_way: true, .. } if sides.len() > 2 => {
-                "has more than two sides: write 'p0>p1,p2@100ms..2s'"
-            }
-            Self::Partition { one_way: false, .. } if has_double => "has a process on two sides",
             Self::Delay { min, max } if *max == 0 || min > max => {
-                "is not a delay: it must be more than 0, with the larger time last"
+                Some("is not a delay: it must be more than 0, with the larger time last")
             }
-            Self::DelayBound(0) => "is not a bound: it must be more than 0",
-            Self::Crash { .. } | Self::Partition { .. } => return None,
-            Self::Lie { content: Lie::Label(_), .. } if is_added => {
-                "adds a message, which must be given by its index among the lies, as in =#0"
+            Self::DelayBound(0) => Some("is not a bound: it must be more than 0"),
+            Self::Crash { .. } => None,
+            _ => self.message_flaw(),
+        }
+    }
+
+    /// Returns true if the event has a detail that synchronous rounds cannot express.
+    fn has_timed_details(&self) -> bool {
+        match self {
+            Self::Crash { within, lost_records, .. } => {
+                let counts_steps_or_records = |step: &Step| step.skip > 0 || step.stored.is_some();
+                *lost_records > 0 || within.as_ref().is_some_and(counts_steps_or_records)
             }
-            Self::Lie { .. } if is_added => return None,
-            _ if is_added || is_in_round && matches!(self, Self::Deliver { .. }) => {
-                "names no message: write 'p0>p1#2' for the third from p0 to p1"
+            Self::Flip { target, .. } => {
+                matches!(target, Target::Record(_) | Target::Message { skip: 1.., .. })
             }
-            // In a long chain of messages to itself, the later ones pass through the network.
-            _ if has_double && is_in_round => {
-                "is about a message of a process to itself, which cannot fail"
+            Self::OmitReceive { delay, .. } => delay.is_some(),
+            Self::Lie { content, .. } => {
+                matches!(content, Lie::Random(_) | Lie::Flip(_) | Lie::Equivocate)
             }
-            _ => return None,
-        })
+            _ => false,
+        }
+    }
+
+    /// Says what is wrong with the sides of this event, which is a partition.
+    fn partition_flaw(
+        &self,
+        sides: &[Vec<u16>],
+        one_way: bool,
+        has_both_times: bool,
+    ) -> Option<&'static str> {
+        if sides.len() < 2 {
+            return Some("has one side only: write 'p0,p1|p2,p3@100ms..2s'");
+        }
+
+        // A random run may cut or heal no link, and its script has such an event in one direction.
+        let may_be_empty = one_way && !has_both_times;
+        if !may_be_empty && sides.iter().any(Vec::is_empty) {
+            return Some("has an empty side");
+        }
+
+        if one_way && sides.len() > 2 {
+            return Some("has more than two sides: write 'p0>p1,p2@100ms..2s'");
+        }
+        if !one_way && self.names_process_twice() {
+            return Some("has a process on two sides");
+        }
+        None
+    }
+
+    /// Says what is wrong with the way in which the event names a message, if it names one.
+    fn message_flaw(&self) -> Option<&'static str> {
+        let is_in_round = !self.needs_network();
+        let is_added = matches!(self.message(), Some(Message { which: Which::Added(_), .. }));
+
+        // Only a lie can add a message.
+        if is_added && let Self::Lie { content, .. } = self {
+            return match content {
+                Lie::Label(_) => Some(
+                    "adds a message, which must be given by its index among the lies, as in =#0",
+                ),
+                _ => None,
+            };
+        }
+        if is_added || (is_in_round && matches!(self, Self::Deliver { .. })) {
+            return Some("names no message: write 'p0>p1#2' for the third from p0 to p1");
+        }
+
+        // On a network such a message can fail: in a long chain of messages of a process to itself,
+        // the later ones pass through the network.
+        if is_in_round && self.names_process_twice() {
+            return Some("is about a message of a process to itself, which cannot fail");
+        }
+        None
+    }
+
+    fn names_process_twice(&self) -> bool {
+        let named = self.processes();
+        named.iter().collect::<BTreeSet<_>>().len() < named.len()
     }
 }

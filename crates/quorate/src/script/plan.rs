@@ -1,4 +1,11 @@
 //! Converts between the events of a script and the plans of the simulator.
+//!
+//! A *script* is the list of events that a user reads and writes. A *plan* is the simulator's input
+//! for a run on a network: its faults, the outcomes of its messages, its timers and its random
+//! choices. A run in synchronous rounds has no plan, so its script is made from its trace. In both
+//! cases the script must give the same run again, because that is how a counterexample is saved.
+//!
+//! Times are in ticks, and [`NEVER`] is the latest time that a script can name.
 
 use std::collections::BTreeSet;
 
@@ -61,13 +68,16 @@ impl Event {
     pub(crate) fn faults(&self, round_ticks: u64) -> Vec<(u64, FaultEvent)> {
         let Some(moment) = self.moment() else { return Vec::new() };
         let process = Process(self.processes().first().copied().unwrap_or(0));
-        let (at, step) = match moment {
+
+        // A crash in a round happens within the step of that round, and by default sends nothing.
+        let (at, default_step) = match moment {
             Moment::Round(round) => (u64::from(round - 1) * round_ticks, Some(Step::default())),
             Moment::Time(at) => (at, None),
         };
+
         let fault = match *self {
             Self::Crash { ref within, lost_records, .. } => {
-                let within = within.clone().or(step).map(|step| MidStepCrash {
+                let within = within.clone().or(default_step).map(|step| MidStepCrash {
                     steps_before: step.skip,
                     stored: step.stored.unwrap_or(u32::MAX),
                     reached: set_of(&step.reached),
@@ -86,22 +96,12 @@ impl Event {
                 }
             },
             Self::Lie { message, ref content } => {
+                // Only a lie that adds a message has a time, and `flaw` refuses a label for it.
                 let lie = content.choice().unwrap_or(LieChoice::Silence);
                 FaultEvent::SpontaneousLie { from: process, to: Process(message.to), lie }
             }
-            Self::Partition { ref sides, one_way, from: start, until } => {
-                let mut faults = Vec::new();
-                for (index, from) in
-                    sides.iter().enumerate().take(if one_way { 1 } else { sides.len() })
-                {
-                    for to in sides[..index].iter().chain(&sides[index + 1..]) {
-                        let (from, to) = (set_of(from), set_of(to));
-                        let cut = FaultEvent::Cut { from: from.clone(), to: to.clone() };
-                        faults.extend(start.map(|at| (at, cut)));
-                        faults.extend(until.map(|at| (at, FaultEvent::Heal { from, to })));
-                    }
-                }
-                return faults;
+            Self::Partition { ref sides, one_way, from, until } => {
+                return partition_faults(sides, one_way, from, until);
             }
             _ => return Vec::new(),
         };
@@ -126,16 +126,18 @@ impl Event {
             FaultEvent::Pause { ticks, .. } => Self::Pause { process, from: at, until: at + ticks },
             FaultEvent::ClockJump { ticks, .. } => Self::ClockStep { process, at, ticks },
             FaultEvent::Drift { ppm, .. } => Self::ClockDrift { process, at, ppm },
-            FaultEvent::Cut { ref from, ref to } | FaultEvent::Heal { ref from, ref to } => {
-                let (sides, is_cut) =
-                    (vec![ids(from), ids(to)], matches!(fault, FaultEvent::Cut { .. }));
-                Self::Partition {
-                    sides,
-                    one_way: true,
-                    from: is_cut.then_some(at),
-                    until: (!is_cut).then_some(at),
-                }
-            }
+            FaultEvent::Cut { ref from, ref to } => Self::Partition {
+                sides: vec![ids(from), ids(to)],
+                one_way: true,
+                from: Some(at),
+                until: None,
+            },
+            FaultEvent::Heal { ref from, ref to } => Self::Partition {
+                sides: vec![ids(from), ids(to)],
+                one_way: true,
+                from: None,
+                until: Some(at),
+            },
             FaultEvent::FlipState { bit, .. } => flip(Target::State, bit),
             FaultEvent::FlipRecord { record, bit, .. } => flip(Target::Record(record), bit),
             FaultEvent::FlipMessage { to, skip, bit, .. } => {
@@ -176,58 +178,77 @@ impl Script {
             default_choices,
             cycle_start,
         } = plan;
-        let mut all = Self::default();
-        all.extend(
-            traitors
-                .iter()
-                .map(|&(who, how)| Event::Traitor { process: who.0, strategy: how.into() }),
-        );
-        all.extend(twins.iter().map(|twin| Event::Twin {
-            process: twin.of.0,
-            input: twin.input.map(|value| names.of(value)),
-        }));
-        let faulty = faulty.iter().chain(omitting.iter().map(|omitter| &omitter.process));
-        all.extend(faulty.map(|who| Event::Faulty { process: who.0 }));
-        all.extend(requests.is_empty().then_some(Event::NoInput));
-        all.extend(requests.iter().map(|request| Event::Input {
-            process: request.process.0,
-            at: request.at.min(NEVER),
-            number: request.number,
-        }));
-        all.extend(faults(fault_events));
-        all.extend(
-            lies.iter()
-                .map(|(id, lie)| Event::Lie { message: (*id).into(), content: Lie::of(lie) }),
-        );
-        all.extend(
-            message_outcomes.iter().map(|(id, outcome)| delivery(*id, *outcome, extra_duplicates)),
-        );
-        all.extend(timers.iter().map(|(&(who, number), ticks)| Event::Timeout {
-            process: who.0,
-            number,
-            ticks: NEVER.min(*ticks),
-        }));
-        all.extend(default_choices.then_some(Event::FirstChoices(true)));
-        let choices = choices.iter().filter(|(_, result)| **result > 0 || !default_choices);
-        all.extend(choices.map(|(&(who, first), result)| Event::Choices {
-            process: who.0,
-            first,
-            results: vec![*result],
-        }));
-        all.extend(coins.iter().map(|(&toss, &heads)| Event::Coin { toss, heads }));
-        all.extend(links(model, link_model));
-        all.push(Event::Gst(NEVER.min(*gst)));
-        all.extend(cycle_start.map(Event::Cycle));
-        all.push(Event::Until(NEVER.min(*end_time)));
-        all
+        let mut script = Self::default();
+
+        // The faulty processes.
+        for &(who, strategy) in traitors {
+            script.push(Event::Traitor { process: who.0, strategy: strategy.into() });
+        }
+        for twin in twins {
+            let input = twin.input.map(|value| names.of(value));
+            script.push(Event::Twin { process: twin.of.0, input });
+        }
+        for who in faulty.iter().chain(omitting.iter().map(|omitter| &omitter.process)) {
+            script.push(Event::Faulty { process: who.0 });
+        }
+
+        // The requests. A script that says nothing about them would get the default requests.
+        if requests.is_empty() {
+            script.push(Event::NoInput);
+        }
+        for request in requests {
+            script.push(Event::Input {
+                process: request.process.0,
+                at: request.at.min(NEVER),
+                number: request.number,
+            });
+        }
+
+        // The faults, messages and timers.
+        script.extend(faults(fault_events));
+        for (id, lie) in lies {
+            script.push(Event::Lie { message: (*id).into(), content: Lie::of(lie) });
+        }
+        for (id, outcome) in message_outcomes {
+            script.push(delivery(*id, *outcome, extra_duplicates));
+        }
+        for (&(who, number), ticks) in timers {
+            script.push(Event::Timeout { process: who.0, number, ticks: NEVER.min(*ticks) });
+        }
+
+        // The random choices. If the first option is the default, it need not be listed.
+        if *default_choices {
+            script.push(Event::FirstChoices(true));
+        }
+        for (&(who, first), &result) in choices {
+            if result > 0 || !default_choices {
+                script.push(Event::Choices { process: who.0, first, results: vec![result] });
+            }
+        }
+        for (&toss, &heads) in coins {
+            script.push(Event::Coin { toss, heads });
+        }
+
+        // The events that are about the whole run.
+        script.extend(links(model, link_model));
+        script.push(Event::Gst(NEVER.min(*gst)));
+        if let Some(start) = *cycle_start {
+            script.push(Event::Cycle(start));
+        }
+        script.push(Event::Until(NEVER.min(*end_time)));
+        script
     }
 
     /// Returns the script of a run in rounds. A lie is given by its index where it has one and
     /// `is_exact` is set, since several may have one label.
     pub(crate) fn of_rounds(trace: &Trace, is_exact: bool) -> Self {
-        let mut all = Self::default();
+        let fault_kinds = trace.header.model.faults;
+        let has_crash_faults = fault_kinds.is_some_and(|kinds| kinds.process == Faults::Crash);
+        let mut script = Self::default();
+
         for event in &trace.events {
-            let (process, round) = (event.process, event.round);
+            let process = event.process;
+            let round = event.round;
             let link = |from, to| Message { from, to, which: Which::Round(round) };
             let flip = |target, bit| Event::Flip {
                 process,
@@ -235,53 +256,51 @@ impl Script {
                 target,
                 bit: Some(bit),
             };
+
             match &event.kind {
-                EventKind::Crash { reached, .. }
-                    if trace
-                        .header
-                        .model
-                        .faults
-                        .is_some_and(|faults| faults.process == Faults::Crash) =>
-                {
+                EventKind::Crash { reached, .. } if has_crash_faults => {
                     let reached = reached.iter().copied().filter(|receiver| *receiver != process);
-                    all.push(Event::crash_in_round(process, round, reached.collect()));
+                    script.push(Event::crash_in_round(process, round, reached.collect()));
                 }
                 EventKind::Send { to, message, honest, lie_index, flipped, .. } => {
-                    let index = lie_index.clone().filter(|_| is_exact);
-                    let content = index.map_or_else(|| Lie::Label(message.clone()), Lie::Index);
-                    all.extend(
-                        honest
-                            .as_ref()
-                            .map(|_| Event::Lie { message: link(process, *to), content }),
-                    );
-                    let bits = flipped.iter().flat_map(|flip| flip.also.iter().chain([&flip.bit]));
-                    all.extend(bits.map(|bit| flip(Target::Message { to: *to, skip: 0 }, *bit)));
+                    // The trace has the honest message only if the sender has replaced it.
+                    if honest.is_some() {
+                        let content = match lie_index {
+                            Some(index) if is_exact => Lie::Index(index.clone()),
+                            _ => Lie::Label(message.clone()),
+                        };
+                        script.push(Event::Lie { message: link(process, *to), content });
+                    }
+                    if let Some(flipped) = flipped {
+                        for bit in flipped.also.iter().chain([&flipped.bit]) {
+                            script.push(flip(Target::Message { to: *to, skip: 0 }, *bit));
+                        }
+                    }
                 }
                 EventKind::Unsent { to, cause: UnsentCause::Silence, .. } => {
-                    all.push(Event::Lie { message: link(process, *to), content: Lie::Silence })
+                    script.push(Event::Lie { message: link(process, *to), content: Lie::Silence });
                 }
                 EventKind::Unsent { to, cause: UnsentCause::Omission, .. } => {
-                    all.push(Event::Omit { message: link(process, *to) })
+                    script.push(Event::Omit { message: link(process, *to) });
                 }
                 EventKind::Missed { from, .. } => {
-                    all.push(Event::OmitReceive { message: link(*from, process), delay: None })
+                    script.push(Event::OmitReceive { message: link(*from, process), delay: None });
                 }
-                EventKind::Flip { bit, .. } => all.push(flip(Target::State, *bit)),
+                EventKind::Flip { bit, .. } => script.push(flip(Target::State, *bit)),
                 _ => {}
             }
         }
-        // A faulty process may follow the protocol in this run.
-        let blamed = all.faulty(trace.header.model.faults.is_some_and(|faults| faults.losses));
-        let faulty = trace
-            .header
-            .faulty
-            .iter()
-            .filter(|faulty| matches!(faulty.kind, Fault::Traitor | Fault::Omission));
-        let others = faulty
-            .map(|faulty| faulty.process)
-            .filter(|process| !blamed.contains(Process(*process)));
-        all.extend(others.map(|process| Event::Faulty { process }));
-        all
+
+        // A faulty process may follow the protocol in this run. It must still be named, because the
+        // requirements treat it differently from a correct process.
+        let blamed = script.faulty(fault_kinds.is_some_and(|kinds| kinds.losses));
+        for faulty in &trace.header.faulty {
+            let is_faulty_from_start = matches!(faulty.kind, Fault::Traitor | Fault::Omission);
+            if is_faulty_from_start && !blamed.contains(Process(faulty.process)) {
+                script.push(Event::Faulty { process: faulty.process });
+            }
+        }
+        script
     }
 
     /// Returns the processes that are faulty from the start of a run in rounds. One that crashes is
@@ -297,15 +316,50 @@ impl Script {
     }
 }
 
+/// Returns the faults that cut the links between the sides of a partition, and that heal them. The
+/// simulator cuts one direction at a time.
+fn partition_faults(
+    sides: &[Vec<u16>],
+    one_way: bool,
+    cut_at: Option<u64>,
+    heal_at: Option<u64>,
+) -> Vec<(u64, FaultEvent)> {
+    let sending_sides = if one_way { 1 } else { sides.len() };
+
+    let mut faults = Vec::new();
+    for (index, senders) in sides.iter().enumerate().take(sending_sides) {
+        for receivers in sides[..index].iter().chain(&sides[index + 1..]) {
+            if let Some(at) = cut_at {
+                faults.push((at, FaultEvent::Cut { from: set_of(senders), to: set_of(receivers) }));
+            }
+            if let Some(at) = heal_at {
+                faults
+                    .push((at, FaultEvent::Heal { from: set_of(senders), to: set_of(receivers) }));
+            }
+        }
+    }
+    faults
+}
+
 /// Returns the events of these faults, without those that cannot have an effect.
 fn faults(faults: &[(u64, FaultEvent)]) -> Vec<Event> {
-    let (mut events, mut hit) = (Vec::new(), BTreeSet::new());
+    let mut events = Vec::new();
+    // The processes that have crashed, or that a flipped bit may have stopped.
+    let mut may_be_down = BTreeSet::new();
+
     for (at, fault) in faults {
+        // An event such as a pause of no length would be refused when the script is read.
         let event = Event::of_fault(*at, fault);
+        if event.flaw().is_some() {
+            continue;
+        }
+
         match event {
-            _ if event.flaw().is_some() => continue,
-            Event::Crash { process, .. } | Event::Flip { process, .. } => _ = hit.insert(process),
-            Event::Restart { process, .. } if !hit.contains(&process) => continue,
+            Event::Crash { process, .. } | Event::Flip { process, .. } => {
+                may_be_down.insert(process);
+            }
+            // Only a process that is down can restart.
+            Event::Restart { process, .. } if !may_be_down.contains(&process) => continue,
             _ => {}
         }
         events.push(event);
@@ -324,35 +378,50 @@ fn links(model: &SystemModel, links: &RandomLinkModel) -> Vec<Event> {
         duplication,
         orphaned,
     } = *links;
-    let (bound, is_lossy) = (model.delay_ticks, model.links == Links::Lossy);
+    let bound = model.delay_ticks;
+
     if orphaned == Probability::NEVER {
+        let mut events = vec![Event::Delay { min: bound, max: bound }];
         // The factor decides when liveness is due.
-        let slow =
-            (model.timing == Timing::Asynchronous).then_some(Event::Slow { permille: 0, factor });
-        return [Event::Delay { min: bound, max: bound }].into_iter().chain(slow).collect();
+        if model.timing == Timing::Asynchronous {
+            events.push(Event::Slow { permille: 0, factor });
+        }
+        return events;
     }
+
+    // A probability counts in units of 2^-16.
     let permille = |odds: Probability| (u32::from(odds.0) * 1_000).div_ceil(1 << 16);
-    let mut all = vec![
+    let mut events = vec![
         Event::CrashLoss(permille(orphaned)),
         Event::Delay { min, max },
         Event::DelayBound(bound),
         Event::Slow { permille: permille(slow), factor },
     ];
-    all.extend(is_lossy.then_some(Event::Loss(permille(loss))));
-    all.extend((is_lossy && model.duplicates).then_some(Event::Duplicate(permille(duplication))));
-    all
+    if model.links == Links::Lossy {
+        events.push(Event::Loss(permille(loss)));
+        if model.duplicates {
+            events.push(Event::Duplicate(permille(duplication)));
+        }
+    }
+    events
 }
 
-fn delivery(id: MessageId, outcome: MessageOutcome, more: &[(MessageId, u64)]) -> Event {
+/// Returns the event that gives a message its outcome. `extra_duplicates` has the delays of the
+/// third and later copies of all messages.
+fn delivery(
+    id: MessageId,
+    outcome: MessageOutcome,
+    extra_duplicates: &[(MessageId, u64)],
+) -> Event {
     let message = id.into();
     let delays = match outcome {
         MessageOutcome::Omitted => return Event::Omit { message },
         MessageOutcome::Missed(delay) => return Event::OmitReceive { message, delay: Some(delay) },
         MessageOutcome::Lost => Vec::new(),
         MessageOutcome::Arrives(delay) => vec![delay.min(NEVER)],
-        MessageOutcome::Duplicated(first, again) => {
-            let more = more.iter().filter(|(other, _)| *other == id).map(|(_, delay)| *delay);
-            [first, again].into_iter().chain(more).collect()
+        MessageOutcome::Duplicated(first, second) => {
+            let copies = extra_duplicates.iter().filter(|(original, _)| *original == id);
+            [first, second].into_iter().chain(copies.map(|(_, delay)| *delay)).collect()
         }
     };
     Event::Deliver { message, delays }

@@ -1,4 +1,10 @@
 //! Reads the text of a script.
+//!
+//! Each line is one event: its *kind*, such as `crash`, and its details, such as `p3@150ms`. The
+//! same details are the value of the option with that name. [`KINDS`] lists the form of each kind.
+//!
+//! This module checks only the form and the range of each number. Whether the event makes sense is
+//! checked later. Times are read as ticks, which are microseconds.
 
 use std::num::NonZeroU8;
 use std::str::FromStr;
@@ -132,23 +138,26 @@ pub(crate) fn read_id(text: &str) -> Result<u16, String> {
     number.ok_or_else(|| format!("{text:?} is not a process; processes are p0, p1, ..."))
 }
 
+/// Reads a time with its unit, or the word `never`.
 fn ticks_or_never(text: &str) -> Result<u64, String> {
     if text.trim() == "never" { Ok(NEVER) } else { read_ticks(text) }
 }
 
+/// Reads a time if the text has a unit, as `150ms` has, and otherwise a round.
 fn moment(text: &str) -> Result<Moment, String> {
-    match text.chars().any(char::is_alphabetic) {
-        true => read_ticks(text).map(Moment::Time),
-        false => text.parse().map(Moment::Round).map_err(|_| {
-            format!("{text:?} is neither a round, as in p3@2, nor a time, as in p3@150ms")
-        }),
+    if text.chars().any(char::is_alphabetic) {
+        return read_ticks(text).map(Moment::Time);
     }
+    text.parse()
+        .map(Moment::Round)
+        .map_err(|_| format!("{text:?} is neither a round, as in p3@2, nor a time, as in p3@150ms"))
 }
 
 fn number(text: &str) -> Result<u32, String> {
     read_number(text, u32::MAX)
 }
 
+/// Reads a percentage, such as `2.5` or `2.5%`, and returns it in thousandths.
 fn permille(text: &str) -> Result<u32, String> {
     match text.trim().trim_end_matches('%').parse::<f64>() {
         Ok(percent @ 0.0..=100.0) => Ok((percent * 10.0).round() as u32),
@@ -168,6 +177,7 @@ fn suffix<T>(
     }
 }
 
+/// Reads what a traitor sends: nothing, the label of a message, or a code that begins with `#`.
 fn lie(text: &str) -> Result<Lie, String> {
     let Some(code) = text.strip_prefix('#') else {
         return Ok(if text.is_empty() { Lie::Silence } else { Lie::Label(text.into()) });
@@ -189,6 +199,7 @@ pub(crate) fn read_event(kind: &str, text: &str, names: Names<'_>) -> Result<Eve
         ));
     };
     let mut reader = Reader { text, form, help, names };
+
     Ok(match (kind, text) {
         ("traitor", _) => {
             let (who, strategy) = suffix(text, '=', Strategy::from_word)?;
@@ -238,17 +249,20 @@ pub(crate) fn read_event(kind: &str, text: &str, names: Names<'_>) -> Result<Eve
 /// The text of one event.
 struct Reader<'t, 'n> {
     text: &'t str,
+    /// The form and the description of the event's kind, for error messages.
     form: &'static str,
     help: &'static str,
     names: Names<'n>,
 }
 
 impl<'t> Reader<'t, '_> {
+    /// Returns the error for a text that does not have the form of its kind, with an example.
     fn malformed(&self) -> String {
         let example = self.help.lines().next().unwrap_or_default();
         format!("{:?} does not have the form {}. {example}", self.text, self.form)
     }
 
+    /// Splits a part of the text at the first `mark`, which it must have.
     fn split(&self, part: &'t str, mark: &str) -> Result<(&'t str, &'t str), String> {
         part.split_once(mark).ok_or_else(|| self.malformed())
     }
@@ -284,6 +298,7 @@ impl<'t> Reader<'t, '_> {
             "crash-loss" => Event::CrashLoss(permille(text)?),
             "gst" => Event::Gst(ticks_or_never(text)?),
             "cycle" => Event::Cycle(read_ticks(text)?),
+            // `read_event` has checked the kind, and only `until` is left.
             _ => Event::Until(ticks_or_never(text)?),
         })
     }
@@ -292,53 +307,60 @@ impl<'t> Reader<'t, '_> {
     fn of_process(&mut self, kind: &str) -> Result<Event, String> {
         let (who, rest) = self.split(self.text, "@")?;
         let process = self.process(who)?;
-        Ok(match kind {
-            "crash" => {
-                let (rest, lost) = suffix(rest, '/', number)?;
-                let (at, within) = suffix(rest, ':', |step| {
-                    let (step, stored) = suffix(step, '#', number)?;
-                    let (reached, skip) = suffix(step, '+', number)?;
-                    Ok(Step { skip: skip.unwrap_or(0), stored, reached: self.processes(reached)? })
-                })?;
-                Event::Crash { process, at: moment(at)?, within, lost_records: lost.unwrap_or(0) }
-            }
-            "restart" => Event::Restart { process, at: read_ticks(rest)? },
+
+        match kind {
+            "crash" => self.crash(process, rest),
+            "restart" => Ok(Event::Restart { process, at: read_ticks(rest)? }),
             "pause" => {
                 let (from, until) = self.split(rest, "..")?;
-                Event::Pause { process, from: read_ticks(from)?, until: read_ticks(until)? }
+                Ok(Event::Pause { process, from: read_ticks(from)?, until: read_ticks(until)? })
             }
-            "clock" => self.clock(process, rest)?,
-            "flip" => {
-                let (rest, bit) = suffix(rest, '#', number)?;
-                let (at, target) = suffix(rest, ':', |target| match target.strip_prefix("disk") {
-                    Some(record) => number(record).map(Target::Record),
-                    None => {
-                        let (to, skip) = suffix(target, '+', number)?;
-                        Ok(Target::Message { to: self.process(to)?, skip: skip.unwrap_or(0) })
-                    }
-                })?;
-                Event::Flip {
-                    process,
-                    at: moment(at)?,
-                    target: target.unwrap_or(Target::State),
-                    bit,
-                }
-            }
-            _ => match rest.split_once('=') {
-                Some((at, value)) => {
-                    Event::Request { process, at: read_ticks(at)?, value: value.trim().into() }
-                }
-                None => {
-                    let (at, which) = self.split(rest, "#")?;
-                    Event::Input { process, at: ticks_or_never(at)?, number: number(which)? }
-                }
-            },
-        })
+            "clock" => self.clock(process, rest),
+            "flip" => self.flip(process, rest),
+            _ => self.request(process, rest),
+        }
     }
 
+    /// Reads `WHEN[:[Q,...][+SKIP][#STORED]][/LOST]`, from its end.
+    fn crash(&mut self, process: u16, text: &str) -> Result<Event, String> {
+        let (rest, lost) = suffix(text, '/', number)?;
+        let (at, within) = suffix(rest, ':', |step| {
+            let (step, stored) = suffix(step, '#', number)?;
+            let (reached, skip) = suffix(step, '+', number)?;
+            Ok(Step { skip: skip.unwrap_or(0), stored, reached: self.processes(reached)? })
+        })?;
+        Ok(Event::Crash { process, at: moment(at)?, within, lost_records: lost.unwrap_or(0) })
+    }
+
+    /// Reads `WHEN[:TARGET][#BIT]`, where the target is `diskK` or `Q[+SKIP]`. Without a target,
+    /// the bit is in the state.
+    fn flip(&mut self, process: u16, text: &str) -> Result<Event, String> {
+        let (rest, bit) = suffix(text, '#', number)?;
+        let (at, target) = suffix(rest, ':', |target| {
+            if let Some(record) = target.strip_prefix("disk") {
+                return number(record).map(Target::Record);
+            }
+            let (to, skip) = suffix(target, '+', number)?;
+            Ok(Target::Message { to: self.process(to)?, skip: skip.unwrap_or(0) })
+        })?;
+        Ok(Event::Flip { process, at: moment(at)?, target: target.unwrap_or(Target::State), bit })
+    }
+
+    /// Reads `TIME=VALUE` for a new request, or `TIME#K` for a request that the inputs give.
+    fn request(&self, process: u16, text: &str) -> Result<Event, String> {
+        if let Some((at, value)) = text.split_once('=') {
+            return Ok(Event::Request { process, at: read_ticks(at)?, value: value.trim().into() });
+        }
+        let (at, which) = self.split(text, "#")?;
+        Ok(Event::Input { process, at: ticks_or_never(at)?, number: number(which)? })
+    }
+
+    /// Reads `TIME+TIME` or `TIME-TIME` for a step of a clock, or `TIME*RATE` for a new rate.
     fn clock(&self, process: u16, text: &str) -> Result<Event, String> {
         let sign = text.find(['+', '-', '*']).ok_or_else(|| self.malformed())?;
-        let (at, amount) = (read_ticks(&text[..sign])?, &text[sign + 1..]);
+        let at = read_ticks(&text[..sign])?;
+        let amount = &text[sign + 1..];
+
         Ok(match (&text[sign..=sign], amount.parse::<f64>()) {
             ("+", _) => Event::ClockStep { process, at, ticks: read_ticks(amount)? as i64 },
             ("-", _) => Event::ClockStep { process, at, ticks: -(read_ticks(amount)? as i64) },
@@ -349,13 +371,15 @@ impl<'t> Reader<'t, '_> {
         })
     }
 
+    /// Reads `SIDES@FROM..UNTIL`. Either time may be left out, but not both.
     fn partition(&mut self) -> Result<Event, String> {
         let (list, span) = self.split(self.text, "@")?;
         let (from, until) = self.split(span, "..")?;
         if span == ".." {
             return Err(self.malformed());
         }
-        let end = |text: &str| (!text.is_empty()).then(|| read_ticks(text)).transpose();
+
+        let end = |text: &str| if text.is_empty() { Ok(None) } else { read_ticks(text).map(Some) };
         let sides =
             list.split(['>', '|']).map(|side| self.processes(side)).collect::<Result<_, _>>()?;
         Ok(Event::Partition {
@@ -379,9 +403,11 @@ impl<'t> Reader<'t, '_> {
                 Moment::Round(round) => Which::Round(round),
                 Moment::Time(at) => Which::Added(at),
             };
+            // This form begins with the process at which the event happens.
             if kind == "omit-receive" { (peer, who, which) } else { (who, peer, which) }
         };
         let message = Message { from: self.process(from)?, to: self.process(to)?, which };
+
         let deliver = |delays| Event::Deliver { message, delays };
         Ok(match (kind, value.as_deref()) {
             ("lie", Some(content)) => Event::Lie { message, content: lie(content)? },
@@ -402,13 +428,17 @@ impl<'t> Reader<'t, '_> {
 impl Script {
     /// Reads an event from each line that is not empty and does not begin with `#`.
     pub(crate) fn read(text: &str, names: Names<'_>) -> Result<Self, String> {
-        let lines = (1..).zip(text.lines().map(str::trim));
-        let read = |(number, line): (usize, &str)| {
-            let (kind, text) = line.split_once(' ').unwrap_or((line, ""));
-            read_event(kind, text.trim(), names)
-                .map_err(|why| format!("line {number} of the script: {why}"))
-        };
-        lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')).map(read).collect()
+        let mut events = Vec::new();
+        for (number, line) in (1_usize..).zip(text.lines().map(str::trim)) {
+            if line.is_empty() || line.starts_with('#') {
+                continue;
+            }
+            let (kind, details) = line.split_once(' ').unwrap_or((line, ""));
+            let event = read_event(kind, details.trim(), names)
+                .map_err(|why| format!("line {number} of the script: {why}"))?;
+            events.push(event);
+        }
+        Ok(Self { events })
     }
 }
 

@@ -1,4 +1,8 @@
 //! Writes a script as text.
+//!
+//! Each event is a line with its kind and its details, such as `crash p3@150ms`. The module `read`
+//! lists the forms, and must read every valid event back unchanged. Times are in ticks, which are
+//! microseconds.
 
 use std::fmt;
 use std::fmt::Display;
@@ -22,8 +26,9 @@ fn joined(items: impl IntoIterator<Item = impl Display>, separator: &str) -> Str
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(separator)
 }
 
-fn processes(all: &[u16]) -> String {
-    joined(all.iter().map(|id| Process(*id)), ",")
+/// Writes a list of processes, as in `p0,p2`.
+fn processes(ids: &[u16]) -> String {
+    joined(ids.iter().map(|id| Process(*id)), ",")
 }
 
 /// Writes a mark and a value, or nothing if there is no value.
@@ -73,10 +78,13 @@ impl Event {
 /// Writes the part of an event's line that follows its kind.
 impl Display for Event {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (time, percent) =
-            (|at: &u64| ticks_text(*at), |permille: &u32| f64::from(*permille) / 10.0);
+        let time = |at: &u64| ticks_text(*at);
+        let percent = |permille: &u32| f64::from(*permille) / 10.0;
+
+        // Most events begin with a process, as in `p3`, or a process and a moment, as in `p3@2`.
         let who = suffix("p", self.processes().first());
         let when = who.clone() + &suffix("@", self.moment());
+
         out.write_str(&match self {
             Self::Traitor { strategy: Strategy::Worst, .. } | Self::Faulty { .. } => who,
             Self::Traitor { strategy, .. } => format!("{who}={}", strategy.word()),
@@ -86,22 +94,22 @@ impl Display for Event {
             }
             Self::Restart { .. } => when,
             Self::Partition { sides, one_way, from, until } => {
-                let sides = joined(
-                    sides.iter().map(|side| processes(side)),
-                    if *one_way { ">" } else { "|" },
-                );
+                let separator = if *one_way { ">" } else { "|" };
+                let sides = joined(sides.iter().map(|side| processes(side)), separator);
                 let [from, until] = [from, until].map(|end| suffix("", end.map(ticks_text)));
                 format!("{sides}@{from}..{until}")
             }
             Self::Pause { until, .. } => format!("{when}..{}", time(until)),
             Self::ClockStep { ticks, .. } => {
-                when + if *ticks < 0 { "-" } else { "+" } + &time(&ticks.unsigned_abs())
+                let sign = if *ticks < 0 { "-" } else { "+" };
+                format!("{when}{sign}{}", time(&ticks.unsigned_abs()))
             }
             Self::ClockDrift { ppm, .. } => format!("{when}*{}", (1e6 + f64::from(*ppm)) / 1e6),
             Self::Flip { target, bit, .. } => format!("{when}{target}{}", suffix("#", *bit)),
             Self::Lie { message, content } => format!("{message}={content}"),
             Self::Omit { message } => message.to_string(),
             Self::OmitReceive { message, delay } => {
+                // The form `P@R:Q` begins with the process that omits, which is the receiver here.
                 let shown = match message.which {
                     Which::Number(_) => *message,
                     which => Message { from: message.to, to: message.from, which },
@@ -118,10 +126,12 @@ impl Display for Event {
             Self::Choices { first, results, .. } => {
                 format!("{who}{}={}", count("#", *first), joined(results, ","))
             }
-            Self::FirstChoices(is_first) => if *is_first { "first" } else { "random" }.into(),
+            Self::FirstChoices(true) => "first".into(),
+            Self::FirstChoices(false) => "random".into(),
             Self::Coin { toss, heads } => format!("{toss}={}", u8::from(*heads)),
             Self::Timeout { number, ticks, .. } => format!("{who}#{number}={}", time(ticks)),
-            Self::Delay { min, max } => time(min) + &suffix("..", (min != max).then(|| time(max))),
+            Self::Delay { min, max } if min == max => time(min),
+            Self::Delay { min, max } => format!("{}..{}", time(min), time(max)),
             Self::Slow { permille, factor: 10 } => percent(permille).to_string(),
             Self::Slow { permille, factor } => format!("{}x{factor}", percent(permille)),
             Self::Loss(permille) | Self::Duplicate(permille) | Self::CrashLoss(permille) => {
@@ -134,7 +144,10 @@ impl Display for Event {
 
 impl Display for Script {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.iter().try_for_each(|event| writeln!(out, "{} {event}", event.kind()))
+        for event in self.iter() {
+            writeln!(out, "{} {event}", event.kind())?;
+        }
+        Ok(())
     }
 }
 
