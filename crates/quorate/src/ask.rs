@@ -1,4 +1,8 @@
 //! Answers a question: plans the jobs, runs them, and lets the judge give the verdict.
+//!
+//! A [`Question`] holds what the user has written. It is validated and resolved into an
+//! [`Experiment`]. The plan then runs *jobs*, such as searches and random runs, and collects their
+//! evidence in a *ledger*. Only the judge turns evidence into a [`Verdict`].
 
 use quorate_catalogue::Catalogue;
 use quorate_kernel::any::AnyProtocol;
@@ -15,18 +19,24 @@ use crate::note::Note;
 use crate::plan::gather;
 use crate::question::{Budget, Labels, Method, Question};
 use crate::resources::Resources;
+use crate::task::Task;
 
 /// Answers a question about a protocol of the catalogue. A violation is a verdict, and no error.
 ///
 /// # Errors
 /// If the question is invalid, or a handler never returns.
 pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
+    // A protocol whose panics are caught is a user's code, whose handlers may also never return.
     let entry = question.subject.protocol.as_ref().and_then(|name| catalogue.find(name));
-    if !entry.is_some_and(|entry| entry.capabilities.contains_panics()) {
+    let needs_watch = entry.is_some_and(|entry| entry.capabilities.contains_panics());
+    if !needs_watch {
         return ask_unwatched(catalogue, question);
     }
-    let (catalogue, question) = (catalogue.clone(), question.clone());
-    watched(&question.budget.clone(), move || ask_unwatched(&catalogue, &question))
+
+    // The work gets copies, because a thread that hangs outlives this call.
+    let catalogue = catalogue.clone();
+    let copy = question.clone();
+    watched(&question.budget, move || ask_unwatched(&catalogue, &copy))
 }
 
 /// Answers as [`ask`] does, but on this thread. This function is for an interpreter, which prepares
@@ -35,16 +45,20 @@ pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
 /// # Errors
 /// If the question is invalid.
 pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
-    let answer = || {
-        let (asked, note) = with_example(Experiment::new(catalogue, question)?)?;
-        let mut ledger = gather(&asked)?;
-        if let Some(first) = ledger.evidence.first_mut() {
-            first.notes.extend(note);
-        }
-        ledger.verdict()
-    };
-    answer()
-        .map_err(|error| question.origin.iter().fold(error, |error, origin| origin.locate(error)))
+    // If the question comes from a file, an error says where in that file the cause is.
+    answer(catalogue, question).map_err(|error| match &question.origin {
+        Some(origin) => origin.locate(error),
+        None => error,
+    })
+}
+
+fn answer(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
+    let (asked, example_note) = with_example(Experiment::new(catalogue, question)?)?;
+    let mut ledger = gather(&asked)?;
+    if let Some(first) = ledger.evidence.first_mut() {
+        first.notes.extend(example_note);
+    }
+    ledger.verdict()
 }
 
 /// Does work that calls a user's protocol, and gives it up if a handler never returns.
@@ -58,23 +72,28 @@ pub(crate) fn watched(
 }
 
 /// Returns the experiment with the protocol's example, if it asks for a single run and says nothing
-/// about that run.
+/// about that run. The note then tells the user which example was run.
 pub(crate) fn with_example(asked: Experiment) -> Result<(Experiment, Option<Note>)> {
-    let Question { method, subject, budget, labels, origin, .. } = asked.question.clone();
-    let is_unsaid = method == Method::Run
-        && origin.is_none()
-        && asked.question.key_other_than(&["require"]).is_none();
-    let Some(text) = asked.descriptor.example.filter(|_| is_unsaid) else {
+    let given = &asked.question;
+    let leaves_run_open = asked.task == Task::Run
+        && given.origin.is_none()
+        && given.key_other_than(&["require"]).is_none();
+    if !leaves_run_open {
         return Ok((asked, None));
-    };
-    let example = Question::from_toml(&format!("the example of {}", asked.descriptor.name), text)?;
-    let (labels, example) =
-        (Labels { title: example.labels.title.clone(), ..labels }, example.bare());
-    let mut question = Question { budget, labels, ..example.clone() }
-        .method(method)
-        .protocol(asked.descriptor.name);
-    if !subject.require.is_empty() {
-        question.subject.require = subject.require;
+    }
+    let Some(text) = asked.descriptor.example else { return Ok((asked, None)) };
+
+    let name = asked.descriptor.name;
+    let scenario = Question::from_toml(&format!("the example of {name}"), text)?;
+    let labels = Labels { title: scenario.labels.title.clone(), ..given.labels.clone() };
+    let example = scenario.bare();
+
+    // The user's budget and requirements still apply.
+    let mut question = Question { budget: given.budget.clone(), labels, ..example.clone() }
+        .method(Method::Run)
+        .protocol(name);
+    if !given.subject.require.is_empty() {
+        question.subject.require.clone_from(&given.subject.require);
     }
     Ok((asked.with(question)?, Some(Note::Example(Box::new(example)))))
 }
@@ -84,7 +103,8 @@ pub(crate) fn with_example(asked: Experiment) -> Result<(Experiment, Option<Note
 /// # Errors
 /// If any event differs from the trace.
 pub fn replay(catalogue: &Catalogue, trace: &Trace) -> Result<Verdict> {
-    let (catalogue, trace) = (catalogue.clone(), trace.clone());
+    let catalogue = catalogue.clone();
+    let trace = trace.clone();
     watched(&Budget::default(), move || {
         let evidence = Evidence::of_run(repeat(&catalogue, &trace)?, &Source::Script);
         judge(&evidence.experiment.clone(), &[evidence])

@@ -1,6 +1,7 @@
 //! Catches panics that are not bugs in this program: those in a user's protocol or caused by
 //! corrupted data. A call of such a protocol that never returns is caught by [`watch`].
 
+use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
@@ -10,6 +11,7 @@ use quorate_simulator::watchdog::announce;
 pub(crate) use quorate_simulator::watchdog::watch;
 
 thread_local! {
+    /// Whether this thread is inside [`contain`], where a panic is not printed.
     static IS_CONTAINED: Cell<bool> = const { Cell::new(false) };
     /// The source location of this thread's most recent caught panic.
     static PANIC_LOCATION: RefCell<Option<String>> = const { RefCell::new(None) };
@@ -25,6 +27,7 @@ pub struct Exception(pub String);
 /// # Errors
 /// See [`contain`].
 pub(crate) fn catch(call: Call, work: &mut dyn FnMut()) -> Result<(), String> {
+    // The panic of such a call is caught further out, or belongs to no run.
     if call.unwinds() {
         announce(call, work);
         return Ok(());
@@ -37,9 +40,11 @@ pub(crate) fn catch(call: Call, work: &mut dyn FnMut()) -> Result<(), String> {
 /// # Errors
 /// See [`contain`].
 pub(crate) fn call<T>(name: &'static str, work: impl FnOnce() -> T) -> Result<T, String> {
-    let (mut work, mut done) = (Some(work), None);
-    catch(Call::Function(name), &mut || done = work.take().map(|work| work()))?;
-    Ok(done.expect("the work has run to its end"))
+    // `catch` takes a closure that could be called again, so `work` is moved out of an option.
+    let mut pending = Some(work);
+    let mut result = None;
+    catch(Call::Function(name), &mut || result = pending.take().map(|work| work()))?;
+    Ok(result.expect("the work has run to its end"))
 }
 
 /// Runs `work`, which may take any time, catching any panic without printing it.
@@ -47,25 +52,43 @@ pub(crate) fn call<T>(name: &'static str, work: impl FnOnce() -> T) -> Result<T,
 /// # Errors
 /// The panic, as "panics at FILE:LINE:COLUMN: MESSAGE".
 pub fn contain<T>(work: impl FnOnce() -> T) -> Result<T, String> {
+    install_hook();
+
+    // Calls may be nested, so the flag is restored and not cleared.
+    let was_contained = IS_CONTAINED.replace(true);
+    let result = catch_unwind(AssertUnwindSafe(work));
+    IS_CONTAINED.set(was_contained);
+
+    result.map_err(|payload| describe(&*payload))
+}
+
+/// Installs, once for the process, the hook that records the location of a contained panic in place
+/// of printing it. Any other panic goes to the previous hook.
+fn install_hook() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
-        let hook = std::panic::take_hook();
-        std::panic::set_hook(Box::new(move |panic| match IS_CONTAINED.get() {
-            true => PANIC_LOCATION.set(panic.location().map(ToString::to_string)),
-            false => hook(panic),
+        let previous_hook = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |panic| {
+            if IS_CONTAINED.get() {
+                PANIC_LOCATION.set(panic.location().map(ToString::to_string));
+            } else {
+                previous_hook(panic);
+            }
         }));
     });
-    let before = IS_CONTAINED.replace(true);
-    let done = catch_unwind(AssertUnwindSafe(work));
-    IS_CONTAINED.set(before);
-    done.map_err(|payload| {
-        if let Some(Exception(text)) = payload.downcast_ref() {
-            return format!("raises {text}");
-        }
-        let message = payload.downcast_ref::<String>().map(String::as_str);
-        let message = message.or(payload.downcast_ref::<&str>().copied()).unwrap_or("no message");
-        let location =
-            PANIC_LOCATION.take().map(|location| format!(" at {location}")).unwrap_or_default();
-        format!("panics{location}: {}", message.split_whitespace().collect::<Vec<_>>().join(" "))
-    })
+}
+
+/// Describes the panic that this thread has just caught, on one line.
+fn describe(payload: &(dyn Any + Send)) -> String {
+    if let Some(Exception(text)) = payload.downcast_ref() {
+        return format!("raises {text}");
+    }
+
+    let message = payload.downcast_ref::<String>().map(String::as_str);
+    let message = message.or(payload.downcast_ref::<&str>().copied()).unwrap_or("no message");
+    let message = message.split_whitespace().collect::<Vec<_>>().join(" ");
+    match PANIC_LOCATION.take() {
+        Some(location) => format!("panics at {location}: {message}"),
+        None => format!("panics: {message}"),
+    }
 }

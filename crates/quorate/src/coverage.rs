@@ -1,4 +1,12 @@
 //! What the runs of a job have exercised, and what follows from that for a verdict (decision 0063).
+//!
+//! A *job* is one search or one batch of runs. Its engine reports events to a [`Recorder`], whose
+//! snapshot is a [`Covered`]. A *code point* is a numbered fact about the protocol's source, such
+//! as "this statement has run" or "this field has changed". An *action* is a step that a process
+//! may take spontaneously. The engines treat an action as a timer.
+//!
+//! A requirement is *vacuous* if the runs could not have violated it, for example because no step
+//! changes what it reads. That such a requirement holds says nothing about the protocol.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,10 +38,11 @@ const RESPONSE: u64 = 1 << 5;
 const STRONG_FAIRNESS: u64 = 1 << 6;
 const NEW_BALLOT: u64 = 1 << 7;
 
-/// What is known of one kind of timer or action.
+/// What is known of one kind of timer or action. A later variant says more than an earlier variant,
+/// so two records are merged by taking their maximum.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum TimerUse {
-    /// It is only a variant of the type of timers.
+    /// The kind is only a variant of the type of timers.
     Declared,
     Set {
         is_action: bool,
@@ -47,15 +56,22 @@ enum TimerUse {
 /// threads of a sweep do not slow each other.
 #[derive(Debug)]
 pub(crate) struct Recorder {
+    /// The points without data that were reached, such as `BOOT`.
     flags: AtomicU64,
-    /// The names of the properties that are judged, and as bits those that were exercised.
-    properties: (Vec<&'static str>, AtomicU64),
+    /// The names of the properties that are judged.
+    property_names: Vec<&'static str>,
+    /// The properties that were exercised: bit k stands for `property_names[k]`.
+    exercised_properties: AtomicU64,
+    /// The code points that were reached: bit k of word w stands for point 64w + k.
     code: Vec<AtomicU64>,
-    /// The hashes of timers that are in `timers` already.
+    /// The hashes of timers that are in `timers` already. An empty slot is 0.
     recent: Vec<AtomicU64>,
+    /// What is known of each kind of timer, by its name.
     timers: Mutex<BTreeMap<String, TimerUse>>,
 }
 
+/// Sets `bits` in a word, and returns true if any of them was not set before. The word is written
+/// only then, so that threads can share its cache line.
 fn set_bits(word: &AtomicU64, bits: u64) -> bool {
     let is_new = bits & !word.load(Relaxed) != 0;
     if is_new {
@@ -70,7 +86,7 @@ fn timer_kind(timer: &Term) -> String {
         Term::Node(node) => node.name.into(),
         Term::Text(name) => name.to_string(),
         Term::Tuple(parts) => parts.first().map_or(String::new(), timer_kind),
-        other => other.text(Style::Short, &|value: Value| value.0.to_string()),
+        data => data.text(Style::Short, &|value: Value| value.0.to_string()),
     }
 }
 
@@ -79,7 +95,8 @@ impl Recorder {
         let zeros = |count: usize| (0..count).map(|_| AtomicU64::new(0)).collect();
         Self {
             flags: AtomicU64::new(0),
-            properties: (properties.iter().map(|own| own.name).collect(), AtomicU64::new(0)),
+            property_names: properties.iter().map(|property| property.name).collect(),
+            exercised_properties: AtomicU64::new(0),
             code: zeros(entry.code_points.len().div_ceil(64)),
             recent: zeros(RECENT_TIMERS),
             timers: Mutex::default(),
@@ -88,8 +105,8 @@ impl Recorder {
 
     /// Returns what is recorded so far, with the `rules` that the engine has seen executed.
     pub(crate) fn covered(&self, rules: u64) -> Covered {
-        let (names, bits) = (&self.properties.0, self.properties.1.load(Relaxed));
-        let exercised = names.iter().zip(0..).filter(|(_, at)| bits >> at & 1 == 1);
+        let bits = self.exercised_properties.load(Relaxed);
+        let exercised = self.property_names.iter().zip(0..).filter(|(_, at)| bits >> at & 1 == 1);
         Covered {
             flags: self.flags.load(Relaxed),
             rules,
@@ -101,11 +118,16 @@ impl Recorder {
 
     /// Forgets what is recorded, before a search is repeated with a finer abstraction.
     pub(crate) fn clear(&self) {
-        let words = [&self.flags, &self.properties.1].into_iter().chain(&self.code);
-        words.chain(&self.recent).for_each(|word| word.store(0, Relaxed));
+        self.flags.store(0, Relaxed);
+        self.exercised_properties.store(0, Relaxed);
+        for word in self.code.iter().chain(&self.recent) {
+            word.store(0, Relaxed);
+        }
         self.timers.lock().unwrap_or_else(PoisonError::into_inner).clear();
     }
 
+    /// Records the use of a kind of timer. The map stops at one kind more than `TIMER_KINDS_MAX`,
+    /// which shows its readers that it is incomplete.
     fn note_kind(&self, kind: String, used: TimerUse) {
         let mut timers = self.timers.lock().unwrap_or_else(PoisonError::into_inner);
         if timers.len() <= TIMER_KINDS_MAX {
@@ -114,21 +136,29 @@ impl Recorder {
         }
     }
 
+    /// Records that a timer or an action was set, or has fired.
     fn note_timer(&self, timer: &dyn Any, has_fired: bool) {
         let timer: &AnyData = timer.downcast_ref().expect("the engines run type-erased protocols");
+
+        // The lowest bit is set so that no hash looks like an empty slot. If another timer has
+        // taken the slot since, this timer is only recorded once more.
         let hash = FxBuildHasher.hash_one((timer, has_fired)) | 1;
         let slot = &self.recent[(hash >> 32) as usize % RECENT_TIMERS];
-        if slot.load(Relaxed) != hash {
-            let action = AnyProtocol::as_action(timer);
-            let is_action = action.is_some();
-            if action.is_some_and(|action| action.fairness == Fairness::Strong) {
-                set_bits(&self.flags, STRONG_FAIRNESS);
-            }
-            let used =
-                if has_fired { TimerUse::Fired { is_action } } else { TimerUse::Set { is_action } };
-            self.note_kind(timer_kind(&Term::exact(action.map_or(timer, |own| &own.id))), used);
-            slot.store(hash, Relaxed);
+        if slot.load(Relaxed) == hash {
+            return;
         }
+
+        let action = AnyProtocol::as_action(timer);
+        if action.is_some_and(|action| action.fairness == Fairness::Strong) {
+            set_bits(&self.flags, STRONG_FAIRNESS);
+        }
+
+        let is_action = action.is_some();
+        let used =
+            if has_fired { TimerUse::Fired { is_action } } else { TimerUse::Set { is_action } };
+        let id = action.map_or(timer, |action| &action.id);
+        self.note_kind(timer_kind(&Term::exact(id)), used);
+        slot.store(hash, Relaxed);
     }
 }
 
@@ -137,9 +167,15 @@ impl Coverage for Recorder {
         let flag = |bit| _ = set_bits(&self.flags, bit);
         match point {
             CoveragePoint::Boot(timers) => {
-                if let (true, DataType::Named(timers)) = (set_bits(&self.flags, BOOT), timers) {
-                    let kinds = timers.variants.iter().filter(|_| timers.is_enum);
-                    kinds.for_each(|kind| self.note_kind(kind.name.into(), TimerUse::Declared));
+                // The declared kinds are recorded so that a timer that is never set can be named.
+                let is_first_boot = set_bits(&self.flags, BOOT);
+                if is_first_boot
+                    && let DataType::Named(timers) = timers
+                    && timers.is_enum
+                {
+                    for kind in timers.variants.iter() {
+                        self.note_kind(kind.name.into(), TimerUse::Declared);
+                    }
                 }
             }
             CoveragePoint::StateChange => flag(STATE_CHANGE),
@@ -150,9 +186,13 @@ impl Coverage for Recorder {
             CoveragePoint::Response => flag(RESPONSE),
             CoveragePoint::TimerSet(timer) => self.note_timer(timer, false),
             CoveragePoint::TimerFired(timer) => self.note_timer(timer, true),
-            CoveragePoint::Property(index) => _ = set_bits(&self.properties.1, 1 << index),
+            CoveragePoint::Property(index) => {
+                set_bits(&self.exercised_properties, 1 << index);
+            }
             CoveragePoint::Code(words) => {
-                self.code.iter().zip(words).for_each(|(known, bits)| _ = set_bits(known, *bits));
+                for (known, bits) in self.code.iter().zip(words) {
+                    set_bits(known, *bits);
+                }
             }
         }
     }
@@ -168,7 +208,9 @@ pub(crate) struct Covered {
     flags: u64,
     /// The numbered rules that were executed: bit k stands for rule k.
     rules: u64,
+    /// The names of the properties that were exercised.
     properties: BTreeSet<&'static str>,
+    /// The code points that were reached: bit k of word w stands for point 64w + k.
     code: Vec<u64>,
     timers: BTreeMap<String, TimerUse>,
 }
@@ -176,19 +218,23 @@ pub(crate) struct Covered {
 impl<'a> FromIterator<&'a Self> for Covered {
     /// Returns what any of the runs has exercised.
     fn from_iter<I: IntoIterator<Item = &'a Self>>(parts: I) -> Self {
-        let mut all = Self::default();
+        let mut union = Self::default();
         for Self { flags, rules, properties, code, timers } in parts {
-            all.rules |= rules;
-            all.flags |= flags;
-            all.properties.extend(properties);
-            all.code.resize(all.code.len().max(code.len()), 0);
-            all.code.iter_mut().zip(code).for_each(|(known, bits)| *known |= bits);
+            union.rules |= rules;
+            union.flags |= flags;
+            union.properties.extend(properties);
+
+            union.code.resize(union.code.len().max(code.len()), 0);
+            for (known, bits) in union.code.iter_mut().zip(code) {
+                *known |= bits;
+            }
+
             for (kind, used) in timers {
-                let known = all.timers.entry(kind.clone()).or_insert(*used);
+                let known = union.timers.entry(kind.clone()).or_insert(*used);
                 *known = (*used).max(*known);
             }
         }
-        all
+        union
     }
 }
 
@@ -215,22 +261,26 @@ impl Covered {
         self.timers.values().filter(|used| timers.contains(used)).count()
     }
 
+    /// Returns true if some timer has fired. An action does not count.
     pub(crate) fn has_timeout(&self) -> bool {
         self.timers.values().any(|used| *used == TimerUse::Fired { is_action: false })
     }
 
-    /// Returns true if these runs have exercised a rule, some code or a timer that the `other` runs
-    /// have not.
-    pub(crate) fn exceeds(&self, other: &Self) -> bool {
-        let known_code = other.code.iter().chain(std::iter::repeat(&0));
-        let is_new = |(kind, used): (&String, &TimerUse)| {
-            matches!(used, TimerUse::Fired { .. }) && other.timers.get(kind) != Some(used)
-        };
-        self.rules & !other.rules != 0
-            || self.code.iter().zip(known_code).any(|(own, known)| own & !known != 0)
-            || self.timers.iter().any(is_new)
+    /// Returns true if these runs have exercised a rule, some code or a timer that the runs of the
+    /// `baseline` have not.
+    pub(crate) fn exceeds(&self, baseline: &Self) -> bool {
+        let has_new_rule = self.rules & !baseline.rules != 0;
+
+        let known_code = baseline.code.iter().chain(std::iter::repeat(&0));
+        let has_new_code = self.code.iter().zip(known_code).any(|(bits, known)| bits & !known != 0);
+
+        let has_new_timer = self.timers.iter().any(|(kind, used)| {
+            matches!(used, TimerUse::Fired { .. }) && baseline.timers.get(kind) != Some(used)
+        });
+        has_new_rule || has_new_code || has_new_timer
     }
 
+    /// Returns true if some run has reached the code point with this number.
     fn has_point(&self, at: usize) -> bool {
         self.code.get(at / 64).is_some_and(|word| word >> (at % 64) & 1 == 1)
     }
@@ -244,38 +294,51 @@ impl Covered {
     ) -> Option<Vec<&'e str>> {
         let reads = property.reads()?;
         let is_read = |name: &String| reads.fields.iter().flatten().any(|read| read == name);
-        let fields = Vec::from_iter(entry.code_points.iter().enumerate().filter_map(
-            |(at, point)| match point {
-                CodePoint::Change(name) if is_read(name) => Some((at, &**name)),
-                _ => None,
-            },
-        ));
-        let sees_effects = reads.messages || reads.outputs;
-        let has_changed = match &fields[..] {
-            [] => self.flags & STATE_CHANGE != 0 && !(sees_effects && reads.fields.is_some()),
-            fields => fields.iter().any(|(at, _)| self.has_point(*at)),
-        };
-        let has_effect = reads.messages && self.flags & (MESSAGE | SELF_MESSAGE) != 0
-            || reads.outputs && self.flags & OUTPUT != 0;
-        (!has_changed && !has_effect).then(|| fields.into_iter().map(|(_, name)| name).collect())
+
+        let mut fields = Vec::new();
+        for (at, point) in entry.code_points.iter().enumerate() {
+            if let CodePoint::Change(name) = point
+                && is_read(name)
+            {
+                if self.has_point(at) {
+                    return None;
+                }
+                fields.push(name.as_str());
+            }
+        }
+
+        // Without a code point for any of its fields, every change of state may concern the
+        // predicate, unless it is known to be about messages or outputs.
+        let is_about_effects = (reads.messages || reads.outputs) && reads.fields.is_some();
+        if fields.is_empty() && !is_about_effects && self.flags & STATE_CHANGE != 0 {
+            return None;
+        }
+
+        let sees_message = reads.messages && self.flags & (MESSAGE | SELF_MESSAGE) != 0;
+        let sees_output = reads.outputs && self.flags & OUTPUT != 0;
+        if sees_message || sees_output {
+            return None;
+        }
+        Some(fields)
     }
 
     /// Returns why these runs could not have violated a requirement that was written for the
     /// protocol, if they could not.
     pub(crate) fn vacuity(&self, entry: &CatalogueEntry, name: &str) -> Option<String> {
-        let Some(property) = entry.properties.iter().find(|own| own.name == name) else {
-            return (self.flags & RESPONSE == 0)
-                .then(|| "no run has a response that it could judge".into());
+        let Some(property) = entry.properties.iter().find(|property| property.name == name) else {
+            // A requirement that is no predicate on states judges inputs and outputs.
+            if self.flags & RESPONSE != 0 {
+                return None;
+            }
+            return Some("no run has a response that it could judge".into());
         };
+
         let is_exercised = self.properties.contains(name);
         match property.modality {
             Modality::Never => None,
-            Modality::LeadsTo => {
-                (!is_exercised).then(|| "its first condition is never true".into())
-            }
-            Modality::Final => {
-                (!is_exercised).then(|| "no run comes to an end, so is_final is never asked".into())
-            }
+            Modality::LeadsTo | Modality::Final if is_exercised => None,
+            Modality::LeadsTo => Some("its first condition is never true".into()),
+            Modality::Final => Some("no run comes to an end, so is_final is never asked".into()),
             Modality::Always | Modality::EventuallyAlways => {
                 self.constant_fields(entry, property).or_else(|| self.false_premise(entry, name))
             }
@@ -288,18 +351,27 @@ impl Covered {
 
         // A flag that a handler sets only if something goes wrong is right to stay as it is. The
         // same holds for an output.
-        let has = |is_meant: &dyn Fn(&CodePoint) -> bool| {
+        let has_reached = |is_meant: &dyn Fn(&CodePoint) -> bool| {
             let mut points = entry.code_points.iter().enumerate();
             points.any(|(at, point)| is_meant(point) && self.has_point(at))
         };
         let reads_outputs = property.reads().is_some_and(|reads| reads.outputs);
         let is_read = |field: &str| fields.contains(&field) || field == "output" && reads_outputs;
-        let is_guarded = self.flags & (STATE_CHANGE | MESSAGE) != 0
-            && has(&|point| matches!(point, CodePoint::Mention(field) if is_read(field)))
-            && has(&|point| matches!(point, CodePoint::Sensitive(name) if name == property.name));
+        let may_be_set = has_reached(&|point| match point {
+            CodePoint::Mention(field) => is_read(field),
+            _ => false,
+        });
+        let is_sensitive = has_reached(&|point| match point {
+            CodePoint::Sensitive(name) => name == property.name,
+            _ => false,
+        });
+        let is_guarded = self.flags & (STATE_CHANGE | MESSAGE) != 0 && may_be_set && is_sensitive;
+        if is_guarded {
+            return None;
+        }
 
         let what = if fields.is_empty() { "what it reads".into() } else { fields.join(" or ") };
-        (!is_guarded).then(|| format!("no step changes {what}"))
+        Some(format!("no step changes {what}"))
     }
 
     /// Describes the first implication of a predicate whose premise is true in none of these runs.
@@ -321,44 +393,69 @@ impl Covered {
     /// Returns the functions, lines, actions and timers that have not run, each as a phrase.
     pub(crate) fn never_ran(&self, entry: &CatalogueEntry) -> Vec<String> {
         let has_code = self.code.iter().any(|word| *word != 0);
-        // The timers of simulated rounds are not the protocol's, and the code names its actions.
-        let has_kinds = !entry.descriptor.in_rounds && self.timers.len() <= TIMER_KINDS_MAX;
-        let listed = |noun: &str, is_meant: fn(TimerUse) -> bool| {
-            let all = self.timers.iter().filter(|(_, used)| has_kinds && is_meant(**used));
-            let kinds = Vec::from_iter(all.map(|(kind, _)| kind.as_str()));
-            let plural = if kinds.len() == 1 { "" } else { "s" };
-            (!kinds.is_empty())
-                .then(|| format!("the {noun}{plural} {}", kinds.join(", ")).trim_end().to_owned())
-        };
-        let timers = listed("timer", |used| used <= TimerUse::Set { is_action: false });
-        let actions = listed("action", |used| used == TimerUse::Set { is_action: true })
-            .filter(|_| !has_code);
-        let code = if has_code { self.unrun_code(&entry.code_points) } else { Vec::new() };
-        code.into_iter().chain(actions).chain(timers).collect()
+        let mut phrases = if has_code { self.unrun_code(&entry.code_points) } else { Vec::new() };
+
+        // The timers of simulated rounds are not the protocol's. With too many kinds of timers, the
+        // record is incomplete.
+        if entry.descriptor.in_rounds || self.timers.len() > TIMER_KINDS_MAX {
+            return phrases;
+        }
+
+        // If there are code points, they have named the actions already.
+        if !has_code {
+            let is_idle_action = |used| used == TimerUse::Set { is_action: true };
+            phrases.extend(self.list_kinds("action", is_idle_action));
+        }
+        let is_idle_timer = |used| used <= TimerUse::Set { is_action: false };
+        phrases.extend(self.list_kinds("timer", is_idle_timer));
+        phrases
     }
 
+    /// Names the kinds of timers whose use `is_meant`, as in `the timers Retry, Lease`.
+    fn list_kinds(&self, noun: &str, is_meant: fn(TimerUse) -> bool) -> Option<String> {
+        let meant = self.timers.iter().filter(|(_, used)| is_meant(**used));
+        let kinds = Vec::from_iter(meant.map(|(kind, _)| kind.as_str()));
+        if kinds.is_empty() {
+            return None;
+        }
+
+        // The only timer of a protocol may have an empty name.
+        let plural = if kinds.len() == 1 { "" } else { "s" };
+        Some(format!("the {noun}{plural} {}", kinds.join(", ")).trim_end().to_owned())
+    }
+
+    /// Returns a phrase for each function that has not run, and then a phrase for each file with
+    /// further lines that have not run.
     fn unrun_code(&self, points: &[CodePoint]) -> Vec<String> {
-        let (mut functions, mut lines) = (Vec::new(), BTreeMap::<&str, BTreeSet<u32>>::new());
-        for (_, point) in points.iter().enumerate().filter(|(at, _)| !self.has_point(*at)) {
+        let mut phrases = Vec::new();
+        let mut lines_by_file = BTreeMap::<&str, BTreeSet<u32>>::new();
+
+        for (at, point) in points.iter().enumerate() {
+            if self.has_point(at) {
+                continue;
+            }
             match point {
-                CodePoint::Function(text) => functions.push(text.clone()),
+                CodePoint::Function(text) => phrases.push(text.clone()),
+                // A function that has not run stands for all its statements.
                 CodePoint::Statement { function, file, line }
-                    if function.is_none_or(|at| self.has_point(at)) =>
+                    if function.is_none_or(|function| self.has_point(function)) =>
                 {
-                    lines.entry(file).or_default().insert(*line);
+                    lines_by_file.entry(file).or_default().insert(*line);
                 }
                 _ => {}
             }
         }
-        let of_file = |(file, lines): (&str, BTreeSet<u32>)| {
+
+        for (file, lines) in lines_by_file {
             let lines = Vec::from_iter(lines);
-            let ranges = lines.chunk_by(|one, next| one + 1 == *next).map(|range| match range {
+            let ranges = lines.chunk_by(|line, next| line + 1 == *next);
+            let ranges = each(ranges, ", ", |range| match range {
                 [first, .., last] => format!("{first}-{last}"),
                 _ => range[0].to_string(),
             });
             let noun = if lines.len() == 1 { "line" } else { "lines" };
-            format!("{noun} {} of {file}", each(ranges, ", ", |range| range))
-        };
-        functions.into_iter().chain(lines.into_iter().map(of_file)).collect()
+            phrases.push(format!("{noun} {ranges} of {file}"));
+        }
+        phrases
     }
 }

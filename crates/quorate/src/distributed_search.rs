@@ -1,5 +1,10 @@
 //! The TCP transport between the hosts of a distributed model-checking run, built on the
 //! communication layer of timely dataflow, with heartbeat failure detection (decision 0036).
+//!
+//! A *host* is one process of the search, and its *index* is its place in the list of addresses
+//! that all hosts share. Every pair of hosts has one connection. On each host, one transport thread
+//! carries all messages. If a host fails, that thread marks the search as *lost*, so that the
+//! search does not wait for that host.
 
 use std::fmt;
 use std::io::{self, Read, Write};
@@ -26,6 +31,8 @@ const FAILURE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The first bytes of the handshake between two hosts. The sender's index and a hash of what it is
 /// asked to model-check follow.
 const MAGIC: &[u8; 8] = b"quorate?";
+/// The position of the sender's index in the handshake.
+const INDEX_AT: usize = MAGIC.len();
 
 /// An error in connecting the hosts of a distributed search.
 #[derive(Debug)]
@@ -72,19 +79,27 @@ pub(crate) struct ClusterConnection {
 /// close the connections.
 type OutgoingMessage = Option<(usize, Vec<u8>)>;
 
+/// The send queue, with the transport thread that empties it.
 #[derive(Clone, Debug)]
-struct Outbox(Sender<OutgoingMessage>, Thread);
+struct Outbox {
+    queue: Sender<OutgoingMessage>,
+    transport: Thread,
+}
 
 impl Outbox {
+    /// Queues an item and wakes the transport thread.
     fn put(&self, outgoing: OutgoingMessage) {
-        let _ = self.0.send(outgoing);
-        self.1.unpark();
+        // This fails only if the thread has ended, because the connections are closed or lost.
+        let _ = self.queue.send(outgoing);
+        self.transport.unpark();
     }
 }
 
 impl Drop for ClusterConnection {
     fn drop(&mut self) {
         self.outbox.put(None);
+
+        // The other hosts may still need our last messages, so the process must not exit yet.
         if !self.hosts.is_lost() {
             let _ = self.flushed.recv_timeout(FAILURE_TIMEOUT);
         }
@@ -105,20 +120,27 @@ impl ClusterConnection {
     ) -> Result<Self, ClusterConnectError> {
         let hello = [MAGIC, &[index as u8][..], question].concat();
         let sockets = connect_mesh(addresses, (index, &listener), &hello)?;
-        let ((sender, outgoing), (alive, flushed), (handles_tx, handles_rx)) =
-            (channel(), channel(), channel());
-        let transport =
-            start_transport(sockets, index, handles_rx).map_err(ClusterConnectError::Threads)?;
-        let outbox = Outbox(sender, transport);
-        let post = outbox.clone();
-        let send = move |to, bytes| post.put(Some((to, bytes)));
+
+        // The endpoint needs the transport thread, and that thread needs the endpoint. So the
+        // thread starts first, and waits for its handles.
+        let (handles_sender, handles_receiver) = channel();
+        let transport = start_transport(sockets, index, handles_receiver)
+            .map_err(ClusterConnectError::Threads)?;
+
+        let (queue, outgoing) = channel();
+        let outbox = Outbox { queue, transport };
+        let endpoint_outbox = outbox.clone();
+        let send = move |to, bytes| endpoint_outbox.put(Some((to, bytes)));
         let hosts = Arc::new(DistributedSearchEndpoint::new(index, addresses.len(), send));
-        let _ = handles_tx.send((Arc::clone(&hosts), outgoing, alive));
+
+        let (alive, flushed) = channel();
+        let _ = handles_sender.send((Arc::clone(&hosts), outgoing, alive));
         Ok(Self { hosts, outbox, flushed, _listener: listener })
     }
 }
 
-/// Connects to each host with a lower index, and then accepts each host with a higher one.
+/// Connects to each host with a lower index, and then accepts each host with a higher index.
+/// Returns the sockets by index, with `None` for this host.
 fn connect_mesh(
     addresses: &[SocketAddr],
     (index, listener): (usize, &TcpListener),
@@ -130,40 +152,52 @@ fn connect_mesh(
         if began.elapsed() > JOIN_TIMEOUT {
             return Err(ClusterConnectError::JoinTimeout(addresses[next]));
         }
-        // A lower-numbered host answers only after it has connected to all hosts before it.
-        let (socket, timeout) = match next < index {
-            true => (TcpStream::connect_timeout(&addresses[next], 2 * HEARTBEAT), JOIN_TIMEOUT),
-            false => (
-                listener.set_nonblocking(true).and_then(|()| Ok(listener.accept()?.0)),
-                FAILURE_TIMEOUT,
-            ),
+
+        let greeted = if next < index {
+            // A lower-numbered host answers only after it has connected to all hosts before it.
+            TcpStream::connect_timeout(&addresses[next], 2 * HEARTBEAT)
+                .and_then(|socket| handshake(socket, hello, JOIN_TIMEOUT))
+        } else {
+            listener
+                .set_nonblocking(true)
+                .and_then(|()| listener.accept())
+                .and_then(|(socket, _)| handshake(socket, hello, FAILURE_TIMEOUT))
         };
-        match socket.and_then(|socket| handshake(socket, hello, timeout)) {
-            Ok((socket, theirs)) if theirs.starts_with(MAGIC) => {
-                let slot = sockets.get_mut(usize::from(theirs[8]));
-                *slot
-                    .filter(|_| theirs[9..] == hello[9..] && theirs != hello)
-                    .ok_or(ClusterConnectError::ConfigMismatch)? = Some(socket);
+
+        match greeted {
+            Ok((socket, reply)) if reply.starts_with(MAGIC) => {
+                let peer = usize::from(reply[INDEX_AT]);
+                let has_same_question = reply[INDEX_AT + 1..] == hello[INDEX_AT + 1..];
+                let claims_our_index = reply[INDEX_AT] == hello[INDEX_AT];
+                if !has_same_question || claims_our_index || peer >= sockets.len() {
+                    return Err(ClusterConnectError::ConfigMismatch);
+                }
+                sockets[peer] = Some(socket);
             }
+            // The host has not started yet, or the peer is some other program.
             _ => thread::sleep(Duration::from_millis(20)),
         }
     }
     Ok(sockets)
 }
 
+/// Sends `hello`, and returns the socket with the peer's reply of the same length.
 fn handshake(
     mut socket: TcpStream,
-    own: &[u8],
+    hello: &[u8],
     timeout: Duration,
 ) -> io::Result<(TcpStream, Vec<u8>)> {
-    let mut theirs = vec![0; own.len()];
     socket.set_nonblocking(false)?;
     socket.set_nodelay(true)?;
     socket.set_read_timeout(Some(timeout))?;
-    socket.write_all(own)?;
-    socket.read_exact(&mut theirs)?;
+
+    let mut reply = vec![0; hello.len()];
+    socket.write_all(hello)?;
+    socket.read_exact(&mut reply)?;
+
+    // From now on, heartbeats detect a silent peer.
     socket.set_read_timeout(None)?;
-    Ok((socket, theirs))
+    Ok((socket, reply))
 }
 
 /// A packet between two hosts of a distributed search: a payload followed by one byte for the
@@ -196,9 +230,11 @@ fn start_transport(
     handles: Receiver<TransportHandles>,
 ) -> Result<Thread, String> {
     let hooks = Hooks::default();
-    let own = ProcessBuilder::new_typed_vector(1, hooks.refill.clone(), None);
-    let (builders, links) = initialize_networking_from_sockets(own, sockets, index, 1, hooks)
-        .map_err(|error| error.to_string())?;
+    let local_worker = ProcessBuilder::new_typed_vector(1, hooks.refill.clone(), None);
+    let (builders, links) =
+        initialize_networking_from_sockets(local_worker, sockets, index, 1, hooks)
+            .map_err(|error| error.to_string())?;
+
     // Dropping the links blocks on the other hosts, so it is done only after a clean shutdown.
     let startup = Mutex::new(Some((handles, ManuallyDrop::new(links))));
     let carry = move |channels| {
@@ -211,6 +247,7 @@ fn start_transport(
         }
         Some(())
     };
+
     let builders = builders.into_iter().map(AllocatorBuilder::Tcp).collect();
     let workers = ManuallyDrop::new(initialize_from(builders, Box::new(()), carry)?);
     Ok(workers.guards().first().ok_or("timely has started no worker")?.thread().clone())
@@ -223,11 +260,14 @@ fn exchange(
     outgoing: &Receiver<OutgoingMessage>,
 ) -> Option<()> {
     let (mut senders, mut receiver) = channels.allocate::<TransportPacket>(0);
-    let me = channels.index() as u8;
+    let our_index = channels.index() as u8;
+
     // A connected host may still be waiting for others, and sends nothing until they have joined.
-    let (mut deadlines, mut next_heartbeat) =
-        (vec![Instant::now() + JOIN_TIMEOUT; senders.len()], Instant::now());
+    let mut deadlines = vec![Instant::now() + JOIN_TIMEOUT; senders.len()];
+    let mut next_heartbeat = Instant::now();
+
     loop {
+        // Any packet shows that its sender is alive. A packet without a valid sender is a failure.
         channels.receive();
         channels.events().borrow_mut().clear();
         while let Some(TransportPacket(mut bytes)) = receiver.recv() {
@@ -237,22 +277,29 @@ fn exchange(
                 hosts.receive(from, bytes);
             }
         }
+
         let now = Instant::now();
         if hosts.is_lost() || deadlines.iter().any(|deadline| *deadline < now) {
             return None;
         }
+
         if now >= next_heartbeat {
             next_heartbeat = now + HEARTBEAT;
-            senders.iter_mut().for_each(|sender| sender.send(TransportPacket(vec![me])));
+            for sender in &mut senders {
+                sender.send(TransportPacket(vec![our_index]));
+            }
         }
-        for next in outgoing.try_iter() {
-            let Some((to, mut bytes)) = next else {
+
+        for item in outgoing.try_iter() {
+            let Some((to, mut bytes)) = item else {
                 channels.release();
                 return Some(());
             };
-            bytes.push(me);
+            bytes.push(our_index);
             senders[to].send(TransportPacket(bytes));
         }
+
+        // `Outbox::put` ends this wait early.
         channels.release();
         channels.await_events(Some(HEARTBEAT));
     }

@@ -1,4 +1,9 @@
 //! One run of a protocol, as the simulator has made it.
+//!
+//! A run is either in synchronous rounds or on a network. Its *trace* is the record that is saved
+//! and drawn: a header with the model, the events, and a footer with the outcome of each
+//! requirement. A *monitor* judges one requirement, and its *witness* says where and why the
+//! requirement fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -99,44 +104,60 @@ pub(crate) fn fault_of(
     }
 }
 
+/// Returns the words and numbers of a text.
+fn words(text: &str) -> BTreeSet<&str> {
+    text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).collect()
+}
+
 impl Witness {
+    /// Describes a monitor's violation with the names that the user has given to values.
     pub(crate) fn new(experiment: &Experiment, violation: &Violation) -> Self {
         let text = substitute_times(&violation.text, &ms_text);
         let because = experiment.names.text(&text);
         Self { processes: violation.witnesses.iter().map(|who| who.0).collect(), because }
     }
 
-    /// Returns for each process the event that a picture marks: the output that the sentence quotes
-    /// best, or else its input. A sentence that `is_verbatim` quotes outputs whole.
+    /// Returns the indices of the events that a picture marks, at most one for each process of the
+    /// witness. A sentence that `is_verbatim` quotes outputs whole.
     fn events(&self, events: &[quorate_trace::Event], is_verbatim: bool) -> Vec<u32> {
-        let words = |text| {
-            str::split(text, |letter: char| !letter.is_alphanumeric())
-                .filter(|word| !word.is_empty())
-                .collect::<BTreeSet<_>>()
-        };
-        let quoted = words(&self.because);
-        let marked = |who: &u16| {
-            let mut own = events.iter().filter(|event| event.process == *who);
-            let outputs = own.clone().filter_map(|event| match &event.kind {
-                EventKind::Output { value } if is_verbatim => {
-                    self.because.contains(value).then_some((value.len(), event.i))
+        self.processes.iter().filter_map(|who| self.event_of(*who, events, is_verbatim)).collect()
+    }
+
+    /// Returns the index of the output of a process that the sentence quotes best, or else that of
+    /// its first input. Of outputs that are quoted equally well, the last is taken.
+    fn event_of(
+        &self,
+        who: u16,
+        events: &[quorate_trace::Event],
+        is_verbatim: bool,
+    ) -> Option<u32> {
+        let quoted_words = words(&self.because);
+        let mut scored_outputs = Vec::new();
+        let mut first_input = None;
+
+        for event in events.iter().filter(|event| event.process == who) {
+            let score = match &event.kind {
+                EventKind::Output { value } if !is_verbatim => {
+                    words(value).intersection(&quoted_words).count()
                 }
-                EventKind::Output { value } => {
-                    Some((words(value).intersection(&quoted).count(), event.i))
+                EventKind::Output { value } if self.because.contains(value) => value.len(),
+                EventKind::Decide { .. } => 0,
+                EventKind::Request { .. } | EventKind::Input { .. } => {
+                    first_input.get_or_insert(event.i);
+                    continue;
                 }
-                EventKind::Decide { .. } => Some((0, event.i)),
-                _ => None,
-            });
-            let input = own.find(|event| {
-                matches!(event.kind, EventKind::Request { .. } | EventKind::Input { .. })
-            });
-            outputs.max().map(|(_, index)| index).or(input.map(|event| event.i))
-        };
-        self.processes.iter().filter_map(marked).collect()
+                _ => continue,
+            };
+            scored_outputs.push((score, event.i));
+        }
+
+        let best_output = scored_outputs.into_iter().max().map(|(_, index)| index);
+        best_output.or(first_input)
     }
 }
 
 impl ProcessSummary {
+    /// Creates a summary without further outputs and leadership, which only the events show.
     pub(crate) fn new(
         experiment: &Experiment,
         input: Option<Value>,
@@ -201,11 +222,24 @@ impl Run {
 
     /// Returns the header of the run's trace, without what only a network has.
     pub(crate) fn header(&self, rounds: u16) -> Header {
-        let (experiment, descriptor) = (&self.experiment, &self.experiment.descriptor);
+        let experiment = &self.experiment;
+        let descriptor = &experiment.descriptor;
         let protection = experiment.question.model.protect.filter(|code| !code.is_none());
-        let faulty = (0..)
-            .zip(&self.processes)
-            .filter_map(|(process, summary)| Some(FaultyProcess { process, kind: summary.fault? }));
+
+        let mut faulty = Vec::new();
+        for (process, summary) in (0..).zip(&self.processes) {
+            if let Some(kind) = summary.fault {
+                faulty.push(FaultyProcess { process, kind });
+            }
+        }
+
+        let roles = self.plan.iter().flat_map(|plan| &plan.model.roles.0);
+        let roles = roles.map(|role| quorate_trace::RoleRecord {
+            count: role.processes.len() as u16,
+            f: role.f,
+            restarts: role.restarts,
+        });
+
         Header {
             schema: quorate_trace::SCHEMA.into(),
             version: quorate_trace::VERSION,
@@ -228,13 +262,7 @@ impl Run {
             rounds,
             values: experiment.names.values.clone(),
             names: experiment.names.processes.clone(),
-            roles: Vec::from_iter(self.plan.iter().flat_map(|plan| &plan.model.roles.0).map(
-                |role| quorate_trace::RoleRecord {
-                    count: role.processes.len() as u16,
-                    f: role.f,
-                    restarts: role.restarts,
-                },
-            )),
+            roles: roles.collect(),
             settings: experiment.question.subject.set.clone(),
             mutant: experiment.question.subject.mutant.clone(),
             special: descriptor.special.map(|part| DistinguishedProcess {
@@ -242,7 +270,7 @@ impl Run {
                 part: part.into(),
             }),
             rules: header_rules(&descriptor.rules),
-            faulty: faulty.collect(),
+            faulty,
             reproduce: String::new(),
             time: None,
         }
@@ -260,34 +288,36 @@ impl Run {
             return self;
         };
         self.summarise(&events);
+
+        let is_verbatim = self.experiment.capabilities.has_opaque_states();
         let mut overall = Outcome::Holds;
-        let requirements = self
-            .requirements
-            .iter()
-            .map(|(required, status)| {
-                let outcome = match status {
-                    Status::Holds if self.is_truncated() => Outcome::Inconclusive,
-                    Status::Holds => Outcome::Holds,
-                    Status::Pending(_) => Outcome::Inconclusive,
-                    Status::Violated(_) => Outcome::Violated,
-                };
-                if outcome == Outcome::Violated || overall == Outcome::Holds && required.promised {
-                    overall = outcome;
-                }
-                let witness = self.witness(required.name).cloned().unwrap_or_default();
-                RequirementVerdict {
-                    name: required.name.into(),
-                    text: required.text.into(),
-                    verdict: outcome,
-                    events: witness
-                        .events(&events, self.experiment.capabilities.has_opaque_states()),
-                    witnesses: witness.processes,
-                    because: witness.because,
-                    class: Some(required.class),
-                    asks_if_reachable: required.asks_if_reachable,
-                }
-            })
-            .collect();
+        let mut requirements = Vec::new();
+        for (required, status) in &self.requirements {
+            let outcome = match status {
+                Status::Holds if self.is_truncated() => Outcome::Inconclusive,
+                Status::Holds => Outcome::Holds,
+                Status::Pending(_) => Outcome::Inconclusive,
+                Status::Violated(_) => Outcome::Violated,
+            };
+
+            // Any violation decides the run. Only a promised requirement makes it inconclusive.
+            if outcome == Outcome::Violated || (overall == Outcome::Holds && required.promised) {
+                overall = outcome;
+            }
+
+            let witness = self.witness(required.name).cloned().unwrap_or_default();
+            requirements.push(RequirementVerdict {
+                name: required.name.into(),
+                text: required.text.into(),
+                verdict: outcome,
+                events: witness.events(&events, is_verbatim),
+                witnesses: witness.processes,
+                because: witness.because,
+                class: Some(required.class),
+                asks_if_reachable: required.asks_if_reachable,
+            });
+        }
+
         let SynchronousRunCost { rounds, messages, bits, .. } = self.cost;
         let footer = Footer { verdict: overall, requirements, rounds, messages, bits, done_at };
         Self { trace: Some(Trace { header, events, footer }), ..self }
@@ -301,8 +331,10 @@ impl Run {
 
     /// Returns the term of which an event's process becomes the leader, in a replicated log.
     fn announced_term(&self, event: &quorate_trace::Event) -> Option<i128> {
-        let is_log = self.experiment.descriptor.problem == <ReplicatedLog>::NAME;
-        match event.drawing.output.as_ref().filter(|_| is_log)? {
+        if self.experiment.descriptor.problem != <ReplicatedLog>::NAME {
+            return None;
+        }
+        match event.drawing.output.as_ref()? {
             Term::Node(Node { name: "Leads", fields, .. }) => match fields[..] {
                 [(_, Term::Int(term))] => Some(term),
                 _ => None,
@@ -313,42 +345,52 @@ impl Run {
 
     /// Counts the outputs, and finds the last leader and the traitors that are caught.
     fn summarise(&mut self, events: &[quorate_trace::Event]) {
-        let (mut leader, mut crashed, mut has_output) = (None, None, ProcessSet::new());
+        let mut has_output = ProcessSet::new();
+        // The process that has last announced that it leads, with its term and the time.
+        let mut leader = None;
+        // The time of that process's first crash after its announcement.
+        let mut leader_crashed_at = None;
+        // For each liar and evidence against it, the processes that have exposed it.
         let mut caught = BTreeMap::<_, ProcessSet>::new();
+
         for event in events {
-            let (who, at) = (Process(event.process), event.at.unwrap_or(0));
+            let who = Process(event.process);
+            let at = event.at.unwrap_or(0);
             match &event.kind {
                 EventKind::Decide { .. } | EventKind::Output { .. } => {
-                    self.processes[who.index()].further_outputs +=
-                        usize::from(!has_output.insert(who));
+                    let is_first_output = has_output.insert(who);
+                    if !is_first_output {
+                        self.processes[who.index()].further_outputs += 1;
+                    }
                     if let Some(term) = self.announced_term(event) {
-                        (leader, crashed) = (Some((who, term, at)), None);
+                        leader = Some((who, term, at));
+                        leader_crashed_at = None;
                     }
                 }
-                EventKind::Crash { .. } if leader.is_some_and(|last| last.0 == who) => {
-                    crashed = crashed.or(Some(at))
+                EventKind::Crash { .. } if leader.is_some_and(|(last, _, _)| last == who) => {
+                    leader_crashed_at.get_or_insert(at);
                 }
                 EventKind::Expose { liar, evidence } => {
-                    _ = caught.entry((*liar, evidence.clone())).or_default().insert(who)
+                    caught.entry((*liar, evidence.clone())).or_default().insert(who);
                 }
                 _ => {}
             }
         }
-        let name = |who| self.experiment.names.process(who);
-        match (leader, crashed) {
-            (Some((who, term, _)), Some(at)) => {
-                self.notes.push(Note::Leaderless { who: name(who), term: term.to_string(), at })
-            }
-            (Some((who, term, at)), None) => {
+
+        let names = &self.experiment.names;
+        if let Some((who, term, since)) = leader {
+            if let Some(at) = leader_crashed_at {
+                let term = term.to_string();
+                self.notes.push(Note::Leaderless { who: names.process(who), term, at });
+            } else {
                 self.processes[who.index()].leads =
-                    Some(format!("leads term {term} since {}", ms_text(at)))
+                    Some(format!("leads term {term} since {}", ms_text(since)));
             }
-            _ => {}
         }
-        self.notes.extend(caught.into_iter().map(|((liar, evidence), by)| Note::Caught {
-            liar: name(Process(liar)),
-            by: self.experiment.names.list(by.iter()),
-            evidence,
-        }));
+
+        for ((liar, evidence), by) in caught {
+            let liar = names.process(Process(liar));
+            self.notes.push(Note::Caught { liar, by: names.list(by.iter()), evidence });
+        }
     }
 }

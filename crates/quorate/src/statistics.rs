@@ -1,4 +1,8 @@
 //! The work behind a verdict.
+//!
+//! To answer a question, the plan runs *jobs*, each of which is one search or one batch of random
+//! runs by one engine. Each job has its statistics, and those of a verdict combine them. A *sweep*
+//! is a batch of random runs with consecutive seeds.
 
 use std::collections::BTreeMap;
 
@@ -24,10 +28,11 @@ pub struct Statistics {
     pub scenes: u64,
     /// The number of long runs from the boot.
     pub long_runs: u64,
-    /// The number of those after whose faults a library has recovered: with all nodes up, and with
+    /// The number of runs after whose faults a library has recovered: with all nodes up, and with
     /// some down.
     pub recoveries: [u64; 2],
-    /// The number of those that took too many steps to tell, or were stuck only with some seeds.
+    /// The number of runs whose recovery took too many steps to tell, or that were stuck only with
+    /// some seeds.
     pub unfinished_recoveries: u64,
     /// The rules that fired in some run: bit k stands for rule k.
     pub fired_rules: u64,
@@ -154,7 +159,9 @@ pub enum JobOutcome {
 }
 
 impl Statistics {
-    pub(crate) fn add(&mut self, other: &Self) {
+    /// Adds the statistics of a later job. Counts are summed, and a part that only some jobs have,
+    /// such as `search`, is taken from the last of those jobs. `seconds` stays as it is.
+    pub(crate) fn add(&mut self, later: &Self) {
         let Self {
             seconds: _,
             runs,
@@ -169,14 +176,17 @@ impl Statistics {
             sweep,
             probabilities,
             all_sizes,
-        } = other.clone();
+        } = later.clone();
+
         self.runs += runs;
         self.views += views;
         self.scenes += scenes;
         self.long_runs += long_runs;
-        self.recoveries = [0, 1].map(|at| self.recoveries[at] + recoveries[at]);
+        self.recoveries[0] += recoveries[0];
+        self.recoveries[1] += recoveries[1];
         self.unfinished_recoveries += unfinished_recoveries;
         self.fired_rules |= fired_rules;
+
         self.usual_cost = usual_cost.or(self.usual_cost);
         self.search = search.or(self.search.take());
         self.sweep = sweep.or(self.sweep.take());

@@ -1,4 +1,9 @@
 //! A protocol of your own, with its invariants.
+//!
+//! A [`Subject`] collects a protocol and its requirements in a catalogue entry, which is the form
+//! in which the engines take any protocol. A *property* is a requirement that is a predicate on
+//! global states, and its *modality* says when the predicate must hold, such as always or in the
+//! end.
 
 use std::marker::PhantomData;
 
@@ -173,9 +178,12 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         // to it.
         let monitor = requirement.monitor.clone();
         let monitor = Monitor::shared(move |observations, end| monitor.check(observations, end));
-        let declaration = requirement.declaration().into_iter();
-        let wrapped =
-            declaration.fold(Requirement { monitor, ..requirement }, Requirement::declared);
+        let declaration = requirement.declaration();
+        let mut wrapped = Requirement { monitor, ..requirement };
+        if let Some(declaration) = declaration {
+            wrapped = wrapped.declared(declaration);
+        }
+
         self.entry.require(Requirement::of(wrapped));
         self
     }
@@ -205,20 +213,25 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         self.answer_with(Method::Sweep, &question.clone().runs(runs))
     }
 
+    /// Asks the question of a catalogue that has only this protocol.
     fn answer_with(&self, method: Method, question: &Question) -> Result<Verdict> {
-        if let Some(other) = question.subject.protocol.as_ref().filter(|name| *name != self.name())
+        let name = self.name();
+        if let Some(named) = &question.subject.protocol
+            && named != name
         {
-            let name = self.name();
             return Err(Error::question(format!(
-                "the question names the protocol {other}, but is asked of {name}: leave its field \
+                "the question names the protocol {named}, but is asked of {name}: leave its field \
                  `protocol` empty"
             )));
         }
+
         let catalogue = Catalogue::from_iter([self.entry.clone()]);
-        ask(&catalogue, &Question { method, ..question.clone().protocol(self.name()) })
+        ask(&catalogue, &Question { method, ..question.clone().protocol(name) })
     }
 }
 
+/// Returns a property of the global state. A closure cannot be inspected, so the property is taken
+/// to read every field and every message, and no search skips a step that it could see.
 fn property<P: 'static>(
     name: &'static str,
     modality: Modality,

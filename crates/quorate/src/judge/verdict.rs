@@ -1,4 +1,7 @@
 //! The verdict, which only the judge can make.
+//!
+//! The judge is the parent module, which weighs the evidence of the engines. A [`Verdict`] wraps a
+//! [`Report`] in a field that only the judge can set, so no other code can claim a proof.
 
 use std::fmt::{self, Debug, Display};
 use std::ops::Deref;
@@ -60,9 +63,10 @@ impl Verdict {
         self.expect(self.violated().contains(&name), &format!("a violation of {name}"));
     }
 
+    /// Panics with the text of the verdict, unless the expectation `what` is met.
     #[track_caller]
-    fn expect(&self, is_so: bool, what: &str) {
-        if !is_so {
+    fn expect(&self, is_met: bool, what: &str) {
+        if !is_met {
             // The text has its scenario only if it is written before the panic.
             let text = self.to_string();
             panic!("expected {what}\n{text}");
@@ -74,19 +78,25 @@ impl Verdict {
 impl Display for Verdict {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(out, "{}{}", self.leading_outcome().word(), self.headline())?;
-        let lines = self.lines().into_iter().map(|line| line.to_string());
-        lines
-            .chain(self.notes.iter().map(Note::with_advice))
-            .try_for_each(|line| writeln!(out, "  {line}"))?;
-        // Writing the script runs handlers. If one panics while the message of another panic is
-        // formatted, the process aborts.
-        let may_run = !(std::thread::panicking() && self.asked.capabilities.contains_panics());
-        let run = self
-            .shown
-            .and(self.run.as_ref())
-            .filter(|_| may_run)
-            .and_then(|run| run.question().ok());
-        run.map_or(Ok(()), |run| write!(out, "\nThe run, as a scenario:\n{}", run.to_toml()))
+        for line in self.lines() {
+            writeln!(out, "  {line}")?;
+        }
+        for note in &self.notes {
+            writeln!(out, "  {}", note.with_advice())?;
+        }
+
+        // Writing the script runs handlers. If a handler panics while the message of another panic
+        // is formatted, the process aborts.
+        if std::thread::panicking() && self.asked.capabilities.contains_panics() {
+            return Ok(());
+        }
+        if self.shown.is_some()
+            && let Some(run) = &self.run
+            && let Ok(scenario) = run.question()
+        {
+            write!(out, "\nThe run, as a scenario:\n{}", scenario.to_toml())?;
+        }
+        Ok(())
     }
 }
 

@@ -1,4 +1,8 @@
 //! A verdict as JSON.
+//!
+//! Other programs read this format, so its keys must keep their names and meanings. The *extent* of
+//! a verdict says how far it goes: its assumptions, and its *gaps*, which are the ways in which the
+//! runs that were covered fall short of all runs.
 
 use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability};
 use quorate_simulator::Histogram;
@@ -20,19 +24,27 @@ use crate::verdict::{
 impl Report {
     /// Returns the object that `--format json` prints.
     pub fn json(&self) -> Json {
-        let (subject, statistics, run) = (self.subject(), &self.statistics, self.run.as_deref());
+        let subject = self.subject();
+        let statistics = &self.statistics;
+        let run = self.run.as_deref();
         let SynchronousRunCost { rounds, messages, items, bits } =
             statistics.usual_cost.or(run.map(|run| run.cost)).unwrap_or_default();
-        let rules = subject.descriptor.rules.iter().enumerate();
-        let rules = rules.map(
-            |(at, rule)| json!({"id": rule.id, "fired": statistics.fired_rules >> at & 1 == 1}),
-        );
-        let slowest = self.notes.iter().filter_map(|note| match note {
-            Note::Slowest { failures, round, promised } => {
-                Some(json!({"failures": failures, "round": round, "promised": promised}))
+
+        let summaries = run.iter().flat_map(|run| &run.processes);
+        let processes = summaries.zip(0..).map(|(summary, id)| process(summary, id));
+
+        let mut rules = Vec::new();
+        for (at, rule) in subject.descriptor.rules.iter().enumerate() {
+            let has_fired = statistics.fired_rules >> at & 1 == 1;
+            rules.push(json!({"id": rule.id, "fired": has_fired}));
+        }
+
+        let mut slowest = Vec::new();
+        for note in &self.notes {
+            if let Note::Slowest { failures, round, promised } = note {
+                slowest.push(json!({"failures": failures, "round": round, "promised": promised}));
             }
-            _ => None,
-        });
+        }
 
         let mut verdict = json!({
             "schema": "quorate/verdict",
@@ -53,39 +65,42 @@ impl Report {
             "requirements": judgments(self),
             "work": self.work(),
             "cost": {"rounds": rounds, "messages": messages, "items": items, "bits": bits},
-            "processes": Json::from_iter(run.iter().flat_map(|run|
-                &run.processes).zip(0..).map(process)),
-            "rules": Json::from_iter(rules),
-            "slowest": Json::from_iter(slowest),
-
+            "processes": Json::from_iter(processes),
+            "rules": rules,
+            "slowest": slowest,
             "notes": Json::from_iter(self.notes.iter().map(Note::with_advice)),
             "seed": self.asked.seed(),
             "reproduce": self.reproduce(),
             "run": self.found_run().map(|question| question.command()),
         });
-        let parts = [
-            ("sweep", statistics.sweep.as_ref().map(|sweep| self.sweep(sweep))),
-            ("all_sizes", statistics.all_sizes.as_ref().map(all_sizes)),
-            ("probabilities", statistics.probabilities.as_ref().map(probabilities_json)),
-        ];
-        for (key, part) in parts {
-            if let Some(part) = part {
-                verdict[key] = part;
-            }
+
+        // These keys are absent, and not null, if the verdict has no such part.
+        if let Some(sweep) = &statistics.sweep {
+            verdict["sweep"] = self.sweep(sweep);
         }
+        if let Some(summary) = &statistics.all_sizes {
+            verdict["all_sizes"] = all_sizes(summary);
+        }
+        if let Some(probabilities) = &statistics.probabilities {
+            verdict["probabilities"] = probabilities_json(probabilities);
+        }
+
         for (key, part) in self.extent_json() {
             verdict[key] = part;
         }
         verdict
     }
 
+    /// Returns the counts of the work. Its time is that of the exhaustive search, or else that of
+    /// the sweep, or else that of the whole question.
     fn work(&self) -> Json {
         let Statistics { runs, search, sweep, seconds, .. } = &self.statistics;
-        let seconds = search
-            .as_ref()
-            .map(|search| search.seconds)
-            .or(sweep.as_ref().map(|sweep| sweep.seconds))
-            .unwrap_or(*seconds);
+        let seconds = match (search, sweep) {
+            (Some(search), _) => search.seconds,
+            (None, Some(sweep)) => sweep.seconds,
+            (None, None) => *seconds,
+        };
+
         let search = search.clone().unwrap_or_default();
         json!({
             "runs": runs_json(search.runs.unwrap_or(0).max((*runs).into())),
@@ -137,6 +152,7 @@ impl Report {
         ]
     }
 
+    /// Returns the counts and distributions of a batch of random runs.
     fn sweep(&self, sweep: &SweepStatistics) -> Json {
         let tally = &sweep.tally;
         let violations = tally
@@ -162,11 +178,11 @@ impl Report {
             "ms": histogram(&tally.ticks, TICKS_PER_MS as f64),
             "expected": sweep.expected,
             "expected_exact": sweep.is_exact,
-
         })
     }
 }
 
+/// Describes a gap. Its `limit` is null unless the gap is a limit on a number.
 fn gap(bound: &Bound) -> Json {
     let limit = match bound.gap {
         Gap::Limit(_, most) => Some(most),
@@ -181,10 +197,12 @@ fn gap(bound: &Bound) -> Json {
     })
 }
 
+/// Describes an assumption. It is `needed` if a requirement is known to fail without it.
 fn assumption((assumed, is_needed): &(Assumed, bool)) -> Json {
     json!({"name": assumed.name(), "needed": is_needed, "text": assumed.to_string()})
 }
 
+/// Describes an assumption without which a requirement fails, with the command that shows this.
 fn condition(condition: &Condition) -> Json {
     json!({
         "assumes": assumed(condition.assumption),
@@ -208,21 +226,32 @@ fn histogram(histogram: &Histogram, scale: f64) -> Json {
     })
 }
 
+/// Describes the outcome of one requirement. Only a violation has a witness.
 fn judgment(report: &Report, Judgment { required, outcome, witness, remark }: &Judgment) -> Json {
-    let witness = witness.as_ref().filter(|_| *outcome == Outcome::Violated).map(|witness| {
-        let processes = Json::from_iter(witness.processes.iter().map(|id| format!("p{id}")));
-        json!({"processes": processes, "because": witness.because, "found": remark})
-    });
-    let verdict = if *outcome == Outcome::Proved { Outcome::Holds } else { *outcome }.word();
-    let (name, promised) = (required.name, report.is_promised(required));
-    json!({"name": name, "promised": promised, "verdict": verdict, "witness": witness})
+    let witness = match witness {
+        Some(witness) if *outcome == Outcome::Violated => {
+            let processes = Json::from_iter(witness.processes.iter().map(|id| format!("p{id}")));
+            json!({"processes": processes, "because": witness.because, "found": remark})
+        }
+        _ => Json::Null,
+    };
+
+    // In this format, a requirement that is proved "holds". Only a whole verdict is "proved".
+    let outcome = if *outcome == Outcome::Proved { Outcome::Holds } else { *outcome };
+    json!({
+        "name": required.name,
+        "promised": report.is_promised(required),
+        "verdict": outcome.word(),
+        "witness": witness,
+    })
 }
 
 fn judgments(report: &Report) -> Json {
     report.requirements.iter().map(|judged| judgment(report, judged)).collect()
 }
 
-fn process((summary, id): (&ProcessSummary, u16)) -> Json {
+/// Describes what a process did in the run that is shown. A flipped bit does not make it faulty.
+fn process(summary: &ProcessSummary, id: u16) -> Json {
     let at = summary.output.as_ref().map(|(_, at)| match *at {
         Moment::Round(round) => json!({"round": round}),
         Moment::Time(ticks) => json!({"ms": ticks as f64 / TICKS_PER_MS as f64}),
@@ -241,33 +270,34 @@ fn process((summary, id): (&ProcessSummary, u16)) -> Json {
     process
 }
 
-fn all_sizes(all: &AllSizes) -> Json {
+/// Describes an attempt at a proof for every n and f.
+fn all_sizes(summary: &AllSizes) -> Json {
     let lemma = |lemma: &Lemma| {
         let Lemma { statement, supposition, steps, .. } = lemma;
         json!({"statement": statement, "case": supposition, "steps": steps})
     };
     json!({
-        "proved_for": all.proved.map(|sizes| sizes.to_string()),
-        "except": all.uncovered,
-        "thresholds": all.threshold.clone().unwrap_or_default().1,
-        "lemmas": Json::from_iter(all.lemmas.iter().map(lemma)),
-        "queries": all.queries,
+        "proved_for": summary.proved.map(|sizes| sizes.to_string()),
+        "except": summary.uncovered,
+        "thresholds": summary.threshold.clone().unwrap_or_default().1,
+        "lemmas": Json::from_iter(summary.lemmas.iter().map(lemma)),
+        "queries": summary.queries,
     })
 }
 
 /// Renders the decision probabilities as JSON. Fractions are strings, since JSON numbers are
 /// inexact.
 fn probabilities_json(probabilities: &DecisionProbabilities) -> Json {
-    let by = |by: &RoundDecisionProbability| {
+    let of_round = |probability: &RoundDecisionProbability| {
         json!({
-            "round": by.round,
-            "least": by.min.to_string(),
-            "greatest": by.max.to_string(),
-            "about": [by.min.to_f64(), by.max.to_f64()],
+            "round": probability.round,
+            "least": probability.min.to_string(),
+            "greatest": probability.max.to_string(),
+            "about": [probability.min.to_f64(), probability.max.to_f64()],
         })
     };
     json!({
-        "by_round": probabilities.by_round.iter().map(by).collect::<Vec<Json>>(),
+        "by_round": probabilities.by_round.iter().map(of_round).collect::<Vec<Json>>(),
         "exact": probabilities.is_exact(),
         "states": probabilities.states,
         "transitions": probabilities.transitions,
