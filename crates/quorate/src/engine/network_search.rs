@@ -209,9 +209,9 @@ impl NetworkRunner<'_> {
         self.check_searchable()?;
 
         if self.needs_zones() {
-            refuse!(key => "this check follows the exact durations of timers and messages, and such \
-                a search cannot be saved or shared: leave out `{key}`, or take `timing = \
-                asynchronous`");
+            refuse!(key => "this check follows the exact durations of timers and messages, and \
+                such a search cannot be saved or shared: leave out `{key}`, or take \
+                `timing = asynchronous`");
         }
         // Only the search of a network with few links takes more, and it cannot be shared.
         if self.experiment.everyone().n > SEARCHED_MAX {

@@ -266,8 +266,7 @@ impl RoundsRunner<'_> {
 
         // Steps are counted for each thread, so only a single one stops at the same point each
         // time.
-        let threads =
-            if deadline.is_some() { self.experiment.question.budget.threads() } else { 1 };
+        let threads = if deadline.is_some() { self.experiment.resources.threads } else { 1 };
         searching(self.experiment, |progress| {
             quorate_checker::search_erased(&question, threads, progress)
         })

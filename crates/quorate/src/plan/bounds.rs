@@ -120,8 +120,7 @@ fn declared_inputs(asked: &Experiment) -> Option<Vec<String>> {
 /// Returns the experiment of a proof within these bounds, unless the protocol refuses it. The
 /// question must give no bounds itself.
 pub(super) fn within(asked: &Experiment, bounds: ProofBounds) -> Option<Experiment> {
-    let ProofBounds { rounds, timeouts, restarts, retries, lies, any_traitor, proposers, settings } =
-        bounds;
+    let ProofBounds { rounds, timeouts, restarts, retries, lies, .. } = bounds;
     let bound = |count: Option<u8>| count.map_or(Max::Any, |count| Max::Count(count.into()));
     asked.model()?;
 
@@ -139,12 +138,12 @@ pub(super) fn within(asked: &Experiment, bounds: ProofBounds) -> Option<Experime
     }
 
     let mut question = asked.question.clone();
-    question.subject.inputs = inputs_of_proposers(asked, proposers).ok()?;
-    for (key, value) in settings {
+    question.subject.inputs = inputs_of_proposers(asked, bounds.proposers).ok()?;
+    for (key, value) in bounds.settings {
         question.subject.set.entry((*key).into()).or_insert((*value).into());
     }
     let is_last = asked.descriptor.search.only_last_is_byzantine;
-    if (is_last || !any_traitor) && has_one_unnamed_traitor(asked) {
+    if (is_last || !bounds.any_traitor) && has_one_unnamed_traitor(asked) {
         let process = if is_last { asked.group.n - 1 } else { 0 };
         question.script.push(Event::Traitor { process, strategy: Strategy::Worst });
     }
