@@ -44,7 +44,9 @@ def test_the_short_timer_still_fires_first(options, tmp_path):
 @pytest.mark.parametrize("bounds", [[], ["--max-timeouts", "2"]])
 def test_a_checkpoint_does_not_hide_a_needed_assumption(bounds, tmp_path):
     """With a checkpoint, the assumptions were once not tested, which gave a plain "proved"."""
-    _, verdict, _ = check("check", "options/self_message.py", *bounds, "--checkpoint", tmp_path / "x")
+    _, verdict, _ = check(
+        "check", "options/self_message.py", *bounds, "--checkpoint", tmp_path / "x"
+    )
     assert decision(verdict) == ("proved", False, ["messages to oneself arrive at once"])
 
 
