@@ -3,6 +3,27 @@
 //! The checker searches one ballot after another, until a further ballot adds no new situation.
 //! That needs handlers which only copy and compare ballots. If one does more, the checker names it
 //! as an *obstacle*, and nothing is proved.
+//!
+//! Terms:
+//!
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - An *alarm* is a violation among the abstract states of a saturated search, which no real run
+//!   may have. A *widened* search forgets volatile state, and so has fewer states and more alarms.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - *Auxiliary* outputs only tell the requirements of a step inside the protocol, such as a vote.
+//!   `is_auxiliary` is true for a requirement that reads them.
+//! - A protocol *decides once* if each process outputs a single decision, and no log.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
 
 use std::time::Instant;
 
@@ -53,6 +74,8 @@ impl NetworkRunner<'_> {
         }
     }
 
+    /// Returns the options of a search by ballots. It ignores durations, which only adds runs. A
+    /// bound on retries that ends a run becomes a gap that the verdict states.
     fn ballot_options(&self, work: Option<Work>) -> Result<NetworkSearchOptions> {
         let mut options = self.saturation_options(work, Durations::Ignored)?;
         if !self.decides_once() {

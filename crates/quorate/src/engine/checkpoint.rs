@@ -1,4 +1,10 @@
 //! Saves an interrupted search, and continues it later.
+//!
+//! Terms:
+//!
+//! - An *experiment* is a user's question, resolved for one protocol, group and model.
+//! - The *shared* search is the one breadth-first search of a check that is saved in a checkpoint
+//!   file or divided among several machines (*hosts*).
 
 use std::path::Path;
 

@@ -2,6 +2,32 @@
 //!
 //! The covered scope is read off the options that the checker has really had, and not off the
 //! experiment. So if `search_options.rs` has lost or narrowed something, the judge sees a gap.
+//!
+//! Terms:
+//!
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - A bound *cuts off* a run if it keeps the search from a step that is possible.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - *Twins* play a traitor by two correct copies of a process, which can tell only some of the
+//!   possible lies.
+//! - A search knows the *durations* of timers in one of three ways: `Ignored` lets any running
+//!   timer fire, `Ordered` lets none overtake a shorter one, and `Exact` keeps a *zone* (a set of
+//!   clock values) with each state.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - A protocol has *custom* requirements (`has_own_problem`) if it solves none of the catalogue's
+//!   *standard* problems, such as consensus.
+//! - `trusts_declarations` is true for a built-in protocol, whose declarations (such as its
+//!   symmetry and its lies) are tested. Those of a user's protocol may be wrong.
+//! - A search is *split* if it explores the multicasts of each sender alone, which is sound only if
+//!   the senders are *independent*, as the protocol declares.
+//! - `may_weaken_links` is true if lossy links have every run of better ones as far as the
+//!   requirements can tell: the timing is asynchronous, and nothing counts losses or reads the
+//!   messages in flight.
 
 use quorate_catalogue::capabilities;
 use quorate_checker::network::{ANY, Durations, NetworkSearchOptions, SearchFindings, SearchScope};
@@ -30,9 +56,11 @@ impl NetworkRunner<'_> {
         let searched = &options.scope;
 
         let mut incomplete = Vec::new();
+        // Sampled lies may miss some that a traitor could tell. Twins need no list of lies.
         if !self.declares_lies && given.adversary != Adversary::Twins {
             incomplete.push(Dimension::UndeclaredLies);
         }
+        // A kind of fault that was allowed and never happened has not been examined.
         if !found.absent_faults.is_empty() {
             incomplete.push(Dimension::AbsentFault);
         }

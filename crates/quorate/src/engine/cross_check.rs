@@ -2,6 +2,25 @@
 //!
 //! The simulator shares no search code with the checker. If one of its runs violates a requirement,
 //! the search has missed a counterexample, and its result must not become a proof.
+//!
+//! Terms:
+//!
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - A run's *plan* (`RunPlan`) determines it for the simulator: its seed, requests, faults and
+//!   delays.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - *Twins* play a traitor by two correct copies of a process, which can tell only some of the
+//!   possible lies.
+//! - `trusts_declarations` is true for a built-in protocol, whose declarations (such as its
+//!   symmetry and its lies) are tested. Those of a user's protocol may be wrong.
+//! - A search is *split* if it explores the multicasts of each sender alone, which is sound only if
+//!   the senders are *independent*, as the protocol declares.
+//! - A bound *cuts off* a run if it keeps the search from a step that is possible.
 
 use quorate_checker::network::{Durations, NetworkSearchOptions, SearchFindings};
 use quorate_kernel::Faults;

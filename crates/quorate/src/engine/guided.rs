@@ -7,6 +7,25 @@
 //!
 //! A set of requirements is a `u64` in which bit k stands for requirement k. A *library* is outside
 //! code that runs behind an adapter.
+//!
+//! Terms:
+//!
+//! - A requirement is *claimed* if the protocol says that it holds in some model, and *promised* if
+//!   it says so for the model of the question.
+//! - *Progress* is liveness or the absence of deadlock. Any other requirement is *safety*, which a
+//!   finite prefix of a run can violate.
+//! - A requirement is *vacuous*, or not *tested*, if no run had anything that could have violated
+//!   it.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A run's *plan* (`RunPlan`) determines it for the simulator: its seed, requests, faults and
+//!   delays.
+//! - A search knows the *durations* of timers in one of three ways: `Ignored` lets any running
+//!   timer fire, `Ordered` lets none overtake a shorter one, and `Exact` keeps a *zone* (a set of
+//!   clock values) with each state.
+//! - `no-panic` is the requirement that no handler of the protocol fails.
+//! - A `Job` here is the fuzzer's: the protocol with its requirements and limits.
+//!   `has_opaque_states` is true exactly for a library.
 
 use std::cell::Cell;
 use std::fmt;
@@ -92,6 +111,7 @@ pub(super) fn search(
 ) -> Result<Evidence> {
     let original = asked.experiment;
     let search_of = |experiment: &Experiment, random: &mut Random| {
+        // In the question itself every requirement counts, and in a variation only the claimed.
         if experiment.question == original.question {
             return Some(asked.fuzz(options, u64::MAX, random, work, is_cancelled));
         }
@@ -248,7 +268,9 @@ impl NetworkRunner<'_> {
     }
 }
 
-/// Returns the requirements that count in a variation, or `None` if it can break no claim.
+/// Returns the requirements that count in a variation, or `None` if it can break no claim. Those
+/// are the requirements that the protocol claims in the variation's model and settings, and
+/// `no-panic`. Any other may fail there without a bug.
 fn claimed(runner: &NetworkRunner<'_>) -> Option<u64> {
     let experiment = runner.experiment;
     let settings = experiment.settings();

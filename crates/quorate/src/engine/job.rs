@@ -1,4 +1,24 @@
 //! A job gives one experiment to one engine, with a limit on its work.
+//!
+//! Terms:
+//!
+//! - An *experiment* is a user's question, resolved for one protocol, group and model.
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A *variation* is the question with another group, model or parameter for which the protocol
+//!   also claims to be correct. Its counterexample counts, and its proof does not. `has_variations`
+//!   is true for a check that names no particular system, and so tries them.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - A *guided* search makes runs that the fuzzer steers. It can find a counterexample, and proves
+//!   nothing.
+//! - *Coverage* records which code and which events the runs have exercised.
 
 use std::cell::OnceCell;
 
@@ -99,6 +119,7 @@ impl<'e> Worker<'e> {
         Ok(evidence)
     }
 
+    /// Returns the runner of this worker's experiment, which is made at the first call.
     fn shared_runner(&self) -> Result<&NetworkRunner<'e>> {
         if let Some(runner) = self.runner.get() {
             return Ok(runner);

@@ -3,6 +3,16 @@
 //! A user who scripts a fault cannot know that time. A fault after it would test nothing, and a run
 //! that goes on long after it shows only heartbeats. The work is *done* once every liveness
 //! obligation is met. Times are in ticks of the simulator.
+//!
+//! Terms:
+//!
+//! - A *script* is the list of events that a question gives, such as a crash or a request.
+//! - A run's *plan* (`RunPlan`) determines it for the simulator: its seed, requests, faults and
+//!   delays.
+//! - A protocol *decides once* if each process outputs a single decision, and no log.
+//! - `trusts_declarations` is true for a built-in protocol, whose declarations (such as its
+//!   symmetry and its lies) are tested. Those of a user's protocol may be wrong.
+//! - *GST* is the time from which a partially synchronous network is timely.
 
 use quorate_kernel::{Process, Value};
 use quorate_simulator::semantics::FaultEvent;

@@ -7,6 +7,11 @@
 //!
 //! The faults of a run end at *GST*. After that, *probes* (calls of clients) test whether the group
 //! still makes progress.
+//!
+//! Terms:
+//!
+//! - A run's *plan* (`RunPlan`) determines it for the simulator: its seed, requests, faults and
+//!   delays.
 
 use quorate_adapter::Config;
 use quorate_fuzzer::{Followed, NamedEvent};

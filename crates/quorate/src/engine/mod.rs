@@ -1,5 +1,24 @@
 //! The engines. Each does a [`Job`], and turns what it finds into evidence. They know nothing of
 //! the plan or the judge.
+//!
+//! Terms:
+//!
+//! - An *experiment* is a user's question, resolved for one protocol, group and model.
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - The *plan* of a check chooses the jobs of the engines. The *judge* checks their results
+//!   against the question, so a poor choice cannot make a verdict wrong.
+//! - A protocol has *custom* requirements (`has_own_problem`) if it solves none of the catalogue's
+//!   *standard* problems, such as consensus.
+//! - A *script* is the list of events that a question gives, such as a crash or a request.
+//! - A task *needs the state graph* if its answer is read off all states, as bivalence and
+//!   probabilities are.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - A protocol is `in_rounds` if it is written as synchronous rounds. On a network, timers
+//!   simulate those rounds. An experiment without a `network` runs in the rounds themselves.
+//! - A *flip* is a fault that changes one bit of a message or of a state.
 
 mod ballots;
 mod checkpoint;

@@ -7,6 +7,18 @@
 //! honest one. A *library* is outside code that runs behind an adapter, and whose states are
 //! opaque. *GST* is the time from which the network is timely. The declarations of a protocol, such
 //! as its time to recover, are *trusted* if it is built in, and not if a user has written it.
+//!
+//! Terms:
+//!
+//! - An *experiment* is a user's question, resolved for one protocol, group and model.
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - A *script* is the list of events that a question gives, such as a crash or a request.
+//! - *Twins* play a traitor by two correct copies of a process, which can tell only some of the
+//!   possible lies.
+//! - A protocol is `in_rounds` if it is written as synchronous rounds. On a network, timers
+//!   simulate those rounds. An experiment without a `network` runs in the rounds themselves.
+//! - A *flip* is a fault that changes one bit of a message or of a state.
 
 use std::sync::Arc;
 
@@ -388,7 +400,8 @@ impl<'e> NetworkRunner<'e> {
     /// Returns a simpler run that violates the same requirement.
     ///
     /// Validating every candidate takes several times as long, so that is done only if minimising
-    /// without it leaves the model.
+    /// without it leaves the model. A library's run is shortened by the fuzzer where that is
+    /// possible. If no simpler run is valid, the `sampled` one is returned.
     pub(super) fn minimised(&self, sampled: &RunPlan, requirement: usize) -> RunPlan {
         let simulator = self.simulator();
         let Required { name, class, .. } = self.required[requirement];

@@ -6,6 +6,13 @@
 //! A *lie* is a message that a traitor (a Byzantine process) sends in place of the honest one. A
 //! script may name it by its *label*, the text with which a trace shows that message. *GST* is the
 //! time from which the network is timely.
+//!
+//! Terms:
+//!
+//! - An *experiment* is a user's question, resolved for one protocol, group and model.
+//! - A protocol is `in_rounds` if it is written as synchronous rounds. On a network, timers
+//!   simulate those rounds. An experiment without a `network` runs in the rounds themselves.
+//! - A *role* is a kind of process beside the n members of the group, with faults of its own.
 
 use std::time::{Duration, Instant};
 

@@ -4,6 +4,29 @@
 //! into evidence. This file decides how much the search must know of the durations of timers.
 //! Knowing less gives more runs in fewer states, so it is sound for a proof. A counterexample
 //! counts only if it keeps to the durations of the scope.
+//!
+//! Terms:
+//!
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - A search knows the *durations* of timers in one of three ways: `Ignored` lets any running
+//!   timer fire, `Ordered` lets none overtake a shorter one, and `Exact` keeps a *zone* (a set of
+//!   clock values) with each state.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - The *shared* search is the one breadth-first search of a check that is saved in a checkpoint
+//!   file or divided among several machines (*hosts*).
+//! - A search is *split* if it explores the multicasts of each sender alone, which is sound only if
+//!   the senders are *independent*, as the protocol declares.
+//! - `trusts_declarations` is true for a built-in protocol, whose declarations (such as its
+//!   symmetry and its lies) are tested. Those of a user's protocol may be wrong.
+//! - *Coverage* records which code and which events the runs have exercised.
 
 use std::time::Instant;
 
@@ -111,6 +134,8 @@ impl NetworkRunner<'_> {
         Ok(self.search_with(search, work, Durations::Exact)?.after(timed.work + untimed.work))
     }
 
+    /// Makes one search that knows so much of the `durations`, alone or shared, and returns its
+    /// evidence.
     fn search_with(
         &self,
         search: Search,

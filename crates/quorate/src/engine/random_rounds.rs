@@ -4,6 +4,13 @@
 //! A *traitor* is a Byzantine process, and a *lie* is a message that it may send. An *adversary*
 //! chooses the faults of each round, and writes them into a *script* from which the run can be
 //! repeated. Each run is determined by its seed.
+//!
+//! Terms:
+//!
+//! - `trusts_declarations` is true for a built-in protocol, whose declarations (such as its
+//!   symmetry and its lies) are tested. Those of a user's protocol may be wrong.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
 
 use quorate_catalogue::run;
 use quorate_checker::ScriptedRun;

@@ -6,6 +6,15 @@
 //!
 //! The exception is a *library*, which is outside code behind an adapter. It may have changed since
 //! the trace was written, so it follows the saved events as far as it can, and is judged anew.
+//!
+//! Terms:
+//!
+//! - `trusts_declarations` is true for a built-in protocol, whose declarations (such as its
+//!   symmetry and its lies) are tested. Those of a user's protocol may be wrong.
+//! - *Twins* play a traitor by two correct copies of a process, which can tell only some of the
+//!   possible lies.
+//! - A *role* is a kind of process beside the n members of the group, with faults of its own.
+//! - *GST* is the time from which a partially synchronous network is timely.
 
 use quorate_catalogue::Catalogue;
 use quorate_fuzzer::Followed;

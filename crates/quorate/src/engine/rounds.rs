@@ -7,6 +7,12 @@
 //!
 //! A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
 //! honest one. A process is *hit* if one of its bits has flipped.
+//!
+//! Terms:
+//!
+//! - An *experiment* is a user's question, resolved for one protocol, group and model.
+//! - A *script* is the list of events that a question gives, such as a crash or a request.
+//! - A *flip* is a fault that changes one bit of a message or of a state.
 
 use std::collections::BTreeMap;
 

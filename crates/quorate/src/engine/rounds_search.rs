@@ -7,6 +7,24 @@
 //! Processes are *symmetric* if exchanging them maps runs to runs, so that the search needs only
 //! one state of each such class. That is sound only if the protocol's declaration of symmetry is
 //! true. A *traitor* is a Byzantine process, and its messages are *lies*.
+//!
+//! Terms:
+//!
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - `trusts_declarations` is true for a built-in protocol, whose declarations (such as its
+//!   symmetry and its lies) are tested. Those of a user's protocol may be wrong.
+//! - A requirement is *vacuous*, or not *tested*, if no run had anything that could have violated
+//!   it.
+//! - A *shard* is the part of the random runs or jobs that one of several machines does.
+//! - *Twins* play a traitor by two correct copies of a process, which can tell only some of the
+//!   possible lies.
+//! - A *property of states* is a requirement that reads the states of the processes, and not only
+//!   their outputs.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;

@@ -4,6 +4,26 @@
 //! search treats every message that was ever sent as deliverable for ever, so it has the runs of
 //! links that lose, duplicate and reorder, and far fewer states. It begins with a coarse
 //! [`Abstraction`] that has even more runs, and refines it if that gives a spurious counterexample.
+//!
+//! Terms:
+//!
+//! - An *alarm* is a violation among the abstract states of a saturated search, which no real run
+//!   may have. A *widened* search forgets volatile state, and so has fewer states and more alarms.
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - A search knows the *durations* of timers in one of three ways: `Ignored` lets any running
+//!   timer fire, `Ordered` lets none overtake a shorter one, and `Exact` keeps a *zone* (a set of
+//!   clock values) with each state.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - A task *needs the state graph* if its answer is read off all states, as bivalence and
+//!   probabilities are.
+//! - A *role* is a kind of process beside the n members of the group, with faults of its own.
+//! - `no-panic` is the requirement that no handler of the protocol fails.
 
 use std::time::Instant;
 
@@ -33,7 +53,9 @@ pub(crate) struct Saturation {
 }
 
 impl NetworkRunner<'_> {
-    /// Returns the names of the requirements that the saturated search can decide in this scope.
+    /// Returns the names of the requirements that the saturated search can decide in this scope. A
+    /// requirement has a `declaration` if it is monotone. `no-panic` is left out, because it is no
+    /// reason by itself to make this search.
     pub(crate) fn monotone(&self) -> Vec<&'static str> {
         if !self.can_saturate() {
             return Vec::new();

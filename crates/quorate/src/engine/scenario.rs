@@ -3,6 +3,13 @@
 //! A *script* lists the events of one run, such as crashes and the delay of each message, so that a
 //! user can save a counterexample, edit it and run it again. A run on a network has a *plan*, from
 //! which its script is written. The script of a run in synchronous rounds is read from its trace.
+//!
+//! Terms:
+//!
+//! - A requirement is *claimed* if the protocol says that it holds in some model, and *promised* if
+//!   it says so for the model of the question.
+//! - A *library* is outside code behind an adapter. Its states are *opaque* (`has_opaque_states`):
+//!   the engines know only their names, and each new step is slow.
 
 use quorate_simulator::semantics::FaultEvent;
 use quorate_simulator::{MessageOutcome, Probability, RunPlan};

@@ -7,6 +7,10 @@
 //! honest message. A script names a lie by its index among the protocol's lies, or by its *label*,
 //! the text with which a trace shows it. A *silent traitor* is a process that the script crashes in
 //! a Byzantine model, where a crash is silence on every link.
+//!
+//! Terms:
+//!
+//! - A *flip* is a fault that changes one bit of a message or of a state.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;

@@ -3,6 +3,39 @@
 //!
 //! The checker is not trusted alone: the simulator repeats each of its counterexamples, and random
 //! runs cross-check each search without one.
+//!
+//! Terms:
+//!
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - An *alarm* is a violation among the abstract states of a saturated search, which no real run
+//!   may have. A *widened* search forgets volatile state, and so has fewer states and more alarms.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A question is *bounded* (`is_bounded`) if it gives a bound, or asks for something that only a
+//!   search within bounds can do. Otherwise it is about every run.
+//! - A bound *cuts off* a run if it keeps the search from a step that is possible.
+//! - A requirement is *vacuous*, or not *tested*, if no run had anything that could have violated
+//!   it.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - *Progress* is liveness or the absence of deadlock. Any other requirement is *safety*, which a
+//!   finite prefix of a run can violate.
+//! - `no-panic` is the requirement that no handler of the protocol fails.
+//! - A run's *plan* (`RunPlan`) determines it for the simulator: its seed, requests, faults and
+//!   delays.
+//! - *Coverage* records which code and which events the runs have exercised.
+//! - A search is *split* if it explores the multicasts of each sender alone, which is sound only if
+//!   the senders are *independent*, as the protocol declares.
+//! - `trusts_declarations` is true for a built-in protocol, whose declarations (such as its
+//!   symmetry and its lies) are tested. Those of a user's protocol may be wrong.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -89,6 +122,7 @@ impl NetworkRunner<'_> {
         if let Some(recorder) = &self.experiment.recorder {
             evidence.covered = Some(recorder.covered(found.fired_rules));
         }
+        // A search that was saved to go on later is not cross-checked yet.
         if plans.is_empty() && found.checkpoint_status.is_none() {
             self.cross_check(options, &found, &mut evidence)?;
         }
@@ -308,6 +342,7 @@ impl NetworkRunner<'_> {
         }
     }
 
+    /// Returns the remarks on how the search was done. No decision depends on them.
     fn search_notes(&self, options: &NetworkSearchOptions, found: &SearchFindings) -> Vec<Note> {
         let experiment = self.experiment;
         let is_clean = found.counterexamples.is_empty();

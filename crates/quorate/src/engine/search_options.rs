@@ -3,6 +3,33 @@
 //! What the checker cannot honour is refused, and never replaced by something similar. A limit that
 //! the scope does not name gets the checker's default, and `covered_scope.rs` translates the
 //! options back, so that the judge learns of every such default.
+//!
+//! Terms:
+//!
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A search knows the *durations* of timers in one of three ways: `Ignored` lets any running
+//!   timer fire, `Ordered` lets none overtake a shorter one, and `Exact` keeps a *zone* (a set of
+//!   clock values) with each state.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - *Twins* play a traitor by two correct copies of a process, which can tell only some of the
+//!   possible lies.
+//! - A *library* is outside code behind an adapter. Its states are *opaque* (`has_opaque_states`):
+//!   the engines know only their names, and each new step is slow.
+//! - *Progress* is liveness or the absence of deadlock. Any other requirement is *safety*, which a
+//!   finite prefix of a run can violate.
+//! - A protocol is `in_rounds` if it is written as synchronous rounds. On a network, timers
+//!   simulate those rounds. An experiment without a `network` runs in the rounds themselves.
+//! - A task *needs the state graph* if its answer is read off all states, as bivalence and
+//!   probabilities are.
+//! - A *flip* is a fault that changes one bit of a message or of a state.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings.
+//! - A *reduction* leaves out states or orders of steps that cannot change the result.
 
 use std::collections::BTreeSet;
 
@@ -254,7 +281,8 @@ impl NetworkRunner<'_> {
 
     /// Returns true if traitors are twins. They must be if messages are signed and the protocol
     /// declares no lies, because a sampled message could have a forged signature. The covered scope
-    /// then differs from the asked one, so nothing is proved.
+    /// then differs from the asked one, so nothing is proved. They also are if the question asks
+    /// for twins, and then the asked scope has them too.
     fn has_twins(&self, scope: &SearchScope) -> Result<bool> {
         let experiment = self.experiment;
         let has_twins = experiment.scope.adversary == Adversary::Twins

@@ -6,6 +6,15 @@
 //!
 //! A *plan* determines one run, and is drawn from its seed. A requirement is *promised* if the
 //! protocol claims it in this model, and *vacuous* if the runs examined could not have violated it.
+//!
+//! Terms:
+//!
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - *Coverage* records which code and which events the runs have exercised.
+//! - A *script* is the list of events that a question gives, such as a crash or a request.
 
 use std::ops::Range;
 use std::sync::Arc;

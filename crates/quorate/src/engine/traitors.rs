@@ -5,6 +5,12 @@
 //! is called a *worst* traitor. A requirement is *promised* if the protocol claims it in this
 //! model. This module only chooses a run. That run is judged like any other, and its notes say how
 //! far the search for harmful lies has gone.
+//!
+//! Terms:
+//!
+//! - A run's *plan* (`RunPlan`) determines it for the simulator: its seed, requests, faults and
+//!   delays.
+//! - A *script* is the list of events that a question gives, such as a crash or a request.
 
 use std::collections::BTreeMap;
 
@@ -118,6 +124,7 @@ fn worst_traitors(experiment: &Experiment) -> Vec<Process> {
     worst.map(|(who, _)| *who).collect()
 }
 
+/// Returns true if a run violates a promised requirement.
 fn breaks_a_promise(run: &Run) -> bool {
     let mut statuses = run.requirements.iter();
     statuses.any(|(required, status)| required.promised && matches!(status, Status::Violated(_)))

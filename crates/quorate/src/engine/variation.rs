@@ -4,6 +4,20 @@
 //! A *claim* says that a requirement holds in a model, for the groups that its bound admits, such
 //! as n > 3f. A variation can only add counterexamples, so no proof depends on what is drawn. The
 //! draws come in a fixed order, because a seed must give the same variation every time.
+//!
+//! Terms:
+//!
+//! - A *variation* is the question with another group, model or parameter for which the protocol
+//!   also claims to be correct. Its counterexample counts, and its proof does not. `has_variations`
+//!   is true for a check that names no particular system, and so tries them.
+//! - A protocol has *custom* requirements (`has_own_problem`) if it solves none of the catalogue's
+//!   *standard* problems, such as consensus.
+//! - `trusts_declarations` is true for a built-in protocol, whose declarations (such as its
+//!   symmetry and its lies) are tested. Those of a user's protocol may be wrong.
+//! - A claim *is a promise* if its bound admits some group. Any other only records where a
+//!   requirement is violated.
+//! - The protocol's `ranges` list the values to try for each parameter, and its `size` is set if it
+//!   is written for one number of processes.
 
 use quorate_fuzzer::Random;
 use quorate_kernel::{Claim, Group};

@@ -4,6 +4,19 @@
 //! variation that the question allows, and passes the validator of traces, which shares no code
 //! with the engines. The plan gives no engine a wider scope than that, so a failure here is a bug
 //! in Quorate, unless a script or the times of requests explain it.
+//!
+//! Terms:
+//!
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - A *variation* is the question with another group, model or parameter for which the protocol
+//!   also claims to be correct. Its counterexample counts, and its proof does not. `has_variations`
+//!   is true for a check that names no particular system, and so tries them.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - A *script* is the list of events that a question gives, such as a crash or a request.
+//! - A *guided* search makes runs that the fuzzer steers. It can find a counterexample, and proves
+//!   nothing.
+//! - A *mutant* is a protocol with a planted bug.
 
 use quorate_kernel::Timing;
 use quorate_simulator::ScheduledRequest;
@@ -22,7 +35,9 @@ const TOLERANCE_TICKS: u64 = 500;
 /// is about partial synchrony.
 ///
 /// The plan searches asynchronous runs first, because they need fewer states. A finite prefix of
-/// one counts, since GST may come after it. A whole run does not.
+/// one counts, since GST may come after it. A whole run does not. The exception is a whole run that
+/// no breadth-first search has found: it counts unless the question follows exact durations and has
+/// no variations.
 pub(crate) fn needs_asynchrony(asked: &Experiment, found: &Counterexample) -> bool {
     let is_whole_asynchronous_run = found.ending != CounterexampleKind::Prefix
         && found.run.experiment.timing() == Timing::Asynchronous;
@@ -62,7 +77,8 @@ pub(super) fn admit(asked: &Experiment, required: &Required, found: &Counterexam
     validate_trace(asked, name, found)
 }
 
-/// Returns a key of the question that the run does not keep to.
+/// Returns a key of the question that the run does not keep to. A departure is allowed in a
+/// dimension that the question leaves open to variations (`may_vary`).
 fn broken_key(asked: &Experiment, found: &Counterexample) -> Option<&'static str> {
     let made_in = &found.run.experiment;
     if made_in.descriptor.name != asked.descriptor.name {

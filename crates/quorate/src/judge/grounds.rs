@@ -3,6 +3,28 @@
 //! The strongest ground wins: a counterexample, then a proof (see `proofs.rs`), then a search or
 //! random runs without a violation. A requirement that no run could have violated is "not tested"
 //! in place of either of the last two, and without any ground the outcome is inconclusive.
+//!
+//! Terms:
+//!
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - A search *settles* a requirement if it proves it for all that the question asks. A proof
+//!   *within bounds* has bounds that the plan has chosen.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - A *custom* requirement (`is_own`) was written for this protocol, and is not one of a standard
+//!   problem such as consensus.
+//! - A requirement is *vacuous*, or not *tested*, if no run had anything that could have violated
+//!   it.
+//! - *Coverage* records which code and which events the runs have exercised.
+//! - A *library* is outside code behind an adapter. Its states are *opaque* (`has_opaque_states`):
+//!   the engines know only their names, and each new step is slow.
+//! - `no-panic` is the requirement that no handler of the protocol fails.
+//! - A *witness* says where a run has violated a requirement, or what it still owes to it.
 
 use quorate_kernel::any::is_no_panic;
 use quorate_trace::Outcome;

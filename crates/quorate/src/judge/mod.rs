@@ -3,6 +3,36 @@
 //! The judge does not trust the plan. It checks that each counterexample is a run of the scope that
 //! was asked (`admission.rs`), and that each proof covers that scope (`proofs.rs`). From those it
 //! judges each requirement (`grounds.rs`), and the verdict is the weakest of their outcomes.
+//!
+//! Terms:
+//!
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - A search *settles* a requirement if it proves it for all that the question asks. A proof
+//!   *within bounds* has bounds that the plan has chosen.
+//! - A *variation* is the question with another group, model or parameter for which the protocol
+//!   also claims to be correct. Its counterexample counts, and its proof does not. `has_variations`
+//!   is true for a check that names no particular system, and so tries them.
+//! - A requirement is *claimed* if the protocol says that it holds in some model, and *promised* if
+//!   it says so for the model of the question.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - A *custom* requirement (`is_own`) was written for this protocol, and is not one of a standard
+//!   problem such as consensus.
+//! - A *library* is outside code behind an adapter. Its states are *opaque* (`has_opaque_states`):
+//!   the engines know only their names, and each new step is slow.
+//! - *Progress* is liveness or the absence of deadlock. Any other requirement is *safety*, which a
+//!   finite prefix of a run can violate.
+//! - `no-panic` is the requirement that no handler of the protocol fails.
+//! - A *probe* is a few random runs, whose counterexample is not minimised.
+//! - A run is *given up* if it was still busy when the time to recover had passed, which a user's
+//!   protocol may have declared too short.
 
 mod admission;
 mod grounds;
@@ -143,7 +173,8 @@ pub(crate) fn is_settled(asked: &Experiment, evidence: &[Evidence], name: &str) 
 }
 
 /// Returns true if every run of the question is covered, and not only those within chosen bounds.
-/// Those runs may have left a requirement untested.
+/// Those runs may have left a requirement untested. A verdict that cannot be made counts as no
+/// proof here. The final verdict reports the error.
 pub(crate) fn is_proved(asked: &Experiment, evidence: &[Evidence]) -> bool {
     let Ok(verdict) = judge(asked, evidence) else { return false };
     let are_settled =
@@ -220,6 +251,7 @@ fn judged_requirements(
 ///
 /// Without this, every such proof would be inconclusive because of termination. A requirement stays
 /// if the user has named it, or has written it as safety of the protocol, or if it is violated.
+/// Nothing is removed unless the question asks for that proof.
 fn take_beyond_ballots(
     asked: &Experiment,
     required: &mut Vec<Required>,
@@ -309,6 +341,7 @@ fn counts_for_verdict(asked: &Experiment, judgment: &Judgment, is_alone: bool) -
             required.promised && !matches!(asked.task, Task::Bivalence(_))
         }
         Outcome::Proved | Outcome::Holds => says_something,
+        // A library is usually only sampled, so this is its best outcome, with the same exception.
         Outcome::NoViolation if is_library => says_something,
         _ => true,
     }

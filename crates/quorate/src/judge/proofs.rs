@@ -11,6 +11,30 @@
 //!
 //! In the first two cases the verdict lists every gap, so nothing is claimed beyond the covered
 //! scope.
+//!
+//! Terms:
+//!
+//! - The *plan* of a check chooses the jobs of the engines. The *judge* checks their results
+//!   against the question, so a poor choice cannot make a verdict wrong.
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - A question is *bounded* (`is_bounded`) if it gives a bound, or asks for something that only a
+//!   search within bounds can do. Otherwise it is about every run.
+//! - A limit is *named* if it is given, as a number or as `any`. The runs are *endless*
+//!   (`names_endless_runs`) if `any` is named for the timeouts, or for the restarts without a
+//!   number of crashes.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - A protocol has *custom* requirements (`has_own_problem`) if it solves none of the catalogue's
+//!   *standard* problems, such as consensus.
+//! - A requirement is *claimed* if the protocol says that it holds in some model, and *promised* if
+//!   it says so for the model of the question.
+//! - A *mutant* is a protocol with a planted bug.
+//! - A bound *cuts off* a run if it keeps the search from a step that is possible.
 
 use quorate_kernel::Faults;
 
@@ -42,7 +66,9 @@ pub(super) fn settles(asked: &Experiment, evidence: &Evidence, finding: &Finding
         && covered.covers(&sufficient_scope(asked, evidence))
 }
 
-/// Returns the smallest scope whose proof answers the question.
+/// Returns the smallest scope whose proof answers the question. For a bounded question,
+/// `with_least_defaults` gives the limits that it leaves out the smallest bounds that a check may
+/// choose.
 fn sufficient_scope(asked: &Experiment, evidence: &Evidence) -> Scope {
     if !asked.is_bounded() {
         return asked.scope.clone();
@@ -64,7 +90,8 @@ fn sufficient_scope(asked: &Experiment, evidence: &Evidence) -> Scope {
 /// Returns false if the search has had a last round of the plan's choice.
 ///
 /// A protocol is told its last round, and may stop by itself before it reaches that bound. So even
-/// if no run was cut off, runs without a last round are still worth sampling.
+/// if no run was cut off, runs without a last round are still worth sampling. The exception is a
+/// question with endless runs that names no last round, for which the plan must choose one.
 fn has_asked_last_round(asked: &Experiment, evidence: &Evidence) -> bool {
     let limits = &asked.scope.limits;
     // Beside endless restarts or timeouts, a last round is the default of a bounded search.
@@ -98,7 +125,10 @@ pub(super) fn proves_within_bounds(
         && covered.gaps(&asked.scope).iter().all(|gap| is_left_to_the_plan(asked, gap))
 }
 
-/// Returns false for a search whose bounds are so narrow that it can only find bugs.
+/// Returns false for a search whose bounds are so narrow that it can only find bugs. A saturated
+/// search always qualifies, because the plan gives it the bounds of a proof, and not those of a
+/// first search for bugs. This only decides whether to say "proved within bounds": the caller still
+/// checks each gap.
 fn is_meant_as_proof(asked: &Experiment, evidence: &Evidence, covered: &Scope) -> bool {
     if evidence.is_saturated() {
         return true;

@@ -4,6 +4,27 @@
 //! at once. For each rule that a proof may depend on, and that nobody has asked for, this stage
 //! widens the scope of the proof by dropping the rule, and searches it briefly. A counterexample
 //! makes the verdict "proved only if". If the search is too large, the rule stays an assumption.
+//!
+//! Terms:
+//!
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - The scheduler's `ask` answers a *follow-up* question with a ledger of its own, whose findings
+//!   count for the first question only if the caller copies them.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - A question is *bounded* (`is_bounded`) if it gives a bound, or asks for something that only a
+//!   search within bounds can do. Otherwise it is about every run.
+//! - A protocol has *custom* requirements (`has_own_problem`) if it solves none of the catalogue's
+//!   *standard* problems, such as consensus.
+//! - *Progress* is liveness or the absence of deadlock. Any other requirement is *safety*, which a
+//!   finite prefix of a run can violate.
+//! - A task *needs the state graph* if its answer is read off all states, as bivalence and
+//!   probabilities are.
+//! - A *proof* here is a requirement together with the evidence of the search that has proved it.
 
 use quorate_kernel::{Assumption, Links, Timing};
 use quorate_trace::{EventKind, Outcome};

@@ -2,6 +2,28 @@
 //!
 //! What stays bounded is the number of clients and the length of logs. Both begin small, and are
 //! raised while the work is likely to last. Each proof replaces the one before it, which it covers.
+//!
+//! Terms:
+//!
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - An *obstacle* is a reason why the search by ballots gives neither a proof nor a real run, such
+//!   as a handler that does more with ballots than copy and compare them.
+//! - *Auxiliary* outputs only tell the requirements of a step inside the protocol, such as a vote.
+//!   `is_auxiliary` is true for a requirement that reads them.
+//! - A protocol *decides once* if each process outputs a single decision, and no log.
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - The scheduler's `run` does a job and gives its evidence to the ledger. `attempt` leaves the
+//!   evidence to the caller, and it counts only after `accept`.
+//! - `replace_saturated` accepts evidence in place of the latest saturated search of its kind (by
+//!   ballots, or not).
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
 
 use super::bounds::inputs_of_proposers;
 use super::scheduler::Scheduler;
@@ -110,6 +132,7 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
             evidence = Evidence { ballot_obstacle: Some(why), ..Evidence::new(asked) };
         }
 
+        // A search that has met an obstacle, or is unfinished, has no findings.
         let Some(found) = evidence.search_findings() else {
             return Ok(end_without_result(scheduler, asked, evidence, proved.is_some()));
         };
@@ -180,6 +203,8 @@ fn experiments(asked: &Experiment) -> Result<Vec<Experiment>> {
         question.subject.require = provable.map(String::from).collect();
     }
 
+    // The requirements that are left out above get no finding from these searches, so the judge
+    // does not take them as proved. The search needs no bound on rounds, timeouts or restarts.
     let mut limits = asked.scope.limits.clone();
     limits.set(Limit::Rounds, Max::Any);
     limits.set_default(Limit::Timeouts, Max::Any);

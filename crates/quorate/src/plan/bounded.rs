@@ -5,6 +5,30 @@
 //! *monotone* ones, which stay violated once they are. It has the runs of links that lose,
 //! duplicate and reorder, so on better links it may have violations that are not real. Either
 //! engine can be far faster than the other, so they take turns.
+//!
+//! Terms:
+//!
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - A ledger is *proved* if searches have covered every run of the question, without bounds of the
+//!   plan's choice, and *unproved* if it is clean and not proved.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A limit is *named* if it is given, as a number or as `any`. The runs are *endless*
+//!   (`names_endless_runs`) if `any` is named for the timeouts, or for the restarts without a
+//!   number of crashes.
+//! - The *shared* search is the one breadth-first search of a check that is saved in a checkpoint
+//!   file or divided among several machines (*hosts*).
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - A bound *cuts off* a run if it keeps the search from a step that is possible.
+//! - A task *needs the state graph* if its answer is read off all states, as bivalence and
+//!   probabilities are.
+//! - `no-panic` is the requirement that no handler of the protocol fails.
 
 use quorate_kernel::Links;
 use quorate_kernel::any::is_no_panic;

@@ -2,6 +2,30 @@
 //!
 //! Each function returns an experiment whose scope lies within the asked one, and keeps whatever
 //! the question names. What a search of it leaves out becomes a gap, which the verdict states.
+//!
+//! Terms:
+//!
+//! - An *experiment* is a user's question, resolved for one protocol, group and model.
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - A limit is *named* if it is given, as a number or as `any`. The runs are *endless*
+//!   (`names_endless_runs`) if `any` is named for the timeouts, or for the restarts without a
+//!   number of crashes.
+//! - A protocol is `in_rounds` if it is written as synchronous rounds. On a network, timers
+//!   simulate those rounds. An experiment without a `network` runs in the rounds themselves.
+//! - A *library* is outside code behind an adapter. Its states are *opaque* (`has_opaque_states`):
+//!   the engines know only their names, and each new step is slow.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - A *variation* is the question with another group, model or parameter for which the protocol
+//!   also claims to be correct. Its counterexample counts, and its proof does not. `has_variations`
+//!   is true for a check that names no particular system, and so tries them.
+//! - A requirement is *claimed* if the protocol says that it holds in some model, and *promised* if
+//!   it says so for the model of the question.
+//! - A protocol declares the bounds of a first breadth-first search (`descriptor.search`) and those
+//!   of a first proof (`descriptor.proof`).
+//! - `restricted` keeps the requirements of the asked experiment, whereas `with` selects them anew
+//!   for the new question.
 
 use quorate_kernel::{Faults, Inputs, ProofBounds, Timing};
 
@@ -72,7 +96,9 @@ pub(super) fn first_timing(asked: &Experiment) -> Timing {
 }
 
 /// Returns the experiment of a first search, which takes what the question leaves open from the
-/// protocol's default search.
+/// protocol's default search. Its links may be worse than the asked ones if the protocol declares
+/// so, because surviving them is its purpose. The judge allows that unless the question gives the
+/// links.
 pub(super) fn narrowed(asked: &Experiment, timing: Timing, timeouts: u16) -> Result<Experiment> {
     let declared = &asked.descriptor.search;
     let mut limits = declared_limits(asked);

@@ -1,4 +1,25 @@
 //! The breadth-first searches that several stages use, and their amounts of work.
+//!
+//! Terms:
+//!
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - A ledger is *proved* if searches have covered every run of the question, without bounds of the
+//!   plan's choice, and *unproved* if it is clean and not proved.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - The *narrow* experiment (`narrowed`) is the question within the small bounds that its protocol
+//!   declares for a first search.
+//! - A bound *cuts off* a run if it keeps the search from a step that is possible.
+//! - A *probe* is a few random runs, whose counterexample is not minimised.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - A protocol is `in_rounds` if it is written as synchronous rounds. On a network, timers
+//!   simulate those rounds. An experiment without a `network` runs in the rounds themselves.
 
 use quorate_kernel::DefaultSearch;
 
@@ -37,7 +58,8 @@ pub(super) fn as_asked(asked: &Experiment) -> Search {
 }
 
 /// Searches every run within the bounds of the experiment, until the budget is spent. This is the
-/// search that a checkpoint or further hosts are for.
+/// search that a checkpoint or further hosts are for. If the user has asked for a proof for all
+/// ballots, its work is limited too.
 pub(super) fn whole(scheduler: &mut Scheduler, experiment: &Experiment) -> Result<()> {
     // After a failed proof for all ballots the search only looks for a bug, and may have no end.
     let is_fallback = scheduler.ledger.asked.task == Task::AllBallots;
@@ -49,7 +71,8 @@ pub(super) fn whole(scheduler: &mut Scheduler, experiment: &Experiment) -> Resul
 }
 
 /// Returns true if the protocol leaves the bounds of its search to the plan: it declares none, or
-/// is searched only because the durations of its timers can be followed.
+/// is searched only because the durations of its timers can be followed. The plan may then raise
+/// the bound on timeouts. `DefaultSearch::WHOLE` declares no bounds besides having no timeout.
 pub(super) fn may_deepen(asked: &Experiment) -> bool {
     let descriptor = &asked.descriptor;
     descriptor.search == DefaultSearch::WHOLE

@@ -3,6 +3,41 @@
 //!
 //! The ledger keeps only the widest proof. A search that runs out of work says nothing, so a failed
 //! step costs work and never a proof.
+//!
+//! Terms:
+//!
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - An *alarm* is a violation among the abstract states of a saturated search, which no real run
+//!   may have. A *widened* search forgets volatile state, and so has fewer states and more alarms.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - *Auxiliary* outputs only tell the requirements of a step inside the protocol, such as a vote.
+//!   `is_auxiliary` is true for a requirement that reads them.
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - The scheduler's `run` does a job and gives its evidence to the ledger. `attempt` leaves the
+//!   evidence to the caller, and it counts only after `accept`.
+//! - `replace_saturated` accepts evidence in place of the latest saturated search of its kind (by
+//!   ballots, or not).
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A *variation* is the question with another group, model or parameter for which the protocol
+//!   also claims to be correct. Its counterexample counts, and its proof does not. `has_variations`
+//!   is true for a check that names no particular system, and so tries them.
+//! - A requirement is *claimed* if the protocol says that it holds in some model, and *promised* if
+//!   it says so for the model of the question.
+//! - A requirement is *vacuous*, or not *tested*, if no run had anything that could have violated
+//!   it.
+//! - *Coverage* records which code and which events the runs have exercised.
+//! - A search *settles* a requirement if it proves it for all that the question asks. A proof
+//!   *within bounds* has bounds that the plan has chosen.
+//! - A protocol *decides once* if each process outputs a single decision, and no log.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - A *proposer* is a process that gets an input.
 
 use std::collections::VecDeque;
 
@@ -175,6 +210,7 @@ impl Deepening<'_> {
         Ok(())
     }
 
+    /// Returns true if nothing is violated or interrupted, and the budget is not spent.
     fn may_go_on(&self, scheduler: &Scheduler) -> bool {
         scheduler.ledger.is_clean() && !self.asked.is_time_up()
     }
@@ -272,7 +308,8 @@ impl Deepening<'_> {
         Ok(())
     }
 
-    /// Returns what a proof becomes by one step, if that adds runs.
+    /// Returns what a proof becomes by one step, if that adds runs. `Experiment::widen` returns
+    /// `None` if the step is impossible, or if the old scope covers the new one.
     fn widened(&self, proof: &Proof, step: Step) -> Option<Candidate> {
         let asked = self.asked;
         let mut proposers = proof.candidate.proposers;

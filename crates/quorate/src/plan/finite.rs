@@ -4,6 +4,33 @@
 //! duplicate, retransmitted messages pile up, so it has not. On links that lose, duplicate and
 //! reorder, the messages in flight are a set, which is finite. Those *weaker links* have all runs
 //! of the better ones, so a proof carries over, but a counterexample does not.
+//!
+//! Terms:
+//!
+//! - A protocol has *custom* requirements (`has_own_problem`) if it solves none of the catalogue's
+//!   *standard* problems, such as consensus.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - A ledger is *proved* if searches have covered every run of the question, without bounds of the
+//!   plan's choice, and *unproved* if it is clean and not proved.
+//! - The scheduler's `run` does a job and gives its evidence to the ledger. `attempt` leaves the
+//!   evidence to the caller, and it counts only after `accept`.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - The *narrow* experiment (`narrowed`) is the question within the small bounds that its protocol
+//!   declares for a first search.
+//! - A question is *bounded* (`is_bounded`) if it gives a bound, or asks for something that only a
+//!   search within bounds can do. Otherwise it is about every run.
+//! - `may_weaken_links` is true if lossy links have every run of better ones as far as the
+//!   requirements can tell: the timing is asynchronous, and nothing counts losses or reads the
+//!   messages in flight.
+//! - *Coverage* records which code and which events the runs have exercised.
 
 use quorate_kernel::{Faults, Links};
 
@@ -39,6 +66,7 @@ pub(super) fn any_restarts(scheduler: &mut Scheduler, narrow: &Experiment) -> Re
         return Ok(());
     }
 
+    // The user has not asked for this search, so it is no error if the protocol refuses it.
     let Some(unlimited) = narrow.try_with(question) else { return Ok(()) };
     let is_searchable =
         NetworkRunner::new(&unlimited).is_ok_and(|runner| runner.check_searchable().is_ok());
@@ -140,6 +168,7 @@ fn with_weaker_links(experiment: &Experiment) -> Result<Option<Experiment>> {
     question.subject.require = required.iter().map(|required| required.name.into()).collect();
 
     let Some(weaker) = experiment.try_with(question) else { return Ok(None) };
+    // Without `may_weaken_links`, a proof on lossy links would say nothing of the real ones.
     let is_useful = weaker.model() != experiment.model()
         && weaker.has_duplicates()
         && weaker.may_weaken_links();

@@ -1,5 +1,34 @@
 //! The stages that follow up on a clean result. Each asks a further question about the same
 //! protocol, with its own ledger, and keeps only what the answer means for the first question.
+//!
+//! Terms:
+//!
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - A ledger is *proved* if searches have covered every run of the question, without bounds of the
+//!   plan's choice, and *unproved* if it is clean and not proved.
+//! - The scheduler's `ask` answers a *follow-up* question with a ledger of its own, whose findings
+//!   count for the first question only if the caller copies them.
+//! - A *variation* is the question with another group, model or parameter for which the protocol
+//!   also claims to be correct. Its counterexample counts, and its proof does not. `has_variations`
+//!   is true for a check that names no particular system, and so tries them.
+//! - A protocol has *custom* requirements (`has_own_problem`) if it solves none of the catalogue's
+//!   *standard* problems, such as consensus.
+//! - A requirement is *claimed* if the protocol says that it holds in some model, and *promised* if
+//!   it says so for the model of the question.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - *Progress* is liveness or the absence of deadlock. Any other requirement is *safety*, which a
+//!   finite prefix of a run can violate.
+//! - A *guided* search makes runs that the fuzzer steers. It can find a counterexample, and proves
+//!   nothing.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A task *needs the state graph* if its answer is read off all states, as bivalence and
+//!   probabilities are.
+//! - The protocol's `ranges` list the values to try for each parameter. A *setting* gives some
+//!   parameters such values.
 
 use quorate_kernel::any::NO_DEADLOCK;
 use quorate_kernel::{Assumption, Faults, Group, Links};
@@ -57,6 +86,8 @@ pub(super) fn deadlock(scheduler: &mut Scheduler, asked: &Experiment) -> Result<
         return Ok(());
     };
 
+    // The first question is whether any process waits for ever. Only then can all of them, which is
+    // the second. A search that finds nothing leaves only a note, and proves nothing.
     let first = scheduler.ask("deadlock", &nobody_waits, briefly)?;
     let Some((_, unserved)) = first.first_violation() else {
         let note = Note::NoFinalStates(!scheduler.ledger.is_interrupted());
@@ -202,6 +233,9 @@ fn unsaturated_safety(asked: &Experiment) -> Vec<Experiment> {
     variations.take(UNSATURATED_MAX).collect()
 }
 
+/// Returns a variation without crashes that judges only the promised safety which the saturated
+/// search cannot decide. Returns `None` if there is no such safety, or if nothing is monotone,
+/// because the breadth-first search is then the main one anyway.
 fn only_unsaturated(variation: &Experiment) -> Option<Experiment> {
     let runner = NetworkRunner::new(variation).ok()?;
     let monotone = runner.monotone();

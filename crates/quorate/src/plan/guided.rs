@@ -8,6 +8,26 @@
 //!
 //! The index of a job determines its method and its seed. So the result does not depend on the
 //! number of threads, and a *shard* can take every k-th job.
+//!
+//! Terms:
+//!
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - A ledger is *proved* if searches have covered every run of the question, without bounds of the
+//!   plan's choice, and *unproved* if it is clean and not proved.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A *library* is outside code behind an adapter. Its states are *opaque* (`has_opaque_states`):
+//!   the engines know only their names, and each new step is slow.
+//! - *Progress* is liveness or the absence of deadlock. Any other requirement is *safety*, which a
+//!   finite prefix of a run can violate.
+//! - A requirement is *vacuous*, or not *tested*, if no run had anything that could have violated
+//!   it.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - `has_variations` is true for a check that names no particular system, and so tries variations.
+//!   `Task::Guided` asks for these stages alone, with a percentage of their usual work
+//!   (`share_of`).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -290,6 +310,7 @@ impl<'p> Portfolio<'p> {
         (BROAD[0].jobs as u64).min(planned - 1)
     }
 
+    /// Runs the early jobs of this shard, and gives their combined evidence to the ledger.
     fn run_early(&self, scheduler: &mut Scheduler) -> Result<()> {
         let job = |index| self.job(1 + index, &self.pass);
         let results =

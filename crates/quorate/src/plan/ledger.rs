@@ -1,4 +1,24 @@
 //! The ledger: what the jobs of one question have found so far, and what each has cost.
+//!
+//! Terms:
+//!
+//! - An *experiment* is a user's question, resolved for one protocol, group and model.
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - The *plan* of a check chooses the jobs of the engines. The *judge* checks their results
+//!   against the question, so a poor choice cannot make a verdict wrong.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - A requirement is *vacuous*, or not *tested*, if no run had anything that could have violated
+//!   it.
+//! - A *guided* search makes runs that the fuzzer steers. It can find a counterexample, and proves
+//!   nothing.
 
 use crate::engine::{Engine, Job};
 use crate::evidence::{Counterexample, Evidence, Finding, Saving, Source, Stop};
@@ -119,6 +139,7 @@ impl Ledger {
     }
 }
 
+/// Returns how a job has ended, for its record. The verdict does not depend on it.
 fn outcome_of(job: &Job, evidence: &Evidence) -> JobOutcome {
     if let Some((required, _)) = evidence.counterexamples().next() {
         return JobOutcome::Violated(required.name);

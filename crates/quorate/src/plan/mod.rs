@@ -6,6 +6,36 @@
 //!
 //! No stage asks who wrote the protocol, and none looks at the clock to choose a job. Running out
 //! of time can only cut the plan short, and the verdict then says so.
+//!
+//! Terms:
+//!
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A question is *bounded* (`is_bounded`) if it gives a bound, or asks for something that only a
+//!   search within bounds can do. Otherwise it is about every run.
+//! - A *library* is outside code behind an adapter. Its states are *opaque* (`has_opaque_states`):
+//!   the engines know only their names, and each new step is slow.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - An *obstacle* is a reason why the search by ballots gives neither a proof nor a real run, such
+//!   as a handler that does more with ballots than copy and compare them.
+//! - A requirement is *claimed* if the protocol says that it holds in some model, and *promised* if
+//!   it says so for the model of the question.
+//! - *Progress* is liveness or the absence of deadlock. Any other requirement is *safety*, which a
+//!   finite prefix of a run can violate.
+//! - A *probe* is a few random runs, whose counterexample is not minimised.
+//! - A *guided* search makes runs that the fuzzer steers. It can find a counterexample, and proves
+//!   nothing.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - A protocol is `in_rounds` if it is written as synchronous rounds. On a network, timers
+//!   simulate those rounds. An experiment without a `network` runs in the rounds themselves.
 
 mod assumptions;
 mod ballots;
@@ -225,6 +255,7 @@ fn check_unclaimed(
     let is_wanted = asked.network.is_some()
         && asked.is_outside_bound()
         && asked.question.subject.require.is_empty();
+    // If the question rules out crashes, its runs do not have the faults that are too many.
     let has_no_crash = asked.faults == Faults::Crash
         && asked.scope.limits.named(Limit::Crashes) == Some(Max::Count(0));
     if !is_wanted || has_no_crash {

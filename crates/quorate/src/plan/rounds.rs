@@ -2,6 +2,21 @@
 //!
 //! Rounds are finite, so one search covers every run of a group. What remains to plan is which
 //! other groups to search if the question names none, because not every bug shows in the smallest.
+//!
+//! Terms:
+//!
+//! - A *variation* is the question with another group, model or parameter for which the protocol
+//!   also claims to be correct. Its counterexample counts, and its proof does not. `has_variations`
+//!   is true for a check that names no particular system, and so tries them.
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A requirement is *claimed* if the protocol says that it holds in some model, and *promised* if
+//!   it says so for the model of the question.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - The protocol's `bound`, such as n > 3f, *admits* the groups for which it claims to be correct.
 
 use quorate_kernel::{Faults, Group};
 
@@ -56,6 +71,7 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     follow_up::variations(scheduler, asked)?;
 
     // 4. If no neighbour tolerates one fault more, the groups that do are too large to search.
+    //    Even random runs are too slow there if each lie of a traitor must be listed.
     if neighbours.iter().all(|group| group.f <= f) && !runner.lists_many_lies() {
         sample_larger_groups(scheduler, asked)?;
     }

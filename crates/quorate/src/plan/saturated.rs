@@ -2,6 +2,28 @@
 //!
 //! A saturated search refines its abstraction when it meets a spurious counterexample. A later
 //! search with wider bounds would meet the same one, so it begins with the refined abstraction.
+//!
+//! Terms:
+//!
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - An *alarm* is a violation among the abstract states of a saturated search, which no real run
+//!   may have. A *widened* search forgets volatile state, and so has fewer states and more alarms.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - The scheduler's `run` does a job and gives its evidence to the ledger. `attempt` leaves the
+//!   evidence to the caller, and it counts only after `accept`.
+//! - `replace_saturated` accepts evidence in place of the latest saturated search of its kind (by
+//!   ballots, or not).
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A limit is *named* if it is given, as a number or as `any`. The runs are *endless*
+//!   (`names_endless_runs`) if `any` is named for the timeouts, or for the restarts without a
+//!   number of crashes.
 
 use quorate_checker::network::Durations;
 
@@ -76,6 +98,7 @@ pub(super) fn search(
     let mut saturator = Saturator(first.abstraction);
     let mut best = first;
     for (retries, work) in more_retries {
+        // More retries matter only if some requirement holds, and their bound has ended a run.
         if best.holding == 0 || !best.limits_retries || !scheduler.ledger.is_clean() {
             break;
         }

@@ -3,6 +3,21 @@
 //! The verdict is defined by the order of the jobs on one thread. Further threads only begin the
 //! jobs of a batch early, and what they find beyond the first violation is discarded. So the
 //! verdict depends on the question and the seed, and not on the machine or the number of threads.
+//!
+//! Terms:
+//!
+//! - *Evidence* is the result of one job of an engine, with a *finding* for each requirement that
+//!   it speaks of. Only the *judge* draws a verdict from it.
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};

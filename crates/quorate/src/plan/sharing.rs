@@ -3,6 +3,19 @@
 //! Both are resources, so the check keeps its scope and all of its stages. They apply to one job,
 //! the *shared search*, which is the breadth-first search that has no limit on its work. The other
 //! jobs are short. Each host does them alone, and a resumed check does them again.
+//!
+//! Terms:
+//!
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - A question is *bounded* (`is_bounded`) if it gives a bound, or asks for something that only a
+//!   search within bounds can do. Otherwise it is about every run.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - A check is *stopped* if a resource has run out, or the user has interrupted it.
 
 use quorate_checker::StopReason;
 

@@ -6,6 +6,36 @@
 //!
 //! The *narrow* experiment is the question within the small bounds that its protocol declares. Its
 //! breadth-first search finds shortest counterexamples, and is a proof if no bound cuts off a run.
+//!
+//! Terms:
+//!
+//! - The *ledger* holds the evidence (the results) of a question's jobs so far. It is *clean* if
+//!   nothing is violated and the user has not interrupted.
+//! - A ledger is *proved* if searches have covered every run of the question, without bounds of the
+//!   plan's choice, and *unproved* if it is clean and not proved.
+//! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
+//!   machine. The *budget* is the user's limit on real time.
+//! - The *saturated* search decides only the *monotone* requirements, which stay violated once they
+//!   are. It keeps every sent message deliverable for ever, so it has the runs of links that lose,
+//!   duplicate and reorder.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
+//! - An *optional* search is one that the verdict can do without: if it is unfinished and has no
+//!   counterexample, it has no findings. `Search::FINITE` is optional and skips the infinite runs,
+//!   and `Search::WHOLE` is not optional.
+//! - A *variation* is the question with another group, model or parameter for which the protocol
+//!   also claims to be correct. Its counterexample counts, and its proof does not. `has_variations`
+//!   is true for a check that names no particular system, and so tries them.
+//! - A protocol has *custom* requirements (`has_own_problem`) if it solves none of the catalogue's
+//!   *standard* problems, such as consensus.
+//! - A *guided* search makes runs that the fuzzer steers. It can find a counterexample, and proves
+//!   nothing.
+//! - A *probe* is a few random runs, whose counterexample is not minimised.
+//! - A bound *cuts off* a run if it keeps the search from a step that is possible.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - The *shared* search is the one breadth-first search of a check that is saved in a checkpoint
+//!   file or divided among several machines (*hosts*).
 
 use quorate_kernel::Timing;
 use quorate_kernel::any::is_no_panic;
@@ -49,6 +79,8 @@ struct Stages<'a> {
 /// Combines the engines. Returns the experiment of the breadth-first search, if there is one.
 pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experiment>> {
     let runner = NetworkRunner::new(asked)?;
+    // A protocol may turn its default search off. `may_deepen` is true if it leaves the bounds of
+    // that search to the plan.
     let is_searchable = asked.descriptor.search.enabled || may_deepen(asked);
     if is_searchable {
         runner.check_searchable()?;
@@ -97,11 +129,15 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     Ok(stages.narrow)
 }
 
+/// Returns the narrow experiment. Partial synchrony is searched as asynchrony, which has all of its
+/// runs in fewer states.
 fn first_experiment(asked: &Experiment) -> Result<Experiment> {
     narrowed(asked, first_timing(asked), asked.descriptor.search.timers.into())
 }
 
 impl<'a> Stages<'a> {
+    /// Makes a probe and a narrow search, and then looks for a deadlock. Without a narrow
+    /// experiment, it only tries the search for networks with few links.
     fn first_search(&self, scheduler: &mut Scheduler) -> Result<()> {
         let asked = self.asked;
         if !scheduler.ledger.is_clean() {
@@ -201,6 +237,8 @@ fn first_work(asked: &Experiment) -> Work {
     USUAL.times(if wants_proof(asked) { 2 } else { 1 })
 }
 
+/// Returns the options of a narrow search. `may_deepen` is true if the protocol leaves the bounds
+/// of its search to the plan.
 fn first_options(asked: &Experiment, is_optional: bool) -> Search {
     // Within the bounds that a protocol declares, the infinite runs can hardly prove anything.
     let liveness = if may_deepen(asked) { SHORT_LIVENESS } else { Work::ZERO };
@@ -244,6 +282,7 @@ fn search_narrow(
     scheduler.run("first search", narrow, Engine::Search(options), Some(work))?;
 
     if may_deepen(asked) {
+        // The protocol leaves the bounds to the plan, so they are raised while the states stay few.
         breadth_first::deepen(scheduler, asked)?;
         search_any_timeouts(scheduler, asked, narrow)?;
         finite::any_restarts(scheduler, narrow)?;

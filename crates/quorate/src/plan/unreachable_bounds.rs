@@ -3,6 +3,19 @@
 //! Such a bound is true of every run, so a search could ignore it. But a user who asks for up
 //! to two crashes takes "proved" to cover two. Only the question that was asked is examined,
 //! because the plan may derive others whose bounds are loose.
+//!
+//! Terms:
+//!
+//! - The *plan* of a check chooses the jobs of the engines. The *judge* checks their results
+//!   against the question, so a poor choice cannot make a verdict wrong.
+//! - A limit is *named* if it is given, as a number or as `any`. The runs are *endless*
+//!   (`names_endless_runs`) if `any` is named for the timeouts, or for the restarts without a
+//!   number of crashes.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
+//!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
+//!   proof.
 
 use quorate_checker::network::SearchScope;
 use quorate_kernel::Faults;

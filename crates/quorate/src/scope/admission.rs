@@ -4,6 +4,16 @@
 //! So the judge does not trust it. The validator of traces checks that the run keeps to the model
 //! in which it was made. This module checks that that model allows no more than the asked one, and
 //! counts the faults in the trace.
+//!
+//! Terms:
+//!
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - A *role* is a kind of process beside the n members of the group, with faults of its own.
+//! - A *flip* is a fault that changes one bit of a message or of a state.
 
 use quorate_kernel::{Links, Process, Timing};
 use quorate_simulator::semantics::{FaultModel, SystemModel};
@@ -66,6 +76,8 @@ impl Scope {
         departures.0
     }
 
+    /// Checks that a run has the asked group and parameters, and the inputs and traitors that are
+    /// named.
     fn check_start(&self, run: &RunFacts<'_>, departures: &mut Departures) {
         let asked = &self.start;
         let made = &run.made_in.start;

@@ -6,6 +6,20 @@
 //! model includes another, the two must be equal, because a needless gap only costs a proof.
 //!
 //! Each structure is matched without `..`, so a new field does not compile until it is compared.
+//!
+//! Terms:
+//!
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - *Twins* play a traitor by two correct copies of a process, which can tell only some of the
+//!   possible lies.
+//! - A search knows the *durations* of timers in one of three ways: `Ignored` lets any running
+//!   timer fire, `Ordered` lets none overtake a shorter one, and `Exact` keeps a *zone* (a set of
+//!   clock values) with each state.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - A *role* is a kind of process beside the n members of the group, with faults of its own.
 
 use quorate_checker::network::Durations;
 use quorate_kernel::{Links, Process, Timing, Value};
@@ -197,6 +211,8 @@ impl Scope {
     }
 }
 
+/// Adds a gap for each limit that allows less in the covered scope than in the asked one. Of
+/// crashes and restarts one may be left out, but only if the other is added.
 fn compare_limits(covered: &Scope, asked: &Scope, gaps: &mut Gaps) {
     let is_short = |limit| covered.limit(limit) < asked.limit(limit);
 
@@ -227,6 +243,8 @@ fn compare_limits(covered: &Scope, asked: &Scope, gaps: &mut Gaps) {
     }
 }
 
+/// Adds the gaps in how the runs begin. Naming a traitor, a vector of inputs or requests that come
+/// first leaves out runs.
 fn compare_starts(covered: &Start, asked: &Start, gaps: &mut Gaps) {
     let Start {
         group,
@@ -306,6 +324,9 @@ fn compare_models(covered: &Model, asked: &Model, gaps: &mut Gaps) {
     }
 }
 
+/// Adds a gap for each respect in which the covered network is neither the asked one nor known to
+/// have all of its runs. `lossy_covers_all_links` says that the requirements cannot tell a run on
+/// better links from one on lossy links.
 fn compare_networks(
     covered: &SystemModel,
     lossy_covers_all_links: bool,
@@ -369,6 +390,8 @@ fn covers_clocks(covered: &Scope, asked: &Scope) -> bool {
     }
 }
 
+/// Adds the gaps in which infinite runs count. A higher ratio lets a timer be slower, and so has
+/// more runs.
 fn compare_infinite_runs(covered: InfiniteRuns, asked: InfiniteRuns, gaps: &mut Gaps) {
     let InfiniteRuns { fairness, has_adversarial_coins, timer_ratio } = covered;
     gaps.require(Dimension::Fairness, fairness == asked.fairness);

@@ -3,6 +3,16 @@
 //! A new kind of bound is one variant of [`Limit`]. The compiler then asks for its key and its
 //! words, and the engine that obeys the bound sets it in the scope that it has covered. Comparing
 //! scopes, naming the bound in a verdict and raising it need no further code.
+//!
+//! Terms:
+//!
+//! - A *scope* is a set of runs. The question has the *asked* one, and a search reports the one
+//!   that it has *covered*. A *gap* is a respect in which that lacks asked runs.
+//! - The *plan* of a check chooses the jobs of the engines. The *judge* checks their results
+//!   against the question, so a poor choice cannot make a verdict wrong.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - *GST* is the time from which a partially synchronous network is timely.
 
 use std::collections::BTreeMap;
 

@@ -8,6 +8,16 @@
 //! Two relations must agree, and the tests of this module check on random runs that they do: if a
 //! scope leaves no gap in another (`gaps.rs`), it admits each run that the other admits
 //! (`admission.rs`).
+//!
+//! Terms:
+//!
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of the
+//!   honest one.
+//! - *GST* is the time from which a partially synchronous network is timely.
+//! - A *script* is the list of events that a question gives, such as a crash or a request.
+//! - A *flip* is a fault that changes one bit of a message or of a state.
+//! - The *plan* chooses the jobs of the engines, and the *judge* draws the verdict from their
+//!   results. A limit is *named* if it is given, as a number or as `any`.
 
 mod admission;
 mod gaps;
