@@ -16,6 +16,24 @@
 //!
 //! A panic of the library fails every question. It also ends the search, so a second search then
 //! looks for a wrong answer that the panic may have hidden (decision 0071).
+//!
+//! The verdict rests on these lines of an adapter's answers, which a `Coverage` sums up:
+//! - `state` names a local state. `has_states` is true if every answer had one.
+//! - `agree KEY TEXT` says what no node may ever contradict, as the requirement `agreement`
+//!   demands. `keys` counts such keys by their kind, such as `log`.
+//! - `reach N` says that a node has applied its log up to N. `last_index` is the highest N, which
+//!   `fresh-reads` needs. `reads` says whether some read has begun, and whether some has ended.
+//! - `done` says that a *call*, which is a client's request, has succeeded. `progress` demands that
+//!   calls succeed after the faults. `members` lists the voters, and `member_sets` counts such
+//!   lists.
+//! - `now KEY TEXT` states a fact that may change, and `changing_facts` counts the different ones.
+//!   `converges` demands that they become equal and true after the faults. A *view* is such a fact
+//!   about which nodes are up, or which leads.
+//!
+//! `Judged` says which of `progress`, `converges` and `no-panic` are judged. A run has *recovered*
+//! if it meets the first two, as far as they are judged, after its faults have ended. A ledger is
+//! *clean* if it has no violation. A session is *overdue* if its deadline has kept a step from an
+//! engine. A question is *bounded* if it is about the runs within bounds.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -159,6 +177,7 @@ impl Adapter {
         let is_clean = ledger
             .as_ref()
             .is_ok_and(|ledger| violated(ledger).next().is_none() && !ledger.is_interrupted());
+        // The search may have shown that more liveness applies. Then it is repeated with that.
         if is_clean && let Some(judged) = late_liveness(&session, &asked)? {
             asked = asked.with_code(entry(&session, judged, question.model.faults))?;
             ledger = search(&asked);
@@ -318,6 +337,7 @@ impl Adapter {
 
         let is_complete_search =
             |evidence: &Evidence| evidence.network_search().is_some() && evidence.stopped.is_none();
+        // Only a finished search of a network can prove something, and so rely on merged histories.
         let may_prove = is_clean && ledger.evidence.iter().any(is_complete_search);
         let audited_steps = audit(session, asked, &coverage, may_prove)?;
 
@@ -483,6 +503,7 @@ fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experime
 
     let scripts_calls = question.script.iter().any(|event| matches!(event, Event::Input { .. }));
     if session.has_calls() && !is_guided && !scripts_calls {
+        // `each` is the number of calls at each node.
         question.subject.set.entry("each".into()).or_insert_with(|| FEW_CALLS.into());
     }
     resolve(&question, named)
@@ -696,6 +717,7 @@ fn has_worse_links(asked: &Experiment) -> bool {
     let library = &asked.descriptor;
 
     let has_duplicates = model.links == Links::Lossy && model.duplicates;
+    // Links are ordered from the best to the worst.
     model.links > library.links
         || (library.fifo && !model.fifo)
         || (has_duplicates && !library.duplicates)
@@ -718,6 +740,7 @@ fn unexercised(coverage: &Coverage, judges_progress: bool) -> Option<Note> {
         missing.push("a line `reach`, by which old commands are followed".into());
     }
 
+    // With no set at all, the adapter does not speak of members.
     if coverage.member_sets == 1 {
         missing.push("a change of members".into());
     }
@@ -791,6 +814,7 @@ fn withdraw_unsupported(coverage: &Coverage, statistics: &Statistics, evidence: 
     let lacks_crashes =
         coverage.has_views && may_crash && !is_single_run && recoveries_some_down == 0;
 
+    // If all nodes only ever state one fact, they cannot differ.
     let has_facts_to_compare = coverage.changing_facts > 1;
     let (_, has_read_ended) = coverage.reads;
 
@@ -821,6 +845,7 @@ fn withdraw_unsupported(coverage: &Coverage, statistics: &Statistics, evidence: 
         } else if !coverage.has_states
             && let Finding::Holds(covered) = finding
         {
+            // Without `state`, the search is no proof. The judge accepts none with this mark.
             Arc::make_mut(covered).incomplete.push(Dimension::UnnamedStates);
         }
     }

@@ -3,6 +3,10 @@
 //! A [`Question`] holds what the user has written. It is validated and resolved into an
 //! [`Experiment`]. The plan then runs *jobs*, such as searches and random runs, and collects their
 //! evidence in a *ledger*. Only the judge turns evidence into a [`Verdict`].
+//!
+//! A *scenario* is a question that is saved as a TOML file. A question that was read from one has
+//! an `origin`. The *catalogue* holds the protocols that can be named, and a *trace* is the saved
+//! record of a run.
 
 use quorate_catalogue::Catalogue;
 use quorate_kernel::any::AnyProtocol;

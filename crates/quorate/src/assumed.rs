@@ -1,4 +1,14 @@
 //! What a proof takes for granted, and what it covers without any bound.
+//!
+//! Terms:
+//! - A *rule of the model* is something that the model takes for granted, such as that no message
+//!   is duplicated.
+//! - A requirement is *monotone* if it stays violated once it is. A search may rely on a
+//!   declaration of that, or of symmetry.
+//! - The *group* is the n processes of which f may fail. A *role* is a further kind of process,
+//!   such as a client, with a count and an f of its own.
+//! - An *action* is a step that a process may take by itself.
+//! - *GST* is the time from which a partially synchronous network is timely.
 
 use std::fmt::{self, Display};
 

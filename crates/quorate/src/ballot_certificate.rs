@@ -3,6 +3,10 @@
 //! A *ballot* is a numbered attempt to decide, such as a ballot of Paxos or a term of Raft. The
 //! file holds the question and what the search has found. It is not trusted: the verifier checks it
 //! against the code of the protocol, and compares it with an exhaustive search with real ballots.
+//!
+//! The *method* is the proof for any number of ballots. An *obstacle* is a reason why it does not
+//! apply to a protocol or a question. The *explicit* form of a question can be asked again: it has
+//! no budget, files or labels.
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};

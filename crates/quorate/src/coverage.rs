@@ -7,6 +7,18 @@
 //!
 //! A requirement is *vacuous* if the runs could not have violated it, for example because no step
 //! changes what it reads. That such a requirement holds says nothing about the protocol.
+//!
+//! Terms:
+//! - A *rule* is a numbered step of the protocol's description.
+//! - A *property* is a requirement that is a predicate on states. Its *modality* says when it must
+//!   hold: `Always`, from some time on (`EventuallyAlways`), after a trigger (`LeadsTo`), or when
+//!   nothing can happen any more (`Final`). `Never` asks whether something can happen.
+//! - A `LeadsTo` property is *exercised* if its trigger was true, and a `Final` one if a run has
+//!   ended.
+//! - A *response* is an output that the requirements can judge, such as the result of an operation.
+//! - Of the code points, `Change` says that a step has changed a field, and `Mention` that a
+//!   handler has run which may set it. `Sensitive` says that one change at one process would have
+//!   made a predicate false, and `Premise` that the premise of one of its implications was true.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
@@ -335,6 +347,7 @@ impl Covered {
 
         let is_exercised = self.properties.contains(name);
         match property.modality {
+            // That nothing reaches the state is the very answer that was asked for.
             Modality::Never => None,
             Modality::LeadsTo | Modality::Final if is_exercised => None,
             Modality::LeadsTo => Some("its first condition is never true".into()),
@@ -365,6 +378,8 @@ impl Covered {
             CodePoint::Sensitive(name) => name == property.name,
             _ => false,
         });
+        // So the predicate was tested if the protocol has done something, a handler that may set
+        // the field has run, and a change would have been noticed.
         let is_guarded = self.flags & (STATE_CHANGE | MESSAGE) != 0 && may_be_set && is_sensitive;
         if is_guarded {
             return None;

@@ -1,4 +1,7 @@
 //! The errors that keep a question from getting a verdict.
+//!
+//! A *key* is the name of an option of a question. A *scenario* is a question that is saved as a
+//! TOML file. An *adapter* is the program that runs a third-party library for Quorate.
 
 use std::fmt::Display;
 use std::io;

@@ -1,4 +1,20 @@
 //! What one engine has found out, together with what it was asked.
+//!
+//! Terms:
+//! - The *plan* chooses the *jobs* for a question, each of which is one search or one batch of
+//!   runs. The *judge* makes the verdict from their results.
+//! - An *experiment* is a question with its defaults filled in from its protocol.
+//! - A *scope* is a set of runs: the group, the inputs, the model, and the *limits*, which say how
+//!   often something such as a crash may happen.
+//! - *Work* is counted in steps and not timed, so it is the same on any machine.
+//! - The *saturated* search treats every message that was ever sent as deliverable for ever. It
+//!   decides only *monotone* requirements, which stay violated once they are. It may have more runs
+//!   than its scope, so it can raise an *alarm* that no real run confirms.
+//! - A *rule of the model* is something that the model takes for granted, such as that no message
+//!   is duplicated.
+//! - A *ballot* is a numbered attempt to decide, such as a term of Raft. A proof *for all ballots*
+//!   covers any number of them.
+//! - *GST* is the time from which a partially synchronous network is timely.
 
 use std::sync::Arc;
 
@@ -372,6 +388,7 @@ impl Evidence {
                     source: source.clone(),
                 }),
                 Status::Pending(_) => Finding::Open(OpenReason::Pending),
+                // The part of the run that was cut off could still violate the requirement.
                 Status::Holds if run.is_truncated() => Finding::Open(OpenReason::Truncated),
                 Status::Holds => Finding::Sampled,
             };
@@ -419,6 +436,7 @@ impl Evidence {
     }
 
     /// Returns why the runs could not have violated a requirement of the protocol's own, if so.
+    /// Only such a requirement has coverage that tells this.
     pub(crate) fn vacuity(&self, required: &Required) -> Option<String> {
         if !required.is_own {
             return None;
@@ -448,6 +466,7 @@ impl Evidence {
             return format!("for {sizes}");
         }
         let search = self.statistics.search.clone().unwrap_or_default();
+        // Only a search in synchronous rounds counts runs.
         if let Some(runs) = search.runs {
             return format!("in all {}", count(runs, "run"));
         }

@@ -5,6 +5,19 @@
 //! a command line, such as the lab, leaves it out.
 //!
 //! A clean verdict has room for only a few notes. [`Note::weight`] says which of them come first.
+//!
+//! Terms:
+//! - A verdict is *clean* if its outcome is "proved", "no violation" or, for a single run, "holds".
+//! - A *library* is third-party code behind an adapter, whose answers have lines such as those
+//!   below. Its `Coverage` sums them up.
+//! - `agree KEY TEXT` is a fact that no node may contradict. `keys` counts such keys by their kind:
+//!   `leader` has one for each round with a leader, and `log` one for each committed command.
+//! - `reach N` says that a node has applied its log up to N, and `last_index` is the highest N.
+//! - `now KEY TEXT` is a fact that may change, and `changing_facts` counts the different ones.
+//! - `members` lists the voters, and `member_sets` counts the different lists.
+//! - `reads` says whether some read has begun, and whether some has ended.
+//! - A *traitor* is a Byzantine process, and a *lie* is a message that it sends in place of an
+//!   honest one.
 
 // The statement of a variant explains it.
 #![allow(missing_docs)]
@@ -644,9 +657,11 @@ fn seen(coverage: &Coverage) -> String {
             _ => format!("{} `{kind}`", count(*number, "key")),
         });
     }
+    // With keys of the kind `log`, the length of the log is already said.
     if *last_index > 0 && !keys.contains_key("log") {
         parts.push(format!("logs applied up to index {last_index}"));
     }
+    // A single set means that the members never changed.
     if *member_sets > 1 {
         parts.push(format!("{member_sets} sets of members"));
     }

@@ -1,5 +1,9 @@
 //! Helpers for the phrases of notes and verdicts: counts, lists, assumptions, and the reasons why a
 //! protocol cannot be proved for all ballots.
+//!
+//! A *ballot* is a numbered attempt to decide, such as a term of Raft. A proof *for all ballots*
+//! covers any number of them. It needs handlers that only copy and compare ballots. An *obstacle*
+//! is a step or a state that breaks one of its conditions.
 
 use std::fmt::Display;
 

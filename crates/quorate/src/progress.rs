@@ -3,6 +3,10 @@
 //! An engine only updates shared counters, and checks shared flags that ask it to stop. A second
 //! thread reads the counters, calls the handler, and sets the flags. So reporting costs the engines
 //! nothing. An engine that is stopped says so in its result, which then proves nothing.
+//!
+//! An *experiment* is a question with its defaults filled in from its protocol. The *frontier* of a
+//! search is the states that it has found and not yet expanded. A *sweep* is a batch of random
+//! runs. A *guided* search steers random runs by coverage, and proves nothing.
 
 use std::cell::RefCell;
 use std::ops::ControlFlow;

@@ -3,6 +3,9 @@
 //! Resources select no runs. They decide how far the work gets and which engine does it, so less of
 //! them can make a verdict inconclusive, but can never turn a proof into a violation or hide an
 //! assumption (decision 0075).
+//!
+//! A *derived* question is one that Quorate makes from the user's, for example with smaller bounds.
+//! A *host* is one process of a search that is spread over several machines.
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -4,6 +4,20 @@
 //! and drawn: a header with the model, the events, and a footer with the outcome of each
 //! requirement. A *monitor* judges one requirement, and its *witness* says where and why the
 //! requirement fails.
+//!
+//! Terms:
+//! - An *experiment* is a question with its defaults filled in from its protocol.
+//! - A *scope* is a set of runs: the group, the inputs, the model, and the *limits*, which say how
+//!   often something such as a crash may happen.
+//! - A requirement is *promised* if the protocol claims it in the model of the question, and
+//!   *claimed* if it does so in any model.
+//! - The *plan* is the simulator's input for a run on a network: its faults, delays and choices.
+//! - A *traitor* is a Byzantine process. A process is *hit* if one of its bits has flipped, which
+//!   does not make it faulty.
+//! - A *library* is third-party code behind an adapter. Its states are *opaque*: the engines know
+//!   them only by name.
+//! - The *ending* of a counterexample is a *prefix* if the finite run is the whole violation.
+//! - *GST* is the time from which a partially synchronous network is timely.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -289,6 +303,7 @@ impl Run {
         };
         self.summarise(&events);
 
+        // The outputs of a library are lines of text, which a witness quotes whole.
         let is_verbatim = self.experiment.capabilities.has_opaque_states();
         let mut overall = Outcome::Holds;
         let mut requirements = Vec::new();

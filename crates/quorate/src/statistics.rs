@@ -3,6 +3,16 @@
 //! To answer a question, the plan runs *jobs*, each of which is one search or one batch of random
 //! runs by one engine. Each job has its statistics, and those of a verdict combine them. A *sweep*
 //! is a batch of random runs with consecutive seeds.
+//!
+//! Terms:
+//! - A *guided* search steers random runs by coverage. It advances by *views*, in each of which a
+//!   random policy says what is late or lost, or by *scenes*, each of which is one event and some
+//!   of its consequences.
+//! - A *library* is third-party code behind an adapter. It has *recovered* if it makes progress
+//!   again after its faults.
+//! - The *rules* of a protocol are the numbered steps of its description.
+//! - A *size* is a number n of processes with a number f of faults.
+//! - The *ledger* is the list of the jobs that were run for a verdict.
 
 use std::collections::BTreeMap;
 

@@ -4,6 +4,10 @@
 //! in which the engines take any protocol. A *property* is a requirement that is a predicate on
 //! global states, and its *modality* says when the predicate must hold, such as always or in the
 //! end.
+//!
+//! A *monitor* judges a requirement on the inputs and outputs of a run. `Reads` says which parts of
+//! the global state a predicate sees, so that a search may reorder the steps that change none of
+//! them.
 
 use std::marker::PhantomData;
 
@@ -178,6 +182,8 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         // to it.
         let monitor = requirement.monitor.clone();
         let monitor = Monitor::shared(move |observations, end| monitor.check(observations, end));
+        // The declaration that a requirement stays violated once it is (that it is monotone) must
+        // outlast the wrapping.
         let declaration = requirement.declaration();
         let mut wrapped = Requirement { monitor, ..requirement };
         if let Some(declaration) = declaration {

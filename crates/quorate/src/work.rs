@@ -1,4 +1,8 @@
 //! The one unit in which all engines count their work (decision 0062).
+//!
+//! A *job* is one search or one batch of runs. The *saturated* search treats every message that was
+//! ever sent as deliverable for ever. A step is *known* if its result is remembered, so that no
+//! handler runs. A *guided* search steers random runs by coverage.
 
 use derive_more::{Add, AddAssign, Sum};
 

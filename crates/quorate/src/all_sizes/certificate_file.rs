@@ -3,6 +3,9 @@
 //! A certificate holds a threshold automaton, which describes a process that only counts messages,
 //! a theorem about that automaton, and the refutations that prove the theorem. The file also names
 //! the protocol, so that the automaton can be compared with the protocol's code.
+//!
+//! A *mutant* is a protocol with a deliberate bug. The *catalogue* holds the protocols that this
+//! program knows.
 
 use quorate_all_sizes::certificate::Certificate;
 use quorate_catalogue::Catalogue;

@@ -5,6 +5,10 @@
 //! counterexample, so two searches look for one: a search of the automaton that counts the
 //! processes in each state, and the ordinary check of one size. A run of the automaton is a
 //! *witness*. It is reported only after the real code has repeated it as a script.
+//!
+//! A *script* lists the events of one run. A *traitor* is a Byzantine process, and a *lie* is what
+//! it sends. An automaton is *of quorums* if it has only the sizes of the protocol's quorums, and
+//! not its steps. The *judge* accepts a run as a violation only if it belongs to its question.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -57,6 +61,7 @@ impl RunFinder<'_> {
 
     /// Returns the violations that the judge accepts for a question about one size.
     fn ask(&self, mut question: Question) -> Result<Violations> {
+        // Only a check takes a limit on memory, and the other methods refuse one.
         if question.method != Method::Check {
             question.budget.memory = None;
         }

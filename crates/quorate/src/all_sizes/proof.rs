@@ -4,6 +4,17 @@
 //! sizes, such as n > 3f. The prover works on an automaton that is read off the protocol's code. It
 //! is incomplete, so a failed proof is not a violation: only a run of the real code is. A size with
 //! neither a proof nor such a run is *open*.
+//!
+//! Terms:
+//! - The *theorem* says which requirements the automaton meets at which sizes. It has only those
+//!   that the method can state, so it may have none. A *certificate* is its proof, which a separate
+//!   verifier checks.
+//! - An automaton is *of quorums* if it has only the sizes of the protocol's quorums, and not its
+//!   steps.
+//! - A *threshold* is the number of messages that a process waits for. A question leaves one *open*
+//!   by setting it to `?`, to ask which formulas for it are safe.
+//! - The *weakest bound* is the one with the most sizes that can be proved.
+//! - *Evidence* is the result from which the judge makes a verdict.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -193,6 +204,7 @@ impl Attempt<'_> {
 
         // The certificate's theorem has only the requirements that were proved.
         let proved = &proof.certificate.theorem.requirements;
+        // An empty theorem has nothing unproved, and is still no proof.
         let is_proof = proof.unproved.is_empty() && !proved.is_empty();
         let mut notes = Vec::new();
         let mut violations = Vec::new();

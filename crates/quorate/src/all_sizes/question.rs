@@ -5,6 +5,9 @@
 //! it has only the sizes of their quorums. The *theorem* says which requirements the automaton
 //! meets, at which sizes and with which faults. A requirement is *covered* if the method can state
 //! it for this automaton, and only covered requirements are in the theorem.
+//!
+//! The protocol's *bound* says which sizes it tolerates, such as n > 3f. *Evidence* is the result
+//! from which the judge makes a verdict, and has a *finding* for each requirement.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -178,6 +181,8 @@ impl AllSizesQuestion {
                 }
                 Finding::Open(OpenReason::BeyondMethod)
             } else if proved.iter().any(|name| name == required.name) {
+                // `new` has refused each option that the proof would ignore, so it covers the asked
+                // runs.
                 Finding::Holds(Arc::new(self.experiment.scope.clone()))
             } else {
                 Finding::Open(OpenReason::Unproved)

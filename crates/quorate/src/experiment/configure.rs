@@ -2,6 +2,14 @@
 //!
 //! A protocol is configured with the group, the values and the parameters of the question, and may
 //! refuse them. Its requirements depend on that configuration, so they are selected here too.
+//!
+//! Terms:
+//! - An *experiment* is a question with its defaults filled in from its protocol.
+//! - A requirement is *promised* if the protocol claims it in the model of the question, and
+//!   *claimed* if it does so in any model.
+//! - A *deadline* is the time or the round by which the protocol says that it has finished. It is
+//!   judged as the requirement `deadline`.
+//! - `set_up` runs the protocol's code, and turns its refusal or a user's panic into an error.
 
 use std::sync::Arc;
 

@@ -2,6 +2,18 @@
 //!
 //! A derived experiment is resolved from a question like any other. So its scope is consistent,
 //! and its question is a command that reproduces whatever an engine finds in it.
+//!
+//! Terms:
+//! - An *experiment* is a question with its defaults filled in from its protocol.
+//! - A *scope* is a set of runs: the group, the inputs, the model, and the *limits*, which say how
+//!   often something such as a crash may happen. One scope *covers* another if it has all runs of
+//!   that other.
+//! - A *rule of the model* is something that the model takes for granted, such as that no message
+//!   is duplicated.
+//! - A *ballot* is a numbered attempt to decide, such as a term of Raft. A proof *for all ballots*
+//!   covers any number of them.
+//! - `unclaimed` says which requirements are judged besides those that the protocol promises in the
+//!   model of the question.
 
 use std::sync::Arc;
 
@@ -58,7 +70,8 @@ impl Experiment {
         Some(experiment)
     }
 
-    /// Returns the same experiment with other code for its protocol.
+    /// Returns the same experiment with other code for its protocol. It keeps the network of this
+    /// one, whatever the new code declares.
     pub(crate) fn with_code(&self, entry: CatalogueEntry) -> Result<Self> {
         let mut experiment = Self::resolve(Arc::new(entry), self.question.clone(), Some(self))?;
         experiment.network.clone_from(&self.network);
@@ -120,6 +133,7 @@ impl Experiment {
         }
 
         let wider = self.restricted(question, &limits).ok()?;
+        // Selecting the requirements configures the protocol, which may refuse the question.
         wider.requirements().ok()?;
         if self.scope.covers(&wider.scope) {
             return None;
@@ -128,6 +142,7 @@ impl Experiment {
     }
 }
 
+/// Changes a question and its limits so that they also have the runs that break `rule`.
 fn drop_rule(rule: Assumption, question: &mut Question, limits: &mut Limits) {
     match rule {
         Assumption::ImmediateSelfMessages => question.model.queue_self_messages = true,

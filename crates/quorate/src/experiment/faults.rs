@@ -1,4 +1,16 @@
 //! Works out how the processes of a question fail, and whether they need a network.
+//!
+//! Terms:
+//! - The *script* lists the events that the question gives, such as a crash at 150 ms.
+//! - The *descriptor* is what a protocol declares about itself, such as the faults, timing and
+//!   links that it is made for.
+//! - The *group* is the n processes of which f may fail. A *role* is a further kind of process,
+//!   such as a client, with a count and an f of its own.
+//! - A *traitor* is a Byzantine process. With `Omission` a faulty process fails to send messages,
+//!   and with `GeneralOmission` also to receive them.
+//! - Faults, timings and links are ordered from the mildest to the worst, so `a > b` means that `a`
+//!   is worse.
+//! - A *sweep* is a batch of random runs in virtual time, which only a network has.
 
 use std::collections::BTreeSet;
 
@@ -65,6 +77,7 @@ impl Experiment {
         let mut scripted = self.scripted_faults();
         let kind = given.or(scripted.last().copied()).unwrap_or(self.usual_faults());
 
+        // This keeps the scripted kinds that `kind` does not include.
         scripted.retain(|needed| match (needed, kind) {
             (Faults::Omission, Faults::GeneralOmission) => false,
             // A process that restarts is not faulty.

@@ -3,6 +3,28 @@
 //! Resolving fills in each default, and gives the three values from which everything else works:
 //! the [`Task`], the scope of runs (`resolution.rs`) and the resources. The plan derives further
 //! experiments from the one that was asked, for example with smaller bounds (`derivation.rs`).
+//!
+//! Terms:
+//! - A *scope* is a set of runs: the group, the inputs, the model, and the *limits*, which say how
+//!   often something such as a crash may happen.
+//! - The *plan* chooses the *jobs* for a question, each of which is one search or one batch of
+//!   runs. The *judge* makes the verdict from their results.
+//! - The *descriptor* is what a protocol declares about itself, such as the faults, timing and
+//!   links that it is made for. Its *bound* says which groups it tolerates, such as n > 3f.
+//! - The *group* is the n processes of which f may fail. A *role* is a further kind of process,
+//!   such as a client, with a count and an f of its own.
+//! - A *property* is a requirement on the states of all processes. A *condition* is a property that
+//!   the question spells out, such as `never role = Leader`.
+//! - An *auxiliary output* only tells the requirements of a step inside the protocol, such as a
+//!   vote. A protocol makes it only if its setup asks for that.
+//! - A *library* is third-party code behind an adapter. Its states are *opaque*: the engines know
+//!   them only by name.
+//! - A *traitor* is a Byzantine process. *Twins* are two correct copies of a process that together
+//!   play one traitor.
+//! - A task *needs the state graph* if its answer is read off the graph of all states, as for
+//!   `undecided` and `probabilities`.
+//! - Faults, timings and links are ordered from the mildest to the worst, so `a > b` means that `a`
+//!   is worse.
 
 mod condition;
 mod configure;
@@ -232,8 +254,10 @@ impl Experiment {
 
     /// Returns true if the question is about the runs within bounds, and not about every run.
     ///
-    /// That is so if it gives a bound, or asks for something that only a bounded search can do.
-    /// The bounds that such a question leaves out take their defaults.
+    /// That is so if it gives a bound, or asks for something that only a bounded search can do: a
+    /// task that needs the state graph, twins, flipped bits or scripted requests. A protocol in
+    /// rounds is always bounded, by its last round. The bounds that such a question leaves out take
+    /// their defaults.
     pub(crate) fn is_bounded(&self) -> bool {
         let is_given = |limit: Limit| match self.scope.limits.named(limit) {
             None => false,
@@ -300,6 +324,7 @@ impl Experiment {
             delay_ticks: self.model().map_or(Setup::DELAY_TICKS, |model| model.delay_ticks),
             rounds: self.question.subject.last_round(),
             duplicates: self.has_duplicates(),
+            // This is true only if both the question and the protocol's own model are asynchronous.
             asynchronous: self.timing().min(self.descriptor.timing) == Timing::Asynchronous,
             synchronous: self.timing() == Timing::Synchronous,
             restarts: self.has_restarts(),
@@ -313,7 +338,8 @@ impl Experiment {
         self.descriptor.auxiliary_requirements.contains(&requirement)
     }
 
-    /// Returns true unless the requirements that read auxiliary outputs are left out.
+    /// Returns true unless the requirements that read auxiliary outputs are left out. They are left
+    /// out if the question names only others, or names none and asks for `undecided`.
     pub(crate) fn judges_auxiliary_outputs(&self) -> bool {
         let named = &self.question.subject.require;
         if named.is_empty() {
@@ -330,6 +356,7 @@ impl Experiment {
         // The name is already that of the variant with signatures.
         question.subject.signed = false;
 
+        // Naming n and f would rule out the other groups that these tasks are also about.
         if self.has_variations || self.task == Task::AllSizes {
             return question;
         }
@@ -351,6 +378,7 @@ impl Experiment {
 
         Instrumentation {
             catch: self.capabilities.contains_panics().then_some(catch_panics::catch),
+            // A lie or a flipped bit can make a correct process address one that does not exist.
             drops_misaddressed: self.faults == Faults::Byzantine || self.flips > 0,
             lies: None,
             nonmembers: self.descriptor.nonmembers(),

@@ -7,6 +7,16 @@
 //! The *group* is the n processes of which f may fail. A *role* is a further kind of process, such
 //! as a client, with a count and an f of its own. *GST* is the time from which a partially
 //! synchronous network is timely.
+//!
+//! Terms:
+//! - The *descriptor* is what a protocol declares about itself, such as the faults, timing and
+//!   links that it is made for.
+//! - A *traitor* is a Byzantine process. *Twins* are two correct copies of a process that together
+//!   play one traitor.
+//! - A *silent traitor* is a process that is scripted to crash in a model with traitors, and so
+//!   counts as one of them.
+//! - Faults, timings and links are ordered from the mildest to the worst, so `a > b` means that `a`
+//!   is worse.
 
 use quorate_kernel::{Faults, Links, Process, Setup, Timing, Value};
 use quorate_simulator::semantics::{FaultEvent, RoleFaults, Roles, SystemModel};
@@ -98,6 +108,7 @@ impl Network {
         };
 
         let flaw = match event {
+            // A protocol in rounds keeps its rounds on a network, so its crash may name one.
             Event::Crash { .. } if experiment.descriptor.in_rounds => return Ok(()),
             _ if matches!(event.moment(), Some(Moment::Round(_))) => {
                 "names a round, but this is a timed run: write a time as p3@150ms, and a message \
@@ -246,6 +257,7 @@ fn model(experiment: &Experiment) -> SystemModel {
         protect,
     } = *model;
 
+    // An event with no delay loses its message, and one with several duplicates it.
     let needs_lossy = script.iter().any(|event| match event {
         Event::Deliver { delays, .. } => delays.len() != 1,
         event => matches!(event, Event::Loss(_) | Event::Duplicate(_)),
@@ -256,6 +268,7 @@ fn model(experiment: &Experiment) -> SystemModel {
     // A search can tell that a message is lost only if it has no copies.
     let counts_losses =
         bounds.max_losses.is_some() || (descriptor.counts_losses && experiment.task.is_check());
+    // If the protocol declares FIFO order as a part of its links, given links replace that too.
     let replaces_order = experiment.capabilities.links_include_order && model.links.is_some();
 
     let roles = roles(experiment);

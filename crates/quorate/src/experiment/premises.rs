@@ -2,6 +2,14 @@
 //!
 //! A *premise* is a short phrase, such as "FIFO links" or "at most 1 lost message". A verdict lists
 //! its premises so that nobody takes it for a statement about a wider model.
+//!
+//! Terms:
+//! - The *descriptor* is what a protocol declares about itself, such as the faults, timing and
+//!   links that it is made for.
+//! - `Inputs` says what a process gets from outside: no request (`None`), a request whose value it
+//!   does not read (`Unread`), or one with any value (`Values`).
+//! - With *adversarial coins*, random choices may be unlucky for ever. With *optional requests*,
+//!   some processes may never make their request.
 
 use quorate_kernel::{Inputs, Links, Process};
 
@@ -19,6 +27,7 @@ impl Experiment {
         if search.fairness == Some(Fairness::Strong) {
             premises.push("strong fairness".into());
         }
+        // Without a network, the verdict names the number of rounds as its timing.
         if let Some(last_round) = subject.last_round()
             && self.descriptor.in_rounds
             && self.network.is_some()
@@ -42,6 +51,7 @@ impl Experiment {
         if !is_of_one_run {
             premises.extend(self.input_premise());
             for parameter in self.descriptor.parameters {
+                // The first value of a parameter is its default.
                 parameters.entry(parameter.key.into()).or_insert(parameter.values[0].into());
             }
         }

@@ -4,6 +4,15 @@
 //! protocol that does not have them: that no run ends in a deadlock, that no run ends with a
 //! request unserved, and a *condition*, such as `never role = Leader`, which asks whether something
 //! can happen.
+//!
+//! Terms:
+//! - The *modality* of a property says when it must hold. `Final` means in each state in which
+//!   nothing can happen any more. `Never` marks the negation of something that may be reachable, so
+//!   its violation is the answer "yes".
+//! - A protocol *has its own problem* if its requirements are not those of a built-in problem, such
+//!   as consensus.
+//! - A *quiet run* is a run without faults. Here it only boots the processes.
+//! - `Waiting` guesses from such runs which fields show that a request is not yet served.
 
 use std::sync::Arc;
 
@@ -78,6 +87,7 @@ impl Experiment {
 
         if let Some(configure) = &self.code.in_rounds {
             let config = self.set_up(|| configure(&setup))?.config().with(self.instrumentation());
+            // In rounds, the fields of one process with the input 0 stand for those of all.
             let key = engine::signing_key(self.distinguished);
             let notes = Annotations::new(false);
             let view = engine::view(&key, self.group, &config, 1, &notes);
@@ -96,6 +106,8 @@ impl Experiment {
     fn waiting(&self, name: &'static str) -> Result<StateProperty> {
         let protocol = self.set_up(|| (self.code.configure)(&self.setup()))?;
         let allows_some = name == NO_DEADLOCK;
+        // A built-in problem has its own requirements for progress, such as termination, and in
+        // rounds no process waits for a request to be served.
         let waiting = if self.descriptor.has_own_problem && !self.descriptor.in_rounds {
             Waiting::new(self, &*protocol, allows_some)
         } else {

@@ -7,6 +7,21 @@
 //!
 //! If a question names requirements, those are judged. Otherwise the promised ones are, with those
 //! that [`Unclaimed`] adds. A claimed requirement that is not judged is listed as left out.
+//!
+//! Terms:
+//! - The *descriptor* is what a protocol declares about itself, such as the faults, timing and
+//!   links that it is made for. Its *bound* says which groups it tolerates. A question is *outside
+//!   the bound* if it has more faults, or worse ones.
+//! - Faults, timings and links are ordered from the mildest to the worst, so `a > b` means that `a`
+//!   is worse.
+//! - A requirement is about *progress* if it is liveness or the absence of deadlock.
+//! - An *auxiliary output* only tells the requirements of a step inside the protocol, such as a
+//!   vote. A protocol makes it only if its setup asks for that.
+//! - `no-panic` is the requirement that no handler panics. The built-in protocols do not have it.
+//! - A *reachability* requirement negates something that the protocol says can happen.
+//! - A protocol's declarations are *trusted* if conformance tests check them, as for the built-in
+//!   ones.
+//! - *GST* is the time from which a partially synchronous network is timely.
 
 use quorate_catalogue::capabilities::OnPanic;
 use quorate_kernel::any::{AnyProblem, Modality, is_no_panic};
@@ -100,6 +115,8 @@ impl Experiment {
 
         let is_outside_bound = self.is_outside_bound();
         match self.task {
+            // A single run is cheap to judge, and its verdict says which violations break no
+            // promise.
             Task::Run => Unclaimed::Elsewhere,
             Task::Sweep if is_outside_bound => Unclaimed::All,
             Task::Sweep | Task::AllSizes if is_own_model => Unclaimed::Nothing,
@@ -132,7 +149,9 @@ impl Experiment {
         SystemAssumptions { group, faults, timing, links: model.links, restarts }
     }
 
-    /// Refuses a selection of no requirement, or of too many.
+    /// Refuses a selection of no requirement, or of too many. An empty selection is allowed for a
+    /// single run, and if there is still something to check: a named or claimed `no-panic`, or a
+    /// reachability requirement.
     fn check_count(&self, count: usize, left_out: &[&str]) -> Result<()> {
         let named = &self.question.subject.require;
         let claims = &self.descriptor.claims;
@@ -196,6 +215,8 @@ impl Experiment {
 
             let requirement = self.find_requirement(known, name)?;
             if self.is_auxiliary(requirement.name) {
+                // Auxiliary outputs are turned on by the names as given, so an alias would miss
+                // them.
                 assert!(self.judges_auxiliary_outputs(), "{} must have no alias", requirement.name);
                 if matches!(self.task, Task::Bivalence(_)) {
                     refuse!("undecided" => "a search for a run without a decision does not judge \
@@ -216,9 +237,15 @@ impl Experiment {
         mut known: Vec<Requirement<AnyProblem>>,
         has_deadline: bool,
     ) -> (Vec<Requirement<AnyProblem>>, Vec<&'static str>) {
+        // The next three kinds are dropped without being listed as left out, because that list is
+        // for what is claimed only in other models. Here the protocol has no deadline, or the
+        // question has replaced its number of rounds.
         if !has_deadline {
             known.retain(|requirement| requirement.name != "deadline");
         }
+        // The search for a run without a decision takes every output for a decision. So the
+        // protocol makes no auxiliary outputs there, and these requirements would have nothing to
+        // read.
         if !self.judges_auxiliary_outputs() {
             known.retain(|requirement| !self.is_auxiliary(requirement.name));
         }
@@ -247,7 +274,8 @@ impl Experiment {
             }
         }
 
-        // A protocol without claims is judged by its whole problem.
+        // What the protocol never claims is judged if all is asked for, or if nothing else would
+        // be, as for a protocol without claims.
         if self.unclaimed == Unclaimed::All || monitors.is_empty() {
             monitors.extend(never_claimed);
         }
@@ -260,6 +288,7 @@ impl Experiment {
         self.descriptor.claims.iter().any(|claim| {
             // A claim that needs a setting says nothing of the protocol without that setting.
             let is_made = claim.settings().is_empty() || claim.applies_with(&settings);
+            // A claim that is no promise only records where the requirement is violated.
             is_made && claim.requirement == name && claim.is_promise()
         })
     }
@@ -284,6 +313,7 @@ impl Experiment {
             class,
             promised,
             is_claimed: self.claims_in_any_model(name),
+            // A standard monitor is that of a built-in problem, such as consensus.
             is_own: !monitor.is_standard() && !is_no_panic(name),
             asks_if_reachable: self.asks_if_reachable(name),
         }

@@ -1,5 +1,19 @@
 //! Works out which runs a question means. Nothing else reads the options that select runs in order
 //! to decide that, and no resource is read here (decision 0075).
+//!
+//! Terms:
+//! - A *scope* is a set of runs: the group, the inputs, the model, and the *limits*, which say how
+//!   often something such as a crash may happen.
+//! - The *descriptor* is what a protocol declares about itself, such as the faults, timing and
+//!   links that it is made for.
+//! - The *durations* of timers are `Ignored` (any running timer may fire next), `Ordered` (none
+//!   fires before a shorter one that its process has set no later), or `Exact` (timers and messages
+//!   keep to their times while the network is timely).
+//! - A *traitor* is a Byzantine process. *Twins* are two correct copies of a process that together
+//!   play one traitor.
+//! - A task *needs the state graph* if its answer is read off the graph of all states, as for
+//!   `undecided` and `probabilities`.
+//! - *GST* is the time from which a partially synchronous network is timely.
 
 use std::collections::BTreeMap;
 
@@ -57,11 +71,13 @@ impl Experiment {
     fn start(&self) -> Start {
         let mut settings = BTreeMap::new();
         for parameter in self.descriptor.parameters {
+            // The first value of a parameter is its default.
             settings.insert(parameter.key.to_owned(), parameter.values[0].to_owned());
         }
         settings.extend(self.settings());
 
         let mut events = self.question.script.events.clone();
+        // The named traitors have a field of their own.
         events.retain(|event| !matches!(event, Event::Traitor { .. }));
 
         Start {
@@ -106,6 +122,7 @@ impl Experiment {
     /// Returns false for the faults and tasks for which exact durations are not defined. A timely
     /// network then means that messages are faster than timers, and the verdict says so.
     fn has_model_of_timely_runs(&self) -> bool {
+        // With signatures, a search may have to play the traitors as twins, which cannot forge.
         let has_twins = self.question.search.adversary == Some(Adversary::Twins)
             || self.descriptor.signed && self.faults == Faults::Byzantine;
         !has_twins && !self.has_omissions() && self.flips == 0 && !self.task.needs_state_graph()

@@ -4,6 +4,15 @@
 //! it tolerates, such as n > 3f. A *role* is a further kind of process, such as a client. A *value*
 //! is what a process can propose, and has a number and a name. A *mutant* is a protocol with a
 //! deliberate bug. What a question leaves out gets a default here, and what is wrong is refused.
+//!
+//! Terms:
+//! - The *descriptor* is what a protocol declares about itself, such as the faults, timing and
+//!   links that it is made for.
+//! - A protocol with `one_input` takes an input only at its *distinguished* process, such as the
+//!   commander.
+//! - `Inputs` says what a process gets from outside: no request (`None`), a request whose value it
+//!   does not read (`Unread`), or one with any value (`Values`).
+//! - A *derived* question is one that Quorate makes from another, whose experiment is its *parent*.
 
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::{

@@ -1,5 +1,20 @@
 //! Refuses the questions that make no sense, whichever engine would get them. An option is never
 //! ignored, because its user would take the verdict to cover what the option asks for.
+//!
+//! Terms:
+//! - A *key* is the name of an option. The *method* is `run`, `sweep` or `check`.
+//! - A *sweep* is a batch of random runs. A *guided* search steers random runs by coverage, and
+//!   proves nothing. A *shard* is one of several equal parts of either.
+//! - A search is *shared* if it is saved in a checkpoint or spread over several hosts.
+//! - A *ballot* is a numbered attempt to decide, such as a term of Raft. A proof *for all ballots*
+//!   covers any number of them. It is asked for with `rounds = any`.
+//! - The *group* is the n processes of which f may fail. A *role* is a further kind of process,
+//!   such as a client, with a count and an f of its own.
+//! - A *traitor* is a Byzantine process. *Twins* are two correct copies of a process that together
+//!   play one traitor.
+//! - A *library* is third-party code behind an adapter. Its states are *opaque*: the engines know
+//!   them only by name.
+//! - A *property* is a requirement that is a predicate on the states of all processes.
 
 use std::collections::BTreeSet;
 
@@ -173,7 +188,8 @@ pub(super) fn check_script(script: &Script, group: Group, nonmembers: u16) -> Re
             refuse!(key => "\"{event}\" {flaw}");
         }
 
-        // A twin has a number only where it acts as a correct process does.
+        // The second copies of twins are numbered after all other processes. Only the events that a
+        // correct process has too can name one.
         let may_name_twin = matches!(
             event,
             Event::Deliver { .. }
@@ -255,6 +271,7 @@ impl Experiment {
         let properties = self.instrumentation().properties;
         let Some(property) = properties.first() else { return Ok(()) };
 
+        // Synchronous rounds have a global state after each round.
         let place = if self.network.is_none() {
             return Ok(());
         } else if self.descriptor.in_rounds {

@@ -4,6 +4,17 @@
 //! usual group, which the verdict names. But a bug may show only with five processes, three values
 //! or another setting, so the check also tries such *variations*, as far as the protocol claims to
 //! be correct in them. A variation never changes what the question names.
+//!
+//! Terms:
+//! - The *descriptor* is what a protocol declares about itself, such as the faults, timing and
+//!   links that it is made for.
+//! - A *derived* question is one that Quorate makes from the user's, for example with other bounds.
+//! - A *scenario* is a question that is saved as a TOML file. A question that was read from one has
+//!   an `origin`.
+//! - A *library* is third-party code behind an adapter. Its states are *opaque*: the engines know
+//!   them only by name.
+//! - A *dimension* is one respect in which two sets of runs can differ, such as n or the timing.
+//! - `has_variations` is the stored result of `leaves_room_for_variations`.
 
 use quorate_kernel::{Links, Process};
 
@@ -22,7 +33,8 @@ impl Experiment {
     /// If the user names a default, such as the protocol's own timing, only that dimension is
     /// fixed. If the plan names it in a question that it has derived, it means that one system.
     pub(super) fn leaves_room_for_variations(&self, is_derived: bool) -> bool {
-        // A scenario describes one experiment, and a library declares no claims.
+        // A scenario describes one experiment, and a library declares no claims. A bound on losses
+        // fixes the kind of links.
         if !self.task.is_check()
             || self.question.origin.is_some()
             || self.capabilities.has_opaque_states()
@@ -64,6 +76,7 @@ impl Experiment {
     /// this dimension.
     pub(crate) fn may_vary(&self, dimension: &Dimension) -> bool {
         let question = &self.question;
+        // A proof for all sizes is about every group that the question does not rule out.
         let is_any_size = self.has_variations || self.task == Task::AllSizes;
         // A protocol may declare that its first search needs worse links than it assumes, because
         // surviving them is its purpose.

@@ -7,6 +7,9 @@
 //! A request is an input, or an *action*: a step that a process may take by itself, which is kept
 //! like a timer. The marks are a guess about the protocol, so a violation names the fields on which
 //! it rests, and a protocol without marks is refused.
+//!
+//! A *term* is the content of a field as plain data. The engines call `Facts::of` after a step of a
+//! process, and keep the result as the *memory* of that process.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
@@ -123,7 +126,9 @@ impl<'e> QuietRun<'e> {
         while self.advance(requests) {
             states.push(self.fields(who));
             if states.len() > STEPS_MAX {
-                // Heartbeats keep a run going long after its request is served.
+                // Heartbeats keep a run going long after its request is served, so it counts as
+                // over if the fields have been constant for its second half. Otherwise it shows no
+                // marks.
                 if states[STEPS_MAX / 2..].windows(2).all(|pair| pair[0] == pair[1]) {
                     break;
                 }
@@ -201,6 +206,8 @@ impl Waiting {
 impl Facts for Waiting {
     /// Returns 1 if the process waits, and otherwise 0.
     fn of(&self, who: Process, _: u64, field: FieldLookup<'_>) -> u64 {
+        // A number or a collection marks a request whenever it differs from its idle content. A
+        // word does so only if it was seen while a request waited.
         let is_set = |mark: &Mark| {
             field(mark.field, Form::Exact).is_some_and(|content| {
                 content != mark.idle && (!is_word(&content) || mark.held.contains(&content))

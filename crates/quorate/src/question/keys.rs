@@ -4,6 +4,11 @@
 //! scripted event, such as `crash`. An *entry* is a key with its value as JSON. Every front end
 //! turns its input into entries, so that all of them accept the same things and give the same
 //! errors.
+//!
+//! A *scenario* is a question that is saved as a TOML file. A question that was read from one has
+//! an `origin`, with the place of each key. A *library* is third-party code, and `node` is the
+//! command of the adapter that runs it. `tcp` stands for lossy links with the flags `fifo` and
+//! `no-duplicates`.
 
 use std::fmt;
 use std::fmt::Display;

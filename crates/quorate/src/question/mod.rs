@@ -6,6 +6,10 @@
 //! Each field is declared once, in `sections!`. That gives its *key*, which is its name in a
 //! scenario, in JSON and in Python, its option of the command line, and its help, which is its
 //! comment. The help is shown in all these places, so it names no option by its hyphens.
+//!
+//! A *scenario* is a question that is saved as a TOML file. A *script* lists events that are given,
+//! such as a crash at 150 ms. A *sweep* is a batch of random runs. A *guided* search steers random
+//! runs by coverage, and proves nothing.
 
 mod keys;
 mod scenario;

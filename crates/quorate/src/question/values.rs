@@ -2,6 +2,9 @@
 //!
 //! A field is read from the text that a user has typed, and written as JSON. Reading what was
 //! written gives the same value again, which is what makes a `reproduce:` line work.
+//!
+//! The *arity* of a field says how many values its key takes. A *sweep* is a batch of random runs.
+//! A *guided* search steers random runs by coverage, and proves nothing.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

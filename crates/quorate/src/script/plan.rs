@@ -6,6 +6,10 @@
 //! cases the script must give the same run again, because that is how a counterexample is saved.
 //!
 //! Times are in ticks, and [`NEVER`] is the latest time that a script can name.
+//!
+//! A *traitor* is a Byzantine process, and a *lie* is what it sends in place of an honest message.
+//! A *twin* is a second copy of a traitor. *GST* is the time from which a partially synchronous
+//! network is timely. A message is *orphaned* if it is lost in flight because its sender crashes.
 
 use std::collections::BTreeSet;
 

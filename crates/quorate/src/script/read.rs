@@ -5,6 +5,9 @@
 //!
 //! This module checks only the form and the range of each number. Whether the event makes sense is
 //! checked later. Times are read as ticks, which are microseconds.
+//!
+//! A *traitor* is a Byzantine process, and a *lie* is what it sends in place of an honest message.
+//! A *record* is one write to a process's disk.
 
 use std::num::NonZeroU8;
 use std::str::FromStr;

@@ -2,6 +2,28 @@
 //!
 //! The bounds are not written down separately. They are the gaps that the scope of each proof
 //! leaves among all runs of the protocol, so a proof cannot have a bound that the verdict omits.
+//!
+//! Terms:
+//! - A *scope* is a set of runs: the group, the inputs, the model, and the *limits*, which say how
+//!   often something such as a crash may happen. A *gap* is a respect in which one scope has fewer
+//!   runs than another. The *unrestricted* scope has any inputs, any traitors, no script and no
+//!   limits.
+//! - The *plan* chooses the *jobs* for a question, each of which is one search or one batch of
+//!   runs. The *judge* makes the verdict from their results. The result of a job is its *evidence*.
+//! - The *coverage* is what the runs have exercised, such as rules, lines and timers.
+//! - A *rule of the model* is something that the model takes for granted, such as that no message
+//!   is duplicated. The protocol's own *rules* are the numbered steps of its description.
+//! - The *saturated* search treats every message that was ever sent as deliverable for ever. It
+//!   decides only *monotone* requirements, which stay violated once they are.
+//! - A requirement is about *progress* if it is liveness or the absence of deadlock.
+//! - A verdict is *clean* if its outcome is "proved", "no violation" or, for a single run, "holds".
+//! - A *ballot* is a numbered attempt to decide, such as a term of Raft. A proof *for all ballots*
+//!   covers any number of them.
+//! - A *library* is third-party code behind an adapter. Its states are *opaque*: the engines know
+//!   them only by name.
+//! - The *group* is the n processes of which f may fail. A *role* is a further kind of process,
+//!   such as a client, with a count and an f of its own.
+//! - *GST* is the time from which a partially synchronous network is timely.
 
 use std::fmt::{self, Display};
 
@@ -127,6 +149,7 @@ fn bounds_of_unproved(asked: &Experiment, search: &Evidence) -> Vec<Bound> {
 
 /// Returns a bound for each gap that `covered` leaves among all runs of the asked protocol.
 fn bounds_in(asked: &Experiment, covered: &Scope, has_gst: bool) -> Vec<Bound> {
+    // A gap in the asked scope is one that the question does not have, so Quorate has chosen it.
     let chosen = Vec::from_iter(covered.gaps(&asked.scope).iter().map(Gap::dimension));
 
     let mut bounds = Vec::new();
@@ -227,6 +250,8 @@ impl Extent {
         let searches = Vec::from_iter(proofs.iter().map(|proof| proof.evidence));
         let runs = if leads_with_proof { &searches[..] } else { evidence };
         let coverage = Covered::from_iter(runs.iter().filter_map(|found| found.covered.as_ref()));
+        // An inconclusive check may have stopped before it reached some code. The coverage of a
+        // library comes from its adapter, as a note.
         if report.outcome != Outcome::Inconclusive && !subject.capabilities.has_opaque_states() {
             extent.add_coverage(report, runs, &coverage);
         }
@@ -240,6 +265,7 @@ impl Extent {
                 extent.lemmas = holding.map(|(lemma, _)| *lemma).collect();
             }
         }
+        // A guarantee is what the protocol assumes of a service that it calls.
         if report.is_clean() {
             extent.assumes.extend(subject.guarantees.iter().cloned().map(Assumed::Guarantee));
         }
@@ -329,6 +355,7 @@ impl Extent {
                 Fairness::Weak if coverage.has_strongly_fair_action() => Assumed::DeclaredFairness,
                 Fairness::Weak => Assumed::WeakFairness,
             });
+            // Only the search for infinite runs assumes that lossy links are fair.
             let has_cycles =
                 proof.evidence.search_findings().is_some_and(|found| found.liveness.is_some());
             if model.links == Links::Lossy && has_cycles {

@@ -5,6 +5,25 @@
 //! *subject* is the text in parentheses. Each part has several forms, from the most detailed to the
 //! shortest, and the line takes the most detailed ones that fit. The lines that follow say the
 //! rest.
+//!
+//! Terms:
+//! - Of the outcomes, `Proved` is about every run of a scope, `NoViolation` only about the runs
+//!   that were tried, and `Holds` about a single run. `NotTested` means that no run could have
+//!   violated the requirement.
+//! - A verdict is *clean* if its outcome is "proved", "no violation" or, for a single run, "holds".
+//! - The *extent* says how far a proof goes. It is *within bounds* if Quorate has chosen a bound
+//!   that the question does not give. It holds *only if* an assumption does, if a counterexample is
+//!   known without that assumption.
+//! - `Report::proof` is set if a search has proved something only within such bounds, and
+//!   `Report::shown` if the verdict shows a violation.
+//! - A requirement is *promised* if the protocol claims it in the model of the question, and
+//!   *claimed* if it does so in any model.
+//! - A *ballot* is a numbered attempt to decide, such as a term of Raft. A proof *for all ballots*
+//!   covers any number of them.
+//! - A proof *for all sizes* covers every n and f. One *of quorums* covers only the sizes of the
+//!   protocol's quorums, and not its steps.
+//! - A *library* is third-party code behind an adapter. Its states are *opaque*: the engines know
+//!   them only by name.
 
 use quorate_trace::Outcome;
 
@@ -171,6 +190,7 @@ impl Report {
     pub(super) fn claims(&self) -> Vec<String> {
         if let Some(broken) = self.violation() {
             let name = broken.required.name;
+            // A requirement that only asks whether something can happen is no promise to break.
             if self.is_promised(&broken.required) || broken.required.asks_if_reachable {
                 return vec![format!(": {name}")];
             }
@@ -216,6 +236,7 @@ impl Report {
     /// Returns the claim of a verdict without a violation and without a proof: the work done.
     fn claim_of_samples(&self) -> String {
         let statistics = &self.statistics;
+        // Long runs are a part of the guided search of a library, which steers runs by coverage.
         if self.asked.capabilities.has_opaque_states() && statistics.long_runs > 0 {
             return " in a guided search (not a proof)".into();
         }

@@ -3,6 +3,19 @@
 //! Other programs read this format, so its keys must keep their names and meanings. The *extent* of
 //! a verdict says how far it goes: its assumptions, and its *gaps*, which are the ways in which the
 //! runs that were covered fall short of all runs.
+//!
+//! Terms:
+//! - The *subject* is the experiment of the violation that is shown, or else the one that was
+//!   asked.
+//! - Of the outcomes, `Proved` is about every run of a scope, `NoViolation` only about the runs
+//!   that were tried, and `Holds` about a single run. `NotTested` means that no run could have
+//!   violated the requirement.
+//! - A requirement is *promised* if the protocol claims it in the model of the question, and
+//!   *claimed* if it does so in any model.
+//! - A gap is *chosen* if Quorate has set it, and not the question.
+//! - A *sweep* is a batch of random runs with consecutive seeds.
+//! - The *rules* of a protocol are the numbered steps of its description. Bit k of `fired_rules`
+//!   stands for rule k.
 
 use quorate_checker::network::{DecisionProbabilities, RoundDecisionProbability};
 use quorate_simulator::Histogram;
@@ -301,6 +314,7 @@ fn probabilities_json(probabilities: &DecisionProbabilities) -> Json {
         "exact": probabilities.is_exact(),
         "states": probabilities.states,
         "transitions": probabilities.transitions,
+        // This bounds the probability that a collision of fingerprints has hidden a state.
         "omission": probabilities.collision_probability,
     })
 }

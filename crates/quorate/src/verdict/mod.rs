@@ -7,6 +7,25 @@
 //! A report knows two experiments. `asked` is that of the user's question. The *subject* is the one
 //! that the first line names. They differ if the counterexample that is *shown* was found in
 //! another configuration, for example with more processes.
+//!
+//! Terms:
+//! - An *experiment* is a question with its defaults filled in from its protocol.
+//! - The *plan* chooses the *jobs* for a question, each of which is one search or one batch of
+//!   runs. The *judge* makes the verdict from their results. The result of a job is its *evidence*.
+//! - Of the outcomes, `Proved` is about every run of a scope, `NoViolation` only about the runs
+//!   that were tried, and `Holds` about a single run. `NotTested` means that no run could have
+//!   violated the requirement.
+//! - A *claim* of the protocol says that a requirement holds in some model and for some groups. A
+//!   requirement is *promised* if a claim applies to the question.
+//! - The *descriptor* is what a protocol declares about itself, such as the faults, timing and
+//!   links that it is made for. An experiment is *outside the bound* if it has more faults, or
+//!   worse ones.
+//! - Faults, timings and links are ordered from the mildest to the worst, so `a > b` means that `a`
+//!   is worse.
+//! - A question is *bounded* if it is about the runs within bounds, and not about every run.
+//! - A *scenario* is a question that is saved as a TOML file. A question that was read from one has
+//!   an `origin`.
+//! - The `plan` of a run is the simulator's input for it, and exists only on a network.
 
 mod extent;
 mod headline;
@@ -202,7 +221,8 @@ impl Report {
         main: Option<&Evidence>,
         left_out: Vec<&'static str>,
     ) {
-        // A question that gives some bounds has the defaults of its search for the others.
+        // A question that gives some bounds has the defaults of its search for the others. If it
+        // names `any` restarts or timeouts, its bounds stay as they are.
         if let Some(main) = main
             && self.asked.is_bounded()
             && !self.asked.scope.limits.names_endless_runs()
@@ -276,6 +296,7 @@ impl Report {
     fn add_known_limits(&mut self) {
         let asked = &self.asked;
         let question = &asked.question;
+        // Who asks for one run, or names the requirements, does not expect all to be checked.
         if question.method == Method::Run || !question.subject.require.is_empty() {
             return;
         }
@@ -405,6 +426,7 @@ impl Report {
                 |model: &SystemModel| model.restarts || model.roles.have_faults();
             let is_faultless =
                 subject.group.f == 0 && !subject.model().is_some_and(has_other_faults);
+            // Who has given f = 0, or has a single process, knows that nothing fails.
             if is_faultless && question.group.f.is_none() && subject.group.n > 1 {
                 notes.push(Note::NothingFails);
             }
@@ -462,6 +484,7 @@ impl Report {
 }
 
 impl Judgment {
+    /// Returns true for a liveness requirement, unless no run could have violated it.
     fn is_tested_liveness(&self) -> bool {
         self.required.class.is_liveness() && self.outcome != Outcome::NotTested
     }

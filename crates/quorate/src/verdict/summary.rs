@@ -4,6 +4,23 @@
 //! This file only puts into words what the judge has decided, and decides nothing itself. It writes
 //! every line in full, and in a form that fits one row of a terminal. A front end chooses among
 //! them by their [`Topic`].
+//!
+//! Terms:
+//! - The *judge* gives each requirement its outcome. Of the outcomes, `Proved` is about every run
+//!   of a scope, `NoViolation` only about the runs that were tried, and `Holds` about a single run.
+//!   `NotTested` means that no run could have violated the requirement.
+//! - A verdict is *clean* if its outcome is "proved", "no violation" or, for a single run, "holds".
+//! - `Report::shown` is set if the verdict shows a violation. The *subject* is the experiment of
+//!   that violation, or else the one that was *asked*.
+//! - A *variation* is another group, model or setting in which the protocol also claims to be
+//!   correct, and which a check tries if the question leaves it open.
+//! - `Report::proof` is the experiment of a search that has proved something only within bounds
+//!   that Quorate has chosen. The *extent* lists the bounds and assumptions of the proofs.
+//! - A *premise* is a phrase for one part of the model, such as "FIFO links".
+//! - The *group* is the n processes of which f may fail. A *role* is a further kind of process,
+//!   such as a client, with a count and an f of its own.
+//! - A *library* is third-party code behind an adapter. Its states are *opaque*: the engines know
+//!   them only by name.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -127,6 +144,7 @@ impl Report {
         };
 
         let none = Some(Max::Count(0));
+        // A proof within bounds may have had no restarts although the question allows them.
         let searched = self.proof.as_ref().map_or(&self.bounds, |proof| &proof.question.bounds);
         if searched.max_restarts == none {
             model.restarts = false;
@@ -433,6 +451,7 @@ impl Report {
                 Outcome::NoViolation => format!(": no violation {remark}"),
                 _ => format!(": {remark}"),
             };
+            // If the first line names exactly these requirements, this one needs only the remark.
             let are_in_headline = headline_lists_names
                 && matches!(outcome, Outcome::Proved | Outcome::NotTested)
                 && *outcome == self.leading_outcome()

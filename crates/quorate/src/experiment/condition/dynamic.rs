@@ -8,6 +8,10 @@
 //! A wrong "no" would prove that something never happens although it does. So wherever the term
 //! does not determine Python's answer, or the user may have meant something else, the result is
 //! [`Match::Unclear`], which prevents a proof.
+//!
+//! A *value* is what a process can propose, and the `Vocabulary` has the names of the values. A
+//! `Term::Node` is an object, with the name of its class and its fields. If it is a member of an
+//! `Enum`, it has that member's name, and `members` lists all members as `Class.NAME`.
 
 use std::cmp::Ordering;
 

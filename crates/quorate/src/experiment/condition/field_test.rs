@@ -7,6 +7,10 @@
 //! A misspelt test would never be true, and so would prove that something never happens. Therefore
 //! a test is checked against the field's type when it is read, and a test of a dynamic field gives
 //! [`Match::Unclear`] for a content that it does not fit.
+//!
+//! A *value* is what a process can propose, and the `Vocabulary` has the names of the values.
+//! `Value::BOTTOM` is ⊥, which stands for no value. The *exact* term of a field has all its data,
+//! and not just what a picture shows.
 
 use std::cmp::Ordering::{self, Equal, Greater, Less};
 use std::collections::BTreeMap;
@@ -155,6 +159,7 @@ impl FieldTest {
             }
             (Test::EqualsDynamic(literal), part) => dynamic::equals(literal, part, words),
             (Test::Compares(..), Term::None | Term::Value(Value::BOTTOM)) => Match::No,
+            // Values with other names than their numbers have no evident order.
             (Test::Compares(..), Term::Value(_)) if !words.are_values_numbers() => Match::Unclear,
             (Test::Compares(orders, bound), part) => dynamic::compare(part, bound)
                 .map_or(Match::Unclear, |order| orders.contains(&order).into()),

@@ -11,6 +11,9 @@
 //!
 //! An atom whose meaning is unclear counts as false, so it causes no counterexample. That is
 //! recorded as an [`Ambiguity`], so that it causes no proof either.
+//!
+//! A *rule* is a numbered step of the protocol's description. In a set of rules, bit k stands for
+//! rule k.
 
 mod dynamic;
 mod field_test;

@@ -4,6 +4,9 @@
 //! [`Literal`]. It is converted to the [`Term`] that the field has if it holds that data, so that
 //! the test is a comparison of terms. An operand that does not fit the type is refused, because a
 //! test that can never be true would give a meaningless proof.
+//!
+//! A *value* is what a process can propose. It has a number and a name, and ⊥ stands for no value.
+//! A *dynamic* type is that of a Python attribute, which declares none.
 
 use quorate_kernel::{DataType, NamedType, Process, Term, Value, Variant};
 use quorate_trace::text::hint;
