@@ -119,7 +119,7 @@ def test_an_obstacle_at_a_longer_log_is_stated_beside_the_narrow_proof(paxos):
         more="\n    log = q.durable(())\n",
     )
     verdict = check(file, inputs="0,-", max_timeouts=1, max_restarts=0, verbose=True)
-    assert "The proof could not be widened" in str(verdict)
+    assert "The proof could not be made more general" in str(verdict)
 
 
 HASTY = "self.is_hasty = self.any_of([False, True])"

@@ -40,7 +40,7 @@ def test_a_plain_enumeration_agrees(mode, tmp_path):
         (file := tmp_path / f"{mode}{seed}.py").write_text(source)
         protocol = load(str(file), None)
         if "delay" in options and protocol.links == "lossy" and "no_duplicates" not in options:
-            with pytest.raises(q.QuestionError, match="least delay on links that repeat"):
+            with pytest.raises(q.QuestionError, match="message delay on links that duplicate"):
                 q.check(protocol, **options)
             continue
         verdict = q.check(protocol, **options)

@@ -130,7 +130,7 @@ def test_a_retry_never_gets_a_reply_that_takes_longer_than_its_timeout():
 
 def test_a_least_delay_is_refused_on_links_that_repeat():
     """Each retransmission made the message young again, so that it never arrived."""
-    with pytest.raises(q.QuestionError, match="least delay on links that repeat"):
+    with pytest.raises(q.QuestionError, match="message delay on links that duplicate"):
         q.check(Persistent, timing="synchronous", delay="8ms..10ms")
 
 

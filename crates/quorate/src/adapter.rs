@@ -274,7 +274,8 @@ impl Adapter {
         if let Some(name) = name
             && !name.starts_with(LIBRARY_PREFIX)
         {
-            refuse!("protocol" => "{name} is no library: leave out that or `node`");
+            refuse!("protocol" => "{name} is not a library, but `node` checks a library through \
+                its adapter: leave out {name} or `node`");
         }
         if n > NODES_MAX {
             refuse!("n" => "a library is run with at most {NODES_MAX} nodes, not {n}");
@@ -611,7 +612,8 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
             `method = check` without bounds and without `timing`");
     }
     if named.progress && !session.has_calls() {
-        refuse!("require" => "progress is about commands: let the adapter name a call");
+        refuse!("require" => "progress means that client commands complete, but the adapter \
+            declares none: list its calls in its first reply");
     }
     if asked.has_requests() {
         refuse!("request" => "a library gets its calls by `set = calls=NAME,...`, `set = each=K` \
@@ -624,30 +626,32 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
     let scripts_traitor =
         script.iter().any(|event| matches!(event, Event::Traitor { .. } | Event::Lie { .. }));
     if (asked.faults > Faults::Crash && !asks_for_twins) || scripts_traitor {
-        refuse!("faults" => "the nodes of a library can only crash, or be twins: take `faults = \
-            crash`, none or byzantine, and name no traitor");
+        refuse!("faults" => "the nodes of a library can only crash, or be Byzantine by running as \
+            two copies (twins): take `faults = crash`, none or byzantine, and name no traitor");
     }
     if has_twins && !is_guided && !is_saved_run {
-        refuse!("faults" => "only a guided search runs the twins of a library: use `method = \
-            check` without bounds and without `timing`");
+        refuse!("faults" => "only a guided search runs the twins of a library (the two copies that \
+            model a Byzantine node): use `method = check` without bounds and without `timing`");
     }
     if has_twins && asked.group.n + asked.group.f > NODES_MAX {
-        refuse!("n" => "a library is run with at most {NODES_MAX} nodes, and each twin is one");
+        refuse!("n" => "a library is run with at most {NODES_MAX} nodes, and each Byzantine node \
+            counts twice, because it runs as two copies: lower `n` or `f`");
     }
     if asked.model().is_some_and(|model| model.lossy_disks) {
         refuse!("lossy-disks" => "the adapter says what a disk can lose, with its lines \
-            `unsynced`");
+            `unsynced`: leave out `lossy-disks`");
     }
 
     // Timing.
     let is_timed = asked.timing() != Timing::Asynchronous;
     if is_timed && !session.has_exact_durations() {
-        refuse!("timing" => "the timers of this library may fire at any time: leave out `timing`, \
-            or let its adapter answer hello with `durations exact`");
+        refuse!("timing" => "`timing` needs the real durations of timers, but the adapter does not \
+            declare them exact, so a timer may fire at any time: leave out `timing`, or add the \
+            line `durations exact` to the adapter's first reply");
     }
     if asked.timing() == Timing::Partial || (is_timed && asked.is_bounded()) {
-        refuse!("timing" => "durations bind the messages of a library only in random runs: take \
-            `timing = synchronous` without bounds, or leave out `timing`");
+        refuse!("timing" => "for a library, limits on message delays apply only in synchronous \
+            random runs: take `timing = synchronous` without bounds, or leave out `timing`");
     }
     Ok(())
 }

@@ -185,9 +185,9 @@ pub(crate) enum OpenReason {
     Stopped,
     #[display("the search ended at the violation")]
     Preempted,
-    #[display("the search follows only tosses 0 to 15 of the common coin")]
+    #[display("runs that toss the common coin more than 16 times were not checked")]
     Tosses,
-    #[display("after GST, endless messages keep a timer from firing")]
+    #[display("once the network is timely, endless messages keep a timer from firing")]
     BlockedTimers,
     #[display(
         "some process is always waiting, so the monitor may hide starvation: make it name every \
@@ -196,17 +196,23 @@ pub(crate) enum OpenReason {
     HiddenStarvation,
     #[display("some runs go beyond the bounds")]
     BeyondBounds,
-    #[display("it holds in runs that end, and some may never end")]
+    #[display("it holds in runs that end, but endless runs were not checked")]
     UncheckedCycles,
-    #[display("random runs toss fair coins: name it with --require")]
+    #[display(
+        "random runs toss fair coins, but here an adversary chooses them: to check this \
+        requirement, name it with --require"
+    )]
     FairCoins,
-    #[display("the run ended before it was due")]
+    #[display("the run ended before this requirement had to be met")]
     Pending,
     #[display("the run was cut off before its end")]
     Truncated,
     #[display("a trace does not show the global state")]
     NoGlobalState,
-    #[display("a run was found, and could not be repeated with the real durations")]
+    #[display(
+        "a counterexample was found, but could not be repeated with the real durations of timers \
+        and messages, so it may not be a bug"
+    )]
     Untimely,
     #[display(
         "a counterexample fires a timer before a shorter one, which their durations rule out: add \
@@ -218,18 +224,21 @@ pub(crate) enum OpenReason {
             cannot confirm it: try --assume no-duplicates"
     )]
     FlippedCopy,
-    #[display("the saturated search has a violation that may need worse links than these")]
+    #[display(
+        "a search that lets links lose, duplicate and reorder messages found a violation, which \
+        may be impossible on the links of this check"
+    )]
     Unconfirmed,
     #[display(
         "in most runs the group had not recovered when the steps or the time ran out: look for \
             endless messages, or shorten its longest timer"
     )]
     Unrecovered,
-    #[display("no run has come to a state in which the facts of the nodes could be compared")]
+    #[display("no run reached a state in which the values that the nodes report could be compared")]
     NothingCompared,
     #[display("no run in which a node stays down was judged: raise --guided, or give a --budget")]
     NoLastingCrash,
-    #[display("beyond this method")]
+    #[display("this method of proof cannot check it")]
     BeyondMethod,
     #[display("no proof was found")]
     #[cfg_attr(not(feature = "all-sizes"), allow(dead_code))]

@@ -48,7 +48,7 @@ pub enum Note {
     Stuck { timeouts: u64, repeats: Vec<String> },
     #[display(
         "Assumed: if a message makes a node send or store something, the node restarts its only \
-        timer. If that is wrong, let the adapter answer hello with `durations exact`."
+        timer. If that is wrong, add the line `durations exact` to the adapter's first reply."
     )]
     RestartedTimers,
     #[display("Each run ends {} after its last call, or after {} events.", ms_text(*_0),
@@ -65,13 +65,15 @@ pub enum Note {
         if *has_states { " and its `state` omits nothing" } else { "" }, count(*steps, "step"))]
     Audited { steps: u64, has_states: bool },
     #[display(
-        "For a proof, the adapter must put a line `state` in each answer, so that the search can \
-        recognise states."
+        "For a proof, each reply of the adapter needs a line `state ...` with the node's whole \
+        state, so that the search can recognise a state that it has already visited."
     )]
     UnnamedStates,
     #[display("The counterexample was confirmed by running it again on fresh nodes.")]
     Confirmed,
-    #[display("The adapter says that the library assumes better links than these.")]
+    #[display(
+        "The library assumes better links than this check has, so a violation may not be a bug."
+    )]
     WorseLinks,
     #[display("The library panicked in {}, which stopped that node. The first panic: {first}",
         count(*steps, "distinct step"))]
@@ -85,8 +87,9 @@ pub enum Note {
         which nodes are up, let the adapter say `now alive p0 p2`."
     )]
     NoViews,
-    #[display("The library behaves differently than in the trace. Of the trace's {}, {}. This is \
-        only one run, so check again to look for others.",
+    #[display("The library behaves differently now than when the trace was saved. Of the trace's \
+        {}, {}. A replay is only one run, so repeat the full check to learn whether the bug is \
+        gone.",
         count(*events as u64, "event"), skipped_events(skipped))]
     Followed { events: usize, skipped: Vec<usize> },
 
@@ -100,7 +103,10 @@ pub enum Note {
     WorseFaults { name: &'static str, tolerated: Faults },
     #[display("{name} is designed for stricter timing than this: {}.", assumed.name())]
     WeakerTiming { name: &'static str, assumed: Timing },
-    #[display("A scripted delay, partition, pause or clock breaks the bounds of synchrony.")]
+    #[display(
+        "A scripted delay, partition, pause or clock breaks synchrony, so a violation may not be a \
+        bug."
+    )]
     BreaksSynchrony,
     #[display("No input was given to {_0}.")]
     NoInput(String),
@@ -110,7 +116,7 @@ pub enum Note {
     LastingPartition,
     #[display("With a traitor, a crash counts as a traitor that falls silent: {_0}.")]
     SilentTraitors(String),
-    #[display("This holds if no process fails.")]
+    #[display("This result covers only runs in which no process fails.")]
     NothingFails,
     #[display("Liveness was checked only in runs where the network eventually becomes timely.")]
     NeedsGst,
@@ -121,7 +127,9 @@ pub enum Note {
             format!("violate {requirement}") },
         if *faults == Faults::Crash { "crashes" } else { "is faulty" })]
     KnownLimit { name: &'static str, requirement: &'static str, faults: Faults },
-    #[display("No events were given, so this is the protocol's example.")]
+    #[display(
+        "You gave no faults or other options, so this run is the protocol's built-in example."
+    )]
     Example(Box<Question>),
     #[display("This build is unoptimised, and about ten times slower.")]
     Unoptimised,
@@ -211,10 +219,13 @@ pub enum Note {
         the search delivers all messages first. Let the protocol pause before it sends again."
     )]
     BlockedTimers,
-    #[display("No run reached the bound on rounds, which limits the result of Protocol::round.")]
+    #[display(
+        "No run reached the bound on rounds. If the protocol has rounds, report them in \
+        Protocol::round."
+    )]
     RoundsUnreached,
     #[display(
-        "Twins send only messages that a correct process could send, so some lies are missing."
+        "A traitor ran as two copies of a correct process (twins), so some lies were not tried."
     )]
     Twins,
     #[display(
@@ -231,7 +242,8 @@ pub enum Note {
     SimulatorAgrees(u64),
     #[display("A random run has a violation that the search missed: {_0}.")]
     Missed(&'static str),
-    #[display("The search was resumed from {}. The time is that of this part alone.", _0.display())]
+    #[display("The search was resumed from {}. The time shown excludes the earlier work.",
+        _0.display())]
     Resumed(PathBuf),
     #[display("The search is saved in {}.", _0.display())]
     Saved(PathBuf, Box<Question>),
@@ -250,7 +262,7 @@ pub enum Note {
         {wait} of them."
     )]
     Bivalent { steps: usize, wait: usize },
-    #[display("From the {} of the run, the processes can still reach: {}.",
+    #[display("From the {} of this run, these decisions are still possible: {}.",
         if *after > 0 { "end" } else { "beginning" },
         each(results, ", or ", |(result, steps)| format!("{result} in {steps} steps")))]
     Reachable { after: usize, results: Vec<(String, usize)> },
@@ -261,7 +273,10 @@ pub enum Note {
         each(_1, "; ", String::clone)
     )]
     NeverMatched(&'static str, BTreeSet<String>),
-    #[display("{_0} was {_1}, which the condition may or may not mean. Write {_0} = {_1}.")]
+    #[display(
+        "In one run {_0} was {_1}, and it is unclear whether your condition is meant to match that \
+        value. To match it, write {_0} = {_1}."
+    )]
     Ambiguous(&'static str, String),
     #[display(
         "Two rules of \"{_0}\" fire in one step, which includes the messages of a process to \
@@ -325,15 +340,16 @@ pub enum Note {
     #[display("The counterexample was found in another configuration than the one asked for.")]
     Variation(Box<Question>),
     #[display(
-        "The scheduler learns the result of a common coin as soon as one process asks for it, and \
-        can prevent a decision with either result. The run shows one sequence of coins."
+        "An adversary that orders the messages sees each shared random bit (common coin) once any \
+        process asks for it, and can then prevent a decision whatever the bit is. So the processes \
+        may never decide. The run shows this for one sequence of bits."
     )]
     CoinGame,
 
     // These notes are about a proof for any number of ballots.
     #[display("There is no proof for all {_0}: {_1}.")]
     NoBallotProof(&'static str, String),
-    #[display("The proof could not be widened: {_0}.")]
+    #[display("The proof could not be made more general: {_0}.")]
     NoWiderProof(String),
     #[display("Not checked, because no proof for all {_0} covers it: {}.", _1.join(", "))]
     BeyondBallots(&'static str, Vec<&'static str>),
@@ -349,7 +365,7 @@ pub enum Note {
     // These notes are about a proof for every n and f.
     #[display("It is also proved for {sizes}{}.", except_for(except))]
     AlsoProved { sizes: Sizes, except: Vec<&'static str>, question: Box<Question> },
-    #[display("Another size may break: there is no proof for {_0}.")]
+    #[display("Other values of n and f may fail: there is no proof for {_0}.")]
     OtherSizeMayBreak(Sizes, Box<Question>),
     #[display(
         "{_0} thresholds of the form (an + bf + c)/d were tried, each as the least number of votes."
@@ -362,7 +378,7 @@ pub enum Note {
     #[display("A separate verifier has checked the {} of this proof.", count(*_0 as u64, "case"))]
     Verified(usize),
     #[display(
-        "No bound n >= af + b with small a and b is proved, so the protocol's own was tried."
+        "No bound n >= af + b with small a and b is proved, so the protocol's own bound was tried."
     )]
     NoWeakestBound,
     #[display("No bound is weaker: a group needs n > f.")]
@@ -370,7 +386,10 @@ pub enum Note {
     #[display("With one process fewer, n = {} and f = {}, {name} is violated: {because}.",
         group.n, group.f)]
     Tight { group: Group, name: &'static str, because: String },
-    #[display("The proof fails just outside this bound, but no counterexample was found there.")]
+    #[display(
+        "The proof fails just outside this bound, but with no counterexample: a weaker bound may \
+        suffice."
+    )]
     NotShownTight,
     #[display("Neither a proof nor a counterexample was found for {}.", groups(_0))]
     OpenSizes(Vec<Group>),
@@ -644,6 +663,7 @@ fn seen(coverage: &Coverage) -> String {
             _ => format!("{} `{kind}`", count(*number, "key")),
         });
     }
+    parts.extend((keys.len() > FACTS_SHOWN).then(|| "and more".to_owned()));
     if *last_index > 0 && !keys.contains_key("log") {
         parts.push(format!("logs applied up to index {last_index}"));
     }

@@ -78,7 +78,9 @@ pub(crate) fn note(experiment: &Experiment) -> Option<Note> {
 /// Tries the proof for all sizes. Where it fails, `check` looks for a run at single sizes.
 pub(crate) fn prove(experiment: &Experiment, check: CheckOneSize) -> Result<Evidence> {
     if experiment.resources.sharing.is_some() {
-        refuse!("a proof for all sizes has no checkpoints or hosts");
+        refuse!(
+            "a proof for all sizes has no checkpoints or hosts: leave out `checkpoint` and `hosts`"
+        );
     }
 
     // A budget replaces the limit on the solver's steps.
@@ -110,7 +112,8 @@ fn open_threshold(
             experiment.descriptor.name);
     }
     if *files != Files::default() || search.weakest_bound {
-        refuse!("set" => "choose a formula for {key} to get a file or a weakest bound");
+        refuse!("set" => "a file or a weakest bound needs fixed thresholds, but {key} is left \
+            open: choose a formula for {key}");
     }
 
     let with_formula = |formula: &str| {

@@ -97,13 +97,14 @@ pub(crate) fn check_unscripted(experiment: &Experiment) -> Result<()> {
 
     if experiment.scope.clocks.least_delay_ticks > 0 {
         if experiment.timing() != Timing::Synchronous || !experiment.scope.has_exact_durations() {
-            refuse!("delay" => "a search keeps to a least delay only if it follows the durations \
-                of a synchronous network: give `delay` from 0ms on, or take `method = sweep`");
+            refuse!("delay" => "a search respects a minimum message delay only if it follows the \
+                durations of a synchronous network: give `delay` from 0ms on, or take `method = \
+                sweep`");
         }
         // All copies of a message have one age, which each further sending would reset.
         if experiment.has_duplicates() {
-            refuse!("delay" => "a search cannot keep to a least delay on links that duplicate: \
-                give `delay` from 0ms on, or take `no-duplicates` or `method = sweep`");
+            refuse!("delay" => "a search cannot respect a minimum message delay on links that \
+                duplicate: give `delay` from 0ms on, or take `no-duplicates` or `method = sweep`");
         }
     }
 

@@ -177,7 +177,8 @@ impl NetworkRunner<'_> {
         let failed = failing.iter().filter(|who| who.0 < experiment.group.n).count();
         let f = model.faulty_members_max();
         if failed > 0 && model.faults == Faults::None {
-            refuse!("faults" => "with `faults = none` no process fails for good: leave it out");
+            refuse!("faults" => "with `faults = none` no process fails for good, but one does in \
+                this run: leave out `faults`");
         } else if failed > f.into() {
             refuse!("f" => "{failed} processes fail permanently, but f is {f}: take `f = \
                 {failed}`");

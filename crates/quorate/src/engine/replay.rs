@@ -86,8 +86,8 @@ fn follow_with_library(experiment: &Experiment, trace: &Trace) -> Result<Run> {
     }
     if trace.events.iter().any(|event| event.copy > 0) {
         refuse!(
-            "the library answers otherwise, and a run with twins can only be repeated \
-            exactly: check it again with `faults = byzantine`"
+            "the library behaves differently now, and a run with Byzantine nodes can only be \
+            repeated exactly: check it again with `faults = byzantine`"
         );
     }
 

@@ -76,7 +76,8 @@ impl<'e> RoundsRunner<'e> {
                 omissions or flipped bits: leave those out (`omit-receive` loses one message)");
         }
         if model.faults == Faults::Crash && !script.faulty(model.is_lossy()).is_empty() {
-            refuse!("faulty" => "in rounds a process is faulty once it crashes: take `crash`");
+            refuse!("faulty" => "in rounds a process is faulty once it crashes, so it cannot be \
+                marked faulty in advance: take `crash`");
         }
 
         let usual_rounds =

@@ -107,9 +107,9 @@ impl NetworkRunner<'_> {
 
         if experiment.has_omissions() {
             refuse!("faults" =>
-                "on a network a process that omits is one whose links lose messages: \
-                take `links = lossy` with `faults = crash`, or make many runs with `method = \
-                sweep`");
+                "a search on a network has no omission faults, because lossy links have the same \
+                effect: take `links = lossy` with `faults = crash`, or make many runs with `method \
+                = sweep`");
         }
         if !model.protection.is_none() && !model.restarts {
             refuse!("protect" => "a search on a network follows detected errors only if processes \
@@ -197,8 +197,8 @@ impl NetworkRunner<'_> {
         }
         if model.faults == Faults::Byzantine && (scope.crashes > 0 || scope.restarts > 0) {
             refuse!(
-                "a traitor can fall silent by itself, and a crash beside it would be more than f \
-                faults: leave out `max-crashes` and `max-restarts`, or take `faults = crash`"
+                "a traitor can already act as if it had crashed, and a further crash would exceed \
+                f faults: leave out `max-crashes` and `max-restarts`, or take `faults = crash`"
             );
         }
         // Each crash beyond f needs a restart.

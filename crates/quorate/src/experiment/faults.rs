@@ -80,7 +80,7 @@ impl Experiment {
                 kind.name(), excluded.name());
         }
         refuse!(
-            "one experiment has one kind of faulty process; {} and {} are two",
+            "one experiment has one kind of faulty process; {} and {} are two: choose one",
             excluded.name(),
             kind.name()
         )

@@ -199,7 +199,7 @@ impl Experiment {
                 assert!(self.judges_auxiliary_outputs(), "{} must have no alias", requirement.name);
                 if matches!(self.task, Task::Bivalence(_)) {
                     refuse!("undecided" => "a search for a run without a decision does not judge \
-                        {name}: leave out one of the two");
+                        {name}: leave out `undecided`, or do not require {name}");
                 }
             }
             if monitors.iter().all(|monitor| monitor.name != requirement.name) {

@@ -33,8 +33,8 @@ pub fn find_protocol<'c>(
     let Some(name) = &question.subject.protocol else { refuse!("the question names no protocol") };
     let Some(mut entry) = catalogue.find(name) else {
         if name.starts_with(LIBRARY_PREFIX) {
-            refuse!("protocol" => "this is about the {name}: name its adapter with `node = \
-                COMMAND`");
+            refuse!("protocol" => "this check is about the {name}, which runs as a separate \
+                program: name its adapter with `node = COMMAND`");
         }
         if !catalogue.has_built_in() {
             refuse!("protocol" => "{}", not_in_this_program(catalogue, name));

@@ -78,15 +78,19 @@ fn check_model(question: &Question) -> Result<()> {
         refuse!("only lossy links lose messages: leave out `links` or `max-losses`");
     }
     if model.fifo && model.reorder {
-        refuse!("links keep the order or they do not: leave out `fifo` or `reorder`");
+        refuse!(
+            "links cannot both keep the order of messages and reorder them: leave out `fifo` or \
+            `reorder`"
+        );
     }
     if model.optional_requests && !subject.inputs.is_empty() {
         refuse!(
-            "`inputs` says which processes make a request: leave out that or `optional-requests`"
+            "`inputs` already says which processes make a request, so the search cannot choose \
+            them: leave out `inputs` or `optional-requests`"
         );
     }
     if model.crash_stop && bounds.max_restarts > Some(Max::Count(0)) {
-        refuse!("with `crash-stop` no process restarts: leave out that or `max-restarts`");
+        refuse!("with `crash-stop` no process restarts: leave out `crash-stop` or `max-restarts`");
     }
     Ok(())
 }
@@ -119,7 +123,7 @@ fn check_state_graph_tasks(question: &Question) -> Result<()> {
         );
     }
     if search.undecided.is_some() && search.probabilities.is_some() {
-        refuse!("`undecided` and `probabilities` are two questions: leave out one");
+        refuse!("`undecided` and `probabilities` are separate checks: leave out one");
     }
     Ok(())
 }
@@ -190,7 +194,8 @@ pub(super) fn check_script(script: &Script, group: Group, nonmembers: u16) -> Re
             && id >= group.n
         {
             let last = group.n - 1;
-            refuse!(key => "p{id} has a role, and neither lies nor omits: take p0 to p{last}");
+            refuse!(key => "p{id} has a separate role, whose processes cannot lie or omit \
+                messages: take p0 to p{last}");
         }
 
         if let Event::Traitor { process, .. } = event {
@@ -244,8 +249,8 @@ impl Experiment {
 
     pub(super) fn check_repeated_requests(&self) -> Result<()> {
         if self.repeats_requests() == Some(true) && self.has_requests() {
-            refuse!("request" => "only the usual requests can be made again after a restart: \
-                leave out `request`, or take `set = {REPEAT_REQUESTS}=0`");
+            refuse!("request" => "only the protocol's default requests can be made again after a \
+                restart: leave out `request`, or take `set = {REPEAT_REQUESTS}=0`");
         }
         Ok(())
     }

@@ -29,8 +29,8 @@ pub(super) fn check(asked: &Experiment) -> Result<()> {
     // Without bounds, the stages before the shared search grow with the budget, so the hosts would
     // not reach that search at the same time.
     if sharing.hosts.is_some() && !asked.is_bounded() {
-        refuse!("hosts" => "hosts share one search within bounds: give a bound, for example \
-            `max-timeouts = 2`, or leave out `hosts`");
+        refuse!("hosts" => "several hosts can share only a bounded search, and this check has no \
+            bound: give a bound, for example `max-timeouts = 2`, or leave out `hosts`");
     }
     NetworkRunner::new(asked)?.check_sharable(sharing)
 }

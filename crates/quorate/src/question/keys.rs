@@ -304,8 +304,9 @@ impl Question {
                 ("links", "tcp") => *self = std::mem::take(self).tcp(),
                 ("commander", _) => {
                     if self.labels.names.is_empty() && text.trim().starts_with('L') {
-                        refuse!("commander" => "{text} is a lieutenant: name the commander by its \
-                            id, such as p1, and C then stands for it");
+                        refuse!("commander" => "{text} is a lieutenant, so it cannot also be the \
+                            commander: choose the commander by its process id, such as p1. The \
+                            output then calls that process C, and the others L1, L2 and so on");
                     }
                     let commander = self.process(&text).map_err(|why| Error::key(key.name, why))?;
                     self.subject.commander = Some(Process(commander));
