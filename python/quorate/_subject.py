@@ -15,6 +15,11 @@ attempt are then forgotten, because the verdict does not rest on them.
 from __future__ import annotations
 
 import functools
+import hashlib
+import linecache
+import os
+import sys
+import sysconfig
 from typing import Any
 
 from ._automaton import automaton
@@ -54,6 +59,31 @@ class Subject(Declaration):
         driver = Driver(self, n, f, values, rounds, None, self._parameter_values(settings), model)
         self.drivers.append(driver)
         return driver
+
+    def source_hash(self) -> int:
+        """Returns a 64-bit hash of the user's code, which a checkpoint names. `class.rs` calls it.
+
+        A handler may call into any module, so this covers each loaded file that is not installed.
+        """
+        places = sysconfig.get_paths()
+        installed = tuple(places[key] + os.sep for key in ("stdlib", "purelib", "scripts"))
+        files = set()
+        for module in list(sys.modules.values()):
+            file = getattr(module, "__file__", None)
+            if isinstance(file, str) and file.endswith(".py") and not file.startswith(installed):
+                files.add(file)
+
+        # The class itself may be installed, or be in a cell of a notebook, which is no module.
+        for ancestor in self.cls.__mro__:
+            for member in vars(ancestor).values():
+                if hasattr(member, "__code__"):
+                    files.add(member.__code__.co_filename)
+
+        # The names are left out, so that the files may be moved together with the checkpoint.
+        linecache.checkcache()
+        sources = sorted({"".join(linecache.getlines(file)) for file in files})
+        digest = hashlib.sha256("\0".join(sources).encode(errors="replace")).digest()
+        return int.from_bytes(digest[:8], "big")
 
     def _parameter_values(self, settings: list[tuple[str, str]]) -> dict[str, Any]:
         """Returns the value of each parameter, given the names and the texts of `--set`."""

@@ -123,6 +123,12 @@ impl Class {
         // Handlers take turns on Python's lock, so more threads seldom help.
         question.budget.threads.get_or_insert(1);
 
+        if question.files.checkpoint.is_some() {
+            let hash =
+                Python::attach(|py| self.subject.call_method0(py, "source_hash")?.extract(py));
+            question.source_hash = Some(hash?);
+        }
+
         // A script may name a lie by a number that exists only if dicts have their order.
         let mut catalogue = catalogue.clone();
         let is_numbered =

@@ -24,7 +24,7 @@ ANSWERS = [
     ("heartbeat_deadlock.py:Busy -n 2", 20, r"^not-tested: no-deadlock"),
     ("restart_leads.py -n 2 --max-restarts 1", 12, r"^violated: finished"),
     ("vacuous.py:NeverAnswers", 20, r"^not-tested: linearizability.*no run has a response"),
-    ("vacuous.py:NoMark", 20, r"^not-tested: .*never ran.* ask \(vacuous.py:\d+, .*@q.action"),
+    ("vacuous.py:NoMark", 20, r"^not-tested: .*uncovered.* ask \(vacuous.py:\d+, .*@q.action"),
     ("alternation.py", 0, r"^proved only if every process makes its request"),
     ("alternation.py --allow optional-requests", 12, r"^violated"),
     ("choose_live.py:Server -n 1 -q", 0, r"^proved with probability 1.*--allow adversarial-coins"),

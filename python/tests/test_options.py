@@ -31,7 +31,7 @@ def decision(verdict):
         "--checkpoint {saved} --max-timeouts 2",
         "--timing partial --timer-ratio 2",
         "--timer-ratio 3",
-        "--max-flips 1 --require no-exception",
+        "-n 2 -f 1 --faults byzantine --adversary twins --max-timeouts 2",
     ],
 )
 def test_the_short_timer_still_fires_first(options, tmp_path):
@@ -62,6 +62,75 @@ def test_an_option_that_the_search_cannot_honour_is_refused(options, key, tmp_pa
     code, _, error = check("check", "options/two_timers.py", *arguments)
     assert code == 2
     assert key in error
+
+
+def test_a_rule_is_not_needless_because_a_bound_hides_its_counterexample():
+    """No timer runs in the proof, so its test once had no timeouts, and removed the rule."""
+    _, verdict, error = check("check", "options/late_effects.py:AfterFiveTimeouts")
+    assert decision(verdict) == ("proved", False, ["messages to oneself arrive at once"]), error
+
+
+def test_two_rules_stay_if_the_proof_needs_one_of_them():
+    """Each rule alone is needless, so the verdict once listed neither."""
+    _, verdict, error = check("check", "options/late_effects.py:OnlyWithDuplicates")
+    names = {assumption["name"] for assumption in verdict["assumptions"]}
+    assert names == {"immediate-self-messages", "no-duplicates"}, error
+
+
+@pytest.mark.parametrize("options", ["--budget 10m", "--checkpoint {saved}"])
+def test_more_resources_do_not_lose_a_proof(options, tmp_path):
+    """Only weaker links make these states finite, and either option once skipped that search."""
+    arguments = options.format(saved=tmp_path / "saved").split()
+    _, verdict, error = check(
+        "check", "options/retransmits.py", "--max-timeouts", "any", *arguments
+    )
+    assert verdict["verdict"] == "proved", error
+
+
+COUNTS = """
+class Counts(q.Protocol):
+    problem, faults, links, fifo = None, "crash", "reliable", True
+    step = q.parameter(1, 2)
+
+    def start(self):
+        self.count = 0
+        self.broadcast("hello")
+
+    def on_message(self, sender, message):
+        self.count += self.step
+
+    def invariant_few(self):
+        return self.count <= self.n
+"""
+
+
+def test_a_checkpoint_is_refused_after_an_edit(write, tmp_path):
+    """The saved states are those of the old code, and once gave a proof for the new one."""
+    file = write(COUNTS)
+    command = ["check", file, "-n", "2", "--max-timeouts", "0", "--checkpoint", tmp_path / "saved"]
+    assert check(*command, "--budget", "0s")[0] == 20
+    assert check(*command)[1]["verdict"] == "proved"
+
+    write(COUNTS.replace("<= self.n", "< self.n"))
+    code, _, error = check(*command)
+    assert code == 3
+    assert "before the protocol's code was changed" in error
+
+
+@pytest.mark.parametrize("default", ["--fifo", "--max-lies any", "--max-restarts 0"])
+def test_naming_a_default_still_tries_the_other_settings(default, write):
+    _, verdict, error = check("check", write(COUNTS), *default.split())
+    assert verdict["verdict"] == "violated", error
+
+
+def test_a_short_verdict_names_a_parameter_that_was_not_varied(write):
+    assert "only step=1" in quorate("check", write(COUNTS), "-n", "2").stdout
+
+
+def test_restarts_can_be_asked_of_a_class_without_durable_state(write):
+    """The replay of this counterexample was once judged in a scope without restarts."""
+    code, _, error = check("check", write(COUNTS), "-n", "2", "--max-restarts", "1")
+    assert code == 10, error
 
 
 def test_gaps_and_assumptions_are_data():

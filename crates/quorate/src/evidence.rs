@@ -71,8 +71,8 @@ pub(crate) struct Evidence {
 /// The answer to the question whether a proof needs a rule of the model.
 #[derive(Clone, Debug)]
 pub(crate) enum AssumptionTest {
-    /// What is proved holds without this rule too, within the same bounds.
-    Needless(Assumption),
+    /// What is proved holds without all of these rules too, within the same bounds.
+    Needless(Vec<Assumption>),
     /// A requirement is violated without the rule.
     Needed(Box<Condition>),
 }

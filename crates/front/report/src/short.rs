@@ -157,8 +157,13 @@ impl ShortVerdict<'_> {
                     .mentioned_as("the model"),
                 Topic::Unchanged => Row::of_line(Rank::Caveat, line)
                     .mentioned_as("an invariant over constant fields"),
-                Topic::Assumptions => Row::of_line(Rank::Assumption, line)
-                    .mentioned_as(plural(extent.assumes.len() as u128, "assumption")),
+                Topic::Assumptions => {
+                    // A check that was cut short may not have found out that its proof needs one.
+                    let is_tested = verdict.cut_short.is_none();
+                    let rank = if is_tested { Rank::Assumption } else { Rank::Unproved };
+                    Row::of_line(rank, line)
+                        .mentioned_as(plural(extent.assumes.len() as u128, "assumption"))
+                }
                 Topic::Uncovered => self.uncovered_row(line),
                 Topic::Unbounded => Row::of_line(Rank::Extra, line),
                 _ => continue,

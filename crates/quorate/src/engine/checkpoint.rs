@@ -6,12 +6,15 @@
 //! - The *shared* search is the one breadth-first search of a check that is saved in a checkpoint
 //!   file or divided among several machines (*hosts*).
 
+use std::hash::Hasher as _;
 use std::path::Path;
 
+use quorate_catalogue::capabilities::Origin;
 use quorate_checker::network::{
     Checkpoint, CheckpointError, CheckpointFile, CheckpointWriteResult, NetworkSearchOptions,
     SearchFindings, read_checkpoint,
 };
+use rustc_hash::FxHasher;
 
 use crate::error::{Error, Result};
 use crate::evidence::Saving;
@@ -28,7 +31,9 @@ pub(super) fn prepare(
     let hosts = options.hosts.clone();
     let host = hosts.as_ref().map(|hosts| format!(" # {hosts:?}")).unwrap_or_default();
     let command = experiment.explicit().group(experiment.group).command();
-    let question = format!("{command}{host}\n{:?}", options.scope);
+    let search = format!("{command}{host}\n{:?}\n", options.scope);
+    // The saved states are those of the code as it was, so after an edit they would prove nothing.
+    let question = format!("{search}{}", code_hash(experiment));
 
     // Each host has its own file, so that hosts can share a folder.
     let file_at = |path: &Path| {
@@ -41,7 +46,33 @@ pub(super) fn prepare(
     options.checkpoint_file = sharing.checkpoint.as_deref().map(file_at);
 
     let Some(file) = sharing.resume.as_deref().map(file_at) else { return Ok(None) };
-    read_checkpoint(&file).map(Some).map_err(|refusal| resume_error(&file.path, &refusal))
+    match read_checkpoint(&file) {
+        Ok(checkpoint) => Ok(Some(checkpoint)),
+        Err(CheckpointError::OtherQuestion(saved)) if saved.starts_with(&search) => {
+            Err(Error::File(format!(
+                "{} was saved before the protocol's code was changed: delete it to start again",
+                file.path.display()
+            )))
+        }
+        Err(refusal) => Err(resume_error(&file.path, &refusal)),
+    }
+}
+
+/// Returns a hash that changes with the code of the protocol. A built-in protocol needs none,
+/// because a checkpoint names the version of Quorate.
+fn code_hash(experiment: &Experiment) -> u64 {
+    if let Some(hash) = experiment.question.source_hash {
+        return hash;
+    }
+    if experiment.capabilities.origin == Origin::Catalogue {
+        return 0;
+    }
+
+    // A user's protocol in Rust is a part of this program.
+    let program = std::env::current_exe().and_then(std::fs::read).unwrap_or_default();
+    let mut hasher = FxHasher::default();
+    hasher.write(&program);
+    hasher.finish()
 }
 
 fn resume_error(path: &Path, refusal: &CheckpointError) -> Error {

@@ -176,12 +176,14 @@ fn on_network(
             .push(read_event("request", request, &mut read_id).map_err(Error::question)?);
     }
 
+    // No key of a single run says who may restart, so that is taken from the trace.
     let mut experiment = Experiment::new(catalogue, &question)?;
-    if let Some(network) = &mut experiment.network {
+    if let Some(mut network) = experiment.network.clone() {
         network.model.restarts = restarts;
         for (role, saved) in network.model.roles.0.iter_mut().zip(&header.roles) {
             role.restarts = saved.restarts;
         }
+        experiment = experiment.with_network(Some(network))?;
     }
 
     let runner = NetworkRunner::new(&experiment)?;

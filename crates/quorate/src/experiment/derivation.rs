@@ -21,7 +21,7 @@ use quorate_catalogue::CatalogueEntry;
 use quorate_kernel::{Assumption, Faults, Links, Timing};
 
 use crate::error::Result;
-use crate::experiment::{Experiment, REPEAT_REQUESTS};
+use crate::experiment::{Experiment, Network, REPEAT_REQUESTS};
 use crate::question::{Max, Question};
 use crate::scope::{Limit, Limits};
 use crate::script::Event;
@@ -73,10 +73,15 @@ impl Experiment {
     /// Returns the same experiment with other code for its protocol. It keeps the network of this
     /// one, whatever the new code declares.
     pub(crate) fn with_code(&self, entry: CatalogueEntry) -> Result<Self> {
-        let mut experiment = Self::resolve(Arc::new(entry), self.question.clone(), Some(self))?;
-        experiment.network.clone_from(&self.network);
-        experiment.scope = experiment.resolve_scope()?;
-        Ok(experiment)
+        let experiment = Self::resolve(Arc::new(entry), self.question.clone(), Some(self))?;
+        experiment.with_network(self.network.clone())
+    }
+
+    /// Returns the same experiment on another network, with the scope that follows from it.
+    pub(crate) fn with_network(mut self, network: Option<Network>) -> Result<Self> {
+        self.network = network;
+        self.scope = self.resolve_scope()?;
+        Ok(self)
     }
 
     /// Returns the experiment of `question` within `limits`. It judges the same requirements as

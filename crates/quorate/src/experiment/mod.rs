@@ -263,6 +263,9 @@ impl Experiment {
             None => false,
             // This asks for the proof for all ballots, which is about every run.
             Some(Max::Any) if limit == Limit::Rounds => false,
+            // These name the defaults of a model that has no such faults.
+            Some(Max::Any) if limit == Limit::Lies => self.faults == Faults::Byzantine,
+            Some(Max::Count(0)) if limit == Limit::Restarts => self.has_restarts(),
             Some(_) => true,
         };
         Limit::ALL.into_iter().any(is_given)

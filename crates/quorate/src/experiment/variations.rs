@@ -67,6 +67,11 @@ impl Experiment {
             ("faults", model.faults == Some(self.usual_faults())),
             ("timing", model.timing == Some(descriptor.timing)),
             ("links", has_usual_links),
+            ("fifo", descriptor.fifo),
+            ("reorder", !descriptor.fifo && !descriptor.in_rounds),
+            ("queue-self-messages", descriptor.queues_self_messages),
+            ("optional-requests", descriptor.optional_requests),
+            ("crash-stop", !descriptor.has_restarts()),
             ("protect", model.protect.is_some_and(|code| code.is_none())),
         ];
         candidates.into_iter().filter(|(_, is_default)| *is_default).map(|(key, _)| key).collect()

@@ -33,7 +33,7 @@ use super::ledger::Ledger;
 use super::scheduler::Scheduler;
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::{Error, Result};
-use crate::evidence::{AssumptionTest, Condition, Evidence, Stop};
+use crate::evidence::{AssumptionTest, Condition, Evidence, Finding, Stop};
 use crate::experiment::{Experiment, REPEAT_REQUESTS, Required, Widening};
 use crate::judge::{judge, proofs};
 use crate::progress::{Progress, report};
@@ -73,11 +73,28 @@ pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> 
     let proofs = proofs(&verdict, &evidence);
     let work = scheduler.ledger.work().divided_by(SHARE).max(LEAST_WORK);
 
+    let mut needless = Vec::new();
     for &rule in verdict.extent.rules.iter().filter(|rule| undeclared.contains(rule)) {
         if report(Progress::Doubt(rule)) {
             scheduler.stop(Stop::HALT);
         }
-        let assumption_test = test_rule(scheduler, rule, &proofs, work)?;
+        match test_rules(scheduler, &[rule], &proofs, work)? {
+            Some(AssumptionTest::Needless(_)) => needless.push(rule),
+            assumption_test => {
+                scheduler.accept(Evidence { assumption_test, ..Evidence::new(asked) });
+            }
+        }
+    }
+
+    // A proof may survive the loss of each of two rules, and still need one of them. So several
+    // rules leave the verdict only if the proof holds without all of them at once.
+    let are_needless_together = needless.len() <= 1
+        || matches!(
+            test_rules(scheduler, &needless, &proofs, work)?,
+            Some(AssumptionTest::Needless(_))
+        );
+    if are_needless_together {
+        let assumption_test = Some(AssumptionTest::Needless(needless));
         scheduler.accept(Evidence { assumption_test, ..Evidence::new(asked) });
     }
     Ok(())
@@ -131,44 +148,63 @@ fn is_tested(rule: Assumption, required: &Required) -> bool {
     }
 }
 
-/// Repeats the searches of the `proofs` without a rule. Returns `None` if they settle nothing.
-fn test_rule(
+/// Repeats the searches of the `proofs` without some `rules`. Returns `None` if they settle
+/// nothing. A counterexample is blamed on the first rule, which is of use only if there is no
+/// other.
+fn test_rules(
     scheduler: &mut Scheduler,
-    rule: Assumption,
+    rules: &[Assumption],
     proofs: &[Proof<'_>],
     work: Work,
 ) -> Result<Option<AssumptionTest>> {
-    let mut untried =
-        Vec::from_iter(proofs.iter().filter(|proof| is_tested(rule, &proof.required)));
+    let is_affected =
+        |proof: &&Proof<'_>| rules.iter().any(|rule| is_tested(*rule, &proof.required));
+    let mut untried = Vec::from_iter(proofs.iter().filter(is_affected));
 
     // A rule is needless only if every proof that may rely on it has been repeated without it.
-    let mut is_needless = match rule {
-        Assumption::NoDuplicates | Assumption::NoPauses => untried.len() == proofs.len(),
+    let mut are_needless = rules.iter().all(|rule| match rule {
+        Assumption::NoDuplicates | Assumption::NoPauses => {
+            proofs.iter().all(|proof| is_tested(*rule, &proof.required))
+        }
         // One restart is tried, which says nothing of more.
         Assumption::NoRestarts => false,
         _ => true,
-    };
+    });
 
     // The requirements that one search has proved are tested by one search too.
     while let Some(search) = untried.first().map(|proof| proof.evidence) {
-        let together = untried.extract_if(.., |proof| std::ptr::eq(proof.evidence, search));
-        let names = Vec::from_iter(together.map(|proof| proof.required.name));
-        let Some(ledger) = search_without(scheduler, rule, search, &names, work)? else {
+        let together =
+            Vec::from_iter(untried.extract_if(.., |proof| std::ptr::eq(proof.evidence, search)));
+        let names = Vec::from_iter(together.iter().map(|proof| proof.required.name));
+        let Some(ledger) = search_without(scheduler, rules, search, &names, work)? else {
             return Ok(None);
         };
 
         if let Some((required, found)) = ledger.first_violation() {
             // Lossy links differ in more than duplicates, so a run without one blames another rule.
-            if rule == Assumption::NoDuplicates && !has_duplicate(&found.run) {
+            let assumption = rules[0];
+            if assumption == Assumption::NoDuplicates && !has_duplicate(&found.run) {
                 return Ok(None);
             }
             let question = question_that_shows(&ledger.asked, &required, &found.run);
-            let condition = Condition { assumption: rule, requirement: required.name, question };
+            let condition = Condition { assumption, requirement: required.name, question };
             return Ok(Some(AssumptionTest::Needed(Box::new(condition))));
         }
-        is_needless &= names.iter().all(|name| ledger.has_bounded_proof(name));
+        are_needless &= together.iter().all(|proof| is_repeated(proof, &ledger));
     }
-    Ok(is_needless.then_some(AssumptionTest::Needless(rule)))
+    Ok(are_needless.then(|| AssumptionTest::Needless(rules.to_vec())))
+}
+
+/// Returns true if the `ledger` of a test has the same proof without the rule.
+///
+/// A bound that has ended no run of the proof is no part of its verdict. Without the rule, that
+/// bound may end runs, and may hide a counterexample. So the test may have no tighter limit.
+fn is_repeated(proof: &Proof<'_>, ledger: &Ledger) -> bool {
+    let findings = ledger.evidence.iter().filter_map(|found| found.finding(proof.required.name));
+    findings.filter_map(Finding::covered_scope).any(|tested| {
+        let is_as_wide = |limit: Limit| tested.limit(limit) >= proof.covered.limit(limit);
+        tested.incomplete.is_empty() && Limit::ALL.into_iter().all(is_as_wide)
+    })
 }
 
 fn has_duplicate(run: &Run) -> bool {
@@ -180,7 +216,7 @@ fn has_duplicate(run: &Run) -> bool {
 /// a rule. So a violation is due to that rule. Returns `None` if that search is not possible.
 fn search_without(
     scheduler: &mut Scheduler,
-    rule: Assumption,
+    rules: &[Assumption],
     proof: &Evidence,
     names: &[&str],
     work: Work,
@@ -194,24 +230,34 @@ fn search_without(
     // The proof may have had weaker links than were asked for, which must not take the blame.
     let Model { timing, requests_first, .. } = narrow.model;
     narrow.model = Model { timing, requests_first, ..whole.model.clone() };
-    if rule == Assumption::NoRestarts {
+    if rules.contains(&Assumption::NoRestarts) {
         narrow = narrow.max_crashes(1);
     }
     // A process that counts duplicates has endless silent steps, which the reduction would list
     // before it counts a single state.
-    narrow.search.no_reduction |= rule == Assumption::NoDuplicates;
+    narrow.search.no_reduction |= rules.contains(&Assumption::NoDuplicates);
 
     // The narrow experiment is searched, and the judge checks its runs against the whole one.
-    let without_rule = |question| asked.with(question).ok()?.widen(&Widening::Drop(rule));
-    let (Some(whole), Some(narrow)) = (without_rule(whole), without_rule(narrow)) else {
+    let without_rules = |question| {
+        let mut experiment = asked.with(question).ok()?;
+        for rule in rules {
+            experiment = experiment.widen(&Widening::Drop(*rule))?;
+        }
+        Some(experiment)
+    };
+    let (Some(whole), Some(narrow)) = (without_rules(whole), without_rules(narrow)) else {
         return Ok(None);
     };
     if NetworkRunner::new(&narrow).and_then(|runner| runner.check_searchable()).is_err() {
         return Ok(None);
     }
 
-    // A synchronous search does not count timeouts, so its bound on them says nothing.
-    let any_timeouts = rule == Assumption::NoPauses
+    // If the bound on timeouts has ended no run, the proof is about any number of them, and so must
+    // the test be. A synchronous search does not count them, so its bound says nothing either.
+    let has_idle_bound = proof.search_findings().is_some_and(|found| !found.cut_off.timers)
+        && proof.network_search().is_some_and(|search| !search.has_gst);
+    let any_timeouts = has_idle_bound
+        || rules.contains(&Assumption::NoPauses)
         || proof.network_search().is_some_and(|search| search.timeouts_max.is_none());
     let engine = Engine::Search(Search { liveness: Some(work), any_timeouts, ..Search::OPTIONAL });
     let result = scheduler

@@ -131,32 +131,34 @@ impl Searches {
         if self.has_monotone && !is_shared {
             return self.take_turns(scheduler);
         }
+        if self.has_monotone && self.bounded.scope.limits.names_endless_runs() {
+            // The saturated search cannot be shared, but may be the only one that comes to an end.
+            self.saturate(scheduler, Some(15.0))?;
+            if !needs_another_turn(&scheduler.ledger) {
+                return Ok(());
+            }
+        }
         if self.has_monotone {
             // Only the breadth-first search can be shared, so it takes every turn that it can.
+            return breadth_first::whole(scheduler, &self.breadth_first);
+        }
+
+        if !self.breadth_first.scope.limits.names_endless_runs() {
             breadth_first::whole(scheduler, &self.breadth_first)?;
-            if self.has_fewer_restarts
-                && scheduler.ledger.is_clean()
-                && !scheduler.ledger.is_stopped()
-            {
-                saturated::search(scheduler, &self.bounded, None)?;
-            }
-            return Ok(());
+            return raise_timeouts(scheduler, asked, &self.breadth_first);
         }
 
-        // Without a count of faults the states may be endless, so such a search gets limited work
-        // unless the user has provided for a long one.
-        let may_be_endless = self.breadth_first.scope.limits.names_endless_runs();
-        if may_be_endless && asked.deadline().is_none() && !is_shared {
-            let search = as_asked(&self.breadth_first);
-            finite::on_any_links(scheduler, &self.breadth_first, search, USUAL.times(3))?;
+        // Without a count of faults the states may be endless. Weaker links may then give the
+        // proof, whatever the resources are, and a long search is made only if the user has
+        // provided for one.
+        let search = as_asked(&self.breadth_first);
+        if asked.deadline().is_none() && !is_shared {
+            return finite::on_any_links(scheduler, &self.breadth_first, search, USUAL.times(3));
+        }
+        if finite::briefly_on_any_links(scheduler, &self.breadth_first, search)? {
             return Ok(());
         }
-
-        breadth_first::whole(scheduler, &self.breadth_first)?;
-        if !may_be_endless {
-            raise_timeouts(scheduler, asked, &self.breadth_first)?;
-        }
-        Ok(())
+        breadth_first::whole(scheduler, &self.breadth_first)
     }
 
     /// Lets the saturated search begin, and the breadth-first search decide what is left.

@@ -89,19 +89,28 @@ pub(super) fn on_any_links(
     search: Search,
     work: Work,
 ) -> Result<()> {
+    if briefly_on_any_links(scheduler, experiment, search)? {
+        return Ok(());
+    }
+    scheduler.run("any number", experiment, Engine::Search(search), Some(scaled(experiment, work)))
+}
+
+/// Searches an experiment briefly as it is, and then on weaker links. Returns true if one of the
+/// two searches has an answer.
+pub(super) fn briefly_on_any_links(
+    scheduler: &mut Scheduler,
+    experiment: &Experiment,
+    search: Search,
+) -> Result<bool> {
     let brief = Search { is_optional: true, ..search };
     scheduler.run("any number", experiment, Engine::Search(brief), Some(SHORT))?;
     // An optional search has findings only if it was finished.
     let is_finished =
         scheduler.ledger.evidence.last().is_some_and(|last| !last.findings.is_empty());
     if is_finished || !scheduler.ledger.is_clean() {
-        return Ok(());
+        return Ok(true);
     }
-
-    if on_weaker_links(scheduler, experiment, search)? {
-        return Ok(());
-    }
-    scheduler.run("any number", experiment, Engine::Search(search), Some(scaled(experiment, work)))
+    on_weaker_links(scheduler, experiment, search)
 }
 
 /// Tries to prove liveness on lossy links that keep the order or do not duplicate. Retransmissions

@@ -85,6 +85,9 @@ pub struct Question {
     /// The command of the [`Adapter`](crate::Adapter) that is asked, so that the question can be
     /// written down. It is no key: no file or link can start a program.
     pub node: Option<String>,
+    /// A hash of the protocol's source, if an interpreter runs it. A checkpoint is continued only
+    /// with the same source. It is no key.
+    pub source_hash: Option<u64>,
 }
 
 /// Declares the parts of a question, and a [`Key`] for each of their fields.
@@ -233,7 +236,7 @@ sections! {
         max_restarts: Option<Max<u8>> = "K|any",
         /// Largest number of messages from Byzantine processes [default: no limit]
         max_lies: Option<Max<u16>> = "K|any",
-        /// Largest number of lost messages in a run [default: no limit]
+        /// Largest number of lost messages in a run [default: as the links allow]
         ///
         /// It implies lossy links without duplicates. Messages to and from a process that crashes
         /// do not count.

@@ -319,7 +319,9 @@ impl Extent {
 
         for test in evidence.iter().filter_map(|found| found.assumption_test.as_ref()) {
             match test {
-                AssumptionTest::Needless(needless) => self.rules.retain(|rule| rule != needless),
+                AssumptionTest::Needless(needless) => {
+                    self.rules.retain(|rule| !needless.contains(rule));
+                }
                 AssumptionTest::Needed(condition) => self.only_if.push(Condition::clone(condition)),
             }
         }

@@ -25,6 +25,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
+use quorate_catalogue::capabilities::Origin;
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Faults, Inputs, Links, RequirementClass, Timing};
 use quorate_simulator::semantics::FaultModel;
@@ -270,6 +271,18 @@ impl Report {
             && asked.input_kinds().contains(&Inputs::Values);
         if has_open_inputs {
             phrases.push(count(asked.domain.size, "value"));
+        }
+
+        // A user who has listed several values of a parameter takes all of them to be checked.
+        let are_tried = asked.has_variations && !asked.is_bounded();
+        if !are_tried && asked.capabilities.origin == Origin::User {
+            for (key, _) in asked.descriptor.ranges {
+                if let Some(value) = asked.scope.start.settings.get(*key)
+                    && !asked.question.subject.set.contains_key(*key)
+                {
+                    phrases.push(format!("only {key}={value}"));
+                }
+            }
         }
 
         let line = Line::new(Topic::Model, "model", self.model().join(", "));
