@@ -231,8 +231,8 @@ pub(crate) enum OpenReason {
     )]
     Untimely,
     #[display(
-        "a counterexample fires a timer before a shorter one, which their durations rule out: add \
-            --untimed to see it"
+        "a violation was found, but only if a timer fires before a shorter one, which their \
+        durations rule out, so it is no bug: add --allow untimed to see it"
     )]
     MisorderedTimers,
     #[display(
@@ -252,7 +252,9 @@ pub(crate) enum OpenReason {
     Unrecovered,
     #[display("no run reached a state in which the values that the nodes report could be compared")]
     NothingCompared,
-    #[display("no run in which a node stays down was judged: raise --guided, or give a --budget")]
+    #[display(
+        "no run in which a node crashes for good was checked: search longer, as with --budget 60s"
+    )]
     NoLastingCrash,
     #[display("this method of proof cannot check it")]
     BeyondMethod,
@@ -300,7 +302,7 @@ pub(crate) enum Source {
     LongRun,
     #[display("against the common coin")]
     CoinGame,
-    #[display("in a run that was found by counting processes")]
+    #[display("in a run that the check for all sizes found")]
     #[cfg_attr(not(feature = "all-sizes"), allow(dead_code))]
     Counting,
 }

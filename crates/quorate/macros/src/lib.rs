@@ -25,7 +25,7 @@ pub fn text(input: TokenStream) -> TokenStream {
     };
     let source = literal.to_string();
     let template = source.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
-    let template = template.expect("the template must be a plain string literal");
+    let template = join_lines(template.expect("the template must be a plain string literal"));
     assert!(template.matches('`').count().is_multiple_of(2), "a backtick is not closed");
 
     // The span of the literal lets each piece capture the variables of the caller.
@@ -55,6 +55,17 @@ pub fn text(input: TokenStream) -> TokenStream {
 
     assert!(arguments.all(<[TokenTree]>::is_empty), "the template has fewer holes than arguments");
     output
+}
+
+/// Joins the lines of a literal that end in a backslash, as the compiler does. Otherwise a line
+/// break within `name = value` would hide the setting.
+fn join_lines(source: &str) -> String {
+    let mut lines = source.split("\\\n");
+    let mut joined = String::from(lines.next().unwrap_or_default());
+    for line in lines {
+        joined.push_str(line.trim_start());
+    }
+    joined
 }
 
 /// Returns `format_args!("piece", ...)` with as many of the next `arguments` as the piece has

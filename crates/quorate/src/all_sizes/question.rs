@@ -74,8 +74,8 @@ pub(crate) fn extract(
             )
         };
         refuse!(
-            "{name} cannot be proved for all sizes: its handlers see the names of processes or \
-             keep numbers in their state, and do not only count messages; {remedy:text}"
+            "{name} cannot be proved for all sizes: that needs handlers that only count \
+             messages, but these may tell processes apart or store numbers; {remedy:text}"
         );
     };
 
@@ -110,8 +110,8 @@ impl AllSizesQuestion {
             Faults::Crash => FaultKind::Crash,
             Faults::Byzantine => FaultKind::Byzantine,
             _ => {
-                refuse!("faults" => "a proof for all sizes knows crashes and traitors, and no \
-                    omissions: check one size with `n` and `f`")
+                refuse!("faults" => "a proof for all sizes supports crashes and Byzantine faults, \
+                    but not omissions: check one size with `n` and `f`")
             }
         };
         if experiment.descriptor.in_rounds && experiment.given_links().is_some() {

@@ -74,7 +74,8 @@ fn mismatch(experiment: &Experiment, saved: &Trace, repeated: &Trace) -> Option<
     }
 
     let mut footer = repeated.footer.clone();
-    // A trace need not say of which class its requirements are.
+    // A trace need not state the class of a requirement, nor whether it only asks if a state is
+    // reachable. The repeated run always states both, which is no difference.
     for (now, before) in footer.requirements.iter_mut().zip(&saved.footer.requirements) {
         if before.class.is_none() {
             now.class = None;
@@ -82,7 +83,8 @@ fn mismatch(experiment: &Experiment, saved: &Trace, repeated: &Trace) -> Option<
         }
     }
     if !experiment.capabilities.trusts_declarations() && saved.header.time.is_some() {
-        // In a search, a user's protocol may report the bound in place of a later round.
+        // The footer has the round of the last decision, which is a cost and no part of the
+        // verdict. A search stops counting a user's rounds at its bound, so the two may differ.
         footer.rounds = saved.footer.rounds;
     }
     (saved.footer != footer).then(|| "the verdict or the cost is not what it was".into())

@@ -122,7 +122,7 @@ impl NetworkRunner<'_> {
             let has_zones = experiment.scope.has_exact_durations();
             if !has_zones && !experiment.waits_for_messages() {
                 refuse!("timing" =>
-                    "this search cannot follow the durations that synchrony needs: take `timing = \
+                    "this search does not track time, so it cannot check synchrony: take `timing = \
                     partial` or asynchronous, or sample runs with `method = sweep`, which keeps \
                     every bound on time");
             }

@@ -135,8 +135,11 @@ fn is_given(asked: &Experiment, rule: Assumption) -> bool {
 /// Returns true if a requirement is tried without a rule.
 fn is_tested(rule: Assumption, required: &Required) -> bool {
     match rule {
-        // The proofs of the other requirements hold without these two rules already.
+        // The rule says that every process that can make a request does. A run without some request
+        // is the prefix of a run in which that request is late, so safety is proved for it already.
         Assumption::AllRequests => required.class.is_progress(),
+        // The rule says that a coin does not fall the same way for ever. Only liveness looks at
+        // infinite runs, and every other requirement is proved for each result of each toss.
         Assumption::RandomChoices => required.class.is_liveness(),
         // Links that duplicate also lose, and pauses can make every attempt time out. Nearly no
         // liveness survives either, so a counterexample would tell the user nothing.

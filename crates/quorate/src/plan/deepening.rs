@@ -337,8 +337,9 @@ impl Deepening<'_> {
     }
 
     /// If other runs have exercised code that the proof has not, finds the smallest step after
-    /// which a brief search does too, and takes that step first. Returns that brief search if its
-    /// scope is too large for a proof.
+    /// which a brief search does too, and takes that step first. Returns that brief search if the
+    /// step gave no proof, because it found a violation or its scope is too large. The evidence of
+    /// every search is in the ledger in any case, so no violation is lost.
     fn exercise_idle_code(&mut self, scheduler: &mut Scheduler) -> Result<Option<Evidence>> {
         let mut steps = STEPS.into_iter().rev();
         while let Some(step) = steps.next()
@@ -358,7 +359,8 @@ impl Deepening<'_> {
                 continue;
             }
 
-            // The probe has findings only if it was finished, and then it is the proof itself.
+            // A finished probe states a result for each requirement, its findings. It then is the
+            // proof itself. An unfinished one must be repeated with more work.
             let work = self.work_left.without(RESERVE);
             let is_proved = if !probe.findings.is_empty() {
                 self.accept(scheduler, &wider, probe.clone())

@@ -439,6 +439,8 @@ fn unbounded_in(proof: &Proof<'_>) -> Vec<Unbounded> {
 fn spared_roles(asked: &Experiment) -> Vec<Assumed> {
     let mut spared = Vec::new();
     let Some(model) = asked.model() else { return spared };
+
+    // `faulty_max` counts the failures of all roles. If nothing fails, then no role is spared.
     if model.faulty_max == 0 && !model.restarts {
         return spared;
     }
