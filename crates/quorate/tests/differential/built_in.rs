@@ -36,10 +36,10 @@ tests! {
     the_worst_traitor_in_rounds: Run "om", "n = 3; f = 1; traitor = ['p2']", "\nlie p";
     the_worst_traitor_on_a_network: Run "bracha", "n = 3; f = 1; traitor = ['p0']", "violated";
     counting_in_rounds: Check "phase-king",
-        "n = 42; f = 10; mutant = 'at-least'; all-sizes = true", "by counting";
+        "n = 42; f = 10; mutant = 'at-least'; all-sizes = true", "the check for all sizes found";
     #[ignore = "slow: a proof with traitors in asynchronous rounds"]
     counting_on_a_network: Check "ben-or-byzantine",
-        "mutant = 'at-least-half'; all-sizes = true", "by counting";
+        "mutant = 'at-least-half'; all-sizes = true", "the check for all sizes found";
     a_lasso: Check "paxos", "n = 3; require = 'termination'; timing = 'asynchronous'", "\ncycle ";
     a_lasso_of_coins: Check "ben-or",
         "n = 2; f = 0; require = 'termination'; rounds = 4; adversarial-coins = true", "\ncycle ";

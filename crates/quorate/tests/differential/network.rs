@@ -113,6 +113,12 @@ fn respect_durations(case: &mut Case, table: &RuleTable, has_gst: bool, random: 
     if case.question.method != Method::Check || random.percent(if has_gst { 70 } else { 10 }) {
         return;
     }
+    // Exact durations fix the relative speed of timers, so another ratio would be refused.
+    let has_other_ratio = case.question.bounds.timer_ratio.is_some_and(|ratio| ratio != 2);
+    if has_other_ratio && case.question.model.timing != Some(Timing::Asynchronous) {
+        return;
+    }
+
     case.question.search.untimed = false;
     for expected in case.expected.values_mut() {
         if has_gst || table.has_unequal_timers() && *expected != Expected::Holds {
