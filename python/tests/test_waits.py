@@ -102,7 +102,7 @@ class Persistent(q.Protocol, n=1, f=0):
 
 def test_retries_after_timeouts_have_finitely_many_states_on_lossy_links():
     verdict = q.check(Persistent, require="executed")
-    assert verdict.proved and {"timeouts", "losses", "repeats"} <= {*verdict.unbounded}, verdict
+    assert verdict.proved and {"timeouts", "losses", "duplicates"} <= {*verdict.unbounded}, verdict
 
 
 @pytest.mark.parametrize("links", ["reliable", "lossy", "tcp"])
