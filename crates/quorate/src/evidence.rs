@@ -232,7 +232,7 @@ pub(crate) enum OpenReason {
     Untimely,
     #[display(
         "a violation was found, but only if a timer fires before a shorter one, which their \
-        durations rule out, so it is no bug: add --allow untimed to see it"
+        durations rule out: add --allow untimed to see that run"
     )]
     MisorderedTimers,
     #[display(

@@ -75,7 +75,7 @@ impl Event {
     }
 }
 
-/// Writes the part of an event's line that follows its kind, such as `p3@2` in `crash = p3@2`.
+/// Writes the part of an event's line that follows its kind, such as `p3@2` in `crash p3@2`.
 ///
 /// Reading the text must give the event again. So a part is left out only if it has the value that
 /// the reader assumes: `Worst` for a strategy, 10 for the factor of a slow message, 0 for a count.
