@@ -6,7 +6,7 @@ use crate::facts::Fact;
 use crate::lines::{Effects, Event, excerpt};
 use crate::table::{DOWN, Id, Step, Table};
 use crate::text::Text;
-use crate::view::{ALIVE, LEADER, View, names_nobody};
+use crate::view::{ALIVE, LEADER, View};
 
 /// What the steps of a session have shown.
 #[derive(Clone, Debug, Default)]
@@ -82,7 +82,7 @@ impl Coverage {
                 has_leader |= matches!(view, View::Leader(_));
             } else if *key.text == ALIVE {
                 new.unreadable_view.get_or_insert_with(line);
-            } else if *key.text == LEADER && !names_nobody(&value.text) {
+            } else if *key.text == LEADER {
                 unreadable_leader.get_or_insert_with(line);
             }
         }

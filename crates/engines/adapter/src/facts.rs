@@ -402,6 +402,12 @@ impl Facts {
             View::Leader(leader) => {
                 Some(leader).filter(|who| is_down(who) && self.can_progress(end))
             }
+            View::NoLeader => {
+                // An adapter without `members` has the whole group as its members.
+                let has_majority = !self.all_members.is_empty() || 2 * up.len() > end.group.size();
+                let can_elect = has_majority && self.can_progress(end);
+                return can_elect.then(|| "a majority is up, and could elect one".into());
+            }
         };
         down.map(|who| format!("{who} is down for good"))
     }

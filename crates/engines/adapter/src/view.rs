@@ -15,7 +15,7 @@ const LIKE_ALIVE: [&str; 5] = ["live", "up", "online", "available", "reachable"]
 pub(crate) const LEADER: &str = "leader";
 
 /// Returns true for a value of [`LEADER`] that says that there is none.
-pub(crate) fn names_nobody(value: &str) -> bool {
+fn names_nobody(value: &str) -> bool {
     let first = value.split_whitespace().next().unwrap_or("-").to_lowercase();
     ["-", "none", "null", "nil", "nobody", "unknown", "undefined", "-1"].contains(&first.as_str())
 }
@@ -27,11 +27,17 @@ pub(crate) enum View {
     Alive(Members),
     /// This node leads, so it is up.
     Leader(Process),
+    /// No node leads, so too few are up to elect one.
+    NoLeader,
 }
 
 impl View {
     /// Reads `now KEY VALUE` in a group of `n`. Returns `None` if it says nothing about who is up.
     pub(crate) fn read(key: &str, value: &str, n: u16) -> Option<Self> {
+        if key == LEADER && names_nobody(value) {
+            return Some(Self::NoLeader);
+        }
+
         let is_separator = |letter: char| letter.is_whitespace() || ",[]{}()'\"".contains(letter);
         let words = value.split(is_separator).filter(|word| !word.is_empty() && *word != "-");
         let words = Vec::from_iter(words);

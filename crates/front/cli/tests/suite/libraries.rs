@@ -92,6 +92,14 @@ fn a_leader_must_be_up() {
     assert_answer(&found, 12, "violated: converges", "p0 is down for good");
 }
 
+/// All nodes said `now leader -` for ever. Their views were equal, so `converges` passed.
+#[test]
+#[ignore = "needs python3"]
+fn a_majority_must_elect_a_leader() {
+    let found = ask("check --guided 10", "detector leaderless");
+    assert_answer(&found, 12, "violated: converges", "a majority is up");
+}
+
 #[test]
 #[ignore = "needs python3"]
 fn a_view_that_cannot_be_compared_gets_no_verdict() {

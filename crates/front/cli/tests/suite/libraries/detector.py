@@ -8,6 +8,7 @@ shuns     it takes p2 for dead, and so does p2 itself
 numbered  it is right, but says how many are alive
 late      it never gives a node up, and states its view only from its first period on
 wrapped   it names its leader as `Some(0)`
+leaderless it is right about who is alive, and never names a leader
 evicts    it never hears a node again that it has given up, and lists the others as its members
 """
 
@@ -43,6 +44,8 @@ class Member(quorate_node.Node):
         self.say("timer beat 100")
         if FLAW == "evicts":
             self.say(f"members {' '.join(map(str, alive))}")
+        if FLAW == "leaderless":
+            self.say("now leader -")
         if FLAW == "wrapped":
             self.say(f"now leader Some({alive[0]})")
         elif FLAW == "leader":
