@@ -155,6 +155,12 @@ pub fn ballots_in(visit: impl FnOnce(&Renaming)) -> Vec<u64> {
     Renaming::ballots(visit)
 }
 
+/// Returns the calls in the data to which `visit` applies the renaming, each as its caller and its
+/// number. In the data, each number is replaced by its index in that list.
+pub fn index_calls(visit: impl FnOnce(&Renaming)) -> Vec<(Process, u64)> {
+    Renaming::index_calls(visit)
+}
+
 /// Returns true if a datum holds a ballot or an epoch whose key is not among the sorted `keys`.
 ///
 /// The ballots are found by hashing the datum. So if the keys come from [`ballots_in`], the result

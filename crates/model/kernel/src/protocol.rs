@@ -253,6 +253,25 @@ pub trait Protocol: Data + Bits + Fields + Reflect {
         Self::HAS_FOOTPRINTS
     }
 
+    /// Returns true if processes call each other: they send requests with a number, which the reply
+    /// repeats. A search then relies on these rules, which only an interpreter can guarantee:
+    ///
+    /// - A request gets at most one reply for each of its deliveries.
+    /// - On links that duplicate, the caller never uses a number again once it has forgotten it,
+    ///   and it ignores a reply with such a number. Other processes only copy numbers. All numbers
+    ///   pass through [`Renaming::call_number`](crate::Renaming::call_number).
+    #[doc(hidden)]
+    fn makes_calls(config: &Self::Config) -> bool {
+        false
+    }
+
+    /// Returns the number of replies that can still change the state of the process `me`, unless it
+    /// makes another call. Returns `None` if it also takes messages that are no replies.
+    #[doc(hidden)]
+    fn awaited_replies(&self, me: Process, config: &Self::Config) -> Option<usize> {
+        None
+    }
+
     /// Copies these variables of a [`Footprint`](crate::Footprint) from one process to another.
     #[doc(hidden)]
     fn copy_variables(

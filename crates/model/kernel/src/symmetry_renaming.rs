@@ -37,6 +37,8 @@ enum RoundMapping {
     Renumbered(Vec<(u64, u64)>),
     /// Leaves ballots and epochs unchanged, and collects their keys.
     FindBallots(RefCell<Vec<u64>>),
+    /// Collects the numbers of calls, each with its caller, and replaces each by its index.
+    IndexCalls(RefCell<Vec<(Process, u64)>>),
 }
 
 impl Renaming {
@@ -72,6 +74,31 @@ impl Renaming {
         keys.sort_unstable();
         keys.dedup();
         keys
+    }
+
+    pub(crate) fn index_calls(visit: impl FnOnce(&Self)) -> Vec<(Process, u64)> {
+        let by = Self { rounds: RoundMapping::IndexCalls(RefCell::default()), ..Self::default() };
+        visit(&by);
+        let RoundMapping::IndexCalls(calls) = by.rounds else { return Vec::new() };
+        calls.into_inner()
+    }
+
+    /// Returns true if this renaming looks at the numbers of calls, and at nothing else.
+    #[doc(hidden)]
+    pub fn is_of_calls(&self) -> bool {
+        matches!(self.rounds, RoundMapping::IndexCalls(_))
+    }
+
+    /// Returns the number that this renaming gives to a call, which its `caller` has numbered.
+    #[doc(hidden)]
+    pub fn call_number(&self, caller: Process, number: u64) -> u64 {
+        let RoundMapping::IndexCalls(calls) = &self.rounds else { return number };
+        let mut calls = calls.borrow_mut();
+        if let Some(index) = calls.iter().position(|known| *known == (caller, number)) {
+            return index as u64;
+        }
+        calls.push((caller, number));
+        calls.len() as u64 - 1
     }
 
     /// Returns true if this renaming looks at ballots and epochs, and at nothing else.

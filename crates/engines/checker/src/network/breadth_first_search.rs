@@ -287,10 +287,12 @@ impl<'s> BreadthFirstSearch<'s> {
         }
     }
 
-    /// Returns the work so far, in states: those found, and the cost of each distinct local step.
+    /// Returns the work so far, in states: those found, and the cost of the protocol's code.
     fn work(&self) -> u64 {
-        let steps = self.shared.lock().unwrap_or_else(PoisonError::into_inner).transition_count();
-        self.progress.states.load(Ordering::Relaxed) + self.scope.step_cost * steps as u64
+        let system = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
+        self.progress.states.load(Ordering::Relaxed)
+            + self.scope.step_cost * system.evaluations()
+            + system.reductions().work_of(self.found.explored.transitions)
     }
 
     /// Expands the current BFS layer in parallel and builds the next one.

@@ -8,13 +8,19 @@ use super::breadth_first_search::checkpoint::{Checkpoint, CheckpointFile, read_c
 use super::breadth_first_search::search;
 use super::learning_passes::search_with_persistent_sets;
 use super::liveness::infinite_runs::check_liveness;
+use super::model::reductions::Reductions;
 use super::protocol::ProtocolInterner;
 use super::protocol::logged_interner::LoggedInterner;
 use super::question::findings::SearchFindings;
-use super::question::scope::{InitialConfig, NetworkQuestion, PersistentSets};
-use crate::inputs_and_results::{SearchProgress, StopReason};
+use super::question::scope::{InitialConfig, NetworkQuestion, PersistentSets, SearchScope};
+use super::question::symmetry;
+use crate::inputs_and_results::{SearchBudget, SearchProgress, StopReason};
 use crate::network::model::search_cluster::DistributedSearchEndpoint;
 use crate::network::model::transition_system::TransitionSystem;
+
+/// The work of the search for a shorter counterexample, times the square of the number of
+/// processes. Both the size of a state and the number of its successors grow with that number.
+const SHORTEST_WORK: u64 = 10_000_000;
 
 /// Model-checks a message-passing protocol by searching every state within the given bounds, on
 /// `threads` threads.
@@ -104,33 +110,87 @@ pub(crate) fn search_breadth_first(
     checkpoint_file: Option<&CheckpointFile>,
     checkpoint: Option<Checkpoint>,
 ) -> SearchFindings {
-    let is_shared = hosts.is_some() || checkpoint_file.is_some() || checkpoint.is_some();
-    let usual = |question: &NetworkQuestion<'_, AnyProtocol>| {
-        search_all_processes(question, (None, threads), progress, None, None)
-    };
-    match (!is_shared).then(|| search_with_persistent_sets(question, progress, usual)).flatten() {
-        Some(found) => found,
-        None if question.scope.persistent_sets == PersistentSets::Only => {
-            let stopped = progress.stop_reason(None).or(Some(StopReason::Time));
-            SearchFindings { stopped, ..SearchFindings::default() }
-        }
-        None => {
-            search_all_processes(question, (hosts, threads), progress, checkpoint_file, checkpoint)
+    // The tables of the reductions below can be neither saved nor shared.
+    if hosts.is_some() || checkpoint_file.is_some() || checkpoint.is_some() {
+        let shared = (checkpoint_file, checkpoint);
+        return search_all_processes(question, (hosts, threads), progress, shared, |_| false);
+    }
+
+    let scope = SearchScope { may_lengthen_runs: true, ..question.scope.clone() };
+    let reduced = question.with(scope, question.budget);
+    let reductions = Reductions::of(&reduced);
+    let shorten = |found: &mut SearchFindings| find_shortest(question, found, threads, progress);
+
+    // For callers, persistent sets leave out about as much as prompt replies do. They need several
+    // passes and rule out symmetry, so they are left to groups that are too large for that.
+    let is_sparse = question.scope.persistent_sets == PersistentSets::Only;
+    let may_be_symmetric = question.slot_count() <= usize::from(symmetry::PROCESSES_MAX);
+    if (is_sparse || !(reductions.has_prompt_callers && may_be_symmetric))
+        && let Some(found) = search_with_persistent_sets(&reduced, progress, shorten)
+    {
+        return found;
+    }
+    if is_sparse {
+        let stopped = progress.stop_reason(None).or(Some(StopReason::Time));
+        return SearchFindings { stopped, ..SearchFindings::default() };
+    }
+
+    let shorten = |found: &mut SearchFindings| reductions.are_used() && shorten(found);
+    search_all_processes(&reduced, (None, threads), progress, (None, None), shorten)
+}
+
+/// Gives the search that keeps the shortest runs some work to shorten the counterexamples that
+/// another has `found`. Returns true if it has finished, and its findings have replaced those.
+fn find_shortest(
+    question: &NetworkQuestion<'_, AnyProtocol>,
+    found: &mut SearchFindings,
+    threads: usize,
+    progress: &SearchProgress,
+) -> bool {
+    if found.counterexamples.is_empty() {
+        return false;
+    }
+
+    let n = question.slot_count() as u64;
+    let most = question.budget.steps_max.unwrap_or(u64::MAX);
+    let steps_max = most.min(SHORTEST_WORK / (n * n));
+    let budget = SearchBudget { steps_max: Some(steps_max), ..question.budget };
+    let usual = question.with(question.scope.clone(), budget);
+    let mut shortest =
+        search_all_processes(&usual, (None, threads), progress, (None, None), |_| false);
+
+    if shortest.stopped.is_none() {
+        shortest.other_search_work = found.explored.states + found.further_work;
+        *found = shortest;
+        return true;
+    }
+
+    found.other_search_work = steps_max;
+    for long in &mut found.counterexamples {
+        let mut shorter = shortest.counterexamples.iter_mut();
+        match shorter.find(|short| short.requirement == long.requirement) {
+            Some(short) => std::mem::swap(long, short),
+            None => found.maybe_not_shortest |= 1 << long.requirement,
         }
     }
+    false
 }
 
 /// Searches without persistent sets, and begins again if another reduction proves unsound.
+/// `shorten` is as in [`search_with_persistent_sets`].
 fn search_all_processes(
     question: &NetworkQuestion<'_, AnyProtocol>,
     (hosts, threads): (Option<&DistributedSearchEndpoint>, usize),
     progress: &SearchProgress,
-    checkpoint_file: Option<&CheckpointFile>,
-    mut checkpoint: Option<Checkpoint>,
+    (checkpoint_file, mut checkpoint): (Option<&CheckpointFile>, Option<Checkpoint>),
+    shorten: impl FnOnce(&mut SearchFindings) -> bool,
 ) -> SearchFindings {
     let mut tables =
         LoggedInterner::new(ProtocolInterner::new(question), checkpoint_file.is_some());
     tables.hosts = hosts;
+    if hosts.is_none() && checkpoint_file.is_none() && checkpoint.is_none() {
+        tables.interner.deadline = question.budget.deadline;
+    }
     match resume(&mut tables, &mut checkpoint) {
         None => {
             return SearchFindings {
@@ -152,7 +212,9 @@ fn search_all_processes(
             search(question, tables, threads, progress, (checkpoint_file, checkpoint.take()));
         tables = returned;
         if found.stopped == Some(StopReason::HostLost) || !tables.interner.needs_restart() {
-            check_liveness(tables.interner, &roots, &mut found, progress);
+            if !shorten(&mut found) {
+                check_liveness(tables.interner, &roots, &mut found, progress);
+            }
             return found;
         }
     }

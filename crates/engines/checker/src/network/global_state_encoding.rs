@@ -1,6 +1,7 @@
 //! The encoding of a global state as a vector of 32-bit words: local state ids, the id of the run's
 //! history of inputs and outputs, coin tosses, counts of bounded events, and in-flight messages.
 
+pub(crate) mod call_fingerprints;
 pub(crate) mod orbit_fingerprints;
 pub(crate) mod state_delta;
 
@@ -94,7 +95,7 @@ impl<'w> EncodedGlobalState<'w> {
         })
     }
 
-    fn header_fingerprint(self) -> Fingerprint {
+    pub(crate) fn header_fingerprint(self) -> Fingerprint {
         let (low, high) = (self.words[self.n + 2], self.words[self.n + 3]);
         component_hash(StateComponent::Observations, u64::from(self.observations()))
             .wrapping_add(component_hash(StateComponent::Coins, u64::from(self.coins())))

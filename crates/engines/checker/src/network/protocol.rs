@@ -2,6 +2,7 @@
 //! transitions.
 
 mod adversary_knowledge;
+mod call_shapes;
 mod cycle_detector;
 mod equivariance;
 mod fault_transitions;
@@ -26,6 +27,7 @@ mod twins;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Instant;
 
 use indexmap::IndexSet;
 use quorate_kernel::engine::Step;
@@ -35,6 +37,7 @@ use quorate_kernel::{
 use quorate_simulator::NEVER;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
+use self::call_shapes::Shapes;
 use self::cycle_detector::LocalCycleDetector;
 use self::initial_config_classes::InitialConfigClasses;
 use self::obsolete_messages::ObsoleteMessages;
@@ -217,6 +220,9 @@ pub(crate) struct ProtocolInterner<'q, P: Protocol> {
     /// True if a step had more outcomes, or a Byzantine process more possible messages, than the
     /// checker enumerates.
     pub(crate) is_truncated: Cell<bool>,
+    /// The time after which a step with many outcomes is truncated. A search may set it only if it
+    /// reports `is_truncated`, and never needs the same tables again, as for a checkpoint.
+    pub(crate) deadline: Option<Instant>,
     pub(crate) annotations: Annotations,
     /// A cache of the effects of bit-flip patterns on encoded messages, states and records.
     pub(crate) flips: BitFlipEffectCache,
@@ -244,6 +250,8 @@ pub(crate) struct ProtocolInterner<'q, P: Protocol> {
     pub(crate) moves_cache_bytes: u64,
     /// What is known about the links, during a pass of a search with persistent sets.
     pub(crate) learned_links: Option<Arc<LearnedLinks>>,
+    /// The local states and events with indices in place of the numbers of their calls.
+    shapes: Shapes<P>,
     zones: Zones,
 }
 
@@ -262,6 +270,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             counted_histories: Cell::default(),
             table: TransitionTable::default(),
             is_truncated: Cell::new(false),
+            deadline: None,
             annotations: Annotations::new(false).with_mutation(question.scope.mutation),
             flips: BitFlipEffectCache::default(),
             records_footprints: false,
@@ -275,6 +284,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             moves_cache: MacroStepCache::default(),
             moves_cache_bytes: 0,
             learned_links: None,
+            shapes: Shapes::default(),
             zones: Zones::default(),
         }
     }
@@ -357,6 +367,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             lies: Box::default(),
             faults: Box::default(),
             round: 0,
+            awaited_replies: None,
         };
         let who = local_state.process;
         match &local_state.state {
@@ -372,6 +383,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
                     && up.durable.requests_done < *initial_count
                     && !info.crash_stop;
                 info.round = quorate_kernel::engine::round_of(&up.state);
+                info.awaited_replies = up.state.awaited_replies(who, self.question.config);
                 info.request = more.then(|| self.intern_event(ProcessEvent::Request { who }));
                 self.summarise_timers(who, up, &mut info);
                 if self.may_fail(local_state) {

@@ -3,9 +3,11 @@
 pub(crate) mod byzantine_eavesdropping;
 mod deadlock;
 mod gst;
+mod late_crashes;
 mod message_edits;
 pub(crate) mod partial_order_reduction;
 mod persistent_sets;
+mod prompt_callers;
 pub(crate) mod sink;
 mod step_application;
 mod timely;
@@ -19,6 +21,7 @@ use rustc_hash::FxHashMap;
 use self::message_edits::{MessageSet, Reachability};
 use self::persistent_sets::PersistentSetCache;
 use self::sink::SuccessorSink;
+use super::global_state_encoding::call_fingerprints::CallCanonicaliser;
 use super::global_state_encoding::orbit_fingerprints::OrbitCanonicaliser;
 use super::global_state_encoding::{
     BoundUsage, EncodedGlobalState, HEADER_WORDS, LinkSemantics, ProcessMasks, bit, members,
@@ -26,6 +29,7 @@ use super::global_state_encoding::{
 };
 use super::model::fingerprint::Fingerprint;
 use super::model::partial_order_moves::MacroStepCache;
+use super::model::reductions::Reductions;
 use super::model::step::{Step, StepKind};
 
 use super::model::transition::{LOSABLE, RunStatus};
@@ -77,6 +81,14 @@ pub(crate) struct SuccessorGenerator<'s> {
     pub(crate) is_probabilistic: bool,
     /// The canonicaliser for symmetry reduction, if that is enabled.
     pub(crate) orbits: Option<OrbitCanonicaliser>,
+    /// The canonicaliser for the numbers of calls, if states may differ in those.
+    calls: Option<CallCanonicaliser>,
+    reductions: Reductions,
+    /// For a history and a set of processes that are down, whether further crashes can violate a
+    /// requirement that the history does not violate.
+    harmful_crashes: FxHashMap<(u32, u64), bool>,
+    /// For a local state of a caller and one of its events, whether no requirement sees its steps.
+    invisible: FxHashMap<(u32, u32), bool>,
     /// The mask of the fingerprint bits that are stored.
     pub(crate) mask: Fingerprint,
     /// True if messages that can no longer affect their receiver are removed from the network.
@@ -163,6 +175,9 @@ impl<'s> SuccessorGenerator<'s> {
         let drops_obsolete = tables.system().drops_obsolete();
         let idle = tables.system().judges_deadlock().then(FxHashMap::default);
         let persistent_sets = tables.system().learned_links().map(PersistentSetCache::new);
+        // The search for fair cycles shares the tables, and needs every run.
+        let reductions =
+            if scope.reduce_order { tables.system().reductions() } else { Reductions::default() };
         Self {
             tables,
             scope,
@@ -180,6 +195,10 @@ impl<'s> SuccessorGenerator<'s> {
             persistent_sets,
             is_probabilistic: false,
             orbits: None,
+            calls: None,
+            reductions,
+            harmful_crashes: FxHashMap::default(),
+            invisible: FxHashMap::default(),
             mask: Fingerprint::MAX,
             drops_obsolete,
             watch: None,
@@ -191,7 +210,8 @@ impl<'s> SuccessorGenerator<'s> {
         }
     }
 
-    /// Enables symmetry reduction, and truncates fingerprints to the bits of `mask`.
+    /// Enables the reductions that merge equivalent states, and truncates fingerprints to the bits
+    /// of `mask`.
     pub(crate) fn with_symmetry(
         mut self,
         mask: Fingerprint,
@@ -199,6 +219,7 @@ impl<'s> SuccessorGenerator<'s> {
     ) -> Self {
         self.mask = mask;
         self.orbits = (!symmetry.is_none()).then(|| OrbitCanonicaliser::new(symmetry, self.n));
+        self.calls = self.reductions.ignores_call_numbers.then(CallCanonicaliser::default);
         self
     }
 
@@ -213,6 +234,8 @@ impl<'s> SuccessorGenerator<'s> {
         self.enter(state, fingerprint);
         if self.base.is_timely {
             self.expand_timely(state, sink)
+        } else if self.reductions.has_prompt_callers && self.persistent_sets.is_none() {
+            self.expand_with_prompt_callers(state, sink)
         } else {
             self.expand_untimed(state, sink)
         }
@@ -239,7 +262,13 @@ impl<'s> SuccessorGenerator<'s> {
             self.faults(state, at, sink);
             return StateExpansionResult { end: None, cut_off: self.base.cut_off };
         }
-        if self.persistent_sets.is_some() && self.expand_persistent_set(state, sink) {
+        // Persistent sets rely on every message to arrive, which a crashed sender's need not.
+        let may_choose = self.persistent_sets.is_some() && masks.down == 0;
+        if may_choose && self.expand_persistent_set(state, sink) {
+            // A persistent set has no crash. Those that end a run are tried in every state.
+            for at in members(masks.up & masks.has_faults) {
+                self.faults(state, at, sink);
+            }
             return StateExpansionResult { end: None, cut_off: self.base.cut_off };
         }
         let pending = match is_reduced {
@@ -430,7 +459,8 @@ impl<'s> SuccessorGenerator<'s> {
         }
         self.apply_transitions(&state, process, kind, event, sink);
         let (crash, permanent) = self.base.crash;
-        if crash && !matches!(kind, StepKind::Crash | StepKind::Flip) {
+        let local_state = state.local_states()[usize::from(process)];
+        if crash && self.may_be_interrupted(local_state, kind, event) {
             let interrupted = self.tables.interrupted(event, permanent);
             self.apply_transitions(&state, process, kind, interrupted, sink);
         }
@@ -468,6 +498,9 @@ impl<'s> SuccessorGenerator<'s> {
         state: EncodedGlobalState<'_>,
         fingerprint: Fingerprint,
     ) -> Fingerprint {
+        if let Some(calls) = &mut self.calls {
+            return calls.fingerprint(state, &mut self.tables);
+        }
         match &mut self.orbits {
             None => fingerprint,
             Some(_) if ProcessMasks::of(state, &mut self.tables).request_first != 0 => fingerprint,

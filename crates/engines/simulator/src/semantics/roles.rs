@@ -58,6 +58,12 @@ impl Roles {
         self.of(who).is_none_or(|role| role.restarts)
     }
 
+    /// Returns true if swapping two processes keeps the sets of processes that may fail together.
+    /// For example, that is not so for two roles of which each may lose one process.
+    pub fn fail_alike(&self, first: Process, second: Process) -> bool {
+        self.of(first) == self.of(second) || !(self.may_crash(first) || self.may_crash(second))
+    }
+
     /// Returns how many processes must restart until no role has more than its f down, or `None` if
     /// they cannot.
     #[inline]

@@ -34,6 +34,7 @@ pub trait DynConfig: DynData {
     fn has_past(&self) -> bool;
     fn is_round_invariant(&self) -> bool;
     fn has_footprints(&self) -> bool;
+    fn makes_calls(&self) -> bool;
     fn lemmas(&self) -> Vec<Lemma<AnyProtocol>>;
     fn copy_variables(&self, variables: u64, from: &AnySnapshot, to: &mut AnySnapshot);
     fn additions(&self) -> &Instrumentation;
@@ -92,6 +93,10 @@ impl<P: Protocol> DynConfig for TypedConfig<P> {
 
     fn has_footprints(&self) -> bool {
         P::has_footprints(&self.0)
+    }
+
+    fn makes_calls(&self) -> bool {
+        P::makes_calls(&self.0)
     }
 
     fn lemmas(&self) -> Vec<Lemma<AnyProtocol>> {

@@ -16,11 +16,14 @@ use crate::{
 /// The type-erased state of one process of a message-passing protocol.
 pub type AnyProtocol = Erased<dyn DynProtocol>;
 
+type AnyConfig = <AnyProtocol as Protocol>::Config;
+
 /// Object-safe form of the methods of [`Protocol`]; backs [`AnyProtocol`].
 #[allow(missing_docs)]
 pub trait DynProtocol: DynData + Bits + Fields + Reflect {
     fn copy(&self) -> Arc<dyn DynProtocol>;
     fn dyn_round(&self) -> u32;
+    fn dyn_awaited_replies(&self, me: Process, config: &AnyConfig) -> Option<usize>;
     fn input(&mut self, input: &AnyData, cx: &mut Context<'_, AnyProtocol>);
     fn message(&mut self, from: Process, message: &AnyMessage, cx: &mut Context<'_, AnyProtocol>);
     fn timer(&mut self, timer: &AnyData, cx: &mut Context<'_, AnyProtocol>);
@@ -41,6 +44,10 @@ impl<P: Protocol> DynProtocol for P {
 
     fn dyn_round(&self) -> u32 {
         crate::engine::round_of(self)
+    }
+
+    fn dyn_awaited_replies(&self, me: Process, config: &AnyConfig) -> Option<usize> {
+        self.awaited_replies(me, config.get())
     }
 
     fn input(&mut self, input: &AnyData, cx: &mut Context<'_, AnyProtocol>) {
@@ -114,6 +121,10 @@ impl DynProtocol for Panic {
 
     fn dyn_round(&self) -> u32 {
         0
+    }
+
+    fn dyn_awaited_replies(&self, _: Process, _: &AnyConfig) -> Option<usize> {
+        None
     }
 
     fn input(&mut self, _: &AnyData, _: &mut Context<'_, AnyProtocol>) {}

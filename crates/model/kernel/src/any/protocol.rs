@@ -41,6 +41,14 @@ impl Protocol for AnyProtocol {
         config.0.has_footprints()
     }
 
+    fn makes_calls(config: &AnyConfig) -> bool {
+        config.0.makes_calls()
+    }
+
+    fn awaited_replies(&self, me: Process, config: &AnyConfig) -> Option<usize> {
+        self.0.dyn_awaited_replies(me, config)
+    }
+
     fn lemmas(config: &AnyConfig) -> Vec<Lemma<Self>> {
         config.0.lemmas()
     }

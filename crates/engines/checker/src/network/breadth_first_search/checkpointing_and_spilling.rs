@@ -128,10 +128,8 @@ impl BreadthFirstSearch<'_> {
         &self,
         expander: &SuccessorGenerator<'_>,
     ) -> Option<StopReason> {
-        let states = self.progress.states.load(Ordering::Relaxed);
-        let work = states + self.scope.step_cost * expander.tables.transitions.len() as u64;
         let is_too_deep = self.scope.depth_max.is_some_and(|max| self.found.explored.depth > max);
-        if is_too_deep || self.states_max.is_some_and(|max| work >= max) {
+        if is_too_deep || self.states_max.is_some_and(|max| self.work() >= max) {
             return Some(StopReason::Time);
         }
         self.checkpoint_file?;

@@ -118,6 +118,11 @@ impl BreadthFirstSearch<'_> {
         if self.checkpoint_file.is_some() {
             return None;
         }
+        // One chunk can take an interpreter many seconds. The layer that reaches the limit is
+        // discarded as a whole, so it does not matter where in it a thread stops.
+        if self.hosts.is_none() && self.states_max.is_some_and(|max| self.work() >= max) {
+            return Some(StopReason::Time);
+        }
         let found = batch.bytes() + chunk.bytes();
         self.stop_reason(self.bytes() + tables_bytes + 2 * found)
     }

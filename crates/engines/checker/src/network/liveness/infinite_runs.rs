@@ -44,6 +44,9 @@ pub(crate) fn check_liveness<P: Protocol>(
     found: &mut SearchFindings,
     progress: &SearchProgress,
 ) {
+    // This search has limits of its own, and would not report a truncated step.
+    interner.deadline = None;
+
     let wanted = found.open_liveness();
     // The search for fair cycles keeps the processes that wait in 64 bits.
     if interner.question.scope.fairness.is_none() || interner.question.slot_count() > 64 {

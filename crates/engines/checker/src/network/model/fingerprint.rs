@@ -17,6 +17,9 @@ pub(crate) enum StateComponent {
     Coins = 4,
     Usage = 5,
     FifoMessage = 6,
+    LocalShape = 7,
+    MessageShape = 8,
+    CallLabel = 9,
 }
 
 /// Returns the contribution of one state component to a fingerprint.

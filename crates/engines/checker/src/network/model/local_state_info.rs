@@ -41,6 +41,8 @@ pub(crate) struct LocalStateInfo {
     pub(crate) faults: Box<[(ProcessFault, u32)]>,
     /// The process's current round, ballot or phase.
     pub(crate) round: u32,
+    /// If the process takes no messages but replies, the number of those that it awaits.
+    pub(crate) awaited_replies: Option<usize>,
 }
 
 /// Bit flags that summarise a local state, so that processes without enabled events can be skipped

@@ -7,6 +7,7 @@ pub(crate) mod interner_calls;
 pub(crate) mod learned_links;
 pub(crate) mod local_state_info;
 pub(crate) mod partial_order_moves;
+pub(crate) mod reductions;
 pub(crate) mod search_cluster;
 pub(crate) mod step;
 

@@ -1,6 +1,6 @@
 //! Local transitions and the other interned values of the transition system.
 
-use quorate_kernel::Footprint;
+use quorate_kernel::{Footprint, Process};
 
 /// The flag bit of an in-flight message that need not be delivered.
 pub(crate) const LOSABLE: u32 = 1 << 31;
@@ -76,6 +76,8 @@ pub(crate) struct TransitionChoices {
     pub(crate) timers_set: Vec<u32>,
     /// Whether a completed step stored records, even if they changed nothing in the end.
     pub(crate) has_records: bool,
+    /// Whether a completed step has outputs, which a crash within the step could lose.
+    pub(crate) has_outputs: bool,
     /// The footprint of the whole step, if the search asks for that.
     pub(crate) footprint: Footprint,
 }
@@ -125,6 +127,15 @@ pub(crate) struct SymmetryImages {
     pub(crate) id: u32,
     pub(crate) images: Box<[u32]>,
     pub(crate) roles: Box<[u32]>,
+}
+
+/// A local state or a message, with the numbers of its calls taken out.
+#[derive(Clone, Debug)]
+pub(crate) struct CallShape {
+    /// An id that is equal for two values if they differ at most in those numbers.
+    pub(crate) shape: u32,
+    /// The caller and the number of each call, in the order of their first occurrence.
+    pub(crate) calls: Box<[(Process, u64)]>,
 }
 
 /// The facts about a run that requirement monitors need besides its inputs and outputs: who is down

@@ -6,8 +6,10 @@ use super::interner_calls::LoggedCall;
 use super::learned_links::LearnedLinks;
 use super::local_state_info::LocalStateInfo;
 use super::partial_order_moves::ProcessMacroSteps;
+use super::reductions::Reductions;
 use super::transition::{
-    EventEndpoints, InitialState, InternedKind, LivenessStatus, RunStatus, SymmetryImages,
+    CallShape, EventEndpoints, InitialState, InternedKind, LivenessStatus, RunStatus,
+    SymmetryImages,
 };
 use super::transition_table::{CachedTransition, TransitionEffects};
 use super::zone::Zones;
@@ -23,8 +25,9 @@ pub(crate) trait TransitionSystem: Send {
     fn roots(&mut self) -> Vec<InitialState>;
     /// Returns the possible transitions of an event in a local state.
     fn transitions(&mut self, local_state: u32, event: u32) -> &[CachedTransition];
-    /// Returns the number of distinct local transitions that have been computed so far.
-    fn transition_count(&self) -> usize {
+    /// Returns how often the protocol's code has run: once for each distinct local transition, and
+    /// once for each distinct history if predicates on states are judged.
+    fn evaluations(&self) -> u64 {
         0
     }
     /// Returns the size in bytes of all distinct run histories so far, as they are hashed.
@@ -47,6 +50,15 @@ pub(crate) trait TransitionSystem: Send {
     /// Caches a process's moves under partial-order reduction, for the other workers.
     fn cache_moves(&mut self, key: &[u32], moves: &Arc<ProcessMacroSteps>) {
         let _ = (key, moves);
+    }
+    /// Returns the reductions that apply, unless a search needs all runs.
+    fn reductions(&self) -> Reductions {
+        Reductions::default()
+    }
+    /// Returns a local state or a message without the numbers of its calls, and those numbers.
+    fn call_shape(&mut self, kind: InternedKind, id: u32) -> CallShape {
+        let _ = kind;
+        CallShape { shape: id, calls: Box::default() }
     }
     /// Returns what is known about the links, if this pass of the search uses persistent sets.
     fn learned_links(&self) -> Option<Arc<LearnedLinks>> {

@@ -5,10 +5,12 @@ use quorate_kernel::{Protocol, RequirementClass};
 use super::ProtocolInterner;
 use super::run_reconstruction::reconstruct_run;
 use crate::inputs_and_results::StopReason;
+use crate::network::model::reductions::Reductions;
 use crate::network::model::step::PathFromInitialState;
 use crate::network::model::transition::CheckedHistories;
 use crate::network::model::transition_system::TransitionSystem;
 use crate::network::question::findings::{Counterexample, SearchFindings};
+
 /// Fills in coverage, liveness flags and counterexamples. Each element of `paths` holds a
 /// requirement's index, whether its violation needs a finished run, and the path to the violation.
 pub(crate) fn complete_findings<P: Protocol>(
@@ -27,14 +29,24 @@ pub(crate) fn complete_findings<P: Protocol>(
     if found.cut_off.any() && !interner.question.scope.has_gst {
         liveness |= found.tested & interner.of_class(RequirementClass::is_liveness);
     }
-    (found.unchecked_cycles, found.liveness_requirements, found.is_randomised) =
-        (interner.cycle_detector.may_cycle(), liveness, interner.is_randomised);
+    found.liveness_requirements = liveness;
+    found.is_randomised = interner.is_randomised;
+    // A loop of calls has ever new numbers, so it is an infinite run without a cycle of states.
+    let reductions = Reductions::of(interner.question);
+    found.unchecked_cycles = interner.cycle_detector.may_cycle() || reductions.ignores_call_numbers;
+    found.further_work = interner.question.scope.step_cost * interner.evaluations()
+        + reductions.work_of(found.explored.transitions);
     found.uses_timestamps = interner.uses_timestamps();
     found.has_lies = interner.has_lies();
     found.absent_faults = interner.absent_faults();
-    found.stopped =
-        found.stopped.or(interner.is_truncated.get().then_some(StopReason::EnumerationLimit));
     found.symmetry = interner.symmetry_tables.in_effect();
+    if interner.is_truncated.get() && found.stopped.is_none() {
+        let is_late = interner.is_overdue();
+        found.stopped = Some(if is_late { StopReason::Time } else { StopReason::EnumerationLimit });
+    }
+
+    // A counterexample executes its steps again, and needs each outcome that the search has had.
+    let deadline = interner.deadline.take();
     found.counterexamples = paths
         .into_iter()
         .map(
@@ -49,4 +61,5 @@ pub(crate) fn complete_findings<P: Protocol>(
             },
         )
         .collect();
+    interner.deadline = deadline;
 }

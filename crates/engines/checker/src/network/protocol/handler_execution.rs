@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::time::Instant;
 
 use quorate_kernel::{
     ByzantineContext, Effects, Footprint, OutputOf, Process, Protocol, Randomness, RecordOf,
@@ -20,6 +21,9 @@ use crate::network::model::transition::{LocalTransition, TransitionChoices};
 /// The maximum number of outcomes enumerated for one event, and of Byzantine messages for one
 /// receiver state.
 const OUTCOMES_MAX: usize = 1 << 16;
+
+/// The number of outcomes of one event that are enumerated even after the deadline.
+const OUTCOMES_UNTIMED: usize = 64;
 
 /// The maximum number of random choices in one step. A handler that uses rejection sampling could
 /// make any number.
@@ -317,6 +321,11 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         lies
     }
 
+    /// Returns true if the deadline for enumerating outcomes has passed.
+    pub(super) fn is_overdue(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
     /// Executes a step once for each combination of random choices.
     pub(crate) fn executions(
         &self,
@@ -331,7 +340,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let (mut prefix, mut calls) = (Some(Vec::new()), 0);
         while let Some(script) = prefix {
             // A step with messages to its own process counts once for each of its handlers.
-            if calls >= OUTCOMES_MAX {
+            if calls >= OUTCOMES_MAX || (calls >= OUTCOMES_UNTIMED && self.is_overdue()) {
                 self.is_truncated.set(true);
                 break;
             }
@@ -524,10 +533,10 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         };
         let timers_set = self.timers_set(local_state.process, &execution.handlers);
         let has_records = execution.handlers.iter().any(|it| !it.records.is_empty());
-        let (fired_rules, details) = (
-            execution.fired_rules,
-            Box::new(TransitionChoices { timers_set, has_records, ..details }),
-        );
+        let has_outputs = execution.handlers.iter().any(|handler| !handler.outputs.is_empty());
+        let fired_rules = execution.fired_rules;
+        let details =
+            Box::new(TransitionChoices { timers_set, has_records, has_outputs, ..details });
         LocalTransition {
             local_state: id,
             sends,

@@ -125,8 +125,8 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             || self.entries_of(outcome.entry).iter().any(is_seen)
     }
 
-    /// Returns true if a step between two local states changes what a predicate on several
-    /// processes reads.
+    /// Returns true if a step between two local states changes what a predicate reads, and other
+    /// processes can change its truth too.
     fn changes(&self, reads: &Reads, step: &Step<P>, local_states: [u32; 2]) -> bool {
         let seen = |id: u32| {
             let ProcessState::Up(up) = &self.local_states[id as usize].state else { return None };
@@ -138,8 +138,14 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             }
             Some((state, stable))
         };
-        reads.messages && (step.received.is_some() || !step.sent.is_empty())
-            || reads.other_processes && seen(local_states[0]) != seen(local_states[1])
+        if reads.messages && (step.received.is_some() || !step.sent.is_empty()) {
+            return true;
+        }
+
+        // A predicate on one process alone sees the same local states in any order of the steps.
+        // One that also reads outputs or messages sees which steps of others come between them.
+        let is_global = reads.other_processes || reads.outputs || reads.messages;
+        is_global && seen(local_states[0]) != seen(local_states[1])
     }
 
     /// Returns the outcomes of an event. If no run has taken that step, it covers no code.

@@ -18,9 +18,11 @@ use crate::network::model::interner_calls::{InternerCall, LoggedCall};
 use crate::network::model::learned_links::LearnedLinks;
 use crate::network::model::local_state_info::LocalStateInfo;
 use crate::network::model::partial_order_moves::ProcessMacroSteps;
+use crate::network::model::reductions::Reductions;
 use crate::network::model::search_cluster::DistributedSearchEndpoint;
 use crate::network::model::transition::{
-    EventEndpoints, InitialState, InternedKind, LivenessStatus, RunStatus, SymmetryImages,
+    CallShape, EventEndpoints, InitialState, InternedKind, LivenessStatus, RunStatus,
+    SymmetryImages,
 };
 use crate::network::model::transition_system::TransitionSystem;
 use crate::network::model::transition_table::{
@@ -302,8 +304,8 @@ impl<P: Protocol> TransitionSystem for LoggedInterner<'_, P> {
         self.interner.is_idle(local_states)
     }
 
-    fn transition_count(&self) -> usize {
-        self.interner.transition_count()
+    fn evaluations(&self) -> u64 {
+        self.interner.evaluations()
     }
 
     fn history_bytes(&self) -> u64 {
@@ -349,7 +351,16 @@ impl<P: Protocol> TransitionSystem for LoggedInterner<'_, P> {
         self.interner.cache_moves(key, moves);
     }
 
-    // A search with persistent sets has neither a checkpoint nor other hosts, so nothing is logged.
+    // A search with persistent sets or these reductions has neither a checkpoint nor other hosts,
+    // so nothing is logged.
+    fn reductions(&self) -> Reductions {
+        Reductions::of(self.interner.question)
+    }
+
+    fn call_shape(&mut self, kind: InternedKind, id: u32) -> CallShape {
+        self.interner.shape_of(kind, id)
+    }
+
     fn learned_links(&self) -> Option<Arc<LearnedLinks>> {
         self.interner.learned_links.clone()
     }

@@ -10,7 +10,7 @@ use quorate_kernel::{
 
 use super::{LocalState, ObservableEvent, ProcessEvent, ProcessState, ProtocolInterner};
 use crate::network::global_state_encoding::bit;
-use crate::network::model::transition::{InternedKind, LivenessStatus, LocalTransition, RunStatus};
+use crate::network::model::transition::{LivenessStatus, LocalTransition, RunStatus};
 use crate::network::question::run::STEP_TICKS;
 
 /// A large time offset for testing whether a run's history records timestamps: it does not if
@@ -154,11 +154,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
     pub(crate) fn record_boot(&mut self, observations: u32, who: Process, entry: u32) -> u32 {
         let mut after = self.observation_table[observations as usize].0.clone();
         self.entries[entry as usize].iter().for_each(|entry| observe(&mut after, who, 0, entry));
-        let after = self.observation_table.insert_full((after, 0)).0 as u32;
-        if self.uses_symmetry() {
-            self.compute_all_images(InternedKind::Observations, after);
-        }
-        after
+        self.observation_table.insert_full((after, 0)).0 as u32
     }
 
     /// Returns true if any interned run history depends on the times of steps.

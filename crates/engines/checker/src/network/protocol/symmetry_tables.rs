@@ -12,7 +12,9 @@ use super::{
 };
 use crate::network::model::id_map::IdMap;
 use crate::network::model::local_state_info::LocalStateInfo;
+use crate::network::model::reductions::Reductions;
 use crate::network::model::transition::{InternedKind, RunStatus, SymmetryImages, UNKNOWN};
+use crate::network::model::transition_system::TransitionSystem;
 use crate::network::question::scope::InitialConfig;
 use crate::network::question::symmetry::{PROCESSES_MAX, SymmetryClasses, Transposition};
 
@@ -267,7 +269,10 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let has_eavesdroppers = P::is_signed(question.config)
             && question.scope.twin_copies == 0
             && question.initial_configs.iter().any(|one| !one.traitors.is_empty());
-        if !question.scope.symmetry || counted || has_eavesdroppers || large {
+        // A fingerprint can ignore the names of processes or the numbers of calls, but not both.
+        let ignores_call_numbers = Reductions::of(question).ignores_call_numbers;
+        if !question.scope.symmetry || counted || has_eavesdroppers || large || ignores_call_numbers
+        {
             return;
         }
         let keys: Vec<InitialConfigKey<InputOf<P>>> = question
@@ -290,8 +295,16 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             let by = renaming(swap);
             keys.iter().map(|key| by_key.get(&renamed(key, &by)).copied()).collect()
         };
-        let is_candidate =
-            |swap: Transposition| !rejected.contains(&swap) && initial_configs(swap).is_some();
+        let is_candidate = |swap: Transposition| {
+            // Steps and predicates are tested during the search, but the limits on faults are not.
+            let keeps_faults = match swap {
+                Transposition::Processes(a, b) => {
+                    question.scope.roles.fail_alike(Process(a), Process(b))
+                }
+                Transposition::Values(..) => true,
+            };
+            keeps_faults && !rejected.contains(&swap) && initial_configs(swap).is_some()
+        };
         let symmetry = SymmetryClasses::of(n, domain.size, is_candidate);
         let swaps = symmetry.swaps();
         self.symmetry_tables = SymmetryTables {
@@ -414,6 +427,12 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
     /// its image.
     fn infos_agree(&mut self, local_state: u32, image: u32, swap: usize) -> bool {
         let (one, other) = (self.info_of(local_state), self.info_of(image));
+        // The test for a deadlock runs the handlers of timers outside the search, where nothing
+        // checks that they are symmetric.
+        if !one.timers.is_empty() && self.judges_deadlock() {
+            return false;
+        }
+
         let events = |interner: &mut Self, events: &[u32]| {
             let mut all: Vec<u32> = events
                 .iter()

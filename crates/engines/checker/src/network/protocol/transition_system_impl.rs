@@ -7,7 +7,7 @@ use quorate_simulator::hashed_bytes;
 use rustc_hash::FxHashSet;
 
 use super::{LocalState, ProcessEvent, ProtocolInterner};
-use crate::network::global_state_encoding::{CommonCoinResults, HEADER_WORDS};
+use crate::network::global_state_encoding::{CommonCoinResults, EncodedGlobalState, HEADER_WORDS};
 use crate::network::model::local_state_info::LocalStateInfo;
 use crate::network::model::partial_order_moves::ProcessMacroSteps;
 use crate::network::model::transition::{
@@ -50,10 +50,19 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
             self.check_boots(empty);
         }
         let initial_configs = 0..self.question.initial_configs.len() as u16;
-        initial_configs
-            .flat_map(|initial_config| self.roots_of(initial_config))
-            .map(|(root, _)| root)
-            .collect()
+        let roots = initial_configs.flat_map(|initial_config| self.roots_of(initial_config));
+        let roots = Vec::from_iter(roots.map(|(root, _)| root));
+
+        // Only a history in which all processes have booted has an image. Processes boot in order,
+        // so no history has, for example, the state of p1 without that of p0.
+        if self.uses_symmetry() {
+            let n = self.question.slot_count();
+            for root in &roots {
+                let observations = EncodedGlobalState { words: &root.words, n }.observations();
+                self.compute_all_images(InternedKind::Observations, observations);
+            }
+        }
+        roots
     }
 
     fn transitions(&mut self, local_state: u32, event: u32) -> &[CachedTransition] {
@@ -69,8 +78,10 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
         self.table.get(range)
     }
 
-    fn transition_count(&self) -> usize {
-        self.table.transition_count()
+    fn evaluations(&self) -> u64 {
+        let has_predicates = P::observes_states(self.question.config);
+        let histories = if has_predicates { self.observation_table.len() } else { 0 };
+        (self.table.transition_count() + histories) as u64
     }
 
     fn history_bytes(&self) -> u64 {

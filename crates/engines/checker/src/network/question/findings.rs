@@ -47,6 +47,11 @@ pub struct SearchFindings {
     /// The statistics of the search: the numbers of states and transitions, the depth and the
     /// memory use.
     pub explored: ExplorationStats,
+    /// The work besides that of finding the states, in the unit of one state. Most of it is that of
+    /// running the protocol's handlers and predicates.
+    pub further_work: u64,
+    /// The work of a search that was made to shorten the counterexamples, or that has found them.
+    pub other_search_work: u64,
     /// The search bounds (timeouts, rounds or coin tosses) that truncated at least one run.
     pub cut_off: BoundsHit,
     /// One counterexample for each violated requirement, in the order of the requirements.

@@ -65,6 +65,10 @@ pub struct SearchScope {
     pub reduce_order: bool,
     /// Whether that reduction also chooses which processes move, where nothing fails.
     pub persistent_sets: PersistentSets,
+    /// Enables the reductions that keep every verdict, but not the shortest counterexample: crashes
+    /// come last, and a caller takes its reply at once (decision 0076). The search sets this
+    /// itself, if `reduce_order` is set and it needs neither a checkpoint nor other hosts.
+    pub may_lengthen_runs: bool,
     /// False if the problem's observations ignore inputs and outputs, so that their order is free.
     pub observes_inputs_and_outputs: bool,
     /// True if requests of different processes are independent, in both the protocol and the
@@ -194,6 +198,7 @@ impl SearchScope {
             twin_copies: 0,
             reduce_order: false,
             persistent_sets: PersistentSets::Off,
+            may_lengthen_runs: false,
             observes_inputs_and_outputs: true,
             per_sender: false,
             symmetry: false,
@@ -252,6 +257,13 @@ pub struct NetworkQuestion<'a, P: Protocol> {
 }
 
 impl<P: Protocol> NetworkQuestion<'_, P> {
+    /// Returns the same question with another scope and budget.
+    pub(crate) fn with(&self, scope: SearchScope, budget: SearchBudget) -> Self {
+        let initial_configs = self.initial_configs.clone();
+        let requirements = self.requirements.clone();
+        Self { scope, budget, initial_configs, requirements, ..*self }
+    }
+
     /// Returns a bit set with only the requirement that no handler panics, which is checked without
     /// being requested; 0 if it is absent.
     pub(crate) fn implicit_requirements(&self) -> u64 {

@@ -650,6 +650,9 @@ impl<'q> LocalSteps<'q> for LocalGraph<'q> {
 
     /// Notes the affordable events for `record_coverage`, and reports running timers. If the bound
     /// on timeouts is 0, those have no edge, but the verdict must still state that bound.
+    ///
+    /// Lies and restarts need no such report, because a verdict states their bounds in any case.
+    /// The caller ignores the kinds that are affordable.
     fn note_affordable(&mut self, nodes: &[NodeId], affordable: Cost) -> Cost {
         let mut needed = Cost::FREE;
         for &node in nodes {

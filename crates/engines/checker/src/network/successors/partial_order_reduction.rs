@@ -290,7 +290,7 @@ impl SuccessorGenerator<'_> {
 
     /// Emits every event of one process as a separate step, as a fallback when the reduction
     /// exceeds its limits. Returns true if a message must still arrive.
-    fn expand_unreduced(
+    pub(super) fn expand_unreduced(
         &mut self,
         state: EncodedGlobalState<'_>,
         at: usize,
@@ -436,7 +436,7 @@ impl SuccessorGenerator<'_> {
         let (crash, permanent) = self.base.crash;
         for last in events.drain(..) {
             self.add_moves_for(all, last);
-            if crash && !matches!(last.kind, StepKind::Crash | StepKind::Flip) {
+            if crash && self.may_be_interrupted(local_state, last.kind, last.event) {
                 let event = self.tables.interrupted(last.event, permanent);
                 self.add_moves_for(all, FinalEvent { event, ..last });
             }

@@ -63,6 +63,11 @@ impl SuccessorGenerator<'_> {
             change = change.wrapping_add(replaced(StateComponent::Observations, header[0], after));
             delta.header[0] = after;
             to_check = self.status_to_check(*state, taken.step, after, crashed);
+            let is_postponed =
+                self.reductions.postpones_crashes && taken.step.kind == StepKind::Crash;
+            if is_postponed && !self.is_harmful_crash(*state, process, after) {
+                return;
+            }
         }
         change = change.wrapping_add(self.edit_messages(state, &delta, known.effects as usize));
         delta.edits.1 = self.edits.len() as u32;
@@ -70,9 +75,10 @@ impl SuccessorGenerator<'_> {
         if cfg!(debug_assertions) {
             self.assert_fingerprint(state, delta, fingerprint);
         }
-        let orbit = match self.orbits {
-            None => fingerprint,
-            Some(_) => self.orbit_of_successor(state, delta, fingerprint),
+        let orbit = if self.orbits.is_some() || self.calls.is_some() {
+            self.orbit_of_successor(state, delta, fingerprint)
+        } else {
+            fingerprint
         };
         let offer = SuccessorInfo {
             fingerprint,
