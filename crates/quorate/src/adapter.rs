@@ -647,8 +647,10 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
     let scripts_traitor =
         script.iter().any(|event| matches!(event, Event::Traitor { .. } | Event::Lie { .. }));
     if (asked.faults > Faults::Crash && !asks_for_twins) || scripts_traitor {
-        refuse!("faults" => "the nodes of a library can only crash, or be Byzantine by running as \
-            two copies (twins): take `faults = crash`, none or byzantine, and name no traitor");
+        refuse!("faults" =>
+            "when a library is checked, its nodes can only crash or be Byzantine, and the search \
+            itself chooses the Byzantine nodes and their lies: take `faults = crash`, none or \
+            byzantine, and name no traitor");
     }
     if has_twins && !is_guided && !is_saved_run {
         refuse!("faults" => "only a guided search runs the twins of a library (the two copies that \

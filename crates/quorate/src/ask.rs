@@ -10,10 +10,9 @@
 
 use quorate_catalogue::Catalogue;
 use quorate_kernel::any::AnyProtocol;
-use quorate_simulator::SimulatedRun;
+use quorate_simulator::{SimulatedRun, watchdog};
 use quorate_trace::Trace;
 
-use crate::catch_panics;
 use crate::engine::{NetworkRunner, repeat};
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Source};
@@ -71,7 +70,7 @@ pub(crate) fn watched(
     work: impl FnOnce() -> Result<Verdict> + Send + 'static,
 ) -> Result<Verdict> {
     let resources = Resources::start(budget);
-    catch_panics::watch(|time| resources.is_spent(time), work)
+    watchdog::watch(|time| resources.is_spent(time), work)
         .map_err(|stuck| Error::Unfinished(stuck.to_string()))?
 }
 

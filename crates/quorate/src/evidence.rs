@@ -18,6 +18,7 @@
 
 use std::sync::Arc;
 
+use quorate_catalogue::coverage::Covered;
 use quorate_checker::StopReason;
 use quorate_checker::network::{BallotFindings, BoundsHit, Durations, SearchFindings};
 use quorate_kernel::Assumption;
@@ -25,7 +26,6 @@ use quorate_threshold::theorem::Sizes;
 use quorate_trace::text::{grouped, plural};
 use quorate_trace::validator::CounterexampleKind;
 
-use crate::coverage::Covered;
 use crate::experiment::{Experiment, Required};
 use crate::note::Note;
 use crate::phrase::count;
@@ -206,8 +206,8 @@ pub(crate) enum OpenReason {
     #[display("once the network is timely, endless messages keep a timer from firing")]
     BlockedTimers,
     #[display(
-        "some process is always waiting, so the monitor may hide starvation: make it name every \
-            waiting process"
+        "at all times some process is waiting, but the requirement's monitor does not say which, \
+        so one may wait for ever: make it name every waiting process"
     )]
     HiddenStarvation,
     #[display("some runs go beyond the bounds")]
@@ -250,7 +250,10 @@ pub(crate) enum OpenReason {
             endless messages, or shorten its longest timer"
     )]
     Unrecovered,
-    #[display("no run reached a state in which the values that the nodes report could be compared")]
+    #[display(
+        "the nodes must agree once the faults have ended and the group is quiet, but no run came \
+        that far: search longer, as with --budget 60s"
+    )]
     NothingCompared,
     #[display(
         "no run in which a node crashes for good was checked: search longer, as with --budget 60s"

@@ -58,8 +58,6 @@ pub mod all_sizes;
 mod ask;
 mod assumed;
 pub mod ballot_certificate;
-mod catch_panics;
-mod coverage;
 #[cfg(feature = "hosts")]
 mod distributed_search;
 mod engine;
@@ -123,7 +121,6 @@ pub mod prelude {
 
 pub use adapter::Adapter;
 pub use ask::{ask, check, replay, run, sweep};
-pub use catch_panics::{Exception, contain};
 pub use error::{Error, Result};
 pub use evidence::Stop;
 pub use experiment::Experiment;
@@ -134,6 +131,7 @@ pub use quorate_catalogue::{Catalogue, CatalogueEntry, CodePoint, capabilities};
 pub use quorate_kernel as kernel;
 pub use quorate_node as node;
 pub use quorate_problems as problems;
+pub use quorate_simulator::catch_panics::{Exception, contain};
 pub use quorate_threshold as threshold;
 pub use quorate_trace as trace;
 pub use quorate_trace::Outcome;

@@ -73,8 +73,9 @@ pub enum Note {
         but not forge.{}",
         if *are_too_many { " No protocol tolerates a third of Byzantine nodes here." } else { "" })]
     LibraryTwins { are_too_many: bool },
-    #[display("Assumed: the adapter is deterministic{} (tested on {}), and a node writes to its \
-        disk before it sends the messages of that step.",
+    #[display(
+        "Assumed: the adapter (the program that runs your library) is deterministic{} (tested on \
+        {}), and a node writes to its disk before it sends the messages of that step.",
         if *has_states { " and its `state` omits nothing" } else { "" }, count(*steps, "step"))]
     Audited { steps: u64, has_states: bool },
     #[display(
@@ -150,13 +151,18 @@ pub enum Note {
     // These notes are about one run.
     #[display("Replayed: every event is as it was.")]
     Replayed,
-    #[display("The run is too long to be drawn or saved.")]
+    #[display(
+        "The run has too many events to be drawn or saved. To see its beginning, use `quorate run` \
+        with an earlier --until."
+    )]
     TooLong,
     #[display(
         "The protocol assumes synchronous rounds, but {_0} messages arrived outside their round."
     )]
     LateMessages(u64),
-    #[display("The run was cut off after {}: it may never end.", count(*_0, "event"))]
+    #[display(
+        "The run was cut off after {}: it may never end. Look for messages that answer each \
+        other for ever.", count(*_0, "event"))]
     Truncated(u64),
     #[display("The run had not ended by {}, and is judged as if it never would.", ms_text(*_0))]
     GivenUp(u64),
@@ -178,20 +184,28 @@ pub enum Note {
     Caught { liar: String, by: String, evidence: String },
     #[display("{survival}: {}.", requirements.join(", "))]
     Flip { survival: Survival, requirements: Vec<&'static str> },
-    #[display("No bit flipped: the process had crashed, or had no bit to flip in that round.")]
+    #[display(
+        "No bit flipped, although the script asks for a flip: the process had crashed, or had no \
+        bit to flip in that round."
+    )]
     NoFlip,
     #[display("The lies of {_0} in this run were found by a search for the most harmful ones.")]
     WorstFound(String),
-    #[display("No lie of {_0} that breaks a requirement was found in time.")]
+    #[display(
+        "The search for a lie of {_0} that breaks a requirement was stopped before it found \
+        one. Such a lie may still exist."
+    )]
     WorstNotFound(String),
     #[display("No lie of {traitors} breaks a requirement (all {} were tried).", grouped(*runs))]
     HarmlessLies { traitors: String, runs: u128 },
     #[display(
-        "The worst lie is searched for only if no other fault is given and n is at most {}.",
+        "The worst lie is searched for only if no other fault is given and n is at most {}. So a \
+        traitor may be able to do more harm than this run shows.",
         SEARCHED_MAX
     )]
     WorstNotSearched,
-    #[display("The run shown is an example, with the strategy {}.", _0.word())]
+    #[display(
+        "The run shown is an example, in which the traitors lie by the strategy {}.", _0.word())]
     ExampleOfLies(Strategy),
     #[display("{_0} has no opportunity to lie.")]
     CannotLie(String),
@@ -206,7 +220,8 @@ pub enum Note {
     Unminimised(usize),
     #[display(
         "A process has too many states between two messages, perhaps because it counts its \
-        restarts or timeouts. If so, bound those with a number in place of any."
+        restarts or timeouts. If so, bound those with a number in place of any, as in \
+        --max-restarts 1."
     )]
     EndlessClosure,
     #[display("After {}, a cycle of {} can repeat for ever{}. The cycle is fair: every message \
@@ -228,13 +243,14 @@ pub enum Note {
     )]
     UndeclaredLies { sent: &'static str, function: &'static str },
     #[display(
-        "A timer never fired, because messages were always in flight: once the network is timely, \
-        the search delivers all messages first. Let the protocol pause before it sends again."
+        "The processes can exchange messages for ever without a pause, while a timer is running. \
+        The search fires a timer only when no message is in flight, so it cannot tell what that \
+        timer would do, and proves nothing. Let a process wait for a timer before it sends again."
     )]
     BlockedTimers,
     #[display(
-        "No run reached the bound on rounds. If the protocol has rounds, report them in \
-        Protocol::round."
+        "No run reached the bound on rounds, so the bound had no effect. If the protocol has \
+        rounds, return the current one from Protocol::round."
     )]
     RoundsUnreached,
     #[display(
@@ -247,7 +263,8 @@ pub enum Note {
     )]
     PerSender,
     #[display(
-        "The observations contain timestamps. A search models their order, but not durations."
+        "The requirements read the times of events. A search tries every order of the events, \
+        but not every duration between them, so it may not see that a deadline is missed."
     )]
     Timestamps,
     #[display("The simulator agrees: no violation in {} within these bounds.",
@@ -292,8 +309,9 @@ pub enum Note {
     )]
     Ambiguous(&'static str, String),
     #[display(
-        "Two rules of \"{_0}\" fire in one step, which includes the messages of a process to \
-        itself, so their order is not known. Write \"and\" in place of \"then\"."
+        "Your condition \"{_0}\" asks in which order two rules of the protocol fire. But both \
+        fire within one step of a process, where no order is recorded. Write \"and\" in place \
+        of \"then\"."
     )]
     SameStep(&'static str),
     #[display(
@@ -324,6 +342,8 @@ pub enum Note {
     NoFinalStates(bool),
     #[display("Some code was not exercised only because of the bounds.")]
     IdleCode(Box<Question>),
+    #[display("For a smaller case, {claim}.")]
+    SmallerCaseProved { claim: String, question: Box<Question> },
     #[display("Also proved: {_0}")]
     VariationProved(Box<Question>),
     #[display("Another setting is proved only if {}.", assumed(*_0))]
@@ -370,8 +390,9 @@ pub enum Note {
         "The protocol states a lemma that the proof does not need, and cannot confirm: {_0}."
     )]
     FalseLemma(&'static str),
-    #[display("The proof describes the states between two ballots by {}. As a test, {} with up to \
-        {} stayed within them.",
+    #[display(
+        "The proof lists all states that can occur between two ballots, in {}. As a test of that \
+        list, {} with up to {} had no other state.",
         count(*cuts, "set"), count(*runs, "random run"), count(*ballots as u64, "ballot"))]
     BallotsTested { cuts: u64, runs: u64, ballots: usize },
 
@@ -381,17 +402,20 @@ pub enum Note {
     #[display("Other values of n and f may fail: there is no proof for {_0}.")]
     OtherSizeMayBreak(Sizes, Box<Question>),
     #[display(
-        "{_0} thresholds of the form (an + bf + c)/d were tried, each as the least number of votes."
+        "{_0} thresholds of the form (an + bf + c)/d, such as (n + 1)/2, were tried, each as the \
+        least number of votes."
     )]
     Formulas(usize),
     #[display(
-        "Only the quorums are proved, and not the protocol, because its ballots are unbounded."
+        "Only this is proved for every n and f: any two quorums share a process. The protocol \
+        itself is not, because this method cannot handle ballots that grow without a bound."
     )]
     OnlyQuorums,
     #[display("A separate verifier has checked the {} of this proof.", count(*_0 as u64, "case"))]
     Verified(usize),
     #[display(
-        "No bound n >= af + b with small a and b is proved, so the protocol's own bound was tried."
+        "No bound on n such as n > 2f or n > 3f could be proved to suffice, so the protocol's \
+        own bound was tried."
     )]
     NoWeakestBound,
     #[display("No bound is weaker: a group needs n > f.")]
@@ -400,8 +424,8 @@ pub enum Note {
         group.n, group.f)]
     Tight { group: Group, name: &'static str, because: String },
     #[display(
-        "The proof fails just outside this bound, but with no counterexample: a weaker bound may \
-        suffice."
+        "With fewer processes than this bound on n allows, the proof fails, but no \
+        counterexample was found. So the protocol may be correct there too."
     )]
     NotShownTight,
     #[display("Neither a proof nor a counterexample was found for {}.", groups(_0))]
@@ -420,9 +444,9 @@ pub enum Note {
 /// Where a requirement survives the flipped bits of some processes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Display)]
 pub enum Survival {
-    #[display("Survives the flipped bit, even at {_0}, which was hit")]
+    #[display("Survives the flipped bit, even at {_0}, whose bit was flipped")]
     Everywhere(String),
-    #[display("Survives only if {_0}, which was hit, counts as faulty")]
+    #[display("Survives only if {_0}, whose bit was flipped, counts as faulty")]
     Elsewhere(String),
     #[display("Does not survive the flipped bit")]
     Nowhere,
@@ -482,6 +506,7 @@ impl Note {
             Self::BeyondBallots(..) => "To check it within bounds, leave out --rounds.".into(),
             Self::OnlyQuorums => "To check the protocol for one size, use -n and -f.".into(),
             Self::Unserved(_, question)
+            | Self::SmallerCaseProved { question, .. }
             | Self::VariationProvedOnlyIf(_, question)
             | Self::AlsoProved { question, .. }
             | Self::OtherSizeMayBreak(_, question) => format!("See: {}", question.command()),

@@ -46,6 +46,9 @@ pub enum Progress {
     /// The protocol is proved, and is now tried without this assumption of the model.
     #[display("testing whether the proof needs that {}", assumed(*_0))]
     Doubt(Assumption),
+    /// The check turns to smaller cases than the one that was asked, or returns from them.
+    #[display("{}", if *are_over { "searching the whole case" } else { "searching smaller cases" })]
+    SmallerCases { are_over: bool },
     /// This host, counted from 1, waits for the others. The wait is reported once.
     #[display("host {host} of {hosts}: waiting for the others")]
     Waiting { host: usize, hosts: usize },

@@ -166,6 +166,9 @@ pub enum JobOutcome {
     /// The time or the memory was spent, or the user has interrupted the job.
     #[display("stopped")]
     Stopped,
+    /// The job belongs to an attempt whose results were discarded.
+    #[display("abandoned, as the check began again")]
+    Abandoned,
 }
 
 impl Statistics {

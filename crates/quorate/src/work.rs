@@ -4,6 +4,8 @@
 //! ever sent as deliverable for ever. A step is *known* if its result is remembered, so that no
 //! handler runs. A *guided* search steers random runs by coverage.
 
+use std::time::Duration;
+
 use derive_more::{Add, AddAssign, Sum};
 
 /// An amount of work. The unit is the time that the saturated search takes to follow one known
@@ -29,6 +31,13 @@ impl Work {
     /// Returns the work that a usual machine does in this many seconds.
     pub(crate) const fn seconds(seconds: f64) -> Self {
         Self((seconds * Self::SECOND.0 as f64) as u64)
+    }
+
+    /// Returns the work that a plain check gives to one kind of proof within a budget: about a
+    /// third of it, and for ten seconds as much as without a budget.
+    pub(crate) fn of_proofs_within(budget: Duration) -> Self {
+        let seconds = budget.as_secs_f64().min(1e6);
+        Self::seconds((0.4 * seconds).min(1.0 + 0.3 * seconds))
     }
 
     /// Returns the number of seconds that one core of a usual machine takes for this work.

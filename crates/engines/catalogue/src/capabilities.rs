@@ -19,6 +19,9 @@ pub struct Capabilities {
     /// The time that a handler takes, as a multiple of that of a handler in Rust. A job with a
     /// fixed amount of work makes that many fewer calls.
     pub handler_cost: u64,
+    /// Whether a check may try fewer processes or faults than the protocol declares. An interpreter
+    /// turns this off for code that it would have to refuse there.
+    pub has_smaller_cases: bool,
     /// Whether FIFO order is declared as a part of the links, as in an adapter's `links tcp`. Links
     /// that a question gives then replace that order too.
     pub links_include_order: bool,
@@ -87,6 +90,7 @@ impl Capabilities {
         durations: Durations::Matter,
         states: States::Typed,
         handler_cost: 1,
+        has_smaller_cases: true,
         links_include_order: false,
     };
 

@@ -14,6 +14,7 @@
 
 pub mod capabilities;
 mod configured_protocol;
+pub mod coverage;
 mod proposal_workload;
 mod registry;
 mod rounds;

@@ -8,6 +8,7 @@
 //! runs, `SeedSweep` for many seeds, and `CounterexampleMinimiser` to shrink a failing plan.
 
 mod byzantine_messages;
+pub mod catch_panics;
 mod data_bit_sizes;
 mod fork_join;
 mod generic_lies;

@@ -241,6 +241,20 @@ impl<'t> TypeErasedInstance<'t> {
         self.with_setup(plan, |setup| run(setup, plan, Some(recorder)))
     }
 
+    /// Does what [`Self::run_within`] does, and checks the requirements on that run.
+    ///
+    /// This function is not generic, so it is compiled here, with the optimisation of this crate.
+    #[inline(never)]
+    pub fn check_within(
+        &self,
+        plan: RunPlan,
+        bounds: RunBounds,
+        events_max: u64,
+    ) -> Option<(RunPlan, CheckedRun)> {
+        let (plan, ran) = self.run_within(plan, bounds, events_max)?;
+        Some((plan, self.check(&ran)))
+    }
+
     /// Simulates the run that `plan` describes, and returns the deliveries and timeouts still
     /// pending at its end, in order of their due times.
     pub fn pending(&self, plan: &RunPlan) -> Vec<ScheduledEvent<AnyProtocol>> {
@@ -265,6 +279,8 @@ impl<'t> TypeErasedInstance<'t> {
 
     /// Boxes this protocol instance as a `SimulationRunner`, which simulates runs for seed sweeps
     /// and counterexample minimisation.
+    // If this were inlined, its caller would compile the simulator again, perhaps unoptimised.
+    #[inline(never)]
     pub fn runner(self) -> Box<dyn SimulationRunner + 't> {
         Box::new(self)
     }

@@ -119,12 +119,14 @@ fn open_threshold(
     let known = experiment.code.symbolic.as_ref().map_or(&[][..], |code| code.thresholds);
     if !known.contains(&key) || subject.set.values().filter(|value| *value == OPEN).count() > 1 {
         let known = if known.is_empty() { "none".into() } else { known.join(", ") };
-        refuse!("set" => "one threshold at a time can be left open, and {} has {known}",
+        refuse!("set" =>
+            "Quorate can find the formula of one threshold at a time, and {} has {known}",
             experiment.descriptor.name);
     }
     if *files != Files::default() || search.weakest_bound {
-        refuse!("set" => "a file or a weakest bound needs fixed thresholds, but {key} is left \
-            open: choose a formula for {key}");
+        refuse!("set" =>
+            "a proof can be saved, or its weakest bound on n be found, only if each threshold is \
+            given, but {key} is left open: choose a formula for {key}");
     }
 
     let with_formula = |formula: &str| {
@@ -261,8 +263,8 @@ impl Attempt<'_> {
     fn weakest_bound(&self) -> Result<Sizes> {
         let AllSizesQuestion { experiment, theorem, .. } = self.question;
         if experiment.question.group != Size::default() {
-            refuse!("weakest-bound" => "a weakest bound is about all n and f: leave out `n` and \
-                `f`");
+            refuse!("weakest-bound" =>
+                "a weakest bound, such as n > 3f, is about all n and f: leave out `n` and `f`");
         }
         if theorem.requirements.is_empty() {
             return Ok(theorem.sizes);

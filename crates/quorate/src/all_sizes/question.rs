@@ -16,10 +16,10 @@ use quorate_all_sizes::{FaultKind, Resilience, Sizes, Theorem, is_covered};
 use quorate_catalogue::capabilities::Origin;
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Bound, Faults, Group, Links, RequirementClass};
+use quorate_simulator::catch_panics;
 use quorate_threshold::Extraction;
 use quorate_threshold::automaton::{Automaton, Body};
 
-use crate::catch_panics;
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Evidence, Explored, Finding, OpenReason};
 use crate::experiment::{Experiment, Required};

@@ -33,14 +33,23 @@ use crate::evidence::{Evidence, Source};
 use crate::note::Note;
 use crate::work::Work;
 
-/// The least number of events in all random runs together: about 30 ms.
-const EVENTS_MIN: u64 = 40_000;
+/// The work of the random runs after a search that may have missed some runs: about 30 ms.
+const USUAL_WORK: Work = Work::EVENT.times(40_000);
 
-/// One event is simulated for so many transitions of the search: about 5% of its time.
-const TRANSITIONS_PER_EVENT: u64 = 200;
+/// The least work of those runs.
+const LEAST_WORK: Work = Work::EVENT.times(4_000);
+
+/// The runs after a large search get this fraction of its work, counted by its transitions.
+const SHARE: u64 = 100;
 
 /// The most events of one random run.
 const RUN_EVENTS: u64 = 2_000;
+
+/// If the work does not allow so many runs of that length, the runs are shorter.
+const LEAST_RUNS: u64 = 16;
+
+/// The events that a run gets in any case.
+const LEAST_RUN_EVENTS: u64 = 40;
 
 /// The cost of starting a random run, in events.
 const RUN_COST: u64 = 20;
@@ -64,11 +73,11 @@ impl NetworkRunner<'_> {
         found: &SearchFindings,
         evidence: &mut Evidence,
     ) -> Result<()> {
-        let events = EVENTS_MIN.max(found.explored.transitions / TRANSITIONS_PER_EVENT);
+        let events = self.work_of_cross_check(options, found).count_of(self.event_work());
         // A saturated search speaks only of the requirements that it has shown to hold.
         let judged = found.saturation.map_or(u64::MAX, |stats| stats.holding);
         let (runs, missed) = self.first_violation_within(options, judged, events);
-        evidence.work += Work::EVENT.times(events);
+        evidence.work += self.event_work().times(events);
         let Some(missed) = missed else {
             evidence.notes.push(Note::SimulatorAgrees(runs));
             return Ok(());
@@ -92,6 +101,27 @@ impl NetworkRunner<'_> {
         }
         evidence.findings = vec![self.violation(&plan, requirement, Source::Random)];
         Ok(())
+    }
+
+    /// Returns the work of the random runs after a search.
+    fn work_of_cross_check(&self, options: &NetworkSearchOptions, found: &SearchFindings) -> Work {
+        let of_search = Work::TRANSITION.times(found.explored.transitions);
+
+        // In these cases a random run can have what the search lacks: see `why_missed`. Otherwise
+        // the runs only guard against a bug in Quorate, and a small search has few places for one.
+        let may_miss_runs = found.stopped.is_some()
+            || found.cut_off.tosses
+            || found.uses_timestamps
+            || found.saturation.is_some()
+            || self.experiment.faults == Faults::Byzantine
+            || options.scope.durations != Durations::Ignored
+            || options.is_split();
+        let least = if may_miss_runs {
+            USUAL_WORK
+        } else {
+            of_search.times(4).clamp(LEAST_WORK, USUAL_WORK)
+        };
+        least.max(of_search.divided_by(SHARE))
     }
 
     /// Returns a known way in which the simulator has more runs than this search, as a clause.
@@ -135,8 +165,10 @@ impl NetworkRunner<'_> {
         let bounds = options.bounds();
         let mut seed = self.experiment.seed();
         let mut runs = 0;
+        let run_events = (events / LEAST_RUNS).clamp(LEAST_RUN_EVENTS, RUN_EVENTS);
 
-        while events > 0 {
+        // One run is made even after the time is up, so that no proof goes unchecked.
+        while events > 0 && (runs == 0 || !self.experiment.is_time_up()) {
             let mut plan = simulator.plan(seed);
             seed = seed.wrapping_add(1);
             if options.scope.twin_copies > 0 {
@@ -144,7 +176,7 @@ impl NetworkRunner<'_> {
             }
 
             events = events.saturating_sub(RUN_COST);
-            let Some((plan, run)) = self.run_within(plan, bounds, RUN_EVENTS) else { continue };
+            let Some((plan, run)) = self.run_within(plan, bounds, run_events) else { continue };
             runs += 1;
             // A run that reaches a bound is executed twice.
             let executions = if run.outcome.quiescent { 1 } else { 2 };
@@ -167,8 +199,7 @@ impl NetworkRunner<'_> {
         bounds: RunBounds,
         events_max: u64,
     ) -> Option<(RunPlan, CheckedRun)> {
-        let (plan, ran) = self.instance.as_dyn().run_within(plan, bounds, events_max)?;
-        Some((plan, self.instance.check(&ran)))
+        self.instance.as_dyn().check_within(plan, bounds, events_max)
     }
 }
 

@@ -35,9 +35,10 @@ use quorate_checker::StopReason;
 use quorate_fuzzer::{Clients, FoundBy, Job, MINIMISE_WORK, Method, Random};
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Claim, Requirement, claim_applies};
-use quorate_simulator::EVENTS_MAX;
+use quorate_simulator::{EVENTS_MAX, SimulationRunner};
 
 use crate::engine::NetworkRunner;
+use crate::engine::short_runs::{ShortRuns, affordable_events};
 use crate::engine::variation::{draw_variation, without_unclaimed_restarts};
 use crate::error::Result;
 use crate::evidence::{Evidence, Finding, Source, Stop};
@@ -165,6 +166,16 @@ impl NetworkRunner<'_> {
         })
     }
 
+    /// Returns the events after which the random runs of a job are cut off. A job makes at least
+    /// one run, so that must not take an interpreter many times the job's `work`.
+    fn run_events_max(&self, method: Method, work: Work) -> u64 {
+        let is_interpreted = self.experiment.capabilities.handler_cost > 1;
+        if !is_interpreted || method != Method::RandomRuns {
+            return u64::MAX;
+        }
+        affordable_events(work.times(4).count_of(self.event_work()))
+    }
+
     /// Runs the fuzzer on the requirements whose bits are set in `judged`.
     fn fuzz(
         &self,
@@ -191,12 +202,14 @@ impl NetworkRunner<'_> {
         };
 
         let seed = random.bits() >> 32;
+        let events_max = self.run_events_max(options.method, work);
         let work = work.count_of(Work::STEP);
         let wanted = judged & self.mask(|required| options.vacuous.contains(&required.name));
         let (tested, result) = self.with_job(|job| {
-            let tested =
-                if wanted == 0 { 0 } else { job.runner.tested(&job.runner.plan(seed), wanted) };
-            (tested, Job { judged, seed, work, is_stopped: &is_stopped, ..job }.run(options.method))
+            let runner = &ShortRuns { runner: job.runner, events_max };
+            let tested = if wanted == 0 { 0 } else { runner.tested(&runner.plan(seed), wanted) };
+            let job = Job { runner, judged, seed, work, is_stopped: &is_stopped, ..job };
+            (tested, job.run(options.method))
         });
         evidence.work = Work::STEP.times(result.work);
         evidence.statistics.recoveries = result.recoveries;

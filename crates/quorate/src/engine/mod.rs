@@ -43,6 +43,7 @@ mod scripted_adversary;
 mod search_evidence;
 mod search_options;
 mod shards;
+mod short_runs;
 mod splitting_adversary;
 mod stuck;
 mod sweep;
@@ -116,9 +117,10 @@ pub(crate) fn check_unscripted(experiment: &Experiment) -> Result<()> {
 
     if experiment.scope.clocks.least_delay_ticks > 0 {
         if experiment.timing() != Timing::Synchronous || !experiment.scope.has_exact_durations() {
-            refuse!("delay" => "a search respects a minimum message delay only if it follows the \
-                durations of a synchronous network: give `delay` from 0ms on, or take `method = \
-                sweep`");
+            refuse!("delay" =>
+                "this search does not track time, so it cannot respect a minimum message delay. \
+                Only a search of a synchronous network does. Give `delay` from 0ms on, or \
+                sample runs with `method = sweep`");
         }
         // All copies of a message have one age, which each further sending would reset.
         if experiment.has_duplicates() {

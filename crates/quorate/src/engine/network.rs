@@ -46,6 +46,7 @@ use crate::run::{ProcessSummary, Run, Status, Witness, fault_of};
 use crate::script::{Event, Moment, Strategy};
 use crate::task::Task;
 use crate::text::text;
+use crate::work::Work;
 
 /// The fewest events before a run is given up, if the protocol declares no time to recover.
 const EVENTS_MIN: u64 = 5_000;
@@ -131,6 +132,17 @@ impl<'e> NetworkRunner<'e> {
             // Only the type-erased configuration has the sampled lies and the properties.
             self.instance.as_dyn().runner()
         }
+    }
+
+    /// Returns the work of one event of a random run.
+    pub(super) fn event_work(&self) -> Work {
+        // An interpreter knows most steps of a random run already, and need not repeat those.
+        let mut factor = self.experiment.capabilities.handler_cost.div_ceil(2);
+        // After each event, the predicates look at all processes.
+        if AnyProtocol::observes_states(&self.instance.config) {
+            factor *= u64::from(self.instance.group.n / 8).max(1);
+        }
+        Work::EVENT.times(factor)
     }
 
     /// Returns true if each process outputs a single decision.

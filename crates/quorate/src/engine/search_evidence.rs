@@ -174,7 +174,9 @@ impl NetworkRunner<'_> {
             }
             _ => done,
         };
-        let states = counted(found.explored.states, found.stopped, options.budget.steps_max);
+        let states = found.explored.states + found.further_work;
+        let states = counted(states, found.stopped, options.budget.steps_max);
+        let states = states + found.other_search_work;
         let transitions = found.liveness.map_or(0, |cycles| {
             counted(cycles.transitions, cycles.stopped, options.budget.liveness_transitions)
         });

@@ -120,6 +120,13 @@ impl NetworkRunner<'_> {
 
         if model.timing == Timing::Synchronous {
             let has_zones = experiment.scope.has_exact_durations();
+            if experiment.descriptor.in_rounds && !has_zones && !experiment.waits_for_messages() {
+                refuse!("timing" =>
+                    "this protocol is written in synchronous rounds. An option about links or \
+                    disks, such as `fifo`, makes timers simulate those rounds, which a search \
+                    cannot follow under synchrony: leave that option out, take `timing = \
+                    partial`, or sample runs with `method = sweep`");
+            }
             if !has_zones && !experiment.waits_for_messages() {
                 refuse!("timing" =>
                     "this search does not track time, so it cannot check synchrony: take `timing = \
@@ -139,8 +146,10 @@ impl NetworkRunner<'_> {
                 = sweep`");
         }
         if !model.protection.is_none() && !model.restarts {
-            refuse!("protect" => "a search on a network follows detected errors only if processes \
-                restart: take a protocol that stores records, as paxos, or `method = sweep`");
+            refuse!("protect" =>
+                "a process that detects a flipped bit restarts, so a search needs a protocol \
+                that stores its state on a disk, as paxos does: take such a protocol, or sample \
+                runs with `method = sweep`");
         }
         check_unscripted(experiment)
     }
@@ -237,7 +246,8 @@ impl NetworkRunner<'_> {
         if let Some(losses) = limits.count(Limit::Losses) {
             if losses > LOSSES_MAX.into() {
                 refuse!("max-losses" =>
-                    "a search counts at most {LOSSES_MAX} losses: take `links = lossy`");
+                    "a search counts at most {LOSSES_MAX} losses: to allow any number of them, \
+                    leave out `max-losses` and take `links = lossy`");
             }
             // The checker counts each loss as a step, on links that are otherwise reliable.
             scope.links = Links::Reliable;
@@ -298,8 +308,9 @@ impl NetworkRunner<'_> {
         let seeks_bivalence = matches!(experiment.task, Task::Bivalence(_));
         if scope.lies.is_some() || scope.flips > 0 || seeks_bivalence {
             refuse!("adversary" =>
-                "twins are searched without other faults, and their lies are not counted: \
-                leave out `max-lies`, `max-flips` and `undecided`, or use `adversary = messages`");
+                "twins (two correct copies that play one traitor) are searched without other \
+                faults, and their lies are not counted: leave out `max-lies`, `max-flips` and \
+                `undecided`, or use `adversary = messages`");
         }
         Ok(true)
     }

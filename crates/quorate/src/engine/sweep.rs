@@ -21,11 +21,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
+use quorate_checker::StopReason;
 use quorate_kernel::Links;
-use quorate_simulator::{CheckedRun, EVENTS_MAX, RunPlan, SeedSweep, SweepProgress, SweepStats};
+use quorate_simulator::{
+    CheckedRun, EVENTS_MAX, RunPlan, SeedSweep, SimulationRunner, SweepProgress, SweepStats,
+};
 
 use crate::engine::NetworkRunner;
 use crate::engine::shards::{SweepShardResults, Swept, merge_shards, resume_results, save_results};
+use crate::engine::short_runs::{ShortRuns, price_of_run};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source, Stop};
 use crate::experiment::Required;
@@ -48,6 +52,8 @@ const SAMPLE_RUNS: u64 = 20_000;
 const PILOTS: u64 = 8;
 /// The mean events after which the runs of a sample are cut off: ten times those of a usual run.
 const SAMPLE_RUN_EVENTS: u64 = 5_000;
+/// The events after which any run of an interpreter's sample is cut off.
+const INTERPRETED_RUN_EVENTS: u64 = 500;
 /// The number of seeds that are run before the results are first saved.
 const FIRST_BLOCK: u64 = 4_096;
 
@@ -67,7 +73,7 @@ impl NetworkRunner<'_> {
         let experiment = self.experiment;
         // Only the type-erased runner records coverage, which tells whether there are ballots.
         let simulator = self.instance.as_dyn().runner();
-        let mut events_left = work.count_of(Work::EVENT);
+        let mut events_left = work.count_of(self.event_work());
 
         let mut found = Vec::new();
         for run in 0..PROBE_RUNS {
@@ -94,7 +100,7 @@ impl NetworkRunner<'_> {
         {
             findings.push(self.violation(plan, *index, Source::Probe));
         }
-        let work = work.without(Work::EVENT.times(events_left));
+        let work = work.without(self.event_work().times(events_left));
         Evidence { findings, work, ..Evidence::new(experiment) }
     }
 
@@ -102,13 +108,26 @@ impl NetworkRunner<'_> {
     pub(super) fn sample(&self, work: Work) -> Result<Evidence> {
         self.check_sweepable()?;
         let simulator = self.simulator();
-        let events = |seed| simulator.run(&simulator.plan(seed), SAMPLE_RUN_EVENTS).outcome.events;
-        let mean = (0..PILOTS).map(events).sum::<u64>().div_ceil(PILOTS);
-        let affordable = work.count_of(Work::EVENT.times(mean.max(1)));
-        let runs = self.experiment.share_of(SAMPLE_RUNS.min(affordable));
+        let is_interpreted = self.experiment.capabilities.handler_cost > 1;
+        let events_max = if is_interpreted { INTERPRETED_RUN_EVENTS } else { EVENTS_MAX };
+        let simulator = ShortRuns { runner: &*simulator, events_max };
 
-        let swept = self.run_seeds(runs, SAMPLE_RUN_EVENTS)?;
-        let mut evidence = self.evidence(swept);
+        // A few runs show what one costs. Long runs of an interpreter could use up all the work.
+        let mut weighted_events = 0;
+        let mut pilots = 0;
+        while pilots < PILOTS && self.event_work().times(weighted_events) <= work.divided_by(4) {
+            let events = simulator.run(&simulator.plan(pilots), SAMPLE_RUN_EVENTS).outcome.events;
+            weighted_events += if is_interpreted { price_of_run(events) } else { events };
+            pilots += 1;
+        }
+        let run_work = self.event_work().times(weighted_events.div_ceil(pilots).max(1));
+        let runs = self.experiment.share_of(work.count_of(run_work).clamp(1, SAMPLE_RUNS));
+
+        let swept = self.run_seeds(&simulator, runs, SAMPLE_RUN_EVENTS)?;
+        let mut evidence = self.evidence(&simulator, swept);
+        if is_interpreted {
+            evidence.work = run_work.times(pilots + evidence.statistics.runs);
+        }
 
         // A check does not show the statistics of a sweep. If the protocol predicts in which round
         // it decides, a note gives the percentage of runs that have decided by each round.
@@ -132,11 +151,11 @@ impl NetworkRunner<'_> {
         self.check_sweepable()?;
         let Question { sweep, files, .. } = &self.experiment.question;
         let swept = if files.merge.is_empty() {
-            self.run_seeds(sweep.runs.unwrap_or(SWEEP_RUNS), EVENTS_MAX)?
+            self.run_seeds(&*self.simulator(), sweep.runs.unwrap_or(SWEEP_RUNS), EVENTS_MAX)?
         } else {
             merge_shards(&files.merge, &self.identity())?
         };
-        Ok(self.evidence(swept))
+        Ok(self.evidence(&*self.simulator(), swept))
     }
 
     /// Refuses the events that only a single run can have.
@@ -170,7 +189,12 @@ impl NetworkRunner<'_> {
 
     /// Makes this shard's part of `runs` runs, each of at most `events_max` events. If the question
     /// names a file of results that exists, the runs in it are not made again.
-    fn run_seeds(&self, runs: u64, events_max: u64) -> Result<Swept> {
+    fn run_seeds(
+        &self,
+        runner: &dyn SimulationRunner,
+        runs: u64,
+        events_max: u64,
+    ) -> Result<Swept> {
         let experiment = self.experiment;
         let Question { sweep, files, .. } = &experiment.question;
         let seeds = (experiment.seed(), experiment.seed().saturating_add(runs));
@@ -183,7 +207,7 @@ impl NetworkRunner<'_> {
 
         let progress = &SweepProgress::default();
         let stopped = simulating(progress, results.to - results.next, || {
-            self.run_blocks(&mut results, events_max, progress)
+            self.run_blocks(runner, &mut results, events_max, progress)
         })?;
 
         let mut notes = Vec::new();
@@ -201,6 +225,7 @@ impl NetworkRunner<'_> {
     /// why it has stopped early, unless that was for a violation.
     fn run_blocks(
         &self,
+        runner: &dyn SimulationRunner,
         results: &mut SweepShardResults,
         events_max: u64,
         progress: &SweepProgress,
@@ -214,7 +239,7 @@ impl NetworkRunner<'_> {
         let mut block = FIRST_BLOCK;
         while results.next < results.to {
             let batch = SeedSweep {
-                runner: &*self.simulator(),
+                runner,
                 requirements: &names,
                 unpromised: &unpromised,
                 seeds: (results.next, results.to.min(results.next.saturating_add(block))),
@@ -247,6 +272,9 @@ impl NetworkRunner<'_> {
             if experiment.is_time_up() {
                 return Ok(Some(Stop::TIME));
             }
+            if experiment.is_memory_full() {
+                return Ok(Some(Stop::Engine(StopReason::Memory)));
+            }
             // Blocks grow until one takes a second, so that saving costs little.
             if begun.elapsed() < Duration::from_secs(1) {
                 block <<= 1;
@@ -271,8 +299,7 @@ impl NetworkRunner<'_> {
     }
 
     /// Returns a bit for each requirement that none of the first runs of these seeds can violate.
-    fn untested(&self, seeds: Range<u64>) -> u64 {
-        let simulator = self.simulator();
+    fn untested(&self, simulator: &dyn SimulationRunner, seeds: Range<u64>) -> u64 {
         let mut untested: u64 = (1 << self.required.len()) - 1;
         for seed in seeds.take(TESTED_RUNS) {
             if untested == 0 {
@@ -284,14 +311,15 @@ impl NetworkRunner<'_> {
     }
 
     /// Turns the results of the runs into a finding for each requirement, and statistics.
-    fn evidence(&self, Swept { results, stopped, mut notes, is_incomplete }: Swept) -> Evidence {
+    fn evidence(&self, simulator: &dyn SimulationRunner, swept: Swept) -> Evidence {
+        let Swept { results, stopped, mut notes, is_incomplete } = swept;
         let experiment = self.experiment;
         let SweepShardResults { from, next, seconds, tally, .. } = results;
 
         let failures = self.failures(&tally);
         let mut findings = self.counterexamples(&failures, tally.runs, &mut notes);
 
-        let untested = self.untested(from..next);
+        let untested = self.untested(simulator, from..next);
         for (index, required) in self.required.iter().enumerate() {
             if tally.violations.contains_key(required.name) {
                 continue;

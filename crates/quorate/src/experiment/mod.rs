@@ -44,11 +44,13 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Instant;
 
+use quorate_catalogue::coverage::Recorder;
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::any::{Instrumentation, Modality};
 use quorate_kernel::{
     Domain, Faults, Group, Links, MutantInfo, Mutation, Process, Setup, Timing, Value,
 };
+use quorate_simulator::catch_panics;
 use quorate_simulator::semantics::{Names, SystemModel};
 
 pub(crate) use self::condition::Ambiguity;
@@ -60,8 +62,6 @@ pub(crate) use self::requirements::Selection;
 pub use self::requirements::{Required, Unclaimed};
 pub use self::subject::find_protocol;
 pub(crate) use self::waiting::ALL_SERVED;
-use crate::catch_panics;
-use crate::coverage::Recorder;
 use crate::error::{Error, Result, refuse};
 use crate::question::{Adversary, Max, Question};
 use crate::resources::Resources;

@@ -24,7 +24,7 @@ use quorate_simulator::{ByzantineTwin, MessageOutcome, Probability, ScriptedFaul
 
 use crate::error::{Result, refuse};
 use crate::experiment::Experiment;
-use crate::question::{Model, Question};
+use crate::question::{Max, Model, Question};
 use crate::script::{Event, Message, Moment, NEVER, after_any_end};
 
 /// The largest number of processes on a network.
@@ -266,8 +266,13 @@ fn model(experiment: &Experiment) -> SystemModel {
     let links = given.unwrap_or(if needs_lossy { Links::Lossy } else { descriptor.links });
 
     // A search can tell that a message is lost only if it has no copies.
-    let counts_losses =
-        bounds.max_losses.is_some() || (descriptor.counts_losses && experiment.task.is_check());
+    let is_lossy_anyway = model.links.unwrap_or(descriptor.links) == Links::Lossy;
+    let asks_for_losses = match bounds.max_losses {
+        // Any number is what lossy links allow, so it changes nothing about them.
+        Some(Max::Any) => !is_lossy_anyway,
+        bound => bound.is_some(),
+    };
+    let counts_losses = asks_for_losses || (descriptor.counts_losses && experiment.task.is_check());
     // If the protocol declares FIFO order as a part of its links, given links replace that too.
     let replaces_order = experiment.capabilities.links_include_order && model.links.is_some();
 
@@ -277,7 +282,9 @@ fn model(experiment: &Experiment) -> SystemModel {
     SystemModel {
         fifo: fifo || (descriptor.fifo && !replaces_order && !reorder),
         queues_self_messages: queue_self_messages || descriptor.queues_self_messages,
-        duplicates: !no_duplicates && !counts_losses && (descriptor.duplicates || given.is_some()),
+        duplicates: !no_duplicates
+            && !counts_losses
+            && (descriptor.duplicates || model.links.is_some()),
         restarts: experiment.restarts_beside(experiment.faults),
         lossy_disks: lossy_disks
             || script.iter().any(|event| matches!(event, Event::Crash { lost_records: 1.., .. })),

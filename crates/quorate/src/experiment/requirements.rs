@@ -219,8 +219,9 @@ impl Experiment {
                 // them.
                 assert!(self.judges_auxiliary_outputs(), "{} must have no alias", requirement.name);
                 if matches!(self.task, Task::Bivalence(_)) {
-                    refuse!("undecided" => "a search for a run without a decision does not judge \
-                        {name}: leave out `undecided`, or do not require {name}");
+                    refuse!("undecided" =>
+                        "`undecided` only looks for a run in which nobody decides, so it does \
+                        not judge {name}: leave out `undecided`, or do not require {name}");
                 }
             }
             if monitors.iter().all(|monitor| monitor.name != requirement.name) {

@@ -19,10 +19,10 @@ use quorate_kernel::{
     Group, Inputs, MutantInfo, Problem as _, Process, ProtocolDescriptor, Timing, Value,
 };
 use quorate_problems::{AtomicCommitment, CoordinatedAttack};
+use quorate_simulator::catch_panics;
 use quorate_simulator::semantics::Names;
 use quorate_trace::text::hint;
 
-use crate::catch_panics;
 use crate::error::{Error, Result, refuse};
 use crate::experiment::Experiment;
 use crate::question::{LIBRARY_PREFIX, Question, SCENARIOS, Size, Values};

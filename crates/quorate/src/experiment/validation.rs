@@ -257,8 +257,9 @@ impl Experiment {
                 that number, or leave out `rounds`", self.descriptor.name);
         }
         if self.task == Task::AllBallots && self.capabilities.has_opaque_states() {
-            refuse!("rounds" => "the terms of a library are numbers, so no proof covers all of \
-                them: give a number with `rounds`");
+            refuse!("rounds" =>
+                "a library counts its terms in plain numbers, and a proof for all terms needs \
+                the type Ballot: give a number with `rounds`");
         }
         Ok(())
     }

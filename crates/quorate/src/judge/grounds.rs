@@ -26,11 +26,11 @@
 //! - `no-panic` is the requirement that no handler of the protocol fails.
 //! - A *witness* says where a run has violated a requirement, or what it still owes to it.
 
+use quorate_catalogue::coverage::Covered;
 use quorate_kernel::any::is_no_panic;
 use quorate_trace::Outcome;
 
 use super::proofs::{proves_within_bounds, settles};
-use crate::coverage::Covered;
 use crate::evidence::{Counterexample, Evidence, Explored, Finding, OpenReason};
 use crate::experiment::{Experiment, Required};
 use crate::phrase::count;

@@ -9,7 +9,7 @@ use std::ops::Deref;
 use quorate_trace::Outcome;
 
 use crate::note::Note;
-use crate::statistics::JobRecord;
+use crate::statistics::{JobOutcome, JobRecord};
 use crate::verdict::Report;
 
 /// The answer to a [`Question`](crate::Question). Only the judge makes one, and nothing can change
@@ -34,6 +34,30 @@ impl Verdict {
         self.0.jobs = jobs;
         self.0.notes.extend(notes);
         self
+    }
+
+    /// Returns the verdict with the jobs of earlier attempts before its own. An interpreter may
+    /// have to begin a check again, once it has learned more about the code.
+    #[doc(hidden)]
+    pub fn after_attempts(mut self, abandoned: Vec<JobRecord>) -> Self {
+        let abandoned =
+            abandoned.into_iter().map(|job| JobRecord { outcome: JobOutcome::Abandoned, ..job });
+        self.0.jobs.splice(0..0, abandoned);
+        self
+    }
+
+    /// Returns the first line with its bounds, if it says that something is proved.
+    pub(crate) fn proved_claim(&self) -> Option<String> {
+        if self.leading_outcome() != Outcome::Proved {
+            return None;
+        }
+
+        let claim = format!("{}{}", Outcome::Proved.word(), self.headline());
+        let bounds = Vec::from_iter(self.extent.bounds.iter().map(ToString::to_string));
+        if bounds.is_empty() {
+            return Some(claim);
+        }
+        Some(format!("{claim}, up to {}", bounds.join(", ")))
     }
 
     /// Asserts that every run within the bounds was searched, and none violates a requirement.

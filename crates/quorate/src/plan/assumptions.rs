@@ -46,6 +46,9 @@ use crate::work::Work;
 /// The least work of one test.
 const LEAST_WORK: Work = Work::STATE.times(50_000);
 
+/// The least number of new local steps that one test can pay for, however slow they are.
+const LEAST_STEPS: u64 = 2_500;
+
 /// One test gets this fraction of the work that the question has had so far.
 const SHARE: u64 = 25;
 
@@ -71,7 +74,8 @@ pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> 
         return Ok(());
     }
     let proofs = proofs(&verdict, &evidence);
-    let work = scheduler.ledger.work().divided_by(SHARE).max(LEAST_WORK);
+    let least = LEAST_WORK.max(Work::STATE.times(LEAST_STEPS * asked.capabilities.handler_cost));
+    let work = scheduler.ledger.work().divided_by(SHARE).max(least);
 
     let mut needless = Vec::new();
     for &rule in verdict.extent.rules.iter().filter(|rule| undeclared.contains(rule)) {
@@ -255,12 +259,15 @@ fn search_without(
         return Ok(None);
     }
 
-    // If the bound on timeouts has ended no run, the proof is about any number of them, and so must
-    // the test be. A synchronous search does not count them, so its bound says nothing either.
-    let has_idle_bound = proof.search_findings().is_some_and(|found| !found.cut_off.timers)
-        && proof.network_search().is_some_and(|search| !search.has_gst);
+    // The test has as many timeouts as the proof. With more, it could blame a rule for a bug that
+    // only lies beyond the bound. If that bound has ended no run, the proof is about any number.
+    let has_gst = proof.network_search().is_some_and(|search| search.has_gst);
+    let has_idle_bound =
+        !has_gst && proof.search_findings().is_some_and(|found| !found.cut_off.timers);
+    // A synchronous search without zones has all its timeouts after GST, where none is counted.
+    let are_uncounted = has_gst && rules.contains(&Assumption::NoPauses);
     let any_timeouts = has_idle_bound
-        || rules.contains(&Assumption::NoPauses)
+        || are_uncounted
         || proof.network_search().is_some_and(|search| search.timeouts_max.is_none());
     let engine = Engine::Search(Search { liveness: Some(work), any_timeouts, ..Search::OPTIONAL });
     let result = scheduler

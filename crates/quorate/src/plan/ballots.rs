@@ -25,10 +25,11 @@
 //! - *Work* is computation that is counted and not timed, so a job ends at the same point on any
 //!   machine. The *budget* is the user's limit on real time.
 
+use quorate_catalogue::coverage::Covered;
+
 use super::bounds::inputs_of_proposers;
 use super::scheduler::Scheduler;
 use crate::ballot_certificate;
-use crate::coverage::Covered;
 use crate::engine::{Engine, NetworkRunner};
 use crate::error::Result;
 use crate::evidence::Evidence;
@@ -73,12 +74,15 @@ struct Proved {
     limits_entries: bool,
 }
 
+/// Returns true if some run of a job has asked for a ballot.
+pub(super) fn has_new_ballot(evidence: &Evidence) -> bool {
+    evidence.covered.as_ref().is_some_and(Covered::has_new_ballot)
+}
+
 /// Tries the proof, if the runs so far have asked for a ballot. If the question asks for any number
 /// of rounds, a note says why there is none.
 pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
-    let evidence = &scheduler.ledger.evidence;
-    let has_ballots =
-        evidence.iter().any(|found| found.covered.as_ref().is_some_and(Covered::has_new_ballot));
+    let has_ballots = scheduler.ledger.evidence.iter().any(has_new_ballot);
 
     let ending = if let Some(obstacle) = NetworkRunner::new(asked)?.ballot_obstacle() {
         Ending::NoSearch(obstacle)
@@ -106,7 +110,10 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<End
 fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
     let is_asked = asked.task == Task::AllBallots;
     let mut work_left = match asked.resources.time {
-        Some(time) => Work::seconds(time.as_secs_f64() * if is_asked { 0.7 } else { 0.3 }),
+        // A short budget must not narrow the proof silently. So it plans as much work as usual, and
+        // if the time runs out, the verdict says so.
+        Some(time) if is_asked => ASKED_WORK.max(Work::seconds(0.7 * time.as_secs_f64())),
+        Some(time) => Work::of_proofs_within(time),
         None if is_asked => ASKED_WORK,
         None => USUAL_WORK,
     };

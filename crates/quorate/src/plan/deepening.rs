@@ -41,16 +41,16 @@
 
 use std::collections::VecDeque;
 
+use quorate_catalogue::coverage::Covered;
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Faults, ProofBounds};
 
 use super::bounds::{inputs_of_proposers, with_one_parameter_changed, within};
 use super::saturated::Saturator;
 use super::scheduler::Scheduler;
-use crate::coverage::Covered;
 use crate::engine::NetworkRunner;
 use crate::error::Result;
-use crate::evidence::{Evidence, SaturationResult};
+use crate::evidence::{Evidence, Finding, SaturationResult};
 use crate::experiment::{Experiment, Widening};
 use crate::judge::is_settled;
 use crate::note::Note;
@@ -143,6 +143,8 @@ impl Proof {
 /// The searches of one question, from the first proof on.
 pub(super) struct Deepening<'d> {
     asked: &'d Experiment,
+    /// The requirements for whose sake the searches are made.
+    wanted: Vec<&'static str>,
     saturator: Saturator,
     work_left: Work,
     best: Option<Proof>,
@@ -167,13 +169,9 @@ pub(super) fn prove<'d>(
         return Ok(None);
     }
 
-    // About a third of a budget goes to the proofs, and the rest to the guided searches.
-    let work_left = asked.resources.time.map_or(USUAL_WORK, |time| {
-        let seconds = time.as_secs_f64().min(1e6);
-        Work::seconds((0.4 * seconds).min(1.0 + 0.3 * seconds))
-    });
-    let mut deepening =
-        Deepening { asked, saturator: Saturator::new(asked), work_left, best: None };
+    let work_left = asked.resources.time.map_or(USUAL_WORK, Work::of_proofs_within);
+    let saturator = Saturator::new(asked);
+    let mut deepening = Deepening { asked, wanted, saturator, work_left, best: None };
 
     // With one proposal, all processes that decide once agree anyway.
     let declared = asked.descriptor.proof;
@@ -188,7 +186,7 @@ pub(super) fn prove<'d>(
     } else {
         deepening.declared_proof(scheduler, &smaller)?;
     }
-    Ok(deepening.best.is_some().then_some(deepening))
+    Ok((deepening.best.is_some() || has_ballot_proof).then_some(deepening))
 }
 
 impl Deepening<'_> {
@@ -213,6 +211,18 @@ impl Deepening<'_> {
     /// Returns true if nothing is violated or interrupted, and the budget is not spent.
     fn may_go_on(&self, scheduler: &Scheduler) -> bool {
         scheduler.ledger.is_clean() && !self.asked.is_time_up()
+    }
+
+    /// Returns true if the proof for all ballots has every run of an experiment, so that searching
+    /// it could find nothing new.
+    fn is_covered(&self, scheduler: &Scheduler, experiment: &Experiment) -> bool {
+        let mut proofs = scheduler.ledger.evidence.iter().filter(|found| found.ballots().is_some());
+        proofs.any(|proof| {
+            self.wanted.iter().all(|name| {
+                let covered = proof.finding(name).and_then(Finding::covered_scope);
+                covered.is_some_and(|covered| covered.covers(&experiment.scope))
+            })
+        })
     }
 
     /// Returns true if the best search so far has tested some requirement.
@@ -265,14 +275,16 @@ impl Deepening<'_> {
         Ok(())
     }
 
-    /// Tries a proof within some bounds, unless the protocol refuses them.
+    /// Tries a proof within some bounds, unless the protocol refuses them or they are covered.
     fn first_attempt(
         &mut self,
         scheduler: &mut Scheduler,
         bounds: ProofBounds,
         work: Work,
     ) -> Result<()> {
-        if let Some(experiment) = within(self.asked, bounds) {
+        if let Some(experiment) = within(self.asked, bounds)
+            && !self.is_covered(scheduler, &experiment)
+        {
             let candidate = Candidate { experiment, proposers: bounds.proposers };
             self.attempt(scheduler, "proof", &candidate, work)?;
         }
@@ -292,7 +304,10 @@ impl Deepening<'_> {
         let count = self.work_left.divided_by(2).count_of(work) as usize;
         let other_bounds = OTHER_BOUNDS.into_iter().filter_map(|bounds| within(asked, bounds));
         for experiment in other_bounds.chain(with_one_parameter_changed(asked)).take(count) {
-            if !self.may_go_on(scheduler) || NetworkRunner::new(&experiment).is_err() {
+            if !self.may_go_on(scheduler)
+                || self.is_covered(scheduler, &experiment)
+                || NetworkRunner::new(&experiment).is_err()
+            {
                 continue;
             }
 

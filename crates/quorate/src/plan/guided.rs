@@ -142,7 +142,7 @@ pub(super) fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()
     search_after(scheduler, asked, |_| Ok(()), |_, ()| Ok(()))
 }
 
-/// Runs the stage `prove`, a few guided searches, the stage `widen` with what `prove` has returned,
+/// Runs a few guided searches, the stage `prove`, the stage `widen` with what `prove` has returned,
 /// and then the other guided searches. On several threads those run beside all that.
 ///
 /// If the question itself is proved, only its variations are searched, with less work.
@@ -158,10 +158,10 @@ pub(super) fn search_after<T>(
 
     // This returns whether the portfolio is still wanted afterwards.
     let first = |scheduler: &mut Scheduler| {
-        let proof = prove(scheduler)?;
         if scheduler.ledger.is_unproved() {
             portfolio.run_early(scheduler)?;
         }
+        let proof = prove(scheduler)?;
         widen(scheduler, proof)?;
         if scheduler.ledger.is_unproved() && !walks_last {
             walk(scheduler, asked, false)?;

@@ -51,6 +51,7 @@ mod rounds;
 mod saturated;
 mod scheduler;
 mod sharing;
+mod smaller_cases;
 mod unbounded;
 mod unreachable_bounds;
 
@@ -168,14 +169,25 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experi
 fn prove_for_all_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     let usual = usual_check_of_safety(asked)?;
 
-    // Random runs tell whether the protocol asks for ballots at all. They keep to no limits, so a
-    // violation in one counts only if it happens to stay within those of the question.
+    // Random runs tell whether the protocol asks for ballots at all. An interpreter can afford few
+    // events, so it gets as many as Rust would before the answer is no.
     let unlimited = usual.with_limits(&Limits::default())?;
     let mut probe =
         scheduler.attempt("probe", &unlimited, Engine::Probe, Some(unbounded::PROBE))?;
-    probe.findings.retain(
-        |(_, finding)| matches!(finding, Finding::Violated(found) if !exceeds_limits(asked, found)),
-    );
+    let handler_cost = asked.capabilities.handler_cost;
+    if handler_cost > 1 && probe.findings.is_empty() && !ballots::has_new_ballot(&probe) {
+        let work = unbounded::PROBE.times(handler_cost);
+        probe = scheduler.attempt("longer probe", &unlimited, Engine::Probe, Some(work))?;
+    }
+
+    // Those runs keep to no limits, so a violation in one counts only if it happens to stay within
+    // those of the question.
+    let timeouts_max = asked.scope.limits.count(Limit::Timeouts).map_or(usize::MAX, usize::from);
+    probe.findings.retain(|(_, finding)| {
+        let Finding::Violated(found) = finding else { return false };
+        // The judge counts no timeouts on a timely network, although a search with zones does.
+        !exceeds_limits(asked, found) && found.run.timeouts() <= timeouts_max
+    });
     scheduler.accept(probe);
 
     let ending = ballots::prove(scheduler, asked)?;

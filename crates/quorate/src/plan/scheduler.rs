@@ -252,11 +252,14 @@ impl Scheduler {
             }
             None => return true,
         };
-        if line == interim.line {
-            return true;
-        }
+        line == interim.line || self.report_line(line)
+    }
 
+    /// Tells the user what is known so far. Returns false if the user has interrupted.
+    pub(super) fn report_line(&mut self, line: String) -> bool {
+        let Some(interim) = &mut self.interim else { return true };
         interim.line.clone_from(&line);
+
         let must_stop = report(Progress::Verdict(line));
         if must_stop {
             self.stop(Stop::HALT);
@@ -276,19 +279,11 @@ fn interim_line(ledger: &Ledger) -> Option<String> {
     // A proof may be vacuous until all that the protocol says can happen has been reached.
     let may_be_vacuous =
         asked.reachability().count() > 0 && asked.question.subject.require.is_empty();
-    let outcome = verdict.leading_outcome();
-    let mut line = format!("{}{}", outcome.word(), verdict.headline());
-    match outcome {
-        Outcome::Violated => {}
-        Outcome::Proved if !may_be_vacuous => {
-            let bounds = Vec::from_iter(verdict.extent.bounds.iter().map(ToString::to_string));
-            if !bounds.is_empty() {
-                line = format!("{line}, up to {}", bounds.join(", "));
-            }
-        }
-        _ => return None,
+    match verdict.leading_outcome() {
+        Outcome::Violated => Some(format!("{}{}", Outcome::Violated.word(), verdict.headline())),
+        _ if may_be_vacuous => None,
+        _ => verdict.proved_claim(),
     }
-    Some(line)
 }
 
 impl BatchState {

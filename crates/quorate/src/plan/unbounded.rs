@@ -47,7 +47,7 @@ use super::breadth_first::{
 use super::deepening::{self, Deepening};
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
-use super::{ballots, finite, follow_up, guided};
+use super::{ballots, finite, follow_up, guided, smaller_cases};
 use crate::engine::{Engine, NetworkRunner, Search, may_be_sparse};
 use crate::error::Result;
 use crate::evidence::{Evidence, Stop};
@@ -61,6 +61,8 @@ use crate::work::Work;
 pub(super) const SEARCHED_UNASKED: u16 = 6;
 /// The work of the random runs that tell early whether anything breaks.
 pub(super) const PROBE: Work = Work::EVENT.times(20_000);
+/// The work of a search that ends before a smaller case would be worth its start.
+const SMALL: Work = Work::STATE.times(150_000);
 /// The work of the last search for a question that has no other proof.
 const LAST_SEARCH: Work = Work::STATE.times(10_000_000);
 
@@ -114,9 +116,9 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
         guided::sample(scheduler, asked)?;
     }
 
-    // 4. The first proof comes before the guided searches, so that the user sees it early.
-    // 5. Its bounds are raised after the first guided searches, which are quicker to find a bug.
-    //    The other guided searches run beside both stages if there are threads for them.
+    // 4. Brief random runs of the variations find most bugs that need other parameters.
+    // 5. The proof comes before the long guided searches, so that the user sees it early. Those run
+    //    beside it if there are threads for them.
     guided::search_after(
         scheduler,
         asked,
@@ -234,7 +236,10 @@ fn wants_proof(asked: &Experiment) -> bool {
 }
 
 fn first_work(asked: &Experiment) -> Work {
-    USUAL.times(if wants_proof(asked) { 2 } else { 1 })
+    // For a design this search is the proof, and each of its steps may cost an interpreter much.
+    let is_interpreted = asked.capabilities.handler_cost > 1;
+    let factor = if asked.descriptor.has_own_problem && is_interpreted { 3 } else { 1 };
+    USUAL.times(if wants_proof(asked) { 2 * factor } else { factor })
 }
 
 /// Returns the options of a narrow search. `may_deepen` is true if the protocol leaves the bounds
@@ -279,7 +284,17 @@ fn search_narrow(
     let asked = &scheduler.ledger.asked.clone();
     // A search with exact durations often cannot end, so the verdict must not depend on it.
     let options = first_options(asked, is_optional || narrow.scope.has_exact_durations());
-    scheduler.run("first search", narrow, Engine::Search(options), Some(work))?;
+
+    // A design has no proof but this search, so its author should not wait long for a first answer.
+    let begins_small = !is_optional && smaller_cases::exist(asked);
+    if !(begins_small && search_if_small(scheduler, narrow, options)?) {
+        if begins_small {
+            smaller_cases::prove(scheduler, asked)?;
+        }
+        if is_optional || scheduler.ledger.is_clean() {
+            scheduler.run("first search", narrow, Engine::Search(options), Some(work))?;
+        }
+    }
 
     if may_deepen(asked) {
         // The protocol leaves the bounds to the plan, so they are raised while the states stay few.
@@ -298,6 +313,20 @@ fn search_narrow(
         scheduler.run("after GST", &settled, Engine::Search(options), Some(USUAL))?;
     }
     Ok(())
+}
+
+/// Searches an experiment with so little work that nobody waits for it. Returns true if that was
+/// enough to finish, or to find a counterexample.
+fn search_if_small(scheduler: &mut Scheduler, narrow: &Experiment, search: Search) -> Result<bool> {
+    let optional = Engine::Search(Search { is_optional: true, ..search });
+    let evidence = scheduler.attempt("first search", narrow, optional, Some(SMALL))?;
+
+    // An optional search has no findings if it has run out of work.
+    let has_answer = !evidence.findings.is_empty();
+    if has_answer {
+        scheduler.accept(evidence);
+    }
+    Ok(has_answer)
 }
 
 /// Drops the bound on timeouts, if the states are likely to be finite without it.

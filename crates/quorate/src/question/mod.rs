@@ -238,8 +238,8 @@ sections! {
         max_lies: Option<Max<u16>> = "K|any",
         /// Largest number of lost messages in a run [default: as the links allow]
         ///
-        /// It implies lossy links without duplicates. Messages to and from a process that crashes
-        /// do not count.
+        /// It implies lossy links without duplicates, unless it is `any` and the links are lossy
+        /// already. Messages to and from a process that crashes do not count.
         max_losses: Option<Max<u8>> = "K|any",
         /// Largest number of log entries in a proof for any rounds [default: raised from 1]
         max_entries: Option<u16> = "K",

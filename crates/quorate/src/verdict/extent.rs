@@ -27,12 +27,12 @@
 
 use std::fmt::{self, Display};
 
+use quorate_catalogue::coverage::Covered;
 use quorate_kernel::any::{Modality, is_no_panic};
 use quorate_kernel::{Assumption, Faults, Inputs, Links, Process, Timing};
 use quorate_trace::Outcome;
 
 use crate::assumed::{Assumed, Unbounded};
-use crate::coverage::Covered;
 use crate::evidence::{AssumptionTest, Condition, Evidence, Explored};
 use crate::experiment::{Experiment, Required};
 use crate::question::{Adversary, Fairness, Max};

@@ -255,6 +255,10 @@ impl Report {
                 self.notes.push(Note::LeftOut(left_out));
             }
         }
+        // A smaller case is of no interest once the question itself has its answer.
+        if matches!(self.outcome, Outcome::Proved | Outcome::Violated) {
+            self.notes.retain(|note| !matches!(note, Note::SmallerCaseProved { .. }));
+        }
         self.add_notes_on_conditions();
 
         // A saved trace carries the command, so that its replay can print it.

@@ -33,6 +33,7 @@ use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 
 use crate::phrase::{abridged, assumed, count, each};
 use crate::question::{Max, Method};
+use crate::task::Task;
 use crate::verdict::{Judgment, Report};
 
 /// The most requirements that hold for which the answer also gives their definitions.
@@ -274,7 +275,8 @@ impl Report {
         }
 
         // A user who has listed several values of a parameter takes all of them to be checked.
-        let are_tried = asked.has_variations && !asked.is_bounded();
+        let are_tried =
+            asked.has_variations && !asked.is_bounded() && asked.task != Task::AllBallots;
         if !are_tried && asked.capabilities.origin == Origin::User {
             for (key, _) in asked.descriptor.ranges {
                 if let Some(value) = asked.scope.start.settings.get(*key)

@@ -27,12 +27,11 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, PoisonError};
 
-use quorate_catalogue::{CatalogueEntry, CodePoint};
 use quorate_kernel::any::{AnyData, AnyProtocol, Modality, StateProperty};
 use quorate_kernel::{Coverage, CoveragePoint, DataType, Fairness, Protocol, Style, Term, Value};
 use rustc_hash::FxBuildHasher;
 
-use crate::phrase::each;
+use crate::{CatalogueEntry, CodePoint};
 
 /// The number of timers that a recorder recognises without taking its lock.
 const RECENT_TIMERS: usize = 256;
@@ -67,7 +66,7 @@ enum TimerUse {
 /// Collects the coverage of one job. A point that is known takes no lock and writes nothing, so the
 /// threads of a sweep do not slow each other.
 #[derive(Debug)]
-pub(crate) struct Recorder {
+pub struct Recorder {
     /// The points without data that were reached, such as `BOOT`.
     flags: AtomicU64,
     /// The names of the properties that are judged.
@@ -103,7 +102,8 @@ fn timer_kind(timer: &Term) -> String {
 }
 
 impl Recorder {
-    pub(crate) fn new(entry: &CatalogueEntry, properties: &[StateProperty]) -> Self {
+    /// Creates an empty recorder for the code of `entry`, and the `properties` that are judged.
+    pub fn new(entry: &CatalogueEntry, properties: &[StateProperty]) -> Self {
         let zeros = |count: usize| (0..count).map(|_| AtomicU64::new(0)).collect();
         Self {
             flags: AtomicU64::new(0),
@@ -116,7 +116,7 @@ impl Recorder {
     }
 
     /// Returns what is recorded so far, with the `rules` that the engine has seen executed.
-    pub(crate) fn covered(&self, rules: u64) -> Covered {
+    pub fn covered(&self, rules: u64) -> Covered {
         let bits = self.exercised_properties.load(Relaxed);
         let exercised = self.property_names.iter().zip(0..).filter(|(_, at)| bits >> at & 1 == 1);
         Covered {
@@ -129,7 +129,7 @@ impl Recorder {
     }
 
     /// Forgets what is recorded, before a search is repeated with a finer abstraction.
-    pub(crate) fn clear(&self) {
+    pub fn clear(&self) {
         self.flags.store(0, Relaxed);
         self.exercised_properties.store(0, Relaxed);
         for word in self.code.iter().chain(&self.recent) {
@@ -216,7 +216,7 @@ impl Coverage for Recorder {
 
 /// What some runs have exercised.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Covered {
+pub struct Covered {
     flags: u64,
     /// The numbered rules that were executed: bit k stands for rule k.
     rules: u64,
@@ -251,36 +251,40 @@ impl<'a> FromIterator<&'a Self> for Covered {
 }
 
 impl Covered {
-    pub(crate) fn has_message(&self) -> bool {
+    /// Returns true if some process has sent a message to another.
+    pub fn has_message(&self) -> bool {
         self.flags & MESSAGE != 0
     }
 
-    pub(crate) fn has_new_ballot(&self) -> bool {
+    /// Returns true if some handler has asked for a new ballot.
+    pub fn has_new_ballot(&self) -> bool {
         self.flags & NEW_BALLOT != 0
     }
 
-    pub(crate) fn has_self_message(&self) -> bool {
+    /// Returns true if some process has sent a message to itself.
+    pub fn has_self_message(&self) -> bool {
         self.flags & SELF_MESSAGE != 0
     }
 
-    pub(crate) fn has_strongly_fair_action(&self) -> bool {
+    /// Returns true if some strongly fair action has been enabled.
+    pub fn has_strongly_fair_action(&self) -> bool {
         self.flags & STRONG_FAIRNESS != 0
     }
 
     /// Returns the number of kinds of timers that were set.
-    pub(crate) fn timer_kinds(&self) -> usize {
+    pub fn timer_kinds(&self) -> usize {
         let timers = [TimerUse::Set { is_action: false }, TimerUse::Fired { is_action: false }];
         self.timers.values().filter(|used| timers.contains(used)).count()
     }
 
     /// Returns true if some timer has fired. An action does not count.
-    pub(crate) fn has_timeout(&self) -> bool {
+    pub fn has_timeout(&self) -> bool {
         self.timers.values().any(|used| *used == TimerUse::Fired { is_action: false })
     }
 
     /// Returns true if these runs have exercised a rule, some code or a timer that the runs of the
     /// `baseline` have not.
-    pub(crate) fn exceeds(&self, baseline: &Self) -> bool {
+    pub fn exceeds(&self, baseline: &Self) -> bool {
         let has_new_rule = self.rules & !baseline.rules != 0;
 
         let known_code = baseline.code.iter().chain(std::iter::repeat(&0));
@@ -299,7 +303,7 @@ impl Covered {
 
     /// Returns the fields that a predicate reads, if no step has changed anything that it can see.
     /// The list is empty if it is not known which fields it reads.
-    pub(crate) fn unchanged<'e>(
+    pub fn unchanged<'e>(
         &self,
         entry: &'e CatalogueEntry,
         property: &StateProperty,
@@ -336,7 +340,7 @@ impl Covered {
 
     /// Returns why these runs could not have violated a requirement that was written for the
     /// protocol, if they could not.
-    pub(crate) fn vacuity(&self, entry: &CatalogueEntry, name: &str) -> Option<String> {
+    pub fn vacuity(&self, entry: &CatalogueEntry, name: &str) -> Option<String> {
         let Some(property) = entry.properties.iter().find(|property| property.name == name) else {
             // A requirement that is no predicate on states judges inputs and outputs.
             if self.flags & RESPONSE != 0 {
@@ -406,7 +410,7 @@ impl Covered {
     }
 
     /// Returns the functions, lines, actions and timers that have not run, each as a phrase.
-    pub(crate) fn never_ran(&self, entry: &CatalogueEntry) -> Vec<String> {
+    pub fn never_ran(&self, entry: &CatalogueEntry) -> Vec<String> {
         let has_code = self.code.iter().any(|word| *word != 0);
         let mut phrases = if has_code { self.unrun_code(&entry.code_points) } else { Vec::new() };
 
@@ -464,10 +468,11 @@ impl Covered {
         for (file, lines) in lines_by_file {
             let lines = Vec::from_iter(lines);
             let ranges = lines.chunk_by(|line, next| line + 1 == *next);
-            let ranges = each(ranges, ", ", |range| match range {
+            let ranges = ranges.map(|range| match range {
                 [first, .., last] => format!("{first}-{last}"),
                 _ => range[0].to_string(),
             });
+            let ranges = Vec::from_iter(ranges).join(", ");
             let noun = if lines.len() == 1 { "line" } else { "lines" };
             phrases.push(format!("{noun} {ranges} of {file}"));
         }

@@ -1,5 +1,7 @@
 //! Catches panics that are not bugs in this program: those in a user's protocol or caused by
 //! corrupted data. A call of such a protocol that never returns is caught by [`watch`].
+//!
+//! [`watch`]: crate::watchdog::watch
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -7,8 +9,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
 
 use quorate_kernel::any::Call;
-use quorate_simulator::watchdog::announce;
-pub(crate) use quorate_simulator::watchdog::watch;
+
+use crate::watchdog::announce;
 
 thread_local! {
     /// Whether this thread is inside [`contain`], where a panic is not printed.
@@ -22,11 +24,11 @@ thread_local! {
 #[derive(Debug)]
 pub struct Exception(pub String);
 
-/// Makes a call of a user's protocol in sight of [`watch`], and catches its panic.
+/// Makes a call of a user's protocol in sight of the watchdog, and catches its panic.
 ///
 /// # Errors
 /// See [`contain`].
-pub(crate) fn catch(call: Call, work: &mut dyn FnMut()) -> Result<(), String> {
+pub fn catch(call: Call, work: &mut dyn FnMut()) -> Result<(), String> {
     // The panic of such a call is caught further out, or belongs to no run.
     if call.unwinds() {
         announce(call, work);
@@ -39,7 +41,7 @@ pub(crate) fn catch(call: Call, work: &mut dyn FnMut()) -> Result<(), String> {
 ///
 /// # Errors
 /// See [`contain`].
-pub(crate) fn call<T>(name: &'static str, work: impl FnOnce() -> T) -> Result<T, String> {
+pub fn call<T>(name: &'static str, work: impl FnOnce() -> T) -> Result<T, String> {
     // `catch` takes a closure that could be called again, so `work` is moved out of an option.
     let mut pending = Some(work);
     let mut result = None;
