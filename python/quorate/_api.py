@@ -226,10 +226,12 @@ class Step:
                 set(options), key=lambda option: self.freeze("option", option).with_plain_ints()
             )
 
-        listed = list(options)
+        # A step is made once for each option, so copying a long range would take quadratic time.
+        listed: Sequence[Any] = options if isinstance(options, range) else list(options)
         if not listed:
             raise ValueError("there is no option to choose")
-        return listed[self.draw(method, len(listed), self.guess(len(listed)))]
+        option: T = listed[self.draw(method, len(listed), self.guess(len(listed)))]
+        return option
 
     def output(self, method: str, output: Any) -> None:
         """Records an output, such as a decision. `method` must be that of the class's problem."""

@@ -138,6 +138,8 @@ def with_footprints(cls: type, variables: Sequence[str]) -> type:
         base.__setattr__(process, name, value)
 
     def delete(process: Any, name: str) -> None:
+        # It fails if there is no such attribute, so it also reads that.
+        step_of(process).variables_read |= bits.get(name, last_variable)
         step_of(process).variables_set |= bits.get(name, last_variable)
         base.__delattr__(process, name)
 

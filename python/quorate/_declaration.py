@@ -111,14 +111,24 @@ class Declaration:
         self._read_assumptions()
         if not self.is_graded:
             refuse_ignored_declarations(self)
-        #: The attributes by which a proof for all ballots may divide a process into parts.
-        self.variables = self._separable_variables()
+        #: The attributes of which each step reports whether it has read or set them.
+        self.variables = self._traced_variables()
+        #: Whether a proof for all ballots may search independent parts of a process apart, such as
+        #: its proposer and its acceptor. Whether an action is enabled depends on attributes that no
+        #: step may have read. To keep a process whole is always sound.
+        self.is_separable = (
+            bool(self.variables)
+            and self._mentions_any(_NEW_BALLOTS)
+            and not (self.roles or self.members.actions)
+        )
         self.coverage = Coverage(
             [self.members, *self.roles], self.inspection, self.durable_names, self.programs
         )
 
         #: Whether links are FIFO, by the class or by an option.
         self.is_fifo = self.fifo
+        #: Whether a check may try fewer processes first. It may not once that has been refused.
+        self.has_smaller_cases = True
         #: Whether an engine has asked for the messages of a traitor.
         self.has_lied = False
         #: The traceback of each exception of a handler, by its text in a verdict.
@@ -127,17 +137,10 @@ class Declaration:
     def _mentions_any(self, attributes: Sequence[str]) -> bool:
         return any(name in self.inspection.attributes for name in attributes)
 
-    def _separable_variables(self) -> list[str]:
-        """Returns the attributes, or none if steps cannot say reliably which of them they use.
-
-        A proof for all ballots may search independent parts of a process apart, such as its
-        proposer and its acceptor. Without variables it keeps the process whole, which is sound.
-        """
-        if not self._mentions_any(_NEW_BALLOTS) or self.inspection.may_bypass_tracing:
-            return []
-        # Whether an action is enabled depends on attributes that no step may have read. Tasks
-        # keep their state past the tracing, and the classes of roles are not traced at all.
-        if self.roles or self.members.actions or self.has_tasks:
+    def _traced_variables(self) -> list[str]:
+        """Returns the attributes, or none if steps cannot say reliably which of them they use."""
+        # Tasks keep their state past the tracing. The steps of rounds are stored under their inbox.
+        if self.has_tasks or self.in_rounds or self.inspection.may_bypass_tracing:
             return []
         return sorted({*self.inspection.assigned, *self.durable_names})
 

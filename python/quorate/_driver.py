@@ -45,6 +45,10 @@ AUDITED_MAX = 200
 #: Once that many are kept, one step in so many replaces an older one.
 AUDIT_INTERVAL = 64
 
+#: Of the calls that an earlier step serves by what it has read, one in so many is made all the
+#: same, and must have the same result. The tests set this to 1.
+REUSE_AUDIT_INTERVAL = 1000
+
 #: The coverage and the footprint of a call that runs no handler.
 _UNTRACED = b"", (0, 0)
 
@@ -72,6 +76,8 @@ class Driver(Handlers):
         #: A sample of the steps so far, and the number of all.
         self._audited: list[tuple[Call, Result]] = []
         self._steps = 0
+        #: `steps.rs` reads it.
+        self.reuse_audit_interval = REUSE_AUDIT_INTERVAL
 
     def _count_rounds(self) -> int:
         """Returns the number of rounds, on which all processes must agree."""
@@ -182,19 +188,22 @@ class Driver(Handlers):
         Returns the join of the results, and the unions of the reads, points and footprints.
         """
         subject = self.subject
+        traced = self.traced.get(self.classes[call.me])
         reads = points = variables_read = variables_set = 0
+        always_set = -1
 
         def run(thawed: Any) -> Result:
-            nonlocal reads, points, variables_read, variables_set
+            nonlocal reads, points, variables_read, variables_set, always_set
             attributes, arguments = thawed
             step = Step(self, call.handler, call.me, call.choices)
-            result = self.run(call, self.process(attributes, step, self.traced), arguments)
+            result = self.run(call, self.process(attributes, step, traced), arguments)
             subject.inspection.check_shared(call.handler)
 
             reads |= step.reads
             points |= step.points
             variables_read |= step.variables_read
             variables_set |= step.variables_set
+            always_set &= step.variables_set
             return result
 
         def join(first: Result, second: Result, is_exact: bool) -> Result:
@@ -212,6 +221,9 @@ class Driver(Handlers):
         frozen = self.codec.freeze((call.state, call.arguments))
         trials = Trials(subject.orders, run, frozen, join)
         result = trials.result(lambda: subject.head(call.handler))
+
+        # If only some orders set an attribute, they agree only because of the value that it had.
+        variables_read |= variables_set & ~always_set
         return result, reads, points, (variables_read, variables_set)
 
     def _sent_to(self, process: int, effects: _core.Frozen) -> list[_core.Frozen]:
@@ -386,6 +398,13 @@ class Driver(Handlers):
                 message_type.check_attributes(message)
                 if not is_violated:
                     message_type.check_sent(message)
+
+    def refuse_reuse(self, *arguments: Any) -> None:
+        """Refuses a `Call` whose result differs from that of a step which has read the same.
+
+        `steps.rs` calls it.
+        """
+        raise _diagnosis.nondeterministic(self, Call(*arguments))
 
     def refuse_growth(self, name: str, what: str, count: int) -> None:
         """Raises `growth_error`. `steps.rs` calls it for an attribute that seems unbounded."""

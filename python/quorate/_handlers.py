@@ -95,10 +95,11 @@ class Handlers(Group):
             **Model(*model)._asdict(),
         )
         self.subject = subject
-        #: A subclass that notes which attributes a step uses, if a proof can make use of that.
-        self.traced: type | None = None
+        #: For each class, a subclass that notes which attributes a step uses, if that can be done.
+        self.traced: dict[type, type] = {}
         if subject.variables:
-            self.traced = with_footprints(subject.cls, subject.variables)
+            for cls in subject.classes:
+                self.traced[cls] = with_footprints(cls, subject.variables)
 
     def join(self, first: Result, second: Result, is_exact: bool) -> Result:
         """Returns a result that stands for both, or raises `Different`.

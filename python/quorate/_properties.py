@@ -338,7 +338,8 @@ class Property:
         self.is_of_each = all("self" in names for names in self._parameters.values())
         self.sees_messages = "messages" in taken
         self.sees_outputs = "outputs" in taken
-        self.sees_others = any(role.name in taken for role in (subject.members, *subject.roles))
+        #: For the group and for each role, whether it takes those processes.
+        self.sees_roles = [role.name in taken for role in (subject.members, *subject.roles)]
 
         #: The classes whose processes are its `self` even while they are down.
         self._outlived = {role for role in self._functions if self._outlives_self(role)}

@@ -253,6 +253,8 @@ class RoleClass:
         self.actions = [(key, marked[key]) for key in marked if getattr(cls, key) is not None]
         #: The methods that other processes can call.
         self.methods = _remote_methods(cls, marked)
+        #: Whether any message but a reply would be an error, so that it waits for no other.
+        self.takes_only_replies = not issubclass(cls, Service) and not hasattr(cls, "on_message")
 
     def read_faults(self, faults: str, usual_f: int, most: int) -> None:
         """Sets `restarts` and `f`, which is `usual_f` without a keyword, and at most `most`."""

@@ -24,7 +24,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from . import _core, _references
-from ._api import WAITING, Protocol, Step
+from ._api import READS_ME, WAITING, Protocol, Step
 from ._awaitables import Awaitable, running
 from ._continuations import Continuation, Frame, Programs
 from ._errors import Cancelled, Error, ProtocolError
@@ -36,7 +36,7 @@ FRAMES = "(frames)"
 RESUMABLE = "(resumable)"
 #: The calls that nobody waits for any more, and whose replies may still come.
 ABANDONED = "(abandoned)"
-#: The number of calls so far, on links that repeat. No number can be used again there.
+#: The `CallNumber` of the next call, on links that duplicate. No number can be used again there.
 COUNTER = "(counter)"
 #: The open calls that have been sent again under their numbers.
 REPEATED = "(repeated)"
@@ -58,6 +58,18 @@ STREAK_MAX = 32
 _RESUME = "resume "
 
 
+class CallNumber(NamedTuple):
+    """The number of a call on links that duplicate, where the numbers grow for ever.
+
+    `tree.rs` finds these in states and messages, so that a search can ignore their size. That is
+    sound because only the caller compares a number, and only with those that its state holds.
+    """
+
+    caller: Any
+    boot: int
+    index_in_boot: int
+
+
 class Request(NamedTuple):
     """A call of a method. Its `number` is `None` if no reply is wanted."""
 
@@ -75,9 +87,10 @@ class Reply(NamedTuple):
     error: BaseException | None
 
 
-# `tree.rs` writes the labels of the messages with these names.
+# `tree.rs` knows these classes by their names.
 Request.__name__ = "(request)"
 Reply.__name__ = "(reply)"
+CallNumber.__name__ = "(number)"
 
 
 class Origin(NamedTuple):
@@ -89,7 +102,7 @@ class Origin(NamedTuple):
 
 
 class Wait(NamedTuple):
-    """What a task waits for."""
+    """What a task waits for. `protocol.rs` reads `calls`, `results` and `failed`."""
 
     #: The kind of its `Awaitable`, or "spawn" for a task that has not begun.
     kind: str
@@ -171,7 +184,7 @@ class Tasks:
         self.waits: dict[str, Wait] = dict(self._attributes.pop(WAITING, {}))
         self._abandoned = set(self._attributes.pop(ABANDONED, ()))
         self._repeated = set(self._attributes.pop(REPEATED, ()))
-        self._counter: int = self._attributes.pop(COUNTER, 0)
+        self._next_number: CallNumber | None = self._attributes.pop(COUNTER, None)
         self._streak: int = self._attributes.pop(STREAK, 0)
         self._attributes.pop(RESUMABLE, None)
         self._accepted, self._unfinished = self._attributes.get(REQUESTS, (0, ()))
@@ -233,7 +246,7 @@ class Tasks:
             RESUMABLE: tuple(_RESUME + name for name in sorted(resumable)),
             ABANDONED: tuple(sorted(self._abandoned)),
             REPEATED: tuple(sorted(self._repeated & open_calls)),
-            COUNTER: self._counter,
+            COUNTER: self._next_number,
             STREAK: self._streak,
         }
         if self.step.coroutines is None:
@@ -536,7 +549,7 @@ class Tasks:
                 return
 
             self._use(awaited, stack)
-            wait = self._send_calls(awaited)
+            wait = self._send_calls(name, awaited)
             if not self._is_over_at_once(awaited):
                 break
             self._abandon(wait)
@@ -591,7 +604,7 @@ class Tasks:
             attributes = None
         return len(self.step.effects), len(self.step.draws), attributes
 
-    def _send_calls(self, awaited: Awaitable) -> Wait:
+    def _send_calls(self, name: str, awaited: Awaitable) -> Wait:
         """Numbers and sends the calls of an awaitable, if it has any. Returns the wait for it."""
         step = self.step
         has_timer = awaited.ms is not None
@@ -611,7 +624,7 @@ class Tasks:
             self._repeated.update(calls)
         else:
             for to, _, _ in awaited.calls:
-                calls.append((to, self._new_number(to, calls)))
+                calls.append((to, self._new_number(name, to, calls)))
 
         for (to, method, arguments), (_, number) in zip(awaited.calls, calls, strict=True):
             request = step.message(Request(number, method, arguments), awaited.place, to)
@@ -627,25 +640,28 @@ class Tasks:
             request=self._request,
         )
 
-    def _new_number(self, to: Any, taken: list[tuple[Any, Any]]) -> Any:
+    def _new_number(self, task: str, to: Any, taken: list[tuple[Any, Any]]) -> Any:
         """Returns a number for a call to `to` that no reply in flight can have.
 
-        It is a pair whose first part counts the boots, since replies may outlive a crash. `taken`
-        has the earlier calls of the same wait.
+        One part of it counts the boots, since replies may outlive a crash. `taken` has the earlier
+        calls of the same wait.
         """
         boot = self._attributes.get(INCARNATION, 0)
         if self.step.group.has_duplicates:
             # A duplicate of any earlier reply may still come.
-            self._counter += 1
-            return boot, self._counter
+            self.step.reads |= READS_ME
+            fresh = self._next_number or CallNumber(self.step.process(self.step.me), boot, 1)
+            self._next_number = fresh._replace(index_in_boot=fresh.index_in_boot + 1)
+            return fresh
 
+        # Each task has numbers of its own, or else a state would show which has called first.
         used = {*taken, *self._abandoned}
         for wait in self.waits.values():
             used.update(wait.calls)
         number = 0
-        while (to, (boot, number)) in used:
+        while (to, (boot, task, number)) in used:
             number += 1
-        return boot, number
+        return boot, task, number
 
 
 def _result(wait: Wait) -> Any:

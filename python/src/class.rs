@@ -21,10 +21,11 @@ use std::time::Duration;
 use pyo3::prelude::*;
 use quorate::ballot_certificate::{CertificateFile, Verified};
 use quorate::internal::{Resources, ask_unwatched};
-use quorate::kernel::Assumption;
+use quorate::kernel::{Assumption, Timing};
+use quorate::prelude::Max;
 use quorate::script::{Event, Lie, Strategy};
-use quorate::trace::Trace;
-use quorate::verdict::Note;
+use quorate::trace::{Outcome, Trace};
+use quorate::verdict::{JobOutcome, JobRecord, Note};
 use quorate::{Catalogue, CatalogueEntry, Error, Method, Progress, Question, Verdict};
 use quorate_simulator::watchdog::watch;
 use quorate_terminal::command_error::exit;
@@ -34,6 +35,7 @@ use crate::entry::entry;
 use crate::failure::Failure;
 use crate::session::Session;
 use crate::statics::lock;
+use crate::variety::Variety;
 
 /// How long to wait for Python's lock. A handler that is stuck in a built-in function keeps it.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
@@ -46,11 +48,19 @@ fn on_progress(progress: Progress) -> ControlFlow<()> {
     let Some(session) = lock(&LATEST).upgrade() else { return ControlFlow::Continue(()) };
 
     *lock(&session.progress) = progress.to_string();
-    if let Progress::Doubt(rule) = progress {
-        *lock(&session.doubted) = Some(rule);
+    // What the session was doing when it stopped is kept, since that decides whether to go on.
+    if session.is_stopped() {
+        return ControlFlow::Break(());
     }
 
-    if session.is_stopped() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    match progress {
+        Progress::Doubt(rule) => *lock(&session.doubted) = Some(rule),
+        Progress::SmallerCases { are_over } => {
+            session.is_in_smaller_case.store(!are_over, Ordering::Relaxed);
+        }
+        _ => {}
+    }
+    ControlFlow::Continue(())
 }
 
 /// Keeps a panic from being printed if the session has stopped.
@@ -190,10 +200,18 @@ impl Class {
             Python::attach(|py| self.subject.setattr(py, "is_fifo", true))?;
         }
 
+        let mut abandoned = Vec::new();
         loop {
-            let answer = self.attempt(&catalogue, &work);
+            let mut jobs = Vec::new();
+            let answer = self.attempt(&catalogue, |catalogue| {
+                work(catalogue).inspect(|verdict| jobs.clone_from(&verdict.jobs))
+            });
             let doubted = lock(&self.session.doubted).take();
-            let Err(failure) = &answer else { return answer };
+            let was_smaller = self.session.is_in_smaller_case.swap(false, Ordering::Relaxed);
+            let Err(failure) = &answer else {
+                return answer.map(|(verdict, notes)| (verdict.after_attempts(abandoned), notes));
+            };
+            abandoned.extend(jobs);
 
             if let Some(holders) = self.needing_order(failure) {
                 if !self.keep_order(&mut catalogue, holders)? {
@@ -204,6 +222,11 @@ impl Class {
             {
                 // The class was refused only in a model that it has not asked for.
                 self.assume(&mut catalogue, rule)?;
+            } else if was_smaller && is_refusal(failure) {
+                // A class that names its size need not work with fewer processes.
+                Python::attach(|py| self.subject.setattr(py, "has_smaller_cases", false))?;
+                self.session.resume();
+                catalogue.add(self.entry()?);
             } else {
                 return answer;
             }
@@ -214,7 +237,7 @@ impl Class {
     fn attempt(
         &self,
         catalogue: &Catalogue,
-        work: impl Fn(&Catalogue) -> quorate::Result<Verdict>,
+        work: impl FnOnce(&Catalogue) -> quorate::Result<Verdict>,
     ) -> Result<(Verdict, Vec<String>), Failure> {
         let verdict = self.supervised(|| work(catalogue))?;
         // A failure from here on is not due to an assumption that was dropped.
@@ -321,7 +344,32 @@ impl Class {
             notes.push(format!("In Python, {translation}."));
         }
         notes.extend(notes_of_subject);
+        notes.extend(self.explain_size(verdict)?);
         Ok(notes)
+    }
+
+    /// Says what multiplies the states, if they are too many for a proof.
+    fn explain_size(&self, verdict: &Verdict) -> PyResult<Option<String>> {
+        let has_answer = matches!(verdict.leading_outcome(), Outcome::Proved | Outcome::Violated);
+        let is_unfinished =
+            |job: &JobRecord| matches!(job.outcome, JobOutcome::Unfinished | JobOutcome::Stopped);
+        // A proof for all ballots gives its own reason, which is seldom the size.
+        let question = &verdict.asked.question;
+        let is_search =
+            question.method == Method::Check && question.subject.rounds != Some(Max::Any);
+        if has_answer || !is_search || !verdict.jobs.iter().any(is_unfinished) {
+            return Ok(None);
+        }
+
+        let n = verdict.asked.group.n;
+        let is_timed = verdict.asked.timing() == Timing::Synchronous;
+        let Some(counts) = lock(&self.session.varieties).get(&n).map(Variety::counts) else {
+            return Ok(None);
+        };
+        Python::attach(|py| {
+            let explain = py.import("quorate._size")?.getattr("explain")?;
+            explain.call1((&self.subject, n, is_timed, counts))?.extract()
+        })
     }
 
     /// Cancels the handlers that still run. Python's error has the line at which one was.

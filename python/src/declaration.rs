@@ -60,8 +60,14 @@ pub(crate) struct Declaration {
     pub(crate) has_own_lies: bool,
     /// Whether some class has a handler that waits, or a method that can be called.
     pub(crate) has_tasks: bool,
+    /// Whether a check may try smaller cases. It is false once the class has been refused in one.
+    pub(crate) has_smaller_cases: bool,
+    /// Whether some class has methods that other processes can call.
+    pub(crate) has_services: bool,
     /// The attributes that the footprints of steps tell apart, or none if there are no footprints.
     pub(crate) variables: Vec<String>,
+    /// Whether a proof for all ballots may divide a process by those footprints.
+    pub(crate) is_separable: bool,
     pub(crate) lemmas: Vec<Property>,
     /// Maps n, f, the numbers of values and of rounds, the settings, and the fields of a `Model` of
     /// `_handlers.py`, to a `Driver`.
@@ -98,10 +104,10 @@ impl Point {
 /// A `RoleClass` of `_roles.py`.
 #[derive(FromPyObject)]
 pub(crate) struct Role {
-    name: String,
+    pub(crate) name: String,
     singular: String,
     /// The number of its processes. For the class itself it is 0 unless that names its n.
-    count: u16,
+    pub(crate) count: u16,
     f: u16,
     restarts: bool,
     /// The durable attributes with their first values.
@@ -110,6 +116,8 @@ pub(crate) struct Role {
     reads_inputs: bool,
     /// The name of each action, and its fairness: 0 for none, 1 for weak, 2 for strong.
     pub(crate) actions: Vec<(String, u8)>,
+    /// Whether its processes get no messages but the replies to their calls.
+    pub(crate) takes_only_replies: bool,
 }
 
 /// The durable attributes that `_tasks.py` adds to a process: the number of its boots, and its
@@ -158,7 +166,8 @@ pub(crate) struct Property {
     pub(crate) is_of_each: bool,
     /// The attributes that it may read; `None` for all.
     pub(crate) reads: Option<Vec<String>>,
-    pub(crate) sees_others: bool,
+    /// For the members and for each role, whether it gets those processes.
+    pub(crate) sees_roles: Vec<bool>,
     pub(crate) sees_messages: bool,
     pub(crate) sees_outputs: bool,
     pub(crate) sees_disks: bool,

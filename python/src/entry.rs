@@ -29,8 +29,12 @@ use crate::statics::lock;
 use crate::steps::{ByAddress, StepTable};
 use crate::tree::Tree;
 
-/// The time that a handler in Python takes, as a multiple of that of one in Rust.
+/// The time that a new step of a Python class takes, as a multiple of that of one in Rust. Most
+/// such steps need no call, because another step has read the same.
 const HANDLER_COST: u64 = 16;
+
+/// The same if handlers wait. Each new step is then a call, which restores and saves their stacks.
+const WAITING_HANDLER_COST: u64 = 64;
 
 /// A class and the session in which it is examined.
 #[derive(Clone)]
@@ -82,10 +86,17 @@ fn configure<C: Send + Sync + 'static>(
 
         let made = session.call(|py| {
             let driver = declaration.driver.bind(py).call1(key.clone())?;
-            Ok((driver.getattr("rounds")?.extract()?, driver.unbind()))
+            let audit_interval = driver.getattr("reuse_audit_interval")?.extract()?;
+            Ok((driver.getattr("rounds")?.extract()?, audit_interval, driver.unbind()))
         });
-        let (rounds, driver) = made.ok_or("the question was stopped")?;
-        let table = StepTable::new(Arc::clone(&session), Arc::clone(&declaration), setup, driver);
+        let (rounds, audit_interval, driver) = made.ok_or("the question was stopped")?;
+        let table = StepTable::new(
+            Arc::clone(&session),
+            Arc::clone(&declaration),
+            setup,
+            driver,
+            audit_interval,
+        );
 
         let config = ByAddress(Arc::new(finish(table, rounds)));
         lock(&configured).push((key, config.clone()));
@@ -99,9 +110,10 @@ fn with_properties<Q: PythonProblem>(
     subject: &Subject,
     properties: Vec<Property>,
 ) -> CatalogueEntry {
-    let nonmembers = entry.descriptor.nonmembers();
+    let role_sizes = Vec::from_iter(subject.declaration.roles.iter().map(|role| role.count));
     for property in properties {
-        entry.require_property(property.into_kernel::<Q>(Arc::clone(&subject.session), nonmembers));
+        let session = Arc::clone(&subject.session);
+        entry.require_property(property.into_kernel::<Q>(session, role_sizes.clone()));
     }
     entry
 }
@@ -163,7 +175,9 @@ pub(crate) fn entry(
     entry.guarantees = declaration.guarantees.iter().cloned().collect();
     entry.descriptor.signed = declaration.is_signed;
     entry.code.no_panic = Requirement::no_exception;
-    entry.capabilities.handler_cost = HANDLER_COST;
+    entry.capabilities.handler_cost =
+        if declaration.has_tasks { WAITING_HANDLER_COST } else { HANDLER_COST };
+    entry.capabilities.has_smaller_cases = declaration.has_smaller_cases;
     entry.code.symbolic = extract.map(|extract| symbolic_code(Arc::clone(session), extract));
     Ok(entry)
 }

@@ -5,12 +5,14 @@
 //! handler. Such a call with its result is a *step*.
 //!
 //! - `tree` and `codec` freeze states and messages.
-//! - `steps` calls each distinct step once, and caches it.
+//! - `steps` calls each distinct step once, and caches it. `reuse` lets a step serve all states
+//!   that agree in the attributes which it has read.
 //! - `rounds` and `protocol` give the steps to the engines, and `symmetry` checks them in rounds.
 //! - `class` runs a check, for the command line here and for the package's `functions`.
 #![cfg(feature = "extension")]
 
 mod automaton;
+mod call;
 mod class;
 mod codec;
 mod declaration;
@@ -20,6 +22,7 @@ mod functions;
 mod problems;
 mod properties;
 mod protocol;
+mod reuse;
 mod rounds;
 mod sequential;
 mod session;
@@ -28,6 +31,7 @@ mod statics;
 mod steps;
 mod symmetry;
 mod tree;
+mod variety;
 
 use std::cell::OnceCell;
 use std::ffi::OsString;

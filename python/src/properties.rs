@@ -48,11 +48,12 @@ struct Key {
 type Results = Mutex<FxHashMap<Key, (Truth, Vec<u64>)>>;
 
 impl Property {
-    /// Returns the predicate as a property for the engines. Roles have `nonmembers` processes.
+    /// Returns the predicate as a property for the engines. `role_sizes` has the number of
+    /// processes in each role.
     pub(crate) fn into_kernel<Q: PythonProblem>(
         self,
         session: Arc<Session>,
-        nonmembers: u16,
+        role_sizes: Vec<u16>,
     ) -> StateProperty {
         let modality = match &*self.kind {
             // The state that is to be reached is found as a counterexample to "never".
@@ -66,17 +67,18 @@ impl Property {
             fields: self.reads.clone(),
             messages: self.sees_messages,
             outputs: self.sees_outputs,
-            other_processes: self.sees_others || !self.is_of_each,
+            other_processes: self.sees_roles.contains(&true) || !self.is_of_each,
         };
         let name = leak(&self.name);
         let text = self.text.as_deref().map(leak);
         let is_of_each = self.is_of_each;
 
+        let nonmembers: u16 = role_sizes.iter().sum();
         let results = Results::default();
         let truth = move |state: &State<'_, Attributes<Q>>, who| {
             // The engines count the processes of roles, but the n of the class does not.
             let group = Group { n: state.group().n - nonmembers, ..state.group() };
-            let view = self.view(state, who);
+            let view = self.view(state, who, group.n, &role_sizes);
             let key = Key { group, settings: state.settings().to_vec(), who, view };
 
             let (truth, points) = self.cached_truth(&session, &results, key);
@@ -152,11 +154,19 @@ impl Property {
         &self,
         state: &State<'_, Attributes<Q>>,
         who: Option<Process>,
+        members: u16,
+        role_sizes: &[u16],
     ) -> Tree {
+        // A predicate has no way to a process that it is not given, so that is left out.
         let mut processes = Vec::with_capacity(state.group().size());
-        for process in state.group().processes() {
-            let is_seen = self.sees_others || who == Some(process);
-            processes.push(if is_seen { self.view_of_process(state, process) } else { Tree::None });
+        let sizes = std::iter::once(&members).chain(role_sizes);
+        for (&size, &sees_role) in sizes.zip(&self.sees_roles) {
+            for _ in 0..size {
+                let process = Process(processes.len() as u16);
+                let is_seen = sees_role || who == Some(process);
+                let view = if is_seen { self.view_of_process(state, process) } else { Tree::None };
+                processes.push(view);
+            }
         }
 
         let mut messages = Vec::new();

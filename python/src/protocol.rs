@@ -17,10 +17,11 @@ use quorate::kernel::{
 };
 use quorate::trace::drawing::CODE;
 
+use crate::call::{Call, Handler};
 use crate::declaration::{Declaration, Property};
 use crate::problems::{PythonProblem, process};
 use crate::state::{Attributes, Disk};
-use crate::steps::{ByAddress, Call, Handler, Step, StepTable};
+use crate::steps::{ByAddress, Step, StepTable};
 use crate::tree::{Kind, Tree};
 
 type Config = ByAddress<StepTable>;
@@ -36,6 +37,20 @@ const ACTION: &str = "#action";
 
 /// The attribute that names the actions by which waiting handlers go on, as in `_tasks.py`.
 const RESUMABLE: &str = "(resumable)";
+
+/// The attributes with what each handler waits for, and with the calls that have timed out.
+const WAITING: &str = "(waiting)";
+const ABANDONED: &str = "(abandoned)";
+
+/// Returns the number of calls whose replies have not come, in the volatile attributes `state`.
+fn open_calls(state: &Tree) -> usize {
+    let mut count = state.attribute(ABANDONED).map_or(0, |calls| calls.children().len());
+    for [_, wait] in state.attribute(WAITING).map_or(&[][..], Tree::entries) {
+        let length = |name| wait.field(name).expect("a `Wait` has this field").children().len();
+        count += length("calls") - length("results") - length("failed");
+    }
+    count
+}
 
 /// Returns the attribute `round`, or 0 if there is none that is a number.
 fn round_of(state: &[Tree; 2]) -> u32 {
@@ -317,7 +332,17 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
     }
 
     fn has_footprints(config: &Config) -> bool {
-        !config.0.declaration.variables.is_empty()
+        config.0.declaration.is_separable
+    }
+
+    fn makes_calls(config: &Config) -> bool {
+        config.0.declaration.has_services
+    }
+
+    fn awaited_replies(&self, me: Process, config: &Config) -> Option<usize> {
+        let table = &config.0;
+        let role = table.declaration.role_of(me, table.group);
+        (table.declaration.has_services && role.takes_only_replies).then(|| open_calls(&self.0))
     }
 
     /// Replaces the attributes whose bits are in `variables`, in memory and on the disk. One that

@@ -13,10 +13,11 @@ use quorate::kernel::{
     ByzantineView, Domain, Group, Inbox, LieSpace, Outgoing, Problem, Process, Rounds, Value, View,
 };
 
+use crate::call::{Call, Handler};
 use crate::problems::{PythonProblem, process};
 use crate::state::Attributes;
 use crate::statics::lock;
-use crate::steps::{ByAddress, Call, Handler, Step, StepTable};
+use crate::steps::{ByAddress, Step, StepTable};
 use crate::symmetry::Symmetry;
 use crate::tree::Tree;
 

@@ -10,8 +10,9 @@ use std::cmp::Ordering;
 use quorate::kernel::{Group, Process, Renamed, Renaming, Value};
 use quorate::problems::{Linearizable, Linearizations, OperationEvent, Sequential};
 
+use crate::call::{Call, Handler};
 use crate::problems::{PythonProblem, ToTree};
-use crate::steps::{ByAddress, Call, Handler, StepTable};
+use crate::steps::{ByAddress, StepTable};
 use crate::tree::{Kind, Tree};
 
 /// An instance of the class attribute `sequential`.

@@ -20,6 +20,7 @@ use rustc_hash::FxHashSet;
 
 use crate::statics::lock;
 use crate::tree::Tree;
+use crate::variety::Variety;
 
 /// The number of different counts in one attribute at which a search is given up as infinite.
 const COUNTS_MAX: usize = 10_000;
@@ -53,6 +54,10 @@ pub(crate) struct Session {
     pub(crate) progress: Mutex<String>,
     /// The rule of the model without which the protocol is being tried.
     pub(crate) doubted: Mutex<Option<Assumption>>,
+    /// Whether the protocol is being tried with fewer processes or faults than it declares.
+    pub(crate) is_in_smaller_case: AtomicBool,
+    /// The values that the steps have produced, by the number of processes in the group.
+    pub(crate) varieties: Mutex<BTreeMap<u16, Variety>>,
     /// While a run is repeated, the `PlainRun` of `_plain.py` that gets each of its steps.
     pub(crate) plain_run: Mutex<Option<Arc<Py<PyAny>>>>,
     /// For each attribute, the different values of its greatest number.

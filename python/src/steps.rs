@@ -7,13 +7,14 @@
 //! A step is stored under what its handler has *read*. If that was not `self.me`, it serves every
 //! process. If it was only the message of one sender, it serves every inbox with that message. This
 //! is sound because handlers are deterministic: one that gets the same answers to all that it reads
-//! takes the same path, and so reads nothing else.
+//! takes the same path, and so reads nothing else. `reuse.rs` does the same for attributes.
 //!
 //! A *session* is one check. An error of the package stops it, and its verdict is then discarded.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use pyo3::intern;
@@ -23,119 +24,23 @@ use quorate::Exception;
 use quorate::kernel::{Domain, Group, LieSpace, Process, Setup, SigningKey, Value};
 use rustc_hash::FxHashMap;
 
+use crate::call::{Call, Draw, Handler, Outcome, Reads};
 use crate::codec::Frozen;
 use crate::declaration::Declaration;
+use crate::reuse::Templates;
 use crate::session::Session;
 use crate::statics::lock;
 use crate::tree::{Kind, Tree};
 
-/// The number of steps of a message-passing protocol at which the table is emptied.
-const STEPS_MAX: usize = 1_000_000;
+/// The size of all steps of a message-passing protocol at which the table is emptied, in nodes of
+/// their trees. A node takes up to 50 bytes, but most are shared.
+const SIZE_MAX: u64 = 10_000_000;
 
-/// A handler of a Python class.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Handler {
-    Start,
-    Send(u16),
-    Receive(u16),
-    Input,
-    Message,
-    Timer,
-    /// The action that the argument names.
-    Action,
-    /// A method of the sequential class. The effects are the object afterwards, and the result.
-    Operation,
-    /// Compares two results of operations. The effects are whether Python calls them equal.
-    Compare,
-    /// Lists the lies of a round; on a network the round is 0.
-    Lies(u16),
-}
+/// The same if a forgotten step can mostly be made again without Python.
+const SIZE_MAX_WITH_TEMPLATES: u64 = 1_500_000;
 
-/// The arguments of one call of a handler.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Call {
-    pub(crate) handler: Handler,
-    pub(crate) me: Process,
-    /// The volatile and the durable attributes, as dictionaries. `Tree::None` is an empty one.
-    pub(crate) state: [Tree; 2],
-    pub(crate) arguments: Vec<Tree>,
-    /// The message of each sender, in `receive`.
-    pub(crate) inbox: Vec<Option<Tree>>,
-    /// The results that the first draws of this call must have, in their order.
-    pub(crate) choices: Vec<u64>,
-}
-
-impl Call {
-    /// Returns a call with these volatile attributes, and without disk, inbox or choices.
-    pub(crate) fn new(handler: Handler, me: Process, state: &Tree, arguments: Vec<Tree>) -> Self {
-        let state = [state.clone(), Tree::None];
-        Self { handler, me, state, arguments, inbox: Vec::new(), choices: Vec::new() }
-    }
-
-    /// Returns the key under which a step with these `reads` would serve this call: the call
-    /// without all that the handler has not looked at.
-    fn projected(&self, reads: Reads) -> (Reads, Self) {
-        let inbox = if reads.has(Reads::INBOX) {
-            self.inbox.clone()
-        } else if reads.has(Reads::VALUES) {
-            self.inbox.iter().filter(|message| message.is_some()).cloned().collect()
-        } else {
-            let by_sender = self.inbox.iter().zip(0..);
-            let read = by_sender.filter(|(_, sender)| reads.has_sender(Process(*sender)));
-            read.map(|(message, _)| message.clone()).collect()
-        };
-
-        let call = Self {
-            handler: self.handler,
-            me: if reads.has(Reads::ME) { self.me } else { Process(0) },
-            state: self.state.clone(),
-            arguments: self.arguments.clone(),
-            inbox,
-            choices: self.choices.clone(),
-        };
-        (reads, call)
-    }
-}
-
-/// What a handler has read besides its state and its arguments, as a bit set. `_api.py` sets the
-/// same bits.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Reads(pub(crate) u64);
-
-impl Reads {
-    pub(crate) const ME: u64 = 1;
-    /// The messages of the inbox in order, without their senders.
-    pub(crate) const VALUES: u64 = 2;
-    /// The whole inbox.
-    pub(crate) const INBOX: u64 = 4;
-    /// The bit of the message of p0. Those of the other senders follow.
-    const FIRST_SENDER: u32 = 3;
-
-    /// Reduces the bits to one of the three forms that [`Call::projected`] knows: the whole inbox,
-    /// its values, or some senders. The values together with a sender count as the whole inbox.
-    fn normalised(bits: u64) -> Self {
-        let has_values = bits & Self::VALUES != 0;
-        let has_senders = bits >> Self::FIRST_SENDER != 0;
-        if bits & Self::INBOX != 0 || (has_values && has_senders) {
-            return Self((bits & Self::ME) | Self::INBOX);
-        }
-        Self(bits)
-    }
-
-    pub(crate) fn has(self, bit: u64) -> bool {
-        self.0 & bit != 0
-    }
-
-    /// Returns true if the message of this sender was looked up. For a sender beyond the last bit,
-    /// `_api.py` sets [`Self::INBOX`] instead.
-    pub(crate) fn has_sender(self, sender: Process) -> bool {
-        self.has(1u64.checked_shl(Self::FIRST_SENDER + u32::from(sender.0)).unwrap_or(0))
-    }
-}
-
-/// A call of the context whose result a handler has used: the name of the method, its operand, and
-/// the result. The operand is the number of options, the toss of a coin, or the key of a ballot.
-pub(crate) type Draw = (String, u64, u64);
+/// What a step takes besides its trees, in the same unit.
+const STEP_SIZE: u64 = 10;
 
 /// Reads the bytes of a set of points of `_coverage.py` as words.
 pub(crate) fn words(points: &[u8]) -> Vec<u64> {
@@ -164,6 +69,18 @@ pub(crate) struct Step {
 }
 
 impl Step {
+    fn has_same_result(&self, other: &Self) -> bool {
+        (&self.state, &self.effects, &self.draws, &self.exception, &self.points, self.footprint)
+            == (
+                &other.state,
+                &other.effects,
+                &other.draws,
+                &other.exception,
+                &other.points,
+                other.footprint,
+            )
+    }
+
     /// Returns the lies as scripts number them. Further orders of their dicts come last, so that a
     /// number means the same whether or not messages keep their order.
     fn lies(&self) -> &[Tree] {
@@ -204,6 +121,8 @@ struct StepIndex {
     reads: FxHashMap<Handler, Vec<Reads>>,
     by_call: FxHashMap<(Reads, Call), Arc<Step>>,
     in_order: Vec<Arc<Step>>,
+    /// The size of those steps, as `SIZE_MAX` counts it.
+    size: u64,
 }
 
 impl StepIndex {
@@ -232,6 +151,10 @@ pub(crate) struct StepTable {
     /// The `Driver` of `_driver.py` that runs the handlers.
     driver: Py<PyAny>,
     index: Mutex<StepIndex>,
+    templates: Mutex<Templates>,
+    /// The number of calls that a template has served. One in `audit_interval` is made anyway.
+    reuses: AtomicU64,
+    audit_interval: u64,
 }
 
 impl StepTable {
@@ -240,6 +163,7 @@ impl StepTable {
         declaration: Arc<Declaration>,
         setup: &Setup,
         driver: Py<PyAny>,
+        audit_interval: u64,
     ) -> Self {
         Self {
             session,
@@ -250,6 +174,9 @@ impl StepTable {
             settings: setup.settings.clone(),
             driver,
             index: Mutex::default(),
+            templates: Mutex::default(),
+            reuses: AtomicU64::new(0),
+            audit_interval,
         }
     }
 
@@ -262,10 +189,36 @@ impl StepTable {
             return Some(step);
         }
 
-        // The lock is not held while Python runs. Two threads may make one step twice, which is
-        // harmless because both get the same result.
-        let step = self.session.call(|py| self.run(py, call.clone()))?;
-        Some(self.insert(step))
+        let is_traced = !self.declaration.variables.is_empty() && call.handler.is_of_process();
+        if is_traced && let Some(step) = self.reused(call) {
+            return Some(self.insert(step));
+        }
+
+        // No lock is held while Python runs. Two threads may make one step twice, which is harmless
+        // because both get the same result.
+        let outcome = self.session.call(|py| self.run(py, call))?;
+        if is_traced {
+            lock(&self.templates).insert(&self.declaration, call, &outcome);
+        }
+        Some(self.insert(self.step_of(call, outcome)))
+    }
+
+    /// Returns the step of a call without calling Python, if an earlier step has read the same.
+    fn reused(&self, call: &Call) -> Option<Step> {
+        let outcome = lock(&self.templates).find(&self.declaration, call)?;
+        let step = self.step_of(call, outcome);
+
+        // A handler that keeps a secret outside its attributes would make the reuse unsound.
+        if self.reuses.fetch_add(1, Ordering::Relaxed).is_multiple_of(self.audit_interval) {
+            self.session.call(|py| {
+                let real = self.step_of(call, self.run(py, call)?);
+                if !real.has_same_result(&step) {
+                    self.driver.call_method1(py, "refuse_reuse", Self::for_python(py, call)?)?;
+                }
+                Ok(())
+            })?;
+        }
+        Some(step)
     }
 
     /// Returns the step of a call. If the session has stopped, the handler fails, so that the
@@ -285,9 +238,13 @@ impl StepTable {
         let mut index = lock(&self.index);
 
         // A forgotten step is simply made again. But the check of symmetry in rounds needs all.
-        if index.in_order.len() >= STEPS_MAX && !self.declaration.in_rounds {
+        let has_templates = !self.declaration.variables.is_empty();
+        let size_max = if has_templates { SIZE_MAX_WITH_TEMPLATES } else { SIZE_MAX };
+        if index.size >= size_max && !self.declaration.in_rounds {
             *index = StepIndex::default();
         }
+        let trees = step.state.iter().chain([&step.effects]);
+        index.size += STEP_SIZE + trees.map(|tree| tree.summary().size).sum::<u64>();
 
         let known_reads = index.reads.entry(step.call.handler).or_default();
         if !known_reads.contains(&step.reads) {
@@ -361,21 +318,42 @@ impl StepTable {
         (name, call.me.0, round, state, arguments, &call.choices[..]).into_pyobject(py)
     }
 
-    /// Makes a step by calling its handler in Python.
-    fn run(&self, py: Python<'_>, call: Call) -> PyResult<Step> {
+    /// Calls a handler in Python.
+    fn run(&self, py: Python<'_>, call: &Call) -> PyResult<Outcome> {
         let driver = self.driver.bind(py);
-        let returned = driver.call_method1(intern!(py, "step"), Self::for_python(py, &call)?)?;
+        let returned = driver.call_method1(intern!(py, "step"), Self::for_python(py, call)?)?;
         let (after, effects, draws, exception, reads, points, footprint): Returned =
             returned.extract()?;
 
-        let after = &after.get().0;
-        if let Some((name, what, count)) = self.session.note_growth(after) {
+        let attributes = after.get().0.clone();
+        if let Some((name, what, count)) = self.session.note_growth(&attributes) {
             driver.call_method1("refuse_growth", (&*name, what, count))?;
         }
-        let state = self.split_state(&call, after);
+        let effects = effects.get().0.clone();
+        if !self.declaration.in_rounds && call.handler.is_of_process() {
+            let role = &self.declaration.role_of(call.me, self.group).name;
+            let mut varieties = lock(&self.session.varieties);
+            varieties.entry(self.group.n).or_default().add(role, &attributes, &effects);
+        }
+
+        Ok(Outcome {
+            attributes,
+            effects,
+            draws,
+            exception,
+            reads: Reads::normalised(reads),
+            points: words(&points),
+            footprint,
+        })
+    }
+
+    /// Adds to the outcome of a call what follows from comparing the states before and after it.
+    fn step_of(&self, call: &Call, outcome: Outcome) -> Step {
+        let Outcome { attributes, effects, draws, exception, reads, mut points, footprint } =
+            outcome;
+        let state = self.split_state(call, &attributes);
 
         // What a boot gives to the volatile attributes is their first value, and no change.
-        let mut points = words(&points);
         if call.handler != Handler::Start {
             self.declaration.cover_changes(&call.state[0], &state[0], &mut points);
         }
@@ -392,36 +370,42 @@ impl StepTable {
             }
         }
 
-        Ok(Step {
-            call,
-            reads: Reads::normalised(reads),
+        Step {
+            call: call.clone(),
+            reads,
             state,
-            effects: effects.get().0.clone(),
+            effects,
             draws,
             exception,
             points,
             footprint: (variables_read, variables_set),
             lies: OnceLock::new(),
             lines: OnceLock::new(),
-        })
+        }
     }
 
     /// Divides the attributes after a call into the volatile and the durable ones.
     fn split_state(&self, call: &Call, after: &Tree) -> [Tree; 2] {
         let role = self.declaration.role_of(call.me, self.group);
-        let before = attributes(&call.state);
+        let before = |name: &Tree| call.state.iter().find_map(|part| part.attribute(name.text()));
 
         let mut volatile = Vec::new();
         let mut durable = Vec::new();
         for [name, value] in after.entries() {
-            let entry = [name.clone(), self.still_a_value(before.attribute(name.text()), value)];
+            let entry = [name.clone(), self.still_a_value(before(name), value)];
             if role.is_durable(name) {
                 durable.push(entry);
             } else {
                 volatile.push(entry);
             }
         }
-        [Tree::dict(volatile), Tree::dict(durable)]
+
+        // Most steps leave a part as it is. Sharing it saves memory, and makes comparisons fast.
+        let shared = |entries: Vec<[Tree; 2]>, old: &Tree| {
+            let is_same = old.kind().is_some() && old.entries() == entries;
+            if is_same { old.clone() } else { Tree::dict(entries) }
+        };
+        [shared(volatile, &call.state[0]), shared(durable, &call.state[1])]
     }
 
     /// Turns a plain `int` into the equal `Value` if its attribute held one before. Otherwise

@@ -16,8 +16,9 @@ use std::sync::Arc;
 
 use quorate::kernel::{Group, Process, Renaming, engine};
 
+use crate::call::{Call, Handler, Reads};
 use crate::session::announced;
-use crate::steps::{Call, Handler, Reads, Step, StepTable};
+use crate::steps::{Step, StepTable};
 use crate::tree::Tree;
 
 /// The symmetry that is claimed so far.

@@ -23,6 +23,9 @@ use rustc_hash::FxBuildHasher;
 
 use crate::statics::{leak, leak_list};
 
+/// The key of the class `CallNumber` of `_tasks.py`.
+const CALL_NUMBER: &str = "(number)";
+
 /// A frozen Python value. Types are kept exactly, so `1`, `True` and `Value(1)` differ.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub(crate) enum Tree {
@@ -138,6 +141,8 @@ struct NodeData {
 pub(crate) struct Summary {
     pub(crate) has_processes: bool,
     pub(crate) has_values: bool,
+    /// Whether it holds a `CallNumber` of `_tasks.py`.
+    has_call_numbers: bool,
     /// The number of nodes, leaves included.
     pub(crate) size: u64,
     /// The greatest magnitude of an `int`.
@@ -204,6 +209,7 @@ impl Tree {
             let part = child.summary();
             summary.has_processes |= part.has_processes;
             summary.has_values |= part.has_values;
+            summary.has_call_numbers |= part.has_call_numbers;
             summary.size = summary.size.saturating_add(part.size);
             summary.magnitude = summary.magnitude.max(part.magnitude);
             summary.ballot = summary.ballot.max(part.ballot);
@@ -239,6 +245,13 @@ impl Tree {
     /// Returns the value of an attribute, if this is a dictionary of attributes.
     pub(crate) fn attribute(&self, name: &str) -> Option<&Self> {
         self.entries().iter().find(|[key, _]| key.text() == name).map(|[_, value]| value)
+    }
+
+    /// Returns a field of a named tuple, if this is one that has it.
+    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
+        let [Self::Class(class), content] = self.children() else { return None };
+        let index = class.fields.iter().position(|field| *field == name)?;
+        content.children().get(index)
     }
 
     /// Returns the content of a `str`, or the key of a class. For anything else it is empty.
@@ -280,7 +293,8 @@ impl Tree {
             Self::Ballot(key) => Summary { ballot: *key, ..leaf },
             Self::Int(number) => Summary { magnitude: number.unsigned_abs(), ..leaf },
             Self::Text(text) => Summary { size: 1 + text.len() as u64 / 8, ..leaf },
-            Self::None | Self::Bool(_) | Self::Float(_) | Self::Class(_) => leaf,
+            Self::Class(class) => Summary { has_call_numbers: class.key == CALL_NUMBER, ..leaf },
+            Self::None | Self::Bool(_) | Self::Float(_) => leaf,
         }
     }
 
@@ -338,6 +352,10 @@ impl Tree {
 
     /// Returns the tree with its processes, values and ballots renamed, and its sets sorted again.
     pub(crate) fn renamed(&self, by: &Renaming) -> Self {
+        if by.is_of_calls() {
+            return self.with_call_numbers(by);
+        }
+
         match self {
             Self::Process(process) => Self::Process(by.process(*process)),
             Self::Value(value) => Self::Value(by.value(*value)),
@@ -365,6 +383,23 @@ impl Tree {
             }
             _ => self.clone(),
         }
+    }
+
+    /// Returns the tree with the numbers that a renaming gives to its calls.
+    fn with_call_numbers(&self, by: &Renaming) -> Self {
+        let Some(kind) = self.kind().filter(|_| self.summary().has_call_numbers) else {
+            return self.clone();
+        };
+
+        if let [class @ Self::Class(_), content] = self.children()
+            && class.text() == CALL_NUMBER
+            && let [Self::Process(caller), Self::Int(boot), Self::Int(index)] = content.children()
+        {
+            let number = by.call_number(*caller, (*boot as u64) << 32 | *index as u64);
+            let fields = [Self::Process(*caller), Self::Int(0), Self::Int(number as i64)];
+            return Self::unsorted(kind, vec![class.clone(), Self::tuple(fields)]);
+        }
+        Self::node(kind, self.children().iter().map(|child| child.with_call_numbers(by)).collect())
     }
 }
 

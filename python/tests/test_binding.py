@@ -41,6 +41,7 @@ ANSWERS = [
     ("binding/right_designs.py:WakesLate", 0, r"^proved: done"),
     ("binding/right_designs.py:CallerInACondition", 0, r"^proved.* done"),
     ("binding/right_designs.py:CatchesBaseException", 0, r"^proved: done"),
+    ("binding/right_designs.py:Poller", 0, r"^proved: seen"),
     ("services/counter_retry.py:Worker", 10, r"^violated: at-most-once"),
     ("services/counter_retry.py:Worker --links tcp", 10, r"^violated .*: at-most-once"),
     ("services/clean_up_after_conflict.py:Writer", 10, r"^violated: readable"),

@@ -170,3 +170,69 @@ def test_every_spelling_has_the_same_verdict(target, tmp_path):
             assert code == 2 and "--checkpoint" in error, error
         else:
             assert decision(verdict) == decision(plain), arguments
+
+
+#: Two requests arrive in some order. A link that duplicates can deliver three.
+TWO_REQUESTS = """
+class Counter(q.Protocol, n=2, f=0):
+    problem = None
+
+    def start(self):
+        self.count = 0
+        if self.me == 0:
+            self.send(1, "add")
+
+    def on_message(self, sender, message):
+        self.count = min(self.count + 1, 2)
+
+    def invariant_once(self):
+        return self.count <= 1
+"""
+
+
+@pytest.mark.parametrize("default", [[], ["--max-losses", "any"]])
+def test_any_losses_do_not_take_the_duplicates_from_lossy_links(default, write):
+    """Naming this default once turned "violated" into "proved"."""
+    code, _, error = check("check", write(TWO_REQUESTS), "--links", "lossy", *default)
+    assert code == 10, error
+
+
+#: The third timeout breaks the invariant.
+TICKS = """
+class Ticks(q.Protocol, n=1, f=0):
+    problem, timing = None, "{timing}"
+
+    def start(self):
+        self.ticks = 0
+        self.set_timer("tick", ms=10)
+
+    def on_timer(self, name):
+        self.ticks += 1
+        if self.ticks < 5:
+            self.set_timer("tick", ms=10)
+
+    def invariant_few(self):
+        return self.ticks < 3
+"""
+
+
+@pytest.mark.parametrize("timing", ["asynchronous", "synchronous"])
+@pytest.mark.parametrize("rounds", [[], ["--rounds", "any"]])
+def test_a_run_beyond_the_bound_on_timeouts_is_no_counterexample(timing, rounds, write):
+    """With `--rounds any`, a random run once gave "violated" with more timeouts than allowed."""
+    file = write(TICKS.format(timing=timing))
+    _, verdict, error = check("check", file, "--max-timeouts", "1", *rounds)
+    assert verdict["verdict"] != "violated", error
+    assert check("check", file, "--max-timeouts", "3", *rounds)[0] == 10
+
+
+def test_pauses_are_not_blamed_for_a_bug_beyond_the_bound(write):
+    """The test of that assumption once had any number of timeouts, and found the third."""
+    file = write(TICKS.format(timing="synchronous"))
+    _, verdict, error = check("check", file, "--max-timeouts", "1")
+    assert (verdict["verdict"], verdict["only_if"]) == ("proved", []), error
+
+
+def test_a_proof_for_any_rounds_names_a_parameter_that_was_not_varied(write):
+    source = COUNTS.replace("q.Protocol)", "q.Protocol, n=2)")
+    assert "step=1" in quorate("check", write(source), "--rounds", "any").stdout

@@ -46,3 +46,18 @@ class CatchesBaseException(Design):
             raise Stop
         except Stop:
             self.done = True
+
+class Poller(q.Protocol, n=1, f=0):
+    """One write and one poll, on lossy links. The poller can see two values."""
+    store, links, seen = q.role(q.services.KeyValueStore), "lossy", None
+
+    def on_input(self): q.spawn(self.store.put("k", 1))
+
+    @q.action(fair=True)
+    async def poll(self):
+        try:
+            self.seen = await q.timeout(self.store.get("k"), ms=100)
+        except TimeoutError:
+            pass
+
+    def invariant_seen(self, store): assert self.seen in (None, store.data.get("k"))
