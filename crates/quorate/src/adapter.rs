@@ -629,8 +629,9 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
     }
     let named = Judged::among(&subject.require);
     if named.has_liveness() && !is_guided && !is_saved_run {
-        refuse!("require" => "only a guided search judges the liveness of a library: use \
-            `method = check` without bounds and without `timing`");
+        refuse!("require" =>
+            "only a plain check judges the liveness of a library: use `method = check`, and \
+            leave out `timing` and all bounds, such as `max-timeouts`");
     }
     if named.progress && !session.has_calls() {
         refuse!("require" => "progress means that client commands complete, but the adapter \
@@ -653,8 +654,9 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
             byzantine, and name no traitor");
     }
     if has_twins && !is_guided && !is_saved_run {
-        refuse!("faults" => "only a guided search runs the twins of a library (the two copies that \
-            model a Byzantine node): use `method = check` without bounds and without `timing`");
+        refuse!("faults" =>
+            "a library is tested with Byzantine nodes only by a plain check: use `method = \
+            check`, and leave out `timing` and all bounds, such as `max-timeouts`");
     }
     if has_twins && asked.group.n + asked.group.f > NODES_MAX {
         refuse!("n" => "a library is run with at most {NODES_MAX} nodes, and each Byzantine node \

@@ -236,8 +236,8 @@ pub(crate) enum OpenReason {
     )]
     MisorderedTimers,
     #[display(
-        "a run was found in which bits flip in one copy of a repeated message, and the simulator \
-            cannot confirm it: try --assume no-duplicates"
+        "a counterexample was found in which bits flip in one copy of a duplicated message, but \
+        it could not be repeated, so it may not be a bug: try --assume no-duplicates"
     )]
     FlippedCopy,
     #[display(
@@ -246,8 +246,8 @@ pub(crate) enum OpenReason {
     )]
     Unconfirmed,
     #[display(
-        "in most runs the group had not recovered when the steps or the time ran out: look for \
-            endless messages, or shorten its longest timer"
+        "it is unknown whether the group works again after its faults have ended, because most \
+        runs were cut off first: look for endless messages, or shorten its longest timer"
     )]
     Unrecovered,
     #[display(

@@ -253,8 +253,9 @@ impl Experiment {
         }
 
         if self.task == Task::AllBallots && self.descriptor.in_rounds {
-            refuse!("rounds" => "{} runs for a number of rounds that is fixed beforehand: give \
-                that number, or leave out `rounds`", self.descriptor.name);
+            refuse!("rounds" =>
+                "{} runs for a number of rounds that is fixed beforehand, so that cannot be any: \
+                give a number, as in `rounds = 3`, or leave out `rounds`", self.descriptor.name);
         }
         if self.task == Task::AllBallots && self.capabilities.has_opaque_states() {
             refuse!("rounds" =>

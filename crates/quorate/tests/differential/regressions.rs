@@ -148,7 +148,7 @@ fn a_flip_in_one_copy_of_a_message_is_neither_a_proof_nor_a_defect() {
     };
     let verdict = ask(false);
     assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
-    assert!(verdict.to_string().contains("one copy of a repeated message"), "{verdict}");
+    assert!(verdict.to_string().contains("one copy of a duplicated message"), "{verdict}");
     assert!(ask(true).violated().is_empty() && !ask(true).to_string().contains("one copy"));
 }
 

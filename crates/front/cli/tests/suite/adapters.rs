@@ -252,7 +252,7 @@ fn liveness_that_nothing_has_exercised_is_not_tested() {
 fn endless_messages_leave_progress_open() {
     let output = ask("check --guided 1", "idle chatters");
     assert_begins(&output, 20, "inconclusive");
-    assert!(output.out.contains("had not recovered"), "{output:#?}");
+    assert!(output.out.contains("works again"), "{output:#?}");
 }
 
 #[test]
