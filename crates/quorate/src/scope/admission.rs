@@ -126,14 +126,8 @@ impl Scope {
             correct.filter(|event| is_counted(&event.kind)).count() > most.into()
         };
 
-        // Timeouts are counted only before GST, and not in a run that must be fair. Asynchrony has
-        // no GST, even if the faults of a random run come to an end.
-        let is_before_gst = match system.timing {
-            Timing::Asynchronous => true,
-            Timing::Partial => !run.has_gst,
-            Timing::Synchronous => false,
-        };
-        let counts_timeouts = run.is_prefix && is_before_gst;
+        // Timeouts are counted only before GST, and not in a run that must be fair.
+        let counts_timeouts = run.is_prefix && !run.has_gst && system.timing != Timing::Synchronous;
         let is_timeout =
             |kind: &EventKind| matches!(kind, EventKind::Timer { spontaneous: false, .. });
         if counts_timeouts && exceeds(Limit::Timeouts, &is_timeout) {

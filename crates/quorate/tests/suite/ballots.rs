@@ -187,7 +187,7 @@ fn a_timer_of_the_second_part_keeps_a_composition_whole() -> Result<()> {
 #[test]
 fn questions_that_have_no_such_proof_are_refused() {
     for (line, advice) in [
-        ("flood-set", "give that number"),
+        ("flood-set", "give a number"),
         ("paxos --guided 10", "leave out `guided`"),
         ("raft-core --max-entries 0", "between 1 and"),
     ] {
