@@ -516,6 +516,9 @@ class Enumeration:
             state = pending.pop()
             successors = list(self.successors(state))
             reachable[self.view(state)] += 1
+            # A crash and its restart are one step here, but a predicate also sees the time between.
+            if design.restarts and state.clients[0][0] == 0:
+                reachable[self.view(replace_client(state, 0, None))] += 1
             if not any(must_happen for _, must_happen in successors):
                 final[self.view(state)] += 1
 
