@@ -70,7 +70,7 @@ def test_generated_protocols_with_ballots(seed, audit_all, tmp_path):
     assert verdict.outcome != "inconclusive", verdict
 
 
-FILES = ["ricart.py:Right", "safra.py:Right", "ballots/stale_vote.py", "speed/raft_wrong_vote.py"]
+FILES = ["ricart.py:Right", "safra.py:Right", "ballots/stale_vote.py"]
 
 
 @pytest.mark.parametrize("target", cases(FILES, slow=FILES[1:]))
@@ -79,6 +79,12 @@ def test_protocols_by_hand(target, audit_all):
     protocol = load(str(CASES / file), name or None)
     verdict = q.sweep(protocol, runs=sized(short=10, full=100), seed=seeds(short=1, full=1).start)
     assert verdict.outcome != "inconclusive", verdict
+
+
+@pytest.mark.full_size
+def test_a_raft_whose_logs_hold_many_terms(audit_all):
+    verdict = q.check(load(str(CASES / "speed" / "raft_wrong_vote.py"), None))
+    assert verdict.violated == ["agreement"]
 
 
 #: A handler that depends on `seen` in one way, when it gets the second message.
