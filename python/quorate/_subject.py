@@ -145,7 +145,9 @@ class Subject(Declaration):
         if outcome == "inconclusive" and counter:
             attribute, count = counter
             if count >= SUSPICIOUS_COUNTS:
-                notes.append(growth_error(self, attribute, "values", count).message)
+                growth = growth_error(self, attribute, "values", count)
+                place = f" See line {growth.lineno}." if growth.lineno else ""
+                notes.append(growth.message + place)
 
         # A counterexample stands whatever was left out of the search.
         if not is_violated:

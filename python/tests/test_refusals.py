@@ -212,7 +212,6 @@ CASES = {
     ),
     "constructor": (in_rounds(members="def __init__(self, n): pass  # here"), "no arguments"),
     "generator": (in_rounds(parameter="):  # here", receive="yield"), "would never run"),
-    "counter": (ping_pong("self.count += 1  # here"), "self.count has 10,000 values so far"),
     "growing list": (
         ping_pong("self.log += [0] * 20  # here", "self.log = []"),
         "self.log has 5,0",
@@ -233,6 +232,21 @@ def test_a_mistake_is_refused_at_its_line(name, write):
         q.check(load(str(path), "P"), n=2 if "q.Protocol" in source else 3, f=1, budget=budget)
     assert expected in raised.value.message
     assert path.read_text().splitlines()[raised.value.lineno - 1].endswith("# here")
+
+
+def test_an_endless_counter_is_named_with_its_line(write):
+    """A check gives up before it has seen enough values to refuse. One long run sees them."""
+    path = write(ping_pong("self.count += 1  # here"))
+    lines = path.read_text().splitlines()
+    [line] = [number for number, text in enumerate(lines, 1) if text.endswith("# here")]
+
+    verdict = q.check(load(str(path), "P"), n=2, f=1)
+    assert verdict.outcome == "inconclusive"
+    assert f"values so far. Bound it, or set max_timeouts=. See line {line}." in str(verdict)
+
+    with pytest.raises(q.ProtocolError, match="self.count has 10,000 values so far") as raised:
+        q.sweep(load(str(path), "P"), n=2, f=1)
+    assert raised.value.lineno == line
 
 
 HARMLESS = {

@@ -121,7 +121,8 @@ impl NetworkRunner<'_> {
             pilots += 1;
         }
         let run_work = self.event_work().times(weighted_events.div_ceil(pilots).max(1));
-        let runs = self.experiment.share_of(work.count_of(run_work).clamp(1, SAMPLE_RUNS));
+        // Without any run, each requirement would count as unfinished.
+        let runs = self.experiment.share_of(work.count_of(run_work).min(SAMPLE_RUNS)).max(1);
 
         let swept = self.run_seeds(&simulator, runs, SAMPLE_RUN_EVENTS)?;
         let mut evidence = self.evidence(&simulator, swept);
