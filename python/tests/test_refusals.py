@@ -234,8 +234,26 @@ def test_a_mistake_is_refused_at_its_line(name, write):
     assert path.read_text().splitlines()[raised.value.lineno - 1].endswith("# here")
 
 
+ONE_COUNTER = """
+class P(q.Protocol):
+    problem, count = None, 0
+    @q.action
+    def tick(self):
+        self.count += self.me == 0  # here
+    def invariant_counts(self):
+        return self.count >= 0
+"""
+
+
+def test_an_endless_counter_is_refused_at_its_line(write):
+    path = write(ONE_COUNTER)
+    with pytest.raises(q.ProtocolError, match="self.count has 10,000 values so far") as raised:
+        q.check(load(str(path), "P"), n=2, f=1, max_timeouts=0)
+    assert path.read_text().splitlines()[raised.value.lineno - 1].endswith("# here")
+
+
 def test_an_endless_counter_is_named_with_its_line(write):
-    """A check gives up before it has seen enough values to refuse. One long run sees them."""
+    """A plain check gives up before it has seen enough values to refuse the class."""
     path = write(ping_pong("self.count += 1  # here"))
     lines = path.read_text().splitlines()
     [line] = [number for number, text in enumerate(lines, 1) if text.endswith("# here")]
@@ -243,10 +261,6 @@ def test_an_endless_counter_is_named_with_its_line(write):
     verdict = q.check(load(str(path), "P"), n=2, f=1)
     assert verdict.outcome == "inconclusive"
     assert f"values so far. Bound it, or set max_timeouts=. See line {line}." in str(verdict)
-
-    with pytest.raises(q.ProtocolError, match="self.count has 10,000 values so far") as raised:
-        q.sweep(load(str(path), "P"), n=2, f=1)
-    assert raised.value.lineno == line
 
 
 HARMLESS = {
