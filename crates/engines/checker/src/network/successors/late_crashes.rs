@@ -4,6 +4,9 @@
 //! crash can be moved behind all steps of the other processes: the process just takes no step until
 //! then. The last state of the run stays the same for an invariant that reads no messages.
 //!
+//! That needs that no crash enables a step of another process, as it does if requests come first.
+//! `Reductions::of` has all the conditions.
+//!
 //! So the search needs only the runs without crashes, and from each of their states the crashes
 //! that may follow at once. Those are emitted only if they lead to a violation. An invariant may
 //! therefore read the processes that crash, as `len(processes) > 1` does.
