@@ -143,6 +143,8 @@ class Step:
         self.draws: list[tuple[str, int, int]] = []
         #: The bits of the attributes that it has read and set, if the class notes those.
         self.variables_read = self.variables_set = 0
+        #: The `TableUse` of `_tables.py`, once it has used a table.
+        self.table_use: Any = None
         #: Each effect is its name and its operands, such as `("send", to, message)`.
         self.effects: list[tuple[Any, ...]] = []
         #: The points of the code that it has run, as the bits of `_coverage.py`.

@@ -1,12 +1,8 @@
-"""Opaque ballots, and what a proof for any number of them needs to know of a step.
+"""Opaque ballots.
 
 A proof for all ballots is sound only if the protocol depends on nothing but the order of its
 ballots, because then their numbers can be exchanged. So a `Ballot` hides its *key*, the `int` that
 has its round above the low 16 bits, and in those its process plus 1, or 0 if it has no process.
-
-That proof is smaller if a process consists of independent parts, such as a proposer and an
-acceptor. To find those, each *step* (one execution of a handler) reports its *footprint*: the
-*variables*, which are attributes, that it has read and that it has set.
 """
 
 from __future__ import annotations
@@ -14,19 +10,19 @@ from __future__ import annotations
 import contextlib
 import functools
 import threading
-from collections.abc import Iterator, Sequence
-from typing import Any, NoReturn, final
+from collections.abc import Iterator
+from typing import NoReturn, final
 
 from ._errors import ProtocolError, caller
-
-#: The number of variables that are told apart, as `Footprint::VARIABLES` in the kernel. The last
-#: one stands for all further attributes.
-VARIABLES = 62
 
 #: The text that a handler gets of a ballot. A string that has it is no data.
 HIDDEN = "<ballot>"
 
 _thread = threading.local()
+
+#: The one object for each key. Equal ballots are therefore identical, and need no `__eq__`. That
+#: matters because all ballots have one hash, so a dict by ballot compares a key with all others.
+_by_key: dict[int, Ballot] = {}
 
 
 @final
@@ -49,9 +45,6 @@ class Ballot:
         if numbers:
             cls._refuse()
         return ballot_with_key(0)
-
-    def __eq__(self, ballot: object) -> bool:
-        return isinstance(ballot, Ballot) and self._quorate_key == ballot._quorate_key
 
     def __lt__(self, ballot: Ballot) -> bool:
         if not isinstance(ballot, Ballot):
@@ -91,9 +84,11 @@ class Ballot:
 
 def ballot_with_key(key: int) -> Ballot:
     """Makes any ballot. Only the package may call it. The kernel's `ballot_key` defines the key."""
-    ballot: Ballot = object.__new__(Ballot)
-    object.__setattr__(ballot, "_quorate_key", key)
-    return ballot
+    if key not in _by_key:
+        ballot: Ballot = object.__new__(Ballot)
+        object.__setattr__(ballot, "_quorate_key", key)
+        _by_key.setdefault(key, ballot)
+    return _by_key[key]
 
 
 @contextlib.contextmanager
@@ -105,43 +100,3 @@ def hiding_numbers() -> Iterator[None]:
         yield
     finally:
         _thread.is_in_handler = was_in_handler
-
-
-def with_footprints(cls: type, variables: Sequence[str]) -> type:
-    """Returns a subclass whose instances note in their step which variables they read and set.
-
-    Too large a footprint only ties parts together, whereas too small a one would be unsound. A
-    change within a container is only a read here. `steps.rs` finds it by comparing the states.
-    """
-    bits = {name: 1 << min(index, VARIABLES - 1) for index, name in enumerate(variables)}
-    last_variable = 1 << (VARIABLES - 1)
-    all_variables = (1 << VARIABLES) - 1
-    for name in ("__dict__", "__getstate__", "__reduce__", "__reduce_ex__"):
-        # These expose every attribute at once.
-        bits[name] = all_variables
-
-    # It reads the slot directly, because `process._quorate` would call `get` again.
-    step_of = cls._quorate.__get__  # type: ignore[attr-defined]
-    base: Any = cls
-
-    def get(process: Any, name: str) -> Any:
-        # A constant or a method of the class counts as the last variable, because `setattr` could
-        # hide it. As long as no step sets that variable, reading it ties no parts together.
-        step_of(process).variables_read |= bits.get(name, last_variable)
-        if name == "__dict__":
-            # Whoever has the dictionary, as from `vars`, can add and remove any attribute.
-            step_of(process).variables_set |= all_variables
-        return base.__getattribute__(process, name)
-
-    def put(process: Any, name: str, value: Any) -> None:
-        step_of(process).variables_set |= bits.get(name, last_variable)
-        base.__setattr__(process, name, value)
-
-    def delete(process: Any, name: str) -> None:
-        # It fails if there is no such attribute, so it also reads that.
-        step_of(process).variables_read |= bits.get(name, last_variable)
-        step_of(process).variables_set |= bits.get(name, last_variable)
-        base.__delattr__(process, name)
-
-    members = {"__getattribute__": get, "__setattr__": put, "__delattr__": delete}
-    return type(cls.__name__, (cls,), {**members, "__module__": __name__})

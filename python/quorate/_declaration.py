@@ -30,12 +30,14 @@ from ._api import TIMER_MS_MAX, Base, Protocol, Rounds, Service, line_of_attribu
 from ._continuations import Programs
 from ._coverage import Coverage
 from ._errors import Cancelled, Error, Place, ProtocolError, QuestionError
+from ._footprints import VARIABLES, bits_of
 from ._inspection import Inspection
 from ._objects import Record, Unfreezable, new_codec
 from ._order import Orders
 from ._placement import refuse_ignored_declarations
 from ._problems import ALIASES, PROBLEMS, default_promises
 from ._roles import Parameter, RoleClass, read_roles, takes, written
+from ._tables import Tables
 from ._threshold import ThresholdRounds, check_class
 
 _FAULTS = ("none", "crash", "omission", "general-omission", "byzantine")
@@ -119,8 +121,16 @@ class Declaration:
         self.is_separable = (
             bool(self.variables)
             and self._mentions_any(_NEW_BALLOTS)
-            and not (self.roles or self.members.actions)
+            and not any(role.actions for role in (self.members, *self.roles))
         )
+        #: The dicts and sets from which that proof may drop the entries of other ballots, and their
+        #: bits. The last bit stands for many attributes, so it is never that of a table.
+        self.keyed = Tables(
+            self.inspection.functions if self.is_separable else [],
+            self.variables[: VARIABLES - 1],
+            self.inspection.attributes,
+        )
+        self.tables = sum(bits_of(self.variables)[name] for name in self.keyed.names)
         self.coverage = Coverage(
             [self.members, *self.roles], self.inspection, self.durable_names, self.programs
         )

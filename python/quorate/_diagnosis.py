@@ -21,6 +21,7 @@ from typing import Any
 from . import _core
 from ._api import Step
 from ._errors import Cancelled, Place, ProtocolError
+from ._footprints import with_uses
 from ._handlers import Call, Handlers
 from ._objects import Record, Unfreezable
 
@@ -150,6 +151,33 @@ def effective_lines(handlers: Handlers, call: Call) -> str:
         places = [tracer.running]
     class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
     return "\n".join(_numbered_line(place, class_file) for place in places[-LINES_MAX:])
+
+
+def uses_of_attributes(handlers: Handlers, call: Call) -> str:
+    """Returns a line for each use of an attribute in a step: its name, a kind, and the code.
+
+    They are separated by tabs, as `Figure::USES` of the kernel has it.
+    """
+    subject = handlers.subject
+    uses: dict[tuple[str, str, Place], None] = {}
+
+    def note(name: str, place: Place, is_assignment: bool) -> None:
+        kind = "write" if is_assignment else "read"
+        if subject.keyed.uses_whole(name, place):
+            kind = "whole"
+        if name in subject.variables and subject.inspection.is_own(place[0]):
+            uses[name, kind, place] = None
+
+    step = Step(handlers, call.handler, call.me, call.choices)
+    cls = with_uses(handlers.classes[call.me], note)
+    process = handlers.process(handlers.codec.thaw(call.state), step, cls)
+    # The step has run before, and its exception has been reported.
+    with contextlib.suppress(Exception):
+        handlers.invoke(call, process, handlers.codec.thaw(call.arguments))
+
+    class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
+    lines = [(name, kind, _numbered_line(place, class_file)) for name, kind, place in uses]
+    return "\n".join("\t".join(fields) for fields in lines)
 
 
 def _numbered_line(place: Place, class_file: str | None) -> str:

@@ -37,6 +37,7 @@ from ._handlers import Call, Handlers, Result
 from ._lies import MessageType
 from ._objects import Record, Unfreezable, attributes_of
 from ._order import Different, Trials
+from ._tables import TableUse
 from ._tasks import COUNTER, INCARNATION, REPEATED, Request, is_pending, unfreezable_variable
 
 #: The number of steps that are kept, to be run once more after the check.
@@ -50,7 +51,11 @@ AUDIT_INTERVAL = 64
 REUSE_AUDIT_INTERVAL = 1000
 
 #: The coverage and the footprint of a call that runs no handler.
-_UNTRACED = b"", (0, 0)
+_UNTRACED = b"", (0, 0, None, False)
+
+#: The variables that a step has read and set, its frozen `TableUse.ballots` if there are any, and
+#: whether it has read a whole table.
+Footprint = tuple[int, int, _core.Frozen | None, bool]
 
 
 class Driver(Handlers):
@@ -168,6 +173,11 @@ class Driver(Handlers):
         with hiding_numbers():
             return _diagnosis.effective_lines(self, Call(*arguments))
 
+    def uses(self, *arguments: Any) -> str:
+        """Returns the lines in which a `Call` uses each attribute. `steps.rs` calls it."""
+        with hiding_numbers():
+            return _diagnosis.uses_of_attributes(self, Call(*arguments))
+
     def _operate(self, thawed: Any) -> _core.Frozen:
         """Applies an operation to the user's `sequential` specification, for linearizability.
 
@@ -182,7 +192,7 @@ class Driver(Handlers):
         self.subject.inspection.check_shared(method)
         return frozen
 
-    def _in_every_order(self, call: Call) -> tuple[Result, int, int, tuple[int, int]]:
+    def _in_every_order(self, call: Call) -> tuple[Result, int, int, Footprint]:
         """Runs a handler in the orders of the sets and dicts that it iterates over.
 
         Returns the join of the results, and the unions of the reads, points and footprints.
@@ -191,6 +201,7 @@ class Driver(Handlers):
         traced = self.traced.get(self.classes[call.me])
         reads = points = variables_read = variables_set = 0
         always_set = -1
+        table_use = TableUse()
 
         def run(thawed: Any) -> Result:
             nonlocal reads, points, variables_read, variables_set, always_set
@@ -204,6 +215,9 @@ class Driver(Handlers):
             variables_read |= step.variables_read
             variables_set |= step.variables_set
             always_set &= step.variables_set
+            if step.table_use:
+                table_use.ballots += step.table_use.ballots
+                table_use.reads_whole_table |= step.table_use.reads_whole_table
             return result
 
         def join(first: Result, second: Result, is_exact: bool) -> Result:
@@ -224,7 +238,9 @@ class Driver(Handlers):
 
         # If only some orders set an attribute, they agree only because of the value that it had.
         variables_read |= variables_set & ~always_set
-        return result, reads, points, (variables_read, variables_set)
+        keys = self.codec.freeze(tuple(table_use.ballots)) if table_use.ballots else None
+        footprint = variables_read, variables_set, keys, table_use.reads_whole_table
+        return result, reads, points, footprint
 
     def _sent_to(self, process: int, effects: _core.Frozen) -> list[_core.Frozen]:
         """Returns the messages for one process among some effects, in the order of sending."""

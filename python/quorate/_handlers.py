@@ -20,9 +20,9 @@ from typing import Any, NamedTuple
 
 from . import _core, _threshold
 from ._api import Group, Inbox
-from ._ballots import with_footprints
 from ._counts import Oracle
 from ._declaration import Declaration
+from ._footprints import with_footprints
 from ._objects import Record
 from ._order import Different
 from ._tasks import INCARNATION, Tasks
@@ -99,7 +99,7 @@ class Handlers(Group):
         self.traced: dict[type, type] = {}
         if subject.variables:
             for cls in subject.classes:
-                self.traced[cls] = with_footprints(cls, subject.variables)
+                self.traced[cls] = with_footprints(cls, subject.variables, subject.keyed)
 
     def join(self, first: Result, second: Result, is_exact: bool) -> Result:
         """Returns a result that stands for both, or raises `Different`.

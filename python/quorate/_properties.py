@@ -45,6 +45,7 @@ from ._errors import ProtocolError, caller
 from ._inspection import returns_value
 from ._roles import PREDICATE, RoleClass
 from ._values import Process
+from ._witnesses import count_witnesses
 
 #: The words that betray a predicate with a wrong name, and the kind that is meant.
 _NEAR = {
@@ -288,6 +289,20 @@ class Property:
         self._choose_view()
         self._views = {cls: self._view_class(cls) for cls in subject.classes}
         self._check()
+        #: For a proof for all ballots: how many outputs show any violation, or 0 and the reason.
+        self.witnesses = self._count_witnesses()
+
+    def _count_witnesses(self) -> tuple[int, str]:
+        if self.kind != "invariant" or not self.sees_outputs:
+            return 0, "it is no invariant over outputs"
+        if self.sees_messages:
+            return 0, "it reads the messages in flight"
+
+        [names, *_] = self._parameters.values()
+        if any(self.sees_roles) or "self" in names:
+            return 0, "it reads both the outputs and the states of processes"
+        [function] = self._parameters
+        return count_witnesses(function)
 
     def _requirement_name(self, name: str) -> str:
         """Returns the name in a verdict, given the part of the method's name after its kind."""

@@ -2,7 +2,7 @@
 
 For example, a method that is defined twice, or a predicate that its indentation has put outside
 of the class, cannot be seen in the class object. `_placement.py` refuses those with the facts
-that are collected here. Nothing here affects which runs are searched.
+that are collected here. None of those affects which runs are searched.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ def is_plain_function(node: Definition) -> bool:
 
 
 @functools.lru_cache(maxsize=32)
-def _parse(source: str) -> ast.Module:
+def parse(source: str) -> ast.Module:
     """Returns the tree of a file, or an empty one if the file is no longer valid Python."""
     try:
         # Python has given its warnings when it compiled the file.
@@ -87,7 +87,7 @@ class Syntax:
         files = {function.__code__.co_filename for function in functions}
         for file in sorted(files | {file for file, _ in self._places.values()}):
             linecache.checkcache(file)
-            self._read(file, _parse("".join(linecache.getlines(file))))
+            self._read(file, parse("".join(linecache.getlines(file))))
 
         #: All names by which the code may refer to a method.
         self.mentioned = {*self.variables, *self._attributes}

@@ -1,7 +1,7 @@
 //! A call of a Python handler, and its outcome. States and messages are *trees*, which are frozen
 //! Python values.
 
-use quorate::kernel::Process;
+use quorate::kernel::{EntryUse, Process};
 
 use crate::tree::Tree;
 
@@ -137,4 +137,29 @@ pub(crate) struct Outcome {
     pub(crate) points: Vec<u64>,
     /// The variables that the handler has read, and those that it has assigned.
     pub(crate) footprint: (u64, u64),
+    pub(crate) tables: TableUse,
+}
+
+/// What a handler has done with its *tables*: the dicts and sets that its class uses only by key
+/// (`_tables.py`).
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct TableUse {
+    /// A tuple with a pair for each use of a key, in their order: whether it was a read, and the
+    /// key.
+    pub(crate) keys: Tree,
+    /// Whether the handler has got hold of a whole table.
+    pub(crate) reads_whole_table: bool,
+}
+
+impl TableUse {
+    /// Returns this use as the engines take it. `replaced` are the tables that were assigned.
+    pub(crate) fn to_kernel(&self, replaced: u64) -> EntryUse {
+        let reads_whole_table = self.reads_whole_table;
+        let mut entries = EntryUse { reads_whole_table, replaced, ..EntryUse::default() };
+        for [is_read, key] in self.keys.children().iter().flat_map(Tree::entries) {
+            let is_read = *is_read == Tree::Bool(true);
+            entries = entries.union(EntryUse::of_entry(key.summary().ballot, is_read));
+        }
+        entries
+    }
 }

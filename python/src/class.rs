@@ -208,6 +208,7 @@ impl Class {
             });
             let doubted = lock(&self.session.doubted).take();
             let was_smaller = self.session.is_in_smaller_case.swap(false, Ordering::Relaxed);
+            let was_combined = self.session.has_combined_states.swap(false, Ordering::Relaxed);
             let Err(failure) = &answer else {
                 return answer.map(|(verdict, notes)| (verdict.after_attempts(abandoned), notes));
             };
@@ -225,6 +226,11 @@ impl Class {
             } else if was_smaller && is_refusal(failure) {
                 // A class that names its size need not work with fewer processes.
                 Python::attach(|py| self.subject.setattr(py, "has_smaller_cases", false))?;
+                self.session.resume();
+                catalogue.add(self.entry()?);
+            } else if was_combined && is_refusal(failure) {
+                // If a real run is to blame, the refusal comes again.
+                Python::attach(|py| self.subject.setattr(py, "is_separable", false))?;
                 self.session.resume();
                 catalogue.add(self.entry()?);
             } else {

@@ -66,6 +66,8 @@ pub(crate) struct Declaration {
     pub(crate) has_services: bool,
     /// The attributes that the footprints of steps tell apart, or none if there are no footprints.
     pub(crate) variables: Vec<String>,
+    /// The bits of those that are tables (`_tables.py`).
+    pub(crate) tables: u64,
     /// Whether a proof for all ballots may divide a process by those footprints.
     pub(crate) is_separable: bool,
     pub(crate) lemmas: Vec<Property>,
@@ -173,13 +175,16 @@ pub(crate) struct Property {
     pub(crate) sees_disks: bool,
     /// Whether it names a single service, whose disk it gets even while that service is down.
     pub(crate) names_service: bool,
+    /// For an invariant over outputs: how many of them show any violation, or 0 if that is not
+    /// known. A clause then says why.
+    pub(crate) witnesses: (u8, String),
     /// Maps a `Key` to the truth of the predicate, and to the points of its code that have run.
     pub(crate) evaluate: Py<PyAny>,
 }
 
 impl Declaration {
-    /// Returns the bit of an attribute in a footprint, as `_ballots.py` has it. The last bit stands
-    /// for all attributes that have none of their own.
+    /// Returns the bit of an attribute in a footprint, as `_footprints.py` has it. The last bit
+    /// stands for all attributes that have none of their own.
     pub(crate) fn variable(&self, name: &Tree) -> u64 {
         let last = Footprint::VARIABLES as usize - 1;
         let index = self.variables.iter().position(|variable| variable == name.text());

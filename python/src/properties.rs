@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex};
 
 use pyo3::prelude::*;
 use quorate::kernel::any::{Modality, Reads, State, StateProperty, Truth};
+use quorate::kernel::monotone::Witnesses;
 use quorate::kernel::{Group, Lemma, Process, Snapshot};
 use rustc_hash::FxHashMap;
 
@@ -72,6 +73,11 @@ impl Property {
         let name = leak(&self.name);
         let text = self.text.as_deref().map(leak);
         let is_of_each = self.is_of_each;
+        let witnesses = match &self.witnesses {
+            (1, _) => Ok(Witnesses::One),
+            (2, _) => Ok(Witnesses::Two),
+            (_, why_not) => Err(leak(why_not)),
+        };
 
         let nonmembers: u16 = role_sizes.iter().sum();
         let results = Results::default();
@@ -88,6 +94,7 @@ impl Property {
 
         let mut property = StateProperty::new(name, modality, reads, truth);
         property.is_of_each = is_of_each;
+        property.witnesses = witnesses;
         if let Some(text) = text {
             property.text = text;
         }

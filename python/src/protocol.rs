@@ -10,10 +10,11 @@
 //!   effect. The engines deliver it like a timer.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use quorate::kernel::{
-    Action, Ballot, ByzantineContext, Context, Domain, Fairness, Figure, Group, Lemma, LieSpace,
-    Process, Protocol, Request, Setup, Snapshot, Value, engine,
+    Action, Ballot, ByzantineContext, Context, Domain, Fairness, Figure, Footprint, Group, Lemma,
+    LieSpace, Process, Protocol, Request, Setup, Snapshot, Value, Variable, engine,
 };
 use quorate::trace::drawing::CODE;
 
@@ -21,6 +22,7 @@ use crate::call::{Call, Handler};
 use crate::declaration::{Declaration, Property};
 use crate::problems::{PythonProblem, process};
 use crate::state::{Attributes, Disk};
+use crate::statics::leak;
 use crate::steps::{ByAddress, Step, StepTable};
 use crate::tree::{Kind, Tree};
 
@@ -194,6 +196,10 @@ fn handle<Q: PythonProblem>(
     let (variables_read, variables_set) = step.footprint;
     cx.touch(variables_read, variables_set);
     cx.draw(CODE, || Figure::Text(table.lines(&call, &step).into()));
+    if cx.needs_footprint() {
+        cx.touch_entries(step.entries);
+        cx.draw(Figure::USES, || Figure::Text(table.uses(&call)));
+    }
     table.take(&call, &step);
     cx.cover(&step.points);
 
@@ -345,6 +351,42 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
         (table.declaration.has_services && role.takes_only_replies).then(|| open_calls(&self.0))
     }
 
+    fn variables(config: &Config, me: Process) -> Vec<Variable> {
+        let declaration = &config.0.declaration;
+        let role = declaration.role_of(me, config.0.group);
+
+        // The last bit stands for all further attributes, and has no variable of its own.
+        let mut variables = Vec::new();
+        for name in declaration.variables.iter().take(Footprint::VARIABLES as usize - 1) {
+            let attribute = Tree::Text(name.as_str().into());
+            variables.push(Variable {
+                name: leak(name),
+                is_durable: role.is_durable(&attribute),
+                is_table: declaration.variable(&attribute) & declaration.tables != 0,
+            });
+        }
+        variables
+    }
+
+    fn retain_entries(
+        config: &Config,
+        (memory, disk): &mut Snapshot<Self>,
+        is_kept: &dyn Fn(Ballot) -> bool,
+    ) {
+        let declaration = &config.0.declaration;
+        let keeps_key = |key: &Tree| match key.summary().ballot {
+            0 => true,
+            ballot => is_kept(engine::ballot_with_key(ballot)),
+        };
+        let filtered = |[name, value]: &[Tree; 2]| {
+            let is_table = declaration.variable(name) & declaration.tables != 0;
+            [name.clone(), if is_table { value.with_keys(&keeps_key) } else { value.clone() }]
+        };
+
+        memory.0 = Tree::dict(memory.0.entries().iter().map(filtered));
+        disk.0 = Tree::dict(disk.0.entries().iter().map(filtered));
+    }
+
     /// Replaces the attributes whose bits are in `variables`, in memory and on the disk. One that
     /// `from` lacks is removed.
     fn copy_variables(
@@ -353,6 +395,10 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
         from: &Snapshot<Self>,
         to: &mut Snapshot<Self>,
     ) {
+        if Self::has_footprints(config) {
+            config.0.session.has_combined_states.store(true, Ordering::Relaxed);
+        }
+
         let is_copied =
             |[name, _]: &&[Tree; 2]| config.0.declaration.variable(name) & variables != 0;
         let copy = |source: &Tree, target: &mut Tree| {

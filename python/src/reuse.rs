@@ -18,7 +18,7 @@
 use quorate::kernel::{Footprint, Process, Renaming, engine};
 use rustc_hash::FxHashMap;
 
-use crate::call::{Call, Handler, Outcome, Reads, is_new_ballot};
+use crate::call::{Call, Handler, Outcome, Reads, TableUse, is_new_ballot};
 use crate::declaration::Declaration;
 use crate::tree::Tree;
 
@@ -92,6 +92,10 @@ fn ballots_in<'t>(trees: impl IntoIterator<Item = &'t Tree>) -> Vec<u64> {
     engine::ballots_in(|by| trees.into_iter().for_each(|tree| drop(tree.renamed(by))))
 }
 
+fn renamed_keys(tables: &TableUse, by: &Renaming) -> TableUse {
+    TableUse { keys: tables.keys.renamed(by), ..*tables }
+}
+
 /// Returns the kind of a call's event, such as the word "prepare" or the class of its message. It
 /// only narrows down which dependences are tried, so any function of the call would be sound.
 fn kind_of_event(call: &Call) -> (Handler, Tree) {
@@ -147,6 +151,7 @@ impl Templates {
             return Some(Outcome {
                 attributes: Tree::dict(entries.cloned()),
                 effects: template.outcome.effects.renamed(&to_keys),
+                tables: renamed_keys(&template.outcome.tables, &to_keys),
                 ..template.outcome.clone()
             });
         }
@@ -177,8 +182,8 @@ impl Templates {
         // A ballot that the step has neither read nor drawn has no rank. It comes from outside the
         // state, so this step serves no other call.
         let is_ranked = |key: &u64| ballots.0.contains(key);
-        if !has_exact_ballots && !ballots_in([&attributes, &outcome.effects]).iter().all(is_ranked)
-        {
+        let results = [&attributes, &outcome.effects, &outcome.tables.keys];
+        if !has_exact_ballots && !ballots_in(results).iter().all(is_ranked) {
             return;
         }
 
@@ -186,6 +191,7 @@ impl Templates {
         let outcome = Outcome {
             attributes: attributes.renamed(&to_ranks),
             effects: outcome.effects.renamed(&to_ranks),
+            tables: renamed_keys(&outcome.tables, &to_ranks),
             ..outcome.clone()
         };
         let dependences = self.dependences.entry(kind_of_event(call)).or_default();

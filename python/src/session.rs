@@ -56,6 +56,9 @@ pub(crate) struct Session {
     pub(crate) doubted: Mutex<Option<Assumption>>,
     /// Whether the protocol is being tried with fewer processes or faults than it declares.
     pub(crate) is_in_smaller_case: AtomicBool,
+    /// Whether a proof for all ballots has combined variables of different states. A handler may
+    /// then get a state that no run has.
+    pub(crate) has_combined_states: AtomicBool,
     /// The values that the steps have produced, by the number of processes in the group.
     pub(crate) varieties: Mutex<BTreeMap<u16, Variety>>,
     /// While a run is repeated, the `PlainRun` of `_plain.py` that gets each of its steps.

@@ -21,10 +21,10 @@ use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 use quorate::Exception;
-use quorate::kernel::{Domain, Group, LieSpace, Process, Setup, SigningKey, Value};
+use quorate::kernel::{Domain, EntryUse, Group, LieSpace, Process, Setup, SigningKey, Value};
 use rustc_hash::FxHashMap;
 
-use crate::call::{Call, Draw, Handler, Outcome, Reads};
+use crate::call::{Call, Draw, Handler, Outcome, Reads, TableUse};
 use crate::codec::Frozen;
 use crate::declaration::Declaration;
 use crate::reuse::Templates;
@@ -63,6 +63,7 @@ pub(crate) struct Step {
     pub(crate) points: Vec<u64>,
     /// The variables that the handler has read and written, as in a `Footprint`.
     pub(crate) footprint: (u64, u64),
+    pub(crate) entries: EntryUse,
     /// The caches of [`Step::lies`] and [`StepTable::lines`].
     lies: OnceLock<Vec<Tree>>,
     lines: OnceLock<String>,
@@ -70,15 +71,13 @@ pub(crate) struct Step {
 
 impl Step {
     fn has_same_result(&self, other: &Self) -> bool {
-        (&self.state, &self.effects, &self.draws, &self.exception, &self.points, self.footprint)
-            == (
-                &other.state,
-                &other.effects,
-                &other.draws,
-                &other.exception,
-                &other.points,
-                other.footprint,
-            )
+        self.state == other.state
+            && self.effects == other.effects
+            && self.draws == other.draws
+            && self.exception == other.exception
+            && self.points == other.points
+            && self.footprint == other.footprint
+            && self.entries == other.entries
     }
 
     /// Returns the lies as scripts number them. Further orders of their dicts come last, so that a
@@ -112,7 +111,11 @@ pub(crate) fn raise(text: &str) -> ! {
 
 /// What `Driver.step` returns: the state, the effects, the draws, the exception, the bits of the
 /// reads, the bytes of the points, and the footprint.
-type Returned = (Py<Frozen>, Py<Frozen>, Vec<Draw>, Option<String>, u64, Vec<u8>, (u64, u64));
+type Returned = (Py<Frozen>, Py<Frozen>, Vec<Draw>, Option<String>, u64, Vec<u8>, Traced);
+
+/// A `Footprint` of `_driver.py`: the variables read and set, the keys of tables if any were used,
+/// and whether a whole table was read.
+type Traced = (u64, u64, Option<Py<Frozen>>, bool);
 
 /// The steps that have been made.
 #[derive(Default)]
@@ -283,6 +286,16 @@ impl StepTable {
         step.lines.get_or_init(|| self.session.call(ask).unwrap_or_default())
     }
 
+    /// Returns a line for each use of an attribute in a step, as [`Figure::USES`] has it.
+    ///
+    /// [`Figure::USES`]: quorate::kernel::Figure::USES
+    pub(crate) fn uses(&self, call: &Call) -> String {
+        let ask = |py: Python<'_>| {
+            self.driver.call_method1(py, "uses", Self::for_python(py, call)?)?.extract(py)
+        };
+        self.session.call(ask).unwrap_or_default()
+    }
+
     /// Returns the fields of a `Call` of `_handlers.py`.
     fn for_python<'py>(py: Python<'py>, call: &Call) -> PyResult<Bound<'py, PyTuple>> {
         let (name, round) = match call.handler {
@@ -322,8 +335,10 @@ impl StepTable {
     fn run(&self, py: Python<'_>, call: &Call) -> PyResult<Outcome> {
         let driver = self.driver.bind(py);
         let returned = driver.call_method1(intern!(py, "step"), Self::for_python(py, call)?)?;
-        let (after, effects, draws, exception, reads, points, footprint): Returned =
+        let (after, effects, draws, exception, reads, points, traced): Returned =
             returned.extract()?;
+        let (variables_read, variables_set, keys, reads_whole_table) = traced;
+        let keys = keys.map_or(Tree::None, |keys| keys.get().0.clone());
 
         let attributes = after.get().0.clone();
         if let Some((name, what, count)) = self.session.note_growth(&attributes) {
@@ -343,14 +358,14 @@ impl StepTable {
             exception,
             reads: Reads::normalised(reads),
             points: words(&points),
-            footprint,
+            footprint: (variables_read, variables_set),
+            tables: TableUse { keys, reads_whole_table },
         })
     }
 
     /// Adds to the outcome of a call what follows from comparing the states before and after it.
     fn step_of(&self, call: &Call, outcome: Outcome) -> Step {
-        let Outcome { attributes, effects, draws, exception, reads, mut points, footprint } =
-            outcome;
+        let Outcome { attributes, effects, draws, exception, reads, mut points, .. } = outcome;
         let state = self.split_state(call, &attributes);
 
         // What a boot gives to the volatile attributes is their first value, and no change.
@@ -361,7 +376,8 @@ impl StepTable {
 
         // A handler can change a container in an attribute that it has only read. A footprint
         // without that change would let a proof separate parts that depend on each other.
-        let (variables_read, mut variables_set) = footprint;
+        let (variables_read, mut variables_set) = outcome.footprint;
+        let entries = outcome.tables.to_kernel(variables_set & self.declaration.tables);
         for (before, after) in call.state.iter().zip(&state) {
             for entry in after.entries() {
                 if !before.entries().contains(entry) {
@@ -379,6 +395,7 @@ impl StepTable {
             exception,
             points,
             footprint: (variables_read, variables_set),
+            entries,
             lies: OnceLock::new(),
             lines: OnceLock::new(),
         }

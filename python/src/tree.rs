@@ -350,6 +350,23 @@ impl Tree {
         node(kind, self.children().iter().map(|child| child.with_plain_dicts(node)).collect())
     }
 
+    /// Returns a `dict`, a `set`, a `defaultdict` or a `Counter` with only the keys that are kept.
+    /// Any other tree stays as it is.
+    pub(crate) fn with_keys(&self, is_kept: &dyn Fn(&Self) -> bool) -> Self {
+        match (self.kind(), self.children()) {
+            (Some(kind @ (Kind::Dict | Kind::OrderedDict | Kind::Set)), children) => {
+                let kept = children.chunks(kind.width()).filter(|item| is_kept(&item[0]));
+                Self::unsorted(kind, kept.flatten().cloned().collect())
+            }
+            (Some(Kind::Object), [class, content])
+                if matches!(class.text().split('#').next(), Some("defaultdict" | "Counter")) =>
+            {
+                Self::unsorted(Kind::Object, vec![class.clone(), content.with_keys(is_kept)])
+            }
+            _ => self.clone(),
+        }
+    }
+
     /// Returns the tree with its processes, values and ballots renamed, and its sets sorted again.
     pub(crate) fn renamed(&self, by: &Renaming) -> Self {
         if by.is_of_calls() {

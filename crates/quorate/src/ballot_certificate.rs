@@ -27,7 +27,7 @@ use crate::question::{Method, Question};
 use crate::scope::Limit;
 
 const SCHEMA: &str = "quorate/ballots-certificate";
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 
 /// The largest size of a file that is read, in bytes.
 const BYTES_MAX: u64 = 1 << 30;

@@ -380,9 +380,17 @@ pub enum Note {
     CoinGame,
 
     // These notes are about a proof for any number of ballots.
-    #[display("There is no proof for all {_0}: {_1}.")]
+    #[display("{}", with_first_line_wrapped(&format!("There is no proof for all {_0}: {_1}.")))]
     NoBallotProof(&'static str, String),
-    #[display("The proof could not be made more general: {_0}.")]
+    #[display(
+        "{}",
+        with_first_line_wrapped(&format!("There is no proof of {name} for all {ballots}: {why}."))
+    )]
+    NoProofOfInvariant { ballots: &'static str, name: &'static str, why: String },
+    #[display(
+        "{}",
+        with_first_line_wrapped(&format!("The proof could not be made more general: {_0}."))
+    )]
     NoWiderProof(String),
     #[display("Not checked, because no proof for all {_0} covers it: {}.", _1.join(", "))]
     BeyondBallots(&'static str, Vec<&'static str>),
@@ -753,5 +761,13 @@ fn span(numbers: &BTreeSet<u16>) -> String {
         (Some(least), Some(greatest)) if least < greatest => format!("{least} to {greatest}"),
         (Some(only), _) => only.to_string(),
         (None, _) => String::new(),
+    }
+}
+
+/// Wraps the first line of a text. Its further lines have a layout of their own.
+fn with_first_line_wrapped(text: &str) -> String {
+    match text.split_once('\n') {
+        Some((first, rest)) => format!("{}\n{rest}", quorate_trace::text::wrapped(first, "")),
+        None => quorate_trace::text::wrapped(text, ""),
     }
 }

@@ -104,6 +104,29 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         }))
     }
 
+    /// Requires that a predicate holds for every two outputs of a run, each with its process. It is
+    /// asked in both orders, and also for one output and itself.
+    ///
+    /// Unlike [`Subject::invariant_with_outputs`], this can be proved for all ballots. For example,
+    /// "one leader per term" is `|(p, term), (q, other)| term != other || p == q`.
+    #[must_use]
+    pub fn invariant_of_output_pairs<F>(self, name: &'static str, holds: F) -> Self
+    where
+        F: Fn((Process, &Q::Output), (Process, &Q::Output)) -> bool + Send + Sync + 'static,
+    {
+        let reads = Reads { outputs: true, ..Reads::default() };
+        let mut property =
+            StateProperty::new(name, Modality::Always, reads, move |state: &State<'_, P>, _| {
+                let outputs = Vec::from_iter(state.outputs::<Q>());
+                let holds_with_all = |first: &(Process, &Q::Output)| {
+                    outputs.iter().all(|second| holds(*first, *second))
+                };
+                Truth::of(outputs.iter().all(holds_with_all), "it is false for two outputs")
+            });
+        property.witnesses = Ok(quorate_kernel::monotone::Witnesses::Two);
+        self.with(property)
+    }
+
     /// Says in which states a process may be when nothing can happen any more, as the end labels of
     /// SPIN do. Any other such state violates `no-deadlock`, even if timers that change nothing
     /// still fire in it.

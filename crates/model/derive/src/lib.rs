@@ -363,11 +363,35 @@ impl DeriveTarget<'_> {
             shown.map(|(name, variable)| quote!(each(#name, #variable);)).collect()
         });
         let body = if self.is_enum() { quote!(each("state", self)) } else { body };
+        let single_fields = self.single_fields();
         let body = quote! {
             fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn #kernel::Field)) { #body }
+            #single_fields
         };
         let bounds = self.bounds(&quote!(#kernel::Reflect));
         self.implement_where(&quote!(#kernel::Fields), &bounds, &body)
+    }
+
+    /// Generates the methods of `Fields` that treat each field of a struct by itself. An enum keeps
+    /// their defaults, for which it is one field.
+    fn single_fields(&self) -> TokenStream {
+        if self.is_enum() {
+            return TokenStream::new();
+        }
+
+        let names = self.variants[0].field_names();
+        let members = self.variants[0].fields.members();
+        let indices = 0..names.len();
+        quote! {
+            fn field_names() -> &'static [&'static str] { &[#(#names),*] }
+
+            #[allow(unused_variables)]
+            fn swap_field(&mut self, other: &mut Self, index: usize) {
+                #(if index == #indices {
+                    ::core::mem::swap(&mut self.#members, &mut other.#members);
+                })*
+            }
+        }
     }
 
     fn renamed(&self) -> TokenStream {

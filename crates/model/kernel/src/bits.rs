@@ -53,10 +53,34 @@ pub trait Fields {
     fn retain(&mut self, is_read: &dyn Fn(&str) -> bool) {
         let _ = is_read;
     }
+
+    /// Returns the names of the fields that [`Fields::swap_field`] tells apart. Unless the trait is
+    /// derived for a struct, the whole value is one field.
+    #[doc(hidden)]
+    fn field_names() -> &'static [&'static str]
+    where
+        Self: Sized,
+    {
+        &["state"]
+    }
+
+    /// Exchanges the field with this index among the [`Fields::field_names`] with that of `other`.
+    #[doc(hidden)]
+    fn swap_field(&mut self, other: &mut Self, index: usize)
+    where
+        Self: Sized,
+    {
+        let _ = index;
+        core::mem::swap(self, other);
+    }
 }
 
 impl Fields for () {
     fn fields(&self, _: &mut dyn FnMut(&'static str, &dyn Field)) {}
+
+    fn field_names() -> &'static [&'static str] {
+        &[]
+    }
 }
 
 impl Bits for () {

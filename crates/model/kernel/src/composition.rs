@@ -4,14 +4,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem::swap;
 
+use crate::footprint::changed_fields;
 use crate::{
     Action, Ballot, Context, Cost, Data, DataType, Description, Domain, Effects, Field, Fields,
-    FirstBallot, Form, Group, InputOf, Lemma, Process, Protocol, RecordOf, Reflect, Request, Setup,
-    Snapshot, Stable, Term, Value,
+    FirstBallot, Footprint, Form, Group, InputOf, Lemma, Process, Protocol, RecordOf, Reflect,
+    Request, Setup, Snapshot, Stable, Term, Value, Variable,
 };
-
-/// The variables of the two parts, in a [`Footprint`](crate::Footprint).
-const VARIABLES: [u64; 2] = [1, 2];
 
 /// A process that consists of two parts which share no state and no storage, and talk only by
 /// messages (Lynch, Distributed Algorithms, 8.2).
@@ -21,7 +19,8 @@ const VARIABLES: [u64; 2] = [1, 2];
 /// beside it has promised a larger one.
 ///
 /// The first part describes and configures the protocol, and gets its inputs, timers and actions.
-/// It also gets the messages that the second part does not [receive](Part::receives).
+/// It also gets the messages that the second part does not [receive](Part::receives). For three
+/// parts, such as a proposer, a learner and an acceptor, let the first be a `Composition` itself.
 #[derive(Clone, Data)]
 #[data(except(Fields))]
 pub struct Composition<A, B>(pub A, pub B);
@@ -134,6 +133,73 @@ impl<A: Protocol, B: Part<A>> Composition<A, B> {
     }
 }
 
+/// Returns the number of variables of a part. It is the same for every process.
+fn variable_count<Q: Protocol>(config: &Q::Config) -> u32 {
+    Q::variables(config, Process(0)).len() as u32
+}
+
+/// Returns the set of all variables of a part, whose first has the bit `offset`.
+fn all_variables<Q: Protocol>(config: &Q::Config, offset: u32) -> u64 {
+    ((1 << variable_count::<Q>(config)) - 1) << offset
+}
+
+/// Runs a handler of a part, whose first variable has the bit `offset`, and reports its footprint.
+/// Nothing shows which fields the handler reads, so it counts as reading all.
+fn traced<Q: Protocol>(
+    part: &mut Q,
+    offset: u32,
+    cx: &mut Context<'_, Q>,
+    handler: impl FnOnce(&mut Q, &mut Context<'_, Q>),
+) {
+    let earlier = cx.annotations.take_footprint();
+    let before = (part.clone(), cx.stable.clone());
+    handler(part, cx);
+
+    // A part that is composed itself has reported its variables, counted from 0.
+    let mut footprint = cx.annotations.take_footprint();
+    if !Q::has_footprints(cx.config) {
+        let on_disk = changed_fields(&before.1, cx.stable) << Q::field_names().len();
+        footprint.reads = all_variables::<Q>(cx.config, 0);
+        footprint.writes = changed_fields(&before.0, part) | on_disk;
+    }
+    footprint.reads <<= offset;
+    footprint.writes <<= offset;
+
+    // Both have happened, so their new ballots add up.
+    let new_ballots = earlier.new_ballots.saturating_add(footprint.new_ballots);
+    cx.annotations.extend(Footprint { new_ballots, ..earlier.union(footprint) });
+}
+
+impl<A: Protocol, B: Part<A>> Composition<A, B> {
+    fn is_traced(cx: &Context<'_, Self>) -> bool {
+        cx.needs_footprint() && Self::has_footprints(cx.config)
+    }
+
+    /// Gives an event to the first part.
+    fn handle_in_first(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        handler: impl FnOnce(&mut A, &mut Context<'_, A>),
+    ) {
+        if Self::is_traced(cx) {
+            Self::first(cx, |cx| traced(&mut self.0, 0, cx, handler));
+        } else {
+            Self::first(cx, |cx| handler(&mut self.0, cx));
+        }
+    }
+
+    /// Gives a message to the second part.
+    fn handle_in_second(&mut self, from: Process, message: A::Message, cx: &mut Context<'_, Self>) {
+        let handler = |part: &mut B, cx: &mut Context<'_, B>| part.on_message(from, message, cx);
+        if Self::is_traced(cx) {
+            let offset = variable_count::<A>(cx.config);
+            Self::second(cx, |cx| traced(&mut self.1, offset, cx, handler));
+        } else {
+            Self::second(cx, |cx| handler(&mut self.1, cx));
+        }
+    }
+}
+
 impl<A: Protocol, B: Part<A>> Protocol for Composition<A, B> {
     type Problem = A::Problem;
     type Message = A::Message;
@@ -142,40 +208,45 @@ impl<A: Protocol, B: Part<A>> Protocol for Composition<A, B> {
     type Stable = Composition<A::Stable, B::Stable>;
 
     const ROUND_INVARIANT: bool = A::ROUND_INVARIANT && B::ROUND_INVARIANT;
-    const HAS_FOOTPRINTS: bool = true;
+
+    fn has_footprints(config: &A::Config) -> bool {
+        variable_count::<Self>(config) < Footprint::VARIABLES
+    }
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let second = Self::second(cx, B::start);
-        // The first part would get these timers, so it depends on the storage of the second.
-        if !(cx.effects.timers.is_empty() && cx.effects.outputs.is_empty()) {
-            cx.touch(VARIABLES[1], VARIABLES[0] | VARIABLES[1]);
-        }
+        let has_timers_or_outputs = !cx.effects.timers.is_empty() || !cx.effects.outputs.is_empty();
+        let outputs_of_second = cx.effects.outputs.len();
         let first = Self::first(cx, A::start);
-        // Only one part may have outputs, because the monitors follow them in their order.
-        if !cx.effects.outputs.is_empty() {
-            cx.touch(VARIABLES[0], VARIABLES[0]);
+
+        // Each part boots from its own storage, which ties no parts together. But the first part
+        // gets all timers, and the monitors follow all outputs in their order.
+        if Self::is_traced(cx) {
+            if has_timers_or_outputs {
+                let all = all_variables::<Self>(cx.config, 0);
+                cx.touch(all, all);
+            } else if cx.effects.outputs.len() > outputs_of_second {
+                let of_first = all_variables::<A>(cx.config, 0);
+                cx.touch(of_first, of_first);
+            }
         }
         Self(first, second)
     }
 
     fn on_input(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
-        cx.touch(0, VARIABLES[0]);
-        Self::first(cx, |cx| self.0.on_input(input, cx));
+        self.handle_in_first(cx, |part, cx| part.on_input(input, cx));
     }
 
     fn on_message(&mut self, from: Process, message: A::Message, cx: &mut Context<'_, Self>) {
         if B::receives(&message) {
-            cx.touch(0, VARIABLES[1]);
-            Self::second(cx, |cx| self.1.on_message(from, message, cx));
+            self.handle_in_second(from, message, cx);
         } else {
-            cx.touch(0, VARIABLES[0]);
-            Self::first(cx, |cx| self.0.on_message(from, message, cx));
+            self.handle_in_first(cx, |part, cx| part.on_message(from, message, cx));
         }
     }
 
     fn on_timer(&mut self, timer: A::Timer, cx: &mut Context<'_, Self>) {
-        cx.touch(0, VARIABLES[0]);
-        Self::first(cx, |cx| self.0.on_timer(timer, cx));
+        self.handle_in_first(cx, |part, cx| part.on_timer(timer, cx));
     }
 
     fn actions(&self, cx: &Context<'_, Self>) -> Vec<Action<A::Timer>> {
@@ -236,17 +307,27 @@ impl<A: Protocol, B: Part<A>> Protocol for Composition<A, B> {
         A::cost(group, config, inputs)
     }
 
+    fn variables(config: &A::Config, me: Process) -> Vec<Variable> {
+        [A::variables(config, me), B::variables(config, me)].concat()
+    }
+
     fn copy_variables(
-        _: &A::Config,
+        config: &A::Config,
         variables: u64,
         (state, stable): &Snapshot<Self>,
         to: &mut Snapshot<Self>,
     ) {
-        if variables & VARIABLES[0] != 0 {
-            (to.0.0, to.1.0) = (state.0.clone(), stable.0.clone());
+        if variables & all_variables::<A>(config, 0) != 0 {
+            let mut first = (to.0.0.clone(), to.1.0.clone());
+            A::copy_variables(config, variables, &(state.0.clone(), stable.0.clone()), &mut first);
+            (to.0.0, to.1.0) = first;
         }
-        if variables & VARIABLES[1] != 0 {
-            (to.0.1, to.1.1) = (state.1.clone(), stable.1.clone());
+
+        let of_second = variables >> variable_count::<A>(config);
+        if of_second & all_variables::<B>(config, 0) != 0 {
+            let mut second = (to.0.1.clone(), to.1.1.clone());
+            B::copy_variables(config, of_second, &(state.1.clone(), stable.1.clone()), &mut second);
+            (to.0.1, to.1.1) = second;
         }
     }
 }

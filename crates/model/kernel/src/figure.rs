@@ -43,6 +43,11 @@ pub enum Figure {
 impl Figure {
     /// The name of the [`Figure::Text`] that has the lines of code of a step.
     pub const CODE: &'static str = "(code)";
+    /// The name of the text that has a line for each use of a variable in a step: the name of the
+    /// variable, the kind of use (`read`, `write` or `whole`) and the numbered line of code, with
+    /// tabs between them. Only a proof for all ballots asks for it.
+    #[doc(hidden)]
+    pub const USES: &'static str = "(uses)";
 
     /// Creates a tally of processes.
     pub fn voters(caption: String, all: impl Iterator<Item = Process>, needed: usize) -> Self {

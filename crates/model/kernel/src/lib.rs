@@ -40,6 +40,7 @@ mod descriptor;
 pub mod ecc;
 pub mod engine;
 mod figure;
+mod footprint;
 pub mod idle;
 mod lie_space;
 mod lockstep;
@@ -63,7 +64,7 @@ mod term;
 mod ticks;
 mod tuple_impls;
 
-pub use ballot::{Ballot, Epoch, FirstBallot, Footprint};
+pub use ballot::{Ballot, Epoch, FirstBallot};
 pub use bits::{Bits, Fields};
 pub use claim_lookup::{SystemAssumptions, claim_applies, is_promised, promised};
 pub use coded::{Coded, DecodeError, ErasedDataDecoder, Reader, Writer, encoded};
@@ -75,6 +76,7 @@ pub use data::{
 };
 pub use descriptor::{CataloguedRoundProtocol, ProtocolDescriptor, RequirementInfo};
 pub use figure::Figure;
+pub use footprint::{EntryUse, Footprint, Variable};
 pub use lie_space::LieSpace;
 pub use lockstep::{InRound, Lockstep, LockstepConfig};
 pub use mutant_info::MutantInfo;

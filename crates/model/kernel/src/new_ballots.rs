@@ -1,6 +1,6 @@
 //! How a handler gets a new ballot, in a run and in a proof for any number of ballots.
 
-use crate::{Ballot, Context, Epoch, Footprint, Process, Protocol};
+use crate::{Ballot, Context, EntryUse, Epoch, Footprint, Process, Protocol};
 
 impl<P: Protocol> Context<'_, P> {
     /// Returns a ballot of this process that is larger than `above`. No other process can get it.
@@ -51,18 +51,37 @@ impl<P: Protocol> Context<'_, P> {
         self.annotations.extend(Footprint { reads, writes, ..Footprint::default() });
     }
 
+    /// Notes what the step has done with the entries of tables.
+    #[doc(hidden)]
+    #[inline]
+    pub fn touch_entries(&self, entries: EntryUse) {
+        self.annotations.extend(Footprint { entries, ..Footprint::default() });
+    }
+
+    /// Returns true if the engine reads the [`Footprint`] of this step.
+    #[doc(hidden)]
+    #[inline]
+    pub fn needs_footprint(&self) -> bool {
+        self.annotations.needs_footprints()
+    }
+
     /// Returns the ballot that a proof gives to a handler, or `None` in any other run. It is the
     /// current ballot if that is large enough, and otherwise a later one.
     fn new_ballot(&self, above: Ballot, owner: Option<Process>) -> Option<Ballot> {
         self.coverage.inspect(|coverage| coverage.record(crate::CoveragePoint::NewBallot));
+        if !self.needs_footprint() {
+            return None;
+        }
+
+        // The runs with real ballots that guide a proof also tell it which steps draw one.
+        let new_ballots = self.annotations.footprint().new_ballots.saturating_add(1);
+        let draw = Footprint { new_ballots, ..Footprint::default() };
+        self.annotations.extend(draw);
+
         let current = self.annotations.current_ballot()?;
         let is_above_older = above < current;
-        self.annotations.extend(Footprint {
-            new_ballots: self.annotations.footprint().new_ballots.saturating_add(1),
-            is_above_older,
-            owner: owner.filter(|_| is_above_older),
-            ..Footprint::default()
-        });
+        let owner = owner.filter(|_| is_above_older);
+        self.annotations.extend(Footprint { is_above_older, owner, ..draw });
         Some(if is_above_older { current } else { above.next(current.proposer) })
     }
 }

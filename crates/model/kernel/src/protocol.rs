@@ -7,13 +7,14 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::ops::{Deref, RangeInclusive};
 
+use crate::footprint::{copy_fields, fields_as_variables};
 use crate::setup::standard_domain;
 use crate::state_properties::StateProperty;
 use crate::{
     Annotations, Ballot, Bits, Coded, Cost, Coverage, CoveragePoint, Data, Description, Domain,
     ErasedDataDecoder, Field, Fields, Figure, FirstBallot, Group, LieSpace, Message, Mutation,
     Observations, Problem, Process, Reflect, Renamed, Request, Requirement, RuleId, Setup, Signed,
-    SigningKey, TailProbability, Value,
+    SigningKey, TailProbability, Value, Variable,
 };
 
 /// The type of the inputs of protocol `P`.
@@ -68,11 +69,6 @@ pub trait Protocol: Data + Bits + Fields + Reflect {
     /// it uses, with shifts of n and 1,000 n; a bound such as "give up in round 20" escapes that
     /// test.
     const ROUND_INVARIANT: bool = false;
-
-    /// Whether every step reports the variables that it touches, so that a process may fall into
-    /// independent parts: see [`Footprint`](crate::Footprint).
-    #[doc(hidden)]
-    const HAS_FOOTPRINTS: bool = false;
 
     /// Creates the state at first boot and after every restart. The persisted data is in
     /// [`Context::stable`].
@@ -248,9 +244,11 @@ pub trait Protocol: Data + Bits + Fields + Reflect {
         Self::ROUND_INVARIANT
     }
 
+    /// Returns true if every step reports the variables that it touches, so that a process may fall
+    /// into independent parts: see [`Footprint`](crate::Footprint).
     #[doc(hidden)]
     fn has_footprints(config: &Self::Config) -> bool {
-        Self::HAS_FOOTPRINTS
+        false
     }
 
     /// Returns true if processes call each other: they send requests with a number, which the reply
@@ -272,6 +270,23 @@ pub trait Protocol: Data + Bits + Fields + Reflect {
         None
     }
 
+    /// Returns the variables of the process `me`, in the order of their bits in a
+    /// [`Footprint`](crate::Footprint).
+    #[doc(hidden)]
+    fn variables(config: &Self::Config, me: Process) -> Vec<Variable> {
+        fields_as_variables::<Self>()
+    }
+
+    /// Removes from the [tables](Variable::is_table) of a process each entry that belongs to a
+    /// ballot for which `is_kept` is false.
+    #[doc(hidden)]
+    fn retain_entries(
+        config: &Self::Config,
+        process: &mut Snapshot<Self>,
+        is_kept: &dyn Fn(Ballot) -> bool,
+    ) {
+    }
+
     /// Copies these variables of a [`Footprint`](crate::Footprint) from one process to another.
     #[doc(hidden)]
     fn copy_variables(
@@ -280,6 +295,7 @@ pub trait Protocol: Data + Bits + Fields + Reflect {
         from: &Snapshot<Self>,
         to: &mut Snapshot<Self>,
     ) {
+        copy_fields(variables, from, to);
     }
 
     /// Returns the [`Protocol::initial_storage`].

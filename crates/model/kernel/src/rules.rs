@@ -64,6 +64,8 @@ pub struct Annotations {
     /// The ballot that handlers get from their context in a proof for any number of ballots.
     current_ballot: Option<Ballot>,
     footprint: Cell<Footprint>,
+    /// Whether the engine reads footprints. Finding the variables of one takes time.
+    needs_footprints: bool,
     accusations: RefCell<Vec<Accusation>>,
     /// The intermediate results that a step recorded for the trace, such as a vote count, as (name,
     /// text) pairs.
@@ -105,7 +107,16 @@ impl Annotations {
     /// Makes every step one of the ballot with this [key](crate::engine::ballot_key). A handler
     /// that asks for a new ballot gets that one if it can.
     pub fn in_ballot(self, key: u64) -> Self {
-        Self { current_ballot: Some(Ballot::from_key(key)), ..self }
+        Self { current_ballot: Some(Ballot::from_key(key)), ..self.with_footprints() }
+    }
+
+    /// Asks the steps to report which variables they touch.
+    pub fn with_footprints(self) -> Self {
+        Self { needs_footprints: true, ..self }
+    }
+
+    pub(crate) fn needs_footprints(&self) -> bool {
+        self.needs_footprints
     }
 
     pub(crate) fn current_ballot(&self) -> Option<Ballot> {

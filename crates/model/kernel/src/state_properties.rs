@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt::{self, Debug};
 
+use crate::monotone::Witnesses;
 use crate::{Field, Fields, Form, Process, Term};
 
 /// The name of the requirement that no run ends in a state that is not final.
@@ -118,6 +119,10 @@ pub struct StateProperty {
     pub modality: Modality,
     /// Whether it is required of each process on its own. The predicate then gets that process.
     pub is_of_each: bool,
+    /// For an invariant that reads nothing but outputs: how many of them it takes to show any
+    /// violation, which is one or two. Otherwise it is a clause that says why that is not known.
+    #[doc(hidden)]
+    pub witnesses: Result<Witnesses, &'static str>,
 
     predicate: Predicate,
 }
@@ -142,7 +147,8 @@ impl StateProperty {
             Modality::EventuallyAlways => "from some time on, this holds in every state",
             Modality::Final => "when nothing can happen any more, the state is final",
         };
-        Self { name, text, modality, is_of_each: false, predicate }
+        let witnesses = Err("it may depend on more than two outputs at once");
+        Self { name, text, modality, is_of_each: false, witnesses, predicate }
     }
 
     /// Returns true if it reads the messages in flight.
@@ -150,7 +156,8 @@ impl StateProperty {
         self.reads().is_some_and(|reads| reads.messages)
     }
 
-    pub(crate) fn reads_outputs(&self) -> bool {
+    /// Returns true if it reads the outputs so far.
+    pub fn reads_outputs(&self) -> bool {
         self.reads().is_some_and(|reads| reads.outputs)
     }
 

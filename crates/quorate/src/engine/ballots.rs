@@ -31,14 +31,15 @@ use quorate_checker::network::{
     BallotCertificate, BallotOptions, Durations, NetworkSearchOptions, NetworkSearchResult,
     Rejection, VerifiedBallots, saturate_ballots, verify_ballots,
 };
-use quorate_kernel::{Faults, Timing};
+use quorate_kernel::any::{AnyProtocol, Modality};
+use quorate_kernel::{Faults, Protocol, Timing};
 
+use crate::ballot_refusals::{describe_obstacle, describe_unserved};
 use crate::engine::NetworkRunner;
 use crate::engine::search_options::Search;
 use crate::error::Result;
-use crate::evidence::Evidence;
+use crate::evidence::{Evidence, Stop};
 use crate::note::Note;
-use crate::phrase::describe_obstacle;
 use crate::progress::searching;
 use crate::scope::Limit;
 use crate::work::Work;
@@ -46,12 +47,45 @@ use crate::work::Work;
 /// The largest number of processes in a search by ballots.
 const PROCESSES_MAX: u16 = 16;
 
+/// Why there is no proof if each requirement has a reason of its own.
+const COVERS_NONE: &str = "it covers none of these requirements";
+
 impl NetworkRunner<'_> {
+    /// Returns the invariants of the user that are required, each with a clause that says why no
+    /// search by ballots can decide it, if that is known beforehand.
+    pub(crate) fn invariants(&self) -> Vec<(&'static str, Option<&'static str>)> {
+        let mut invariants = Vec::new();
+        for property in AnyProtocol::properties(&self.instance.config) {
+            let is_invariant = matches!(property.modality, Modality::Always | Modality::Never);
+            let is_required = self.required.iter().any(|required| required.name == property.name);
+            if is_invariant && is_required && property.reads().is_some() {
+                let why_not = property.witnesses.err().filter(|_| property.reads_outputs());
+                invariants.push((property.name, why_not));
+            }
+        }
+        invariants
+    }
+
+    /// Returns the names of the requirements that a search by ballots may decide in this scope.
+    pub(crate) fn provable_by_ballots(&self) -> Vec<&'static str> {
+        if !self.can_saturate() {
+            return Vec::new();
+        }
+
+        let mut names = self.monotone();
+        for (name, why_not) in self.invariants() {
+            if why_not.is_none() {
+                names.push(name);
+            }
+        }
+        names
+    }
+
     /// Returns what keeps this scope from being searched ballot by ballot, as a clause.
     pub(crate) fn ballot_obstacle(&self) -> Option<&'static str> {
         let experiment = self.experiment;
         let model = &self.network.model;
-        let monotone = self.monotone();
+        let provable = self.provable_by_ballots();
 
         if model.faults == Faults::Byzantine {
             Some("it does not cover traitors")
@@ -65,9 +99,11 @@ impl NetworkRunner<'_> {
             Some("it does not cover disks that lose records")
         } else if experiment.question.search.no_reduction {
             Some("it is a reduction")
-        } else if monotone.is_empty() {
-            Some("it decides only requirements on outputs that stay violated once they are")
-        } else if monotone.iter().all(|name| experiment.is_auxiliary(name)) {
+        } else if provable.is_empty() && self.invariants().is_empty() {
+            Some("it decides only invariants, and requirements that stay violated once they are")
+        } else if provable.is_empty() {
+            Some(COVERS_NONE)
+        } else if provable.iter().all(|name| experiment.is_auxiliary(name)) {
             Some("it forgets the votes of a ballot at its end, so it cannot tell what was chosen")
         } else {
             None
@@ -78,7 +114,7 @@ impl NetworkRunner<'_> {
     /// bound on retries that ends a run becomes a gap that the verdict states.
     fn ballot_options(&self, work: Option<Work>) -> Result<NetworkSearchOptions> {
         let mut options = self.saturation_options(work, Durations::Ignored)?;
-        if !self.decides_once() {
+        if !self.decides_once() && !self.monotone().is_empty() {
             // A log stores a request once more with each retry, so the retries need a bound.
             options.scope.retries = Some(0);
             // Widening forgets volatile state. That seldom gives a false alarm here, because the
@@ -105,10 +141,14 @@ impl NetworkRunner<'_> {
             saturate_ballots(&self.instance.as_dyn(), &options, ballot_options, progress)
         });
         let work = Work(result.findings.saturation.map_or(0, |stats| stats.work));
+        let unproved_invariants = self.unproved_invariants(&result);
         if let Some(obstacle) = self.obstacle_in(&result) {
+            let is_cut_short = result.findings.stopped.is_some();
             return Ok(Evidence {
                 work,
                 ballot_obstacle: Some(obstacle),
+                stopped: is_cut_short.then_some(Stop::States),
+                notes: unproved_invariants,
                 ..Evidence::new(experiment)
             });
         }
@@ -119,6 +159,7 @@ impl NetworkRunner<'_> {
         if let Some(ballots) = ballots
             && ballots.runs > 0
         {
+            evidence.notes.extend(unproved_invariants);
             for (lemma, holds) in &ballots.lemmas {
                 if !holds {
                     evidence.notes.push(Note::FalseLemma(lemma));
@@ -133,12 +174,30 @@ impl NetworkRunner<'_> {
         Ok(Evidence { work, ..evidence })
     }
 
+    /// Returns a note for each invariant of the user that a search has given up.
+    fn unproved_invariants(&self, result: &NetworkSearchResult) -> Vec<Note> {
+        let mut notes = Vec::new();
+        for (index, why) in result.findings.ballots.iter().flat_map(|found| &found.unserved) {
+            let name = self.required[*index].name;
+            if self.invariants().iter().any(|(invariant, _)| *invariant == name) {
+                let (ballots, why) = (self.experiment.descriptor.ballots, describe_unserved(why));
+                notes.push(Note::NoProofOfInvariant { ballots, name, why });
+            }
+        }
+        notes
+    }
+
     /// Returns why a result is neither a proof nor a real counterexample, as a clause.
     fn obstacle_in(&self, result: &NetworkSearchResult) -> Option<String> {
         let found = &result.findings;
         if let Some(obstacle) = found.ballots.as_ref().and_then(|ballots| ballots.obstacle.as_ref())
         {
-            return Some(describe_obstacle(&self.experiment.names, obstacle));
+            let mut why = describe_obstacle(&self.experiment.names, obstacle);
+            if found.stopped.is_some() {
+                why += ".\nOr raise --budget, since the proof ran out of work as it tried to \
+                        get round this";
+            }
+            return Some(why);
         }
 
         // The search has more runs than the scope. A violation is unconfirmed if it has no real
@@ -154,7 +213,19 @@ impl NetworkRunner<'_> {
             }
         }
         if unconfirmed == 0 {
-            return None;
+            let ballots = found.ballots.as_ref();
+            if found.stopped.is_some()
+                || !result.plans.is_empty()
+                || ballots.is_some_and(|ballots| ballots.runs > 0)
+            {
+                return None;
+            }
+
+            // Every requirement or every approach has been given up, without a step to blame.
+            if ballots.is_some_and(|ballots| !ballots.unserved.is_empty()) {
+                return Some(COVERS_NONE.into());
+            }
+            return Some("a process keeps too much about several ballots at once".into());
         }
 
         let mut names = Vec::new();
@@ -164,8 +235,10 @@ impl NetworkRunner<'_> {
             }
         }
         Some(format!(
-            "it has met a violation of {} that may need worse links or clocks than these, or a \
-             ballot that no process would choose",
+            "it has met a violation of {}, but has found no real run for that. The proof also has \
+             runs with more timeouts, with worse links and clocks, with ballots that no process \
+             would choose, and with outdated values in a variable that two parts of a process \
+             share",
             names.join(" and ")
         ))
     }

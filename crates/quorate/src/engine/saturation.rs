@@ -57,7 +57,8 @@ impl NetworkRunner<'_> {
     /// requirement has a `declaration` if it is monotone. `no-panic` is left out, because it is no
     /// reason by itself to make this search.
     pub(crate) fn monotone(&self) -> Vec<&'static str> {
-        if !self.can_saturate() {
+        // The monitors that read inputs are asked about the crashes of the n processes only.
+        if !self.can_saturate() || self.network.model.roles.have_faults() {
             return Vec::new();
         }
 
@@ -72,11 +73,10 @@ impl NetworkRunner<'_> {
 
     /// Returns false if a step may depend on the absence of a message, as under synchrony, or if
     /// the scope has faults that the saturated search does not know.
-    fn can_saturate(&self) -> bool {
+    pub(super) fn can_saturate(&self) -> bool {
         let experiment = self.experiment;
         experiment.timing() != Timing::Synchronous
             && experiment.flips == 0
-            && !self.network.model.roles.have_faults()
             && experiment.everyone().n <= SEARCHED_MAX
             && !experiment.question.search.no_reduction
             && !experiment.task.needs_state_graph()

@@ -52,7 +52,7 @@ const SAMPLE_RUNS: u64 = 20_000;
 const PILOTS: u64 = 8;
 /// The mean events after which the runs of a sample are cut off: ten times those of a usual run.
 const SAMPLE_RUN_EVENTS: u64 = 5_000;
-/// The events after which any run of an interpreter's sample is cut off.
+/// The events after which any run of an interpreter's probe or sample is cut off.
 const INTERPRETED_RUN_EVENTS: u64 = 500;
 /// The number of seeds that are run before the results are first saved.
 const FIRST_BLOCK: u64 = 4_096;
@@ -75,12 +75,18 @@ impl NetworkRunner<'_> {
         let simulator = self.instance.as_dyn().runner();
         let mut events_left = work.count_of(self.event_work());
 
+        // The state of a class may grow with each event, and its handlers then get ever slower.
+        let is_interpreted = experiment.capabilities.handler_cost > 1;
+        let events_max = if is_interpreted { INTERPRETED_RUN_EVENTS } else { u64::MAX };
+
         let mut found = Vec::new();
         for run in 0..PROBE_RUNS {
             let mut plan = simulator.plan(experiment.seed().wrapping_add(run));
             let CheckedRun { outcome, mut violations, .. } =
-                simulator.run_until(&plan, events_left, experiment.deadline());
-            events_left = events_left.saturating_sub(outcome.events);
+                simulator.run_until(&plan, events_left.min(events_max), experiment.deadline());
+            let is_endless = is_interpreted && outcome.truncated;
+            let price = if is_endless { price_of_run(outcome.events) } else { outcome.events };
+            events_left = events_left.saturating_sub(price);
             if outcome.truncated && !violations.is_empty() {
                 // A plan ends at a time, and so has all events of that moment. A proposal among
                 // them can make a decision valid, so each violation is checked again.

@@ -30,6 +30,7 @@ use quorate_catalogue::coverage::Covered;
 use super::bounds::inputs_of_proposers;
 use super::scheduler::Scheduler;
 use crate::ballot_certificate;
+use crate::ballot_refusals::ADVICE_ON_OUTPUTS;
 use crate::engine::{Engine, NetworkRunner};
 use crate::error::Result;
 use crate::evidence::Evidence;
@@ -100,6 +101,16 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<End
         if let Ending::NoSearch(why) = ending {
             notes.push(Note::NoBallotProof(asked.descriptor.ballots, why.into()));
         }
+        for (name, why_not) in NetworkRunner::new(asked)?.invariants() {
+            if let Some(why_not) = why_not {
+                let why = format!("{why_not}. {ADVICE_ON_OUTPUTS}");
+                notes.push(Note::NoProofOfInvariant {
+                    ballots: asked.descriptor.ballots,
+                    name,
+                    why,
+                });
+            }
+        }
         notes.extend(ballot_certificate::write(asked, &scheduler.ledger.evidence)?);
         scheduler.accept(Evidence { notes, ..Evidence::new(asked) });
     }
@@ -139,6 +150,13 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
             evidence = Evidence { ballot_obstacle: Some(why), ..Evidence::new(asked) };
         }
 
+        // A verdict has the notes of only one search, and these are needed whichever that is.
+        let is_reason = |note: &mut Note| matches!(note, Note::NoProofOfInvariant { .. });
+        let notes = Vec::from_iter(evidence.notes.extract_if(.., is_reason));
+        if is_asked && proved.is_none() && !notes.is_empty() {
+            scheduler.accept(Evidence { notes, ..Evidence::new(asked) });
+        }
+
         // A search that has met an obstacle, or is unfinished, has no findings.
         let Some(found) = evidence.search_findings() else {
             return Ok(end_without_result(scheduler, asked, evidence, proved.is_some()));
@@ -173,6 +191,12 @@ fn end_without_result(
     mut evidence: Evidence,
     has_proof: bool,
 ) -> Ending {
+    // A search that runs out of work may name what it was trying to get round. A smaller search has
+    // got round that, if there is a proof.
+    if evidence.ballot_obstacle.is_some() && evidence.stopped.take().is_some() && has_proof {
+        evidence.ballot_obstacle = None;
+    }
+
     let mut ending = Ending::Done;
     if let Some(mut why) = evidence.ballot_obstacle.take() {
         // An obstacle takes many lines, which only those want who have asked for this proof.
@@ -206,7 +230,8 @@ fn experiments(asked: &Experiment) -> Result<Vec<Experiment>> {
     // A certificate names its requirements, so a question for one does too.
     let judges_votes = runner.required.iter().any(|required| asked.is_auxiliary(required.name));
     if judges_votes || asked.task == Task::AllBallots && question.subject.require.is_empty() {
-        let provable = runner.monotone().into_iter().filter(|name| !asked.is_auxiliary(name));
+        let provable =
+            runner.provable_by_ballots().into_iter().filter(|name| !asked.is_auxiliary(name));
         question.subject.require = provable.map(String::from).collect();
     }
 

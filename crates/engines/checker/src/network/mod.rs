@@ -32,7 +32,7 @@ pub use self::question::fairness::Fairness;
 pub use self::question::findings::CheckpointWriteResult;
 
 pub use self::question::ballots::{
-    BallotCertificate, BallotFindings, Derivation, Obstacle, Reason,
+    BallotCertificate, BallotFindings, CertifiedDivision, Derivation, Obstacle, Reason, Unserved,
 };
 pub use self::question::findings::LivenessStats;
 pub use self::question::findings::{

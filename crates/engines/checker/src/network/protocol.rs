@@ -21,10 +21,11 @@ pub(crate) mod run_reconstruction;
 mod search_coverage;
 mod step_times;
 pub(crate) mod symmetry_tables;
+pub(crate) mod timer_names;
 mod transition_system_impl;
 mod twins;
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
@@ -43,6 +44,7 @@ use self::initial_config_classes::InitialConfigClasses;
 use self::obsolete_messages::ObsoleteMessages;
 use self::probabilistic_termination::add_probabilities;
 use self::symmetry_tables::SymmetryTables;
+use self::timer_names::TimerNames;
 use super::model::learned_links::LearnedLinks;
 use super::model::local_state_info::{LocalStateInfo, ProcessStatus};
 use super::model::partial_order_moves::MacroStepCache;
@@ -226,8 +228,9 @@ pub(crate) struct ProtocolInterner<'q, P: Protocol> {
     pub(crate) annotations: Annotations,
     /// A cache of the effects of bit-flip patterns on encoded messages, states and records.
     pub(crate) flips: BitFlipEffectCache,
-    /// True if each transition has the footprint of its step.
-    pub(crate) records_footprints: bool,
+    /// The bits of the timers. Only if this is set does a transition have the footprint of its
+    /// step.
+    pub(crate) timer_names: Option<RefCell<TimerNames<P::Timer>>>,
     /// True if disks are modelled record by record.
     pub(crate) tracks_records: bool,
     /// Detects whether infinite runs are possible.
@@ -273,7 +276,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             deadline: None,
             annotations: Annotations::new(false).with_mutation(question.scope.mutation),
             flips: BitFlipEffectCache::default(),
-            records_footprints: false,
+            timer_names: None,
             tracks_records: question.scope.lossy_disks || question.scope.flips > 0,
             cycle_detector: LocalCycleDetector::default(),
             liveness_requirements: 0,
@@ -533,16 +536,15 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
                 tosses.clone(),
                 *fired_rules,
                 details.draws.clone(),
-                // Outcomes that need different owners of the current ballot belong to different
-                // runs of a proof for all ballots, even if they have the same result.
-                details.footprint.owner,
+                // In a proof for all ballots, outcomes with the same result may still need
+                // different owners of the current ballot, or write different variables of another
+                // part.
+                details.footprint,
             );
             let index = *indices.entry(key).or_insert(transitions.len());
             match transitions.get_mut(index) {
                 None => transitions.push(transition),
                 Some(known) => {
-                    known.details.footprint =
-                        known.details.footprint.union(transition.details.footprint);
                     known.details.has_records |= transition.details.has_records;
                     known.details.probability =
                         add_probabilities(known.details.probability, transition.details.probability)

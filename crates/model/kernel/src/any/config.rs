@@ -12,8 +12,8 @@ use super::messages_and_storage::{AnyMessage, AnyRecord, AnyStable};
 use super::problem::{AnyObservations, AnyProblem};
 use super::process_state::{AnyProtocol, record, typed, update_actions};
 use crate::{
-    Context, CoveragePoint, DecodeError, Domain, ErasedDataDecoder, Group, Lemma, Protocol, Reader,
-    RecordOf, Reflect, Requirement, Snapshot,
+    Ballot, Context, CoveragePoint, DecodeError, Domain, ErasedDataDecoder, Group, Lemma, Process,
+    Protocol, Reader, RecordOf, Reflect, Requirement, Snapshot, Variable,
 };
 
 /// A type-erased protocol configuration. It also identifies the concrete protocol.
@@ -36,6 +36,8 @@ pub trait DynConfig: DynData {
     fn has_footprints(&self) -> bool;
     fn makes_calls(&self) -> bool;
     fn lemmas(&self) -> Vec<Lemma<AnyProtocol>>;
+    fn variables(&self, me: Process) -> Vec<Variable>;
+    fn retain_entries(&self, process: &mut AnySnapshot, is_kept: &dyn Fn(Ballot) -> bool);
     fn copy_variables(&self, variables: u64, from: &AnySnapshot, to: &mut AnySnapshot);
     fn additions(&self) -> &Instrumentation;
     fn with(&self, additions: Instrumentation) -> AnyConfig;
@@ -108,7 +110,26 @@ impl<P: Protocol> DynConfig for TypedConfig<P> {
         P::lemmas(&self.0).into_iter().map(erased).collect()
     }
 
+    fn variables(&self, me: Process) -> Vec<Variable> {
+        P::variables(&self.0, me)
+    }
+
+    fn retain_entries(&self, process: &mut AnySnapshot, is_kept: &dyn Fn(Ballot) -> bool) {
+        if !process.0.0.as_any().is::<P>() {
+            return;
+        }
+
+        let mut typed = downcast::<P>(process);
+        P::retain_entries(&self.0, &mut typed, is_kept);
+        *process = (AnyProtocol::new(typed.0), AnyStable::new(typed.1));
+    }
+
     fn copy_variables(&self, variables: u64, from: &AnySnapshot, to: &mut AnySnapshot) {
+        // A process that has panicked has no variables, and stays as it is.
+        if !from.0.0.as_any().is::<P>() || !to.0.0.as_any().is::<P>() {
+            return;
+        }
+
         let mut typed = downcast::<P>(to);
         P::copy_variables(&self.0, variables, &downcast::<P>(from), &mut typed);
         *to = (AnyProtocol::new(typed.0), AnyStable::new(typed.1));

@@ -13,8 +13,8 @@ use super::process_state::AnyProtocol;
 use super::state_observations::StateObservations;
 use crate::state_properties::StateProperty;
 use crate::{
-    Action, ByzantineContext, Context, Domain, ErasedDataDecoder, Group, Lemma, LieSpace, Process,
-    Protocol, Requirement, Snapshot,
+    Action, Ballot, ByzantineContext, Context, Domain, ErasedDataDecoder, Group, Lemma, LieSpace,
+    Process, Protocol, Requirement, Snapshot, Variable,
 };
 
 impl Protocol for AnyProtocol {
@@ -51,6 +51,18 @@ impl Protocol for AnyProtocol {
 
     fn lemmas(config: &AnyConfig) -> Vec<Lemma<Self>> {
         config.0.lemmas()
+    }
+
+    fn variables(config: &AnyConfig, me: Process) -> Vec<Variable> {
+        config.0.variables(me)
+    }
+
+    fn retain_entries(
+        config: &AnyConfig,
+        process: &mut Snapshot<Self>,
+        is_kept: &dyn Fn(Ballot) -> bool,
+    ) {
+        config.0.retain_entries(process, is_kept);
     }
 
     fn copy_variables(

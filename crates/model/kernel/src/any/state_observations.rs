@@ -12,16 +12,20 @@ use core::any::Any;
 use core::cmp::Ordering;
 use core::fmt::Debug;
 use core::marker::PhantomData;
+use core::sync::atomic::AtomicBool;
+use core::sync::atomic::Ordering::Relaxed;
 
 use super::call::Call;
 use super::citing::Citing;
+use super::config::AnyConfig;
 use super::data::Erased;
 use super::instrumentation::{Instrumentation, PanicCatcher, run_guarded, run_unwinding};
 use super::messages_and_storage::{AnyMessage, AnyStable};
 use super::problem::{AnyObservations, AnyOutput, AnyProblem, DynObservations};
 use super::process_state::AnyProtocol;
 use super::rounds::AnyRounds;
-use crate::engine::Step;
+use crate::engine::{Step, ballots_in};
+use crate::monotone::{History, LocalEvent, Monotone};
 use crate::state_properties::{Modality, Predicate, Reads, StateProperty, Truth, project};
 use crate::{
     Coverage, CoveragePoint, Fields, Group, Monitor, Observation, Observations, ObservationsOf,
@@ -113,12 +117,14 @@ impl<'a, P: Protocol> State<'a, P> {
     /// protocol or the question rules that out. Only FIFO links without duplicates list their
     /// messages in the order of sending.
     pub fn in_flight(&self) -> impl Iterator<Item = Envelope<'a, P::Message>> + use<'a, P> {
+        self.observed.note_use_of_history();
         let all = self.observed.in_flight.iter();
         all.map(|(from, to, message)| Envelope { from: *from, to: *to, message: message.get() })
     }
 
     /// Returns the problem's observations of the inputs and outputs so far.
     pub fn observations(&self) -> &'a ObservationsOf<P> {
+        self.observed.note_use_of_history();
         self.observed.observations.get()
     }
 }
@@ -152,6 +158,101 @@ impl StateProperty {
         };
         Requirement { name, aliases: &[], text, source: "", class, monitor }
     }
+
+    /// Returns the requirement of an invariant over outputs in the form that the saturated search
+    /// can prove, or `None` if its [witnesses](StateProperty::witnesses) are not known.
+    ///
+    /// Its monitor evaluates the predicate on the outputs that it is shown, whatever the states
+    /// are. `config` must list this property.
+    pub fn monotone_requirement(
+        &self,
+        config: &AnyConfig,
+        group: Group,
+    ) -> Option<Requirement<AnyProblem>> {
+        let witnesses = self.witnesses.ok()?;
+        let name = self.name;
+        let monitor = Monitor::shared(move |observations: &AnyObservations, _: &RunEnd| {
+            match observations.0.as_any().downcast_ref::<StateObservations>() {
+                Some(observed) if !observed.holds_now(name) => {
+                    Err(Violation { witnesses: Vec::new(), text: "it is false".into() })
+                }
+                _ => Ok(()),
+            }
+        });
+
+        // A set of facts does not show how often each has happened. So if an output would violate
+        // the invariant by coming twice, its process remembers it, and reports the repetition.
+        let blank = StateObservations::blank(config, group);
+        let must_not_repeat = move |output: &AnyOutput| {
+            group.processes().any(|who| {
+                let mut observed = blank.clone();
+                observed.outputs = vec![(who, output.clone()); 2];
+                !observed.holds_now(name)
+            })
+        };
+        let facts_of = move |remembered: &mut History<AnyProblem>, step: &[_]| {
+            facts_of_outputs(remembered, step, &must_not_repeat)
+        };
+
+        let requirement = Requirement { monitor, ..self.requirement() };
+        Some(requirement.declared(Monotone { witnesses, facts_of: Arc::new(facts_of) }))
+    }
+
+    /// Evaluates an invariant on the state and the stable storage of each process. The state of a
+    /// process that is down is `None`. `config` must list this property.
+    ///
+    /// Returns `None` if the predicate has asked for the messages or the observations.
+    pub fn holds_for(
+        &self,
+        config: &AnyConfig,
+        group: Group,
+        processes: &[(Option<AnyProtocol>, AnyStable)],
+    ) -> Option<bool> {
+        let mut observed = StateObservations::blank(config, group);
+        for (local, (state, stable)) in observed.locals.iter_mut().zip(processes) {
+            *local = LocalState::Network(state.clone(), Some(stable.clone()));
+        }
+        let uses_history = Arc::new(AtomicBool::new(false));
+        observed.shared.uses_history = Some(Arc::clone(&uses_history));
+
+        let holds = observed.holds_now(self.name);
+        if uses_history.load(Relaxed) { None } else { Some(holds) }
+    }
+}
+
+/// Returns a fact for each output of a step, and one more for each that repeats an output which
+/// `must_not_repeat`. Those outputs are `remembered`.
+///
+/// Of those with a ballot, only the outputs of the latest ballot are remembered. That loses no
+/// repetition in a proof for all ballots, which refuses an output of an earlier ballot.
+fn facts_of_outputs(
+    remembered: &mut History<AnyProblem>,
+    step: &[LocalEvent<AnyProblem>],
+    must_not_repeat: &dyn Fn(&AnyOutput) -> bool,
+) -> Vec<History<AnyProblem>> {
+    let ballot_of = |event: &LocalEvent<AnyProblem>| {
+        let mut output = event.output().cloned();
+        ballots_in(|recorder| output.rename(recorder)).last().copied().unwrap_or(0)
+    };
+
+    let mut facts = Vec::new();
+    for event in step {
+        // A panic is reported by a requirement of its own, and is no output that a predicate knows.
+        let Some(output) = event.output().filter(|output| !AnyProblem::is_panic(output)) else {
+            continue;
+        };
+        facts.push(vec![event.clone()]);
+
+        if remembered.contains(event) {
+            facts.push(vec![event.clone(); 2]);
+        } else if must_not_repeat(output) {
+            let ballot = ballot_of(event);
+            remembered.retain(|earlier| ballot_of(earlier) == 0 || ballot_of(earlier) >= ballot);
+            remembered.push(event.clone());
+            remembered.sort_by(|left, right| left.output().cmp(&right.output()));
+        }
+    }
+    facts
 }
 
 /// The volatile and stable state of one process, as visible to state properties.
@@ -187,6 +288,8 @@ struct PropertyCheckSettings {
     settings: Arc<[(String, String)]>,
     /// Whether something was observed since the properties were evaluated: only within a step.
     is_stale: bool,
+    /// If the state has no messages and no observations, this notes that a predicate asks for them.
+    uses_history: Option<Arc<AtomicBool>>,
 }
 
 impl PartialEq for PropertyCheckSettings {
@@ -236,6 +339,16 @@ impl StateObservations {
         if instrumentation.properties.is_empty() {
             return observations;
         }
+        Erased(Arc::new(Self::new(observations, group, instrumentation)))
+    }
+
+    /// Returns the state in which no process has booted, and nothing has been observed.
+    fn blank(config: &AnyConfig, group: Group) -> Self {
+        let observations = config.0.observations(group).0.with_catch(config.additions().catch);
+        Self::new(observations, group, config.additions())
+    }
+
+    fn new(observations: AnyObservations, group: Group, instrumentation: &Instrumentation) -> Self {
         let properties = instrumentation.properties.as_slice().into();
         let shared = PropertyCheckSettings {
             properties,
@@ -245,21 +358,32 @@ impl StateObservations {
             restarts: instrumentation.restarts,
             coverage: instrumentation.coverage.clone(),
             is_stale: false,
+            uses_history: None,
         };
         let locals = vec![LocalState::Unbooted; group.size()];
         let memories = vec![Vec::new(); group.size()];
         let (in_flight, outputs, unmet, suspended) = Default::default();
-        Erased(Arc::new(Self {
-            observations,
-            group,
-            locals,
-            in_flight,
-            outputs,
-            memories,
-            unmet,
-            suspended,
-            shared,
-        }))
+        Self { observations, group, locals, in_flight, outputs, memories, unmet, suspended, shared }
+    }
+
+    fn note_use_of_history(&self) {
+        if let Some(uses_history) = &self.shared.uses_history {
+            uses_history.store(true, Relaxed);
+        }
+    }
+
+    /// Returns true if the predicate of the property with this name is not false in this state,
+    /// for any process of which it is required. A predicate that panics does not hold.
+    fn holds_now(&self, name: &'static str) -> bool {
+        let properties = &self.shared.properties;
+        let index = properties.iter().position(|property| property.name == name);
+        let index = index.expect("the configuration lists the property");
+
+        self.subjects(&properties[index]).into_iter().all(|who| {
+            let call = || Call::Monitor(name);
+            let truth = run_guarded(self.catch(), call, || self.truth(index, who));
+            truth.is_ok_and(|truth| !matches!(truth, Truth::False(_)))
+        })
     }
 
     fn update(&mut self, who: Process, local: LocalState, facts: &[u64]) {

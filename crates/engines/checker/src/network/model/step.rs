@@ -17,7 +17,7 @@ pub(crate) struct Step {
 
 /// The kind of a step in the model checker's state graph: a delivery, request, timeout, fault or
 /// GST.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub(crate) enum StepKind {
     /// A step in which a message is delivered to the process.
     Deliver,

@@ -369,7 +369,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let mut durable = durable.clone();
         let mut state = up.map(|up| up.state.clone());
         let mut timers = up.map(|up| up.timers.clone()).unwrap_or_default();
-        let mut writes = begin(&occurrence, &mut timers);
+        let mut of_engine = self.begin(&occurrence, &mut timers);
         let (mut handlers, mut set) = (Vec::with_capacity(1), BTreeMap::new());
         let mut effects = Effects::<P>::default();
         let (mut first, mut queue) = (Some(occurrence), VecDeque::new());
@@ -394,7 +394,8 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                 sends.partition(|(to, _)| *to == me && own.next().is_some());
             let mut timers_set = Vec::new();
             for command in released.timers() {
-                writes |= Footprint::TIMERS;
+                let (TimerCommand::Set(timer, _) | TimerCommand::Cancel(timer)) = &command;
+                of_engine.timers |= self.timer_bit(timer);
                 match command {
                     TimerCommand::Set(timer, ticks) => {
                         set.extend(self.has_durations().then(|| (timer.clone(), ticks)));
@@ -405,7 +406,9 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                 };
             }
             let outputs = Vec::from_iter(released.outputs());
-            writes |= if outputs.is_empty() { 0 } else { Footprint::OBSERVATIONS };
+            if !outputs.is_empty() {
+                of_engine.writes |= Footprint::OUTPUTS;
+            }
             queue.extend(own.into_iter().map(|(_, message)| HandlerEvent::Message(me, message)));
             if self.tracks_records {
                 durable.disk.extend_from_slice(&records);
@@ -429,15 +432,35 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             handlers,
             draws: script.draws,
             fired_rules: self.annotations.take_cited(),
-            footprint: self.take_footprint(writes),
+            footprint: self.take_footprint(of_engine),
         }
     }
 
-    /// Returns the footprint of the last step, with the engine's variables that it `writes`.
-    fn take_footprint(&self, writes: u64) -> Footprint {
-        let engine = Footprint { writes, ..Footprint::default() };
-        let all = self.records_footprints.then(|| self.annotations.take_footprint().union(engine));
-        all.unwrap_or_default()
+    /// Stops a timer that fires. Returns what an event touches by itself, before any handler runs.
+    fn begin(&self, event: &HandlerEvent<P>, timers: &mut Arc<BTreeSet<P::Timer>>) -> Footprint {
+        let mut footprint = Footprint::default();
+        match event {
+            HandlerEvent::Timer(timer) => {
+                Arc::make_mut(timers).remove(timer);
+                footprint.timers = self.timer_bit(timer);
+            }
+            HandlerEvent::Input(_) => footprint.writes = Footprint::INPUTS,
+            HandlerEvent::Boot | HandlerEvent::Message(..) => {}
+        }
+        footprint
+    }
+
+    /// Returns the bit of a timer in a footprint, or 0 if footprints are not recorded.
+    pub(crate) fn timer_bit(&self, timer: &P::Timer) -> u64 {
+        self.timer_names.as_ref().map_or(0, |names| names.borrow_mut().bit(timer))
+    }
+
+    /// Returns the footprint of the last step, together with what the engine has touched for it.
+    fn take_footprint(&self, of_engine: Footprint) -> Footprint {
+        if self.timer_names.is_none() {
+            return Footprint::default();
+        }
+        self.annotations.take_footprint().union(of_engine)
     }
 
     /// Returns the messages that these handlers send, as event ids.
@@ -547,18 +570,6 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             silent,
             details,
         }
-    }
-}
-
-/// Stops a timer that fires. Returns the variables of the engine that an event writes by itself.
-fn begin<P: Protocol>(event: &HandlerEvent<P>, timers: &mut Arc<BTreeSet<P::Timer>>) -> u64 {
-    match event {
-        HandlerEvent::Timer(timer) => {
-            Arc::make_mut(timers).remove(timer);
-            Footprint::TIMERS
-        }
-        HandlerEvent::Input(_) => Footprint::OBSERVATIONS,
-        HandlerEvent::Boot | HandlerEvent::Message(..) => 0,
     }
 }
 

@@ -12,8 +12,8 @@ pub struct BallotFindings {
     pub obstacle: Option<Obstacle>,
     /// The number of sets of states between two ballots that the proof has.
     pub cuts: u64,
-    /// The number of independent parts into which a process was divided.
-    pub parts: usize,
+    /// The requirements that the proof has given up, by their index, each with the reason.
+    pub unserved: Vec<(usize, Unserved)>,
     /// Whether the proof also covers messages to oneself that travel like any other.
     pub queues_self_messages: bool,
     /// The lemmas of the protocol, each with whether it holds in all states of the proof.
@@ -26,26 +26,60 @@ pub struct BallotFindings {
     pub certificate: Option<Arc<BallotCertificate>>,
 }
 
+/// Why a proof for any number of ballots cannot decide a requirement.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Unserved {
+    /// Two outputs of different ballots may violate it.
+    ComparesBallots,
+    /// It reads an output that has an earlier ballot than the step that makes it.
+    ReadsOldBallots,
+    /// It reads the messages in flight, or the observations of the problem.
+    ReadsHistory,
+    /// It reads these variables, which the proof has to forget.
+    ReadsForgotten(Vec<String>),
+}
+
 /// A step that no proof for any number of ballots can put in order. The texts have
-/// [marked](quorate_kernel::Value::marked) values, and ballots that are numbered from 1.
+/// [marked](quorate_kernel::Value::marked) values.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Obstacle {
     /// The condition that the step breaks.
     pub reason: Reason,
     /// The process that takes the step.
     pub process: Process,
-    /// The name of the handler, such as `on_message`.
-    pub handler: &'static str,
-    /// The message with its sender, or the timer. It is empty for the other handlers.
-    pub event: String,
-    /// The fields of the process before the step.
+    /// What the process does, beginning with a verb, such as "gets prepare(1.0) from p0".
+    pub step: String,
+    /// The variables of the process before the step, or those of the part that takes it.
     pub state: String,
-    /// The lines of code with which the step has its effects, if the protocol reports them.
+    /// The latest ballot in which the process has acted, if there is one.
+    pub ballot: Option<String>,
+    /// The steps of a real run to that state. If none was found, the list is empty, and the ballots
+    /// of the other texts are numbered from 1 in their order.
+    pub run: Vec<String>,
+    /// The name of the variable that is in the way, if one can be told.
+    pub variable: Option<String>,
+    /// Whether the process would fall into two parts without that variable.
+    pub joins_parts: bool,
+    /// Up to two lines of code that use the variable, or else those of the step. There are none
+    /// unless the protocol reports its lines.
     pub code: Vec<String>,
-    /// The number of the latest ballot in which the process has acted.
-    pub ballot: usize,
-    /// A message without a ballot, with its sender, by which the process can have entered that one.
-    pub entered_by: Option<String>,
+}
+
+/// A line of code in which a step uses a variable.
+#[derive(Clone, Debug)]
+pub(crate) struct Use {
+    pub(crate) variable: String,
+    pub(crate) kind: UseKind,
+    pub(crate) line: String,
+}
+
+/// How a line uses a variable. The first kind tells a reader the most.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum UseKind {
+    /// It uses a map or a set as a whole, which other lines use only by key.
+    WholeTable,
+    Write,
+    Read,
 }
 
 /// A condition of communication closure (Elrad, Francez 1982) that a step can break.
@@ -59,6 +93,17 @@ pub enum Reason {
     SendsOldMessage,
     /// The process may open an earlier ballot than it has acted in.
     OpensOldBallot,
+    /// The process reads an entry that it has stored under an earlier ballot than it has acted in.
+    ReadsOldEntry,
+    /// A step that reads the entry of one ballot also reads, stores or sends another ballot.
+    MixesBallots,
+    /// A step gets hold of a whole table, whose entries the proof drops.
+    ReadsWholeTable,
+    /// A step keeps or sends a ballot that it has read from a variable of another part, or writes
+    /// one to such a variable.
+    SharesVariable,
+    /// A step lowers a variable above which new ballots are drawn.
+    LowersBallot,
     /// The process opens two ballots in one step.
     OpensTwoBallots,
     /// The handler prints or encodes a ballot, or makes one from a number.
@@ -90,8 +135,10 @@ pub struct BallotCertificate {
     /// Whether the cuts also have the runs in which a process sends what has no ballot ahead of
     /// the step that does so.
     pub sends_ahead: bool,
-    /// The variables of each part of a process, or `None` if it is not divided.
-    pub parts: Option<Vec<u64>>,
+    /// The names of those requirements whose facts are kept after their ballot.
+    pub lasting: Vec<String>,
+    /// How the processes are divided, or `None` if they are not.
+    pub division: Option<CertifiedDivision>,
     /// The patterns of all messages.
     pub patterns: Vec<u32>,
     /// The patterns that can arrive without being sent.
@@ -111,6 +158,29 @@ pub struct BallotCertificate {
     pub data: Vec<(Derivation, String)>,
 }
 
+/// How a [`BallotCertificate`] divides the processes into parts.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case", rename_all_fields = "kebab-case")]
+pub enum CertifiedDivision {
+    /// No step touches two parts.
+    Exact {
+        /// For each part of each process, the bits of its variables and those of its timers.
+        parts: Vec<Vec<(u64, u64)>>,
+        /// The texts of the timers, in the order of their bits.
+        timers: Vec<String>,
+        /// Whether the monitors remember earlier events of a process.
+        has_summaries: bool,
+    },
+    /// The parts rely on lists of the values that the others write. Those values have no format of
+    /// their own, so the verifier lets the search find them again, and then trusts none of them.
+    Loose {
+        /// The seed of that search.
+        seed: u64,
+        /// What it must find.
+        description: Vec<String>,
+    },
+}
+
 /// How a local state, a message or a fact of a [`BallotCertificate`] is made.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -124,4 +194,9 @@ pub enum Derivation {
     Added(u32, Option<u32>, u32),
     /// It is another datum, in which the first ballot of each pair is replaced by the second.
     Renumbered(u32, Vec<(u64, u64)>),
+    /// It is what is left of another state at the end of a ballot.
+    Forgotten(u32),
+    /// It stands for the messages of a pattern that belong to other ballots. The second field says
+    /// whether the pattern is spontaneous.
+    Invented(u32, bool),
 }

@@ -41,9 +41,21 @@ pub(super) enum Item {
     SentNow(ItemId),
     /// In a proof for all ballots: the current ballot belongs to this process.
     Owner(u16),
+    /// In a proof for all ballots: the process has made the assignment with this index, to a
+    /// variable that no agent keeps, and that an invariant reads.
+    Assigned { who: u16, index: usize },
+    /// In a proof for all ballots: each message of a pattern that belongs to another ballot than
+    /// the current one. If the pattern is spontaneous, those of the current ballot are included. No
+    /// state has such an item. It only names what a replayed agent gets.
+    Invented { pattern: ItemId, is_spontaneous: bool },
 }
 
 impl Item {
+    /// Returns true if a proof for all ballots keeps this item for ever, unless it holds a ballot.
+    pub(super) fn may_last(&self) -> bool {
+        matches!(self, Self::Message { .. } | Self::Fact { .. } | Self::Assigned { .. })
+    }
+
     /// Returns the position of an input in the queue of its process.
     pub(super) fn input_index(&self) -> Option<u16> {
         match self {
@@ -185,7 +197,8 @@ impl Items {
                 self.exact.insert(id);
                 EVERYONE
             }
-            Item::Overheard { .. } | Item::SentNow(_) => EVERYONE,
+            Item::Assigned { who, .. } => 1 << who,
+            Item::Overheard { .. } | Item::SentNow(_) | Item::Invented { .. } => EVERYONE,
         };
         self.concerned.push(concerned);
         debug_assert_eq!(self.concerned.len(), self.table.len());

@@ -232,8 +232,14 @@ impl<'q> LocalGraph<'q> {
             return Ok(());
         }
 
-        let has_restarts = affordable.contains(Cost::RESTART);
+        // A process whose role never restarts only takes no more steps once it has crashed.
         let step = Step { kind, process: self.interner.receiver(event), event, branch: 0 };
+        let may_restart = self.interner.question.scope.roles.may_restart(Process(step.process));
+        if kind == StepKind::Crash && !may_restart {
+            return Ok(());
+        }
+
+        let has_restarts = may_restart && affordable.contains(Cost::RESTART);
         let mut completed = Vec::new();
         let mut stores_or_outputs = false;
         for (branch, transition) in self.transitions(node, step)? {

@@ -14,6 +14,7 @@ use quorate_kernel::{Message, Value, substitute_names};
 use rustc_hash::FxHashMap;
 
 use super::cuts::{CutSearch, Cuts};
+use super::division::Division;
 use super::numbering::{for_display, union};
 use super::patterns::{PatternKind, Patterns};
 use super::report::fields_text;
@@ -21,7 +22,8 @@ use super::representatives::Representatives;
 use super::system::{Datum, LocalId, System};
 use crate::network::global_state_encoding::members;
 use crate::network::protocol::{InternTable, ProcessEvent};
-use crate::network::question::ballots::{BallotCertificate, Derivation};
+use crate::network::question::ballots::{BallotCertificate, CertifiedDivision, Derivation};
+use crate::network::saturation::Question;
 use crate::network::saturation::items::{Item, ItemId};
 
 impl System<'_> {
@@ -69,6 +71,7 @@ impl System<'_> {
                 let name = self.blueprint.question.requirements[*requirement].name;
                 format!("{name} at p{who}: {history:?}")
             }
+            Item::Invented { pattern, .. } => format!("any {}", self.marked_text_of_item(*pattern)),
             item => format!("{item:?}"),
         }
     }
@@ -80,9 +83,22 @@ enum Origin {
     /// It is the state of this agent before its first boot.
     Start(u16),
     /// It results from the transition with this index, of a local state on a message or on none.
-    Step { from: LocalId, message: Option<ItemId>, index: u32 },
+    Step {
+        from: LocalId,
+        message: Option<ItemId>,
+        index: u32,
+    },
     /// It results from another datum under the renumbering with this id.
-    Renumbered { from: Datum, renumbering: u32 },
+    Renumbered {
+        from: Datum,
+        renumbering: u32,
+    },
+    /// It is what is left of a local state at the end of a ballot.
+    Forgotten(LocalId),
+    Invented {
+        pattern: ItemId,
+        is_spontaneous: bool,
+    },
 }
 
 /// Invariant: an origin names only data that had an origin before it, so there are no cycles.
@@ -102,6 +118,7 @@ fn find_origins(system: &System<'_>, starts: &[LocalId]) -> Origins {
         let count_before = origins.len();
         add_renumbered_origins(system, &mut origins);
         add_step_origins(system, &mut origins);
+        add_loose_origins(system, &mut origins);
         if origins.len() == count_before {
             return origins;
         }
@@ -113,6 +130,23 @@ fn add_renumbered_origins(system: &System<'_>, origins: &mut Origins) {
     for (&(from, renumbering), &result) in &system.renumbered {
         if origins.contains_key(&from) {
             origins.entry(from.with_id(result)).or_insert(Origin::Renumbered { from, renumbering });
+        }
+    }
+}
+
+/// Gives an origin to the states and items that only a loose division has.
+fn add_loose_origins(system: &System<'_>, origins: &mut Origins) {
+    for (&from, &result) in &system.forgotten {
+        if origins.contains_key(&Datum::Local(from)) {
+            origins.entry(Datum::Local(result)).or_insert(Origin::Forgotten(from));
+        }
+    }
+
+    for (id, item) in (0..).zip(&system.graph.items.table) {
+        if let Item::Invented { pattern, is_spontaneous } = *item
+            && origins.contains_key(&Datum::Item(pattern))
+        {
+            origins.entry(Datum::Item(id)).or_insert(Origin::Invented { pattern, is_spontaneous });
         }
     }
 }
@@ -173,6 +207,10 @@ impl Writer<'_, '_> {
                 let pairs = self.system.renumberings[renumbering as usize].clone();
                 Derivation::Renumbered(self.index_of(from), pairs)
             }
+            Origin::Forgotten(from) => Derivation::Forgotten(self.index_of(Datum::Local(from))),
+            Origin::Invented { pattern, is_spontaneous } => {
+                Derivation::Invented(self.index_of(Datum::Item(pattern)), is_spontaneous)
+            }
         };
 
         let index = self.data.len() as u32;
@@ -232,15 +270,17 @@ impl Writer<'_, '_> {
 }
 
 impl CutSearch<'_, '_> {
-    /// Returns the certificate of a search that has found all cuts. The two arguments say which
-    /// runs the search has added, since the verifier must add the same (see [`BallotCertificate`]).
+    /// Returns the certificate of a search that has found all cuts. The first two arguments say
+    /// which runs the search has added, since the verifier must add the same (see
+    /// [`BallotCertificate`]). `seed` is that of its random runs.
     pub(super) fn certificate(
         &mut self,
         queues_self_messages: bool,
         sends_ahead: bool,
+        seed: u64,
     ) -> BallotCertificate {
         let system = self.system();
-        let starts = Vec::from_iter((0..system.agents()).map(|agent| system.start(agent)));
+        let starts = Vec::from_iter((0..system.agent_count()).map(|agent| system.start(agent)));
 
         let knowledge = &*self.layers.closures.graph.knowledge;
         let mut writer = Writer {
@@ -259,11 +299,15 @@ impl CutSearch<'_, '_> {
         let blueprint = &knowledge.system.blueprint;
         let name_of = |requirement: usize| blueprint.question.requirements[requirement].name.into();
         BallotCertificate {
-            requirements: members(blueprint.served).map(name_of).collect(),
+            requirements: members(blueprint.served | blueprint.invariants).map(name_of).collect(),
             entries: blueprint.entries,
             queues_self_messages,
             sends_ahead,
-            parts: blueprint.parts.as_ref().map(|parts| parts.variables().to_vec()),
+            lasting: members(blueprint.lasting).map(name_of).collect(),
+            division: knowledge
+                .system
+                .learned_division()
+                .map(|division| certified(&division, blueprint.question, seed)),
             patterns,
             spontaneous,
             late,
@@ -273,5 +317,28 @@ impl CutSearch<'_, '_> {
             cuts,
             data: writer.data,
         }
+    }
+}
+
+/// Returns a division as a certificate has it.
+pub(super) fn certified(
+    division: &Division,
+    question: &Question<'_>,
+    seed: u64,
+) -> CertifiedDivision {
+    if division.is_loose {
+        return CertifiedDivision::Loose { seed, description: division.description(question) };
+    }
+
+    let mut parts = Vec::new();
+    for process in &division.processes {
+        let halves =
+            process.parts.variables().iter().map(|part| (*part as u64, (part >> 64) as u64));
+        parts.push(halves.collect());
+    }
+    CertifiedDivision::Exact {
+        parts,
+        timers: division.timers.clone(),
+        has_summaries: division.has_summaries,
     }
 }

@@ -17,7 +17,7 @@ use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::engine::renumbering;
 use quorate_kernel::{Process, Renamed};
 
-use super::cuts::CutSearch;
+use super::cuts::{CutSearch, Violation};
 use super::layer::{Trigger, local_of};
 use super::numbering::{Ballots, NOW, by_rank, old, rank_of, rank_of_old};
 use super::report::Result;
@@ -42,23 +42,32 @@ pub(super) struct Segment {
     kept: Ballots,
 }
 
+/// Where the agents must end in a layer.
+enum Goals {
+    /// Each agent must end in its local state of the next cut.
+    NextCut(Vec<LocalId>),
+    /// The agents of these local states must end in them. Any end will do for the others.
+    Violating(Vec<LocalId>),
+}
+
 impl CutSearch<'_, '_> {
     /// Returns the steps from the beginning of a run to a state of the search, layer by layer.
     ///
     /// It works backwards: the local states in which one segment begins are the goals that the
     /// segment before it must reach.
-    pub(super) fn segments_to(&mut self, mut state: StateId) -> Result<Vec<Segment>> {
+    pub(super) fn segments_to(&mut self, violation: &Violation) -> Result<Vec<Segment>> {
+        let mut state = violation.state;
         let mut segments = Vec::new();
-        let mut goals = None;
+        let mut goals = Goals::Violating(violation.locals.clone());
         let mut kept = Ballots::default();
         loop {
-            let (segment, beginnings) = self.segment_to(state, goals.as_deref(), kept)?;
+            let (segment, beginnings) = self.segment_to(state, &goals, kept)?;
             segments.push(segment);
 
             let cut = &self.cuts.list[self.layers.states[state as usize].root as usize];
             let Some(parent) = cut.parent.clone() else { break };
             (state, kept) = parent;
-            goals = Some(beginnings);
+            goals = Goals::NextCut(beginnings);
         }
 
         segments.reverse();
@@ -66,14 +75,11 @@ impl CutSearch<'_, '_> {
     }
 
     /// Returns the steps of one layer up to a state, and the local state in which each agent
-    /// begins.
-    ///
-    /// `goals` has, for each agent, the local state of the next cut in which it must end. That cut
-    /// keeps the ballots `kept`. In the last layer there are no goals, and any end will do.
+    /// begins. If there is a next cut, it keeps the ballots `kept`.
     fn segment_to(
         &mut self,
         state: StateId,
-        goals: Option<&[LocalId]>,
+        goals: &Goals,
         kept: Ballots,
     ) -> Result<(Segment, Vec<LocalId>)> {
         let moves = self.layers.moves_to(state)?;
@@ -85,10 +91,10 @@ impl CutSearch<'_, '_> {
         for (agent, initial) in self.initial_nodes(cut).iter().enumerate() {
             let last = self.layers.states[state as usize].closures[agent];
             let ends = match goals {
-                Some(goals) => Some(self.nodes_ending_in(last, goals[agent], &kept)?),
-                None => None,
+                Goals::NextCut(locals) => self.nodes_ending_in(last, locals[agent], &kept)?,
+                Goals::Violating(locals) => self.nodes_among(last, locals),
             };
-            let is_goal = |node| ends.as_ref().is_none_or(|ends| ends.contains(&node));
+            let is_goal = |node| ends.is_empty() || ends.contains(&node);
 
             let (first_node, edges) =
                 local_path(&mut self.layers.closures, initial, last, &moves, is_goal)?;
@@ -102,6 +108,13 @@ impl CutSearch<'_, '_> {
         let layer = &self.layers.closures.graph;
         let steps = path.iter().map(|(_, edge)| layer.steps[*edge as usize]).collect();
         Ok((Segment { steps, kept }, beginnings))
+    }
+
+    /// Returns the nodes of a closure that have one of these local states.
+    fn nodes_among(&self, closure: ClosureId, locals: &[LocalId]) -> Vec<NodeId> {
+        let closures = &self.layers.closures;
+        let nodes = closures.node_sets[closures.list[closure as usize].nodes as usize].iter();
+        nodes.copied().filter(|node| locals.contains(&local_of(*node))).collect()
     }
 
     /// Returns the nodes of a closure that become the local state `goal` of the next cut, which
@@ -167,7 +180,7 @@ impl<'r, 'q> RealRun<'r, 'q> {
         segments: &[Segment],
     ) -> Result<Self> {
         // If the processes begin with a ballot on disk, the first segment is in that ballot.
-        let locals = Vec::from_iter((0..real.agents()).map(|agent| real.start(agent)));
+        let locals = Vec::from_iter((0..real.agent_count()).map(|agent| real.start(agent)));
         let current_ballot = real.local_ballots(locals[0]).last().copied();
         let mut run = Self {
             real,
@@ -195,7 +208,34 @@ impl<'r, 'q> RealRun<'r, 'q> {
                 run.latest_ballot = run.latest_ballot.max(ended);
             }
         }
+        if searched.is_loose() {
+            run.deliver_announcements()?;
+        }
         Ok(run)
+    }
+
+    /// Delivers each message without a ballot that has been sent, such as a decision. A loose
+    /// search adds its effects without that step. Half of the processes get the latest first, so
+    /// that two different decisions are both learned.
+    fn deliver_announcements(&mut self) -> Result<()> {
+        for process in 0..self.locals.len() {
+            let mut messages = self.sent.clone();
+            if process % 2 == 1 {
+                messages.reverse();
+            }
+
+            for message in messages {
+                let is_for_process = self.real.receiver(message)? == Some(process as u16);
+                if !is_for_process || self.real.has_ballot(message) {
+                    continue;
+                }
+                let enabled = self.real.transitions(self.locals[process], Some(message))?;
+                if let Some(delivery) = enabled.iter().find(|step| !step.has_restart()) {
+                    self.take(process, delivery);
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Returns the real number of a ballot of the current segment, or 0 if it has none.
@@ -205,7 +245,7 @@ impl<'r, 'q> RealRun<'r, 'q> {
         }
 
         // The search has made this ballot up, for a message that is older than all that it knows.
-        if ballot < old(0) {
+        if !(old(0)..NOW).contains(&ballot) {
             return 0;
         }
         self.old_ballots.get(rank_of_old(ballot)).copied().unwrap_or(0)
@@ -229,7 +269,11 @@ impl<'r, 'q> RealRun<'r, 'q> {
         transition: &Transition,
     ) -> Result<()> {
         // A first boot has no steps, and all processes have booted already.
+        // A write of another part has none either, and an invented message has not been sent.
         let Some(steps) = transition.steps else { return Ok(()) };
+        if matches!(trigger, Trigger::Invented(_)) {
+            return Ok(());
+        }
         let (step, _) = steps;
         let process = usize::from(step.process);
 
@@ -255,7 +299,7 @@ impl<'r, 'q> RealRun<'r, 'q> {
         self.take(process, &closest);
 
         let opens_current_ballot =
-            transition.footprint.new_ballots > 0 && transition.highest == NOW;
+            transition.footprint.new_ballots > 0 && searched.opens_current_ballot(transition);
         if opens_current_ballot {
             self.reach_ballot(process, closest)?;
         }

@@ -20,6 +20,7 @@ use std::rc::Rc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::invariants::FalseInvariants;
 use super::layer::{Knowledge, Layer, Stage, local_of, node_of};
 use super::lemmas::Lemmas;
 use super::numbering::{Ballots, NOW, by_rank, product, union};
@@ -29,9 +30,9 @@ use super::system::{Datum, LocalId, System};
 use crate::network::global_state_encoding::members;
 use crate::network::protocol::InternTable;
 use crate::network::question::ballots::Reason;
-use crate::network::saturation::antichain::{Alarm, Search, StateId};
+use crate::network::saturation::antichain::{Search, StateId};
 use crate::network::saturation::closure::NodeSetId;
-use crate::network::saturation::items::{Item, ItemSet, Label};
+use crate::network::saturation::items::{ItemSet, Label};
 use crate::network::saturation::limits::Work;
 use crate::network::saturation::local_graph::TakenSteps;
 use crate::network::saturation::local_steps::{LocalSteps, NodeId};
@@ -174,6 +175,15 @@ struct InputChoices {
     judged: FxHashSet<(Vec<u32>, ItemSet)>,
 }
 
+/// A state of a layer that violates some requirements.
+pub(super) struct Violation {
+    pub(super) state: StateId,
+    /// Bit k stands for requirement k.
+    pub(super) violated: u64,
+    /// The local states that violate them, if they are invariants over states.
+    pub(super) locals: Vec<LocalId>,
+}
+
 /// One attempt to find all cuts.
 pub(super) struct CutSearch<'k, 'q> {
     /// The states within layers. All layers share this search, and each cut is one of its roots. So
@@ -217,9 +227,9 @@ impl<'k, 'q> CutSearch<'k, 'q> {
         &mut self.knowledge().system
     }
 
-    /// Searches a layer from each cut, until no cut is new. Returns the first state whose facts
-    /// violate requirements, or `None` if the cuts are a proof.
-    pub(super) fn run(&mut self) -> Result<Option<Alarm>> {
+    /// Searches a layer from each cut, until no cut is new. Returns the first state that
+    /// violates requirements, or `None` if the cuts are a proof.
+    pub(super) fn run(&mut self) -> Result<Option<Violation>> {
         self.add_first_cut()?;
 
         let mut handled = 0;
@@ -259,16 +269,19 @@ impl<'k, 'q> CutSearch<'k, 'q> {
     fn audit(&mut self) -> Result<()> {
         let knowledge = &mut *self.layers.closures.graph.knowledge;
         knowledge.audit()?;
-        if knowledge.is_outdated || !self.representatives.audit(knowledge)? {
-            return Err(Interruption::Outdated);
+        let is_outdated = knowledge.is_outdated || !self.representatives.audit(knowledge)?;
+
+        // The system has kept transitions that lack some values, so it cannot be used again.
+        if knowledge.system.stale_since.is_some() {
+            return Err(Interruption::NewParts);
         }
-        Ok(())
+        if is_outdated { Err(Interruption::Outdated) } else { Ok(()) }
     }
 
     /// Adds the cut in which no agent has booted.
     fn add_first_cut(&mut self) -> Result<()> {
         let mut sets = Vec::new();
-        for agent in 0..self.system().agents() {
+        for agent in 0..self.system().agent_count() {
             let system = self.system();
             let start = system.start(agent);
 
@@ -295,16 +308,24 @@ impl<'k, 'q> CutSearch<'k, 'q> {
 
     /// Returns the nodes with which each agent begins the layer after a cut.
     pub(super) fn initial_nodes(&self, cut: CutId) -> Vec<Vec<NodeId>> {
-        let stage = if cut == 0 { self.first_stage } else { Stage::Outside };
-        let nodes_of = |set: &LocalSetId| {
-            self.cuts.set(*set).iter().map(|local| node_of(*local, stage)).collect()
-        };
-        self.cuts.list[cut as usize].sets.iter().map(nodes_of).collect()
+        let mut nodes = Vec::new();
+        for (agent, set) in (0..).zip(&self.cuts.list[cut as usize].sets) {
+            // A replayed agent takes all its steps in every layer, so it needs nothing to enter it.
+            let stage = if cut == 0 {
+                self.first_stage
+            } else if self.layers.closures.graph.knowledge.system.is_replayed(agent) {
+                Stage::Entered
+            } else {
+                Stage::Outside
+            };
+            nodes.push(self.cuts.set(*set).iter().map(|local| node_of(*local, stage)).collect());
+        }
+        nodes
     }
 
     /// Explores the layer after a cut, and adds the cuts in which it can end. Returns the first
     /// state that violates a requirement, if there is one.
-    fn search_layer(&mut self, cut: CutId) -> Result<Option<Alarm>> {
+    fn search_layer(&mut self, cut: CutId) -> Result<Option<Violation>> {
         let first_state = self.layers.states.len();
         let items = self.cuts.list[cut as usize].items.clone();
         let budget = self.system().graph.budget;
@@ -313,7 +334,10 @@ impl<'k, 'q> CutSearch<'k, 'q> {
         while let Some(state) = self.layers.next_state()? {
             let violated = self.violated(state)?;
             if violated != 0 {
-                return Ok(Some(Alarm { state, violated }));
+                return Ok(Some(Violation { state, violated, locals: Vec::new() }));
+            }
+            if let Some(FalseInvariants { violated, locals }) = self.false_invariants(state)? {
+                return Ok(Some(Violation { state, violated, locals }));
             }
         }
 
@@ -332,6 +356,21 @@ impl<'k, 'q> CutSearch<'k, 'q> {
     fn node_sets(&self, state: StateId) -> Vec<NodeSetId> {
         let closures = self.layers.states[state as usize].closures.iter();
         closures.map(|closure| self.layers.closures.list[*closure as usize].nodes).collect()
+    }
+
+    /// Judges the invariants over states on all combinations of the nodes of a state.
+    fn false_invariants(&mut self, state: StateId) -> Result<Option<FalseInvariants>> {
+        if self.system().blueprint.invariants == 0 {
+            return Ok(None);
+        }
+
+        let mut sets = Vec::new();
+        for nodes in self.node_sets(state) {
+            let nodes = self.layers.closures.node_sets[nodes as usize].iter();
+            sets.push(nodes.map(|node| local_of(*node)).collect());
+        }
+        let items = self.layers.states[state as usize].items.iter();
+        self.layers.closures.graph.knowledge.system.false_invariants(&sets, items)
     }
 
     /// Returns the requirements that the facts of a state violate.
@@ -447,8 +486,7 @@ impl<'k, 'q> CutSearch<'k, 'q> {
         let system = &mut self.layers.closures.graph.knowledge.system;
         let mut lasting = ItemSet::default();
         for item in self.layers.states[state as usize].items.iter() {
-            let may_last = matches!(system.item(item), Item::Message { .. } | Item::Fact { .. });
-            if may_last && !system.has_ballot(item) {
+            if system.item(item).may_last() && !system.has_ballot(item) {
                 lasting.insert(item);
             }
         }
@@ -521,7 +559,7 @@ impl<'k, 'q> CutSearch<'k, 'q> {
                 taken.add(interner, transition.state, edge_steps);
             }
         }
-        for &(state, edge_steps) in &knowledge.answers {
+        for &(state, edge_steps) in knowledge.answers.iter().chain(&knowledge.system.left_out) {
             taken.add(interner, state, edge_steps);
         }
         taken.distinct.extend(idle_steps);

@@ -6,8 +6,8 @@
 //! earlier ballot nor opens one. This file builds the steps of a layer, and fails with an
 //! *obstacle* at a step that breaks such a condition. Its terms are:
 //!
-//! - An *agent* is a process, or a part of one that shares no variable with the rest. A `local` is
-//!   the id of one of its states.
+//! - An *agent* is a process, or a part of one. A `local` is the id of one of its states. A
+//!   [*replayed*](super::replay) agent need not be closed, since each layer runs its whole life.
 //! - Ballots are numbered by their order. The current one is [`NOW`], smaller ones are *old*, and 0
 //!   stands for none. A message belongs to the largest ballot that it holds.
 //! - An agent *enters* the current ballot with its first step in it: it gets a message of the
@@ -29,20 +29,24 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use indexmap::{IndexMap, IndexSet};
+use quorate_kernel::any::AnyMessage;
 use quorate_kernel::monotone::Witnesses;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
-use super::numbering::{BALLOTS_MAX, Ballots, NOW, old, old_by_rank};
+use super::numbering::{BALLOTS_MAX, Ballots, NOW, old_by_rank};
 use super::patterns::{Arrival, Instances, PatternKind, Patterns};
 use super::report::{Interruption, Result};
 use super::system::{Datum, LocalId, System, Transition};
 use crate::network::model::step::Step;
 use crate::network::protocol::InternTable;
-use crate::network::question::ballots::{Obstacle, Reason};
+use crate::network::question::ballots::{Reason, Unserved};
 use crate::network::saturation::items::{Item, ItemId, ItemSet, Items, Label};
 use crate::network::saturation::limits::{Cost, Work};
 use crate::network::saturation::local_graph::EdgeSteps;
 use crate::network::saturation::local_steps::{Edge, EdgeId, LocalSteps, NodeId};
+
+/// The most nodes of all replayed agents. Beyond that they have probably forgotten too little.
+const REPLAYED_NODES_MAX: usize = 200_000;
 
 /// Where an agent stands in the current ballot.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -85,6 +89,8 @@ pub(super) enum Trigger {
     Spontaneous(ItemId),
     /// An instance of a pattern that has only old ballots.
     Late(ItemId),
+    /// All messages of a pattern that belong to other ballots, for a replayed agent.
+    Invented(ItemId),
 }
 
 impl Trigger {
@@ -94,7 +100,8 @@ impl Trigger {
             Self::Current(message)
             | Self::Untimed(message)
             | Self::Spontaneous(message)
-            | Self::Late(message) => Some(message),
+            | Self::Late(message)
+            | Self::Invented(message) => Some(message),
         }
     }
 
@@ -160,6 +167,9 @@ pub(super) struct Knowledge<'q> {
     compared_facts: usize,
     /// For each item, the agents that send or receive it, as bits.
     concerned_agents: FxHashMap<ItemId, u64>,
+    /// For an agent and the pattern of a message that has taken it into a ballot: whether it has
+    /// ever kept that ballot in such a step, or sent it on.
+    entries: IndexMap<(u16, ItemId), bool, FxBuildHasher>,
     /// The requirements that some output could have violated, as bits.
     pub(super) tested: u64,
     /// Whether some steps of the search are missing, since it has learned of them too late.
@@ -172,7 +182,7 @@ pub(super) struct Knowledge<'q> {
 impl<'q> Knowledge<'q> {
     pub(super) fn new(system: System<'q>) -> Self {
         Self {
-            patterns: vec![Patterns::default(); system.agents().into()],
+            patterns: vec![Patterns::default(); system.agent_count().into()],
             system,
             instances: Instances::default(),
             entered: IndexMap::default(),
@@ -180,6 +190,7 @@ impl<'q> Knowledge<'q> {
             paired_facts: IndexSet::default(),
             compared_facts: 0,
             concerned_agents: FxHashMap::default(),
+            entries: IndexMap::default(),
             tested: 0,
             is_outdated: false,
             has_new_entering: false,
@@ -205,7 +216,54 @@ impl<'q> Knowledge<'q> {
     pub(super) fn add_pattern(&mut self, message: ItemId, kind: PatternKind) -> Result<bool> {
         let pattern = self.system.pattern(message);
         let Some(receiver) = self.system.receiver(pattern)? else { return Ok(false) };
-        Ok(self.patterns[usize::from(receiver)].insert(pattern, kind))
+        let is_new = self.patterns[usize::from(receiver)].insert(pattern, kind);
+
+        // Every state of a replayed agent has edges for all its patterns.
+        if is_new && self.system.is_replayed(receiver) {
+            self.is_outdated = true;
+        }
+        Ok(is_new)
+    }
+
+    /// Returns true if some message is unordered.
+    pub(super) fn has_unordered_patterns(&self) -> bool {
+        let mut agents = self.system.agents.iter().zip(&self.patterns);
+        !self.system.division().unordered.is_empty()
+            || agents.any(|(agent, patterns)| agent.part.is_none() && !patterns.sent.is_empty())
+    }
+
+    /// Returns the messages that have taken an agent or its peers into a ballot, although they have
+    /// never kept that ballot or sent it on. A rejection and a decision are such messages.
+    pub(super) fn needless_entries(&mut self, agent: u16) -> Vec<AnyMessage> {
+        let peers = self.system.peers_of(self.system.agent(agent).process);
+        let mut needed = Vec::new();
+        let mut needless = Vec::new();
+        for (&(receiver, pattern), &is_needed) in &self.entries {
+            let is_like = peers.contains(&self.system.agent(receiver).process)
+                && self.system.owned_by(receiver) & self.system.owned_by(agent) != 0;
+            let content = self.system.content_of_pattern(pattern);
+            if is_needed {
+                needed.push(content);
+            } else if is_like && !needless.contains(&content) {
+                needless.push(content);
+            }
+        }
+        needless.retain(|content| !needed.contains(content));
+        needless
+    }
+
+    /// Checks the conditions on the steps of a local state in a stage, on one trigger.
+    pub(super) fn check_steps(
+        &mut self,
+        local: LocalId,
+        stage: Stage,
+        trigger: Trigger,
+    ) -> Result<()> {
+        let situation = Situation { local, stage, trigger };
+        for transition in self.checked_transitions(situation)?.iter() {
+            self.items_of(situation, transition)?;
+        }
+        Ok(())
     }
 
     /// Lists a pattern as late or as spontaneous. The graph has edges for the instances of such
@@ -375,15 +433,10 @@ impl<'q> Knowledge<'q> {
         };
 
         // A fact without a ballot is never forgotten, so the search itself sees this pair.
-        if !self.system.has_ballot(earlier) {
-            return Ok(());
-        }
-
-        let mut pair = ItemSet::default();
-        pair.insert(self.system.renumber(Datum::Item(earlier), |_| old(0)));
-        pair.insert(later);
-        if self.system.violated(&pair, 1 << requirement)? != 0 {
-            return Err(Interruption::Unserved(requirement));
+        if self.system.has_ballot(earlier)
+            && self.system.conflicts_across_ballots(earlier, later)?
+        {
+            return Err(Interruption::Unserved(requirement, Unserved::ComparesBallots));
         }
         Ok(())
     }
@@ -395,19 +448,11 @@ impl<'q> Knowledge<'q> {
         situation: Situation,
         step: Option<Step>,
     ) -> Interruption {
-        let Situation { local, trigger, .. } = situation;
+        self.system.obstacle(reason, situation.local, situation.trigger.message(), step).into()
+    }
 
-        // If the state does not hold the current ballot, a message without a ballot may have
-        // brought it there. The author of the protocol would not suspect that, so it is named.
-        let mut entered_by = None;
-        if !self.system.local_ballots(local).contains(&NOW)
-            && let Some(message) = self.patterns_for(local).entering.first()
-        {
-            entered_by = self.system.message_text(*message);
-        }
-
-        let obstacle = self.system.obstacle(reason, local, trigger.message(), step);
-        Obstacle { entered_by, ..obstacle }.into()
+    fn is_replayed(&self, local: LocalId) -> bool {
+        self.system.is_replayed(self.system.local(local).agent)
     }
 
     /// Returns the transitions of an agent on a trigger. Fails if one of the events draws a ballot
@@ -419,8 +464,10 @@ impl<'q> Knowledge<'q> {
         let Situation { local, stage, trigger } = situation;
         let transitions = self.system.transitions(local, trigger.message())?;
 
+        // A replayed agent may open any ballot, and the system tries all.
+        let is_in_ballot = trigger.is_in_ballot(stage) && !self.is_replayed(local);
         for draw in self.system.draws(local, trigger.message()) {
-            if let Some(reason) = draw.broken_condition(trigger.is_in_ballot(stage)) {
+            if let Some(reason) = draw.broken_condition(is_in_ballot) {
                 let step = Some(draw.step);
                 return Err(self.obstacle(reason, situation, step));
             }
@@ -450,7 +497,8 @@ impl<'q> Knowledge<'q> {
         }
 
         let opens_ballot = transition.highest == NOW;
-        assert!(!opens_ballot || transition.footprint.new_ballots == 1, "a ballot has no source");
+        let has_source = transition.footprint.new_ballots == 1 || self.is_replayed(situation.local);
+        assert!(!opens_ballot || has_source, "a ballot has no source");
         if stage == Stage::Initial {
             // This layer is the time before all ballots. Opening one belongs to the next layer.
             Ok(!opens_ballot)
@@ -496,6 +544,7 @@ impl<'q> Knowledge<'q> {
                     self.note_fact(item, requirement, &ballots)?;
                     items.push(item);
                 }
+                Item::Assigned { .. } => items.push(item),
                 // Tosses are numbered without end, and no layer could forget their results.
                 Item::Toss(..) => {
                     return Err(self.obstacle(Reason::TossesCommonCoin, situation, step));
@@ -533,7 +582,7 @@ impl<'q> Knowledge<'q> {
             };
             return Err(self.obstacle(reason, situation, transition.first_step()));
         }
-        self.system.check_ballot_count(transition.next)
+        self.system.check_ballot_count(transition.next, BALLOTS_MAX)
     }
 
     /// Returns true if one of these ballots is neither the current one, nor held by a local state.
@@ -600,9 +649,17 @@ impl<'q> Knowledge<'q> {
             (Some(Witnesses::One), _) => {}
             // A fact without a ballot is kept for ever.
             (_, []) => {}
-            _ => return Err(Interruption::Unserved(requirement)),
+            _ => return Err(Interruption::Unserved(requirement, Unserved::ReadsOldBallots)),
         }
         Ok(())
+    }
+
+    /// Notes a transition by which an agent enters the ballot, for [`Knowledge::needless_entries`].
+    fn note_entry(&mut self, agent: u16, trigger: Trigger, transition: &Transition) {
+        if let Trigger::Current(message) | Trigger::Spontaneous(message) = trigger {
+            let pattern = self.system.pattern(message);
+            *self.entries.entry((agent, pattern)).or_default() |= transition.highest == NOW;
+        }
     }
 
     /// Notes that an agent adds an item.
@@ -650,6 +707,8 @@ pub(super) struct Layer<'k, 'q> {
     /// What such a step must leave as it is: the id of the stable storage, the stage and the
     /// inputs.
     storages: InternTable<(u32, Stage, Label)>,
+    /// The number of nodes of replayed agents whose edges have been built.
+    replayed_nodes: usize,
 }
 
 impl<'k, 'q> Layer<'k, 'q> {
@@ -662,6 +721,7 @@ impl<'k, 'q> Layer<'k, 'q> {
             adjacency: FxHashMap::default(),
             storage: FxHashMap::default(),
             storages: InternTable::default(),
+            replayed_nodes: 0,
         }
     }
 
@@ -679,15 +739,35 @@ impl<'k, 'q> Layer<'k, 'q> {
 
         // Before the first ballot, no message with a ballot can exist.
         if trigger == Trigger::Internal && stage_of(from) != Stage::Initial {
-            if stage_of(from) == Stage::Entered {
-                self.knowledge.note_entered(local_of(from));
+            if self.knowledge.is_replayed(local_of(from)) {
+                self.add_edges_of_other_ballots(from)?;
+            } else {
+                if stage_of(from) == Stage::Entered {
+                    self.knowledge.note_entered(local_of(from));
+                }
+                self.add_invented_edges(from)?;
             }
-            self.add_invented_edges(from)?;
         }
 
         let edges = first..self.edges.len() as EdgeId;
         self.adjacency.insert((from, trigger), edges.clone());
         Ok(edges)
+    }
+
+    /// Adds the edges of a replayed agent on the messages of all patterns in other ballots.
+    fn add_edges_of_other_ballots(&mut self, from: NodeId) -> Result<()> {
+        self.replayed_nodes += 1;
+        if self.replayed_nodes > REPLAYED_NODES_MAX {
+            return Err(Interruption::TooLoose);
+        }
+
+        let patterns = self.knowledge.patterns_for(local_of(from)).clone();
+        for &pattern in &patterns.sent {
+            let is_spontaneous = patterns.spontaneous.contains(&pattern);
+            let invented = self.items_mut().intern(Item::Invented { pattern, is_spontaneous });
+            self.add_edges(from, Trigger::Invented(invented))?;
+        }
+        Ok(())
     }
 
     /// Adds the edges on all instances of the spontaneous and the late patterns.
@@ -731,6 +811,10 @@ impl<'k, 'q> Layer<'k, 'q> {
             debug_assert!(transition.highest <= NOW, "no node of a layer holds a later ballot");
             for &item in &items {
                 self.knowledge.note_sender(agent, item)?;
+            }
+
+            if situation.stage == Stage::Outside {
+                self.knowledge.note_entry(agent, trigger, transition);
             }
 
             let is_timeless = self.is_timeless(situation.local, transition, &items);

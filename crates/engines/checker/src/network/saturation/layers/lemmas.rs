@@ -6,12 +6,11 @@
 //! The states that the proof keeps have forgotten what no later ballot reads, such as old tallies.
 //! So the lemmas are also checked on the states of the random runs, which have forgotten nothing.
 //!
-//! The proof may divide each process into *parts* that share no variable. An *agent* is one part of
-//! one process, and agent `part * processes + process` has a copy of the whole process, in which
-//! only that part's variables are up to date.
+//! The proof may divide each process into *parts*. An *agent* is one part of one process, and has a
+//! copy of the whole process, in which only that part's variables are up to date.
 
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Lemma, Protocol, Snapshot};
+use quorate_kernel::{Lemma, Process, Protocol, Snapshot};
 use rustc_hash::FxHashSet;
 
 use super::numbering::product;
@@ -42,7 +41,7 @@ impl Lemmas {
         }
 
         let question = system.blueprint.question;
-        let processes = 0..usize::from(system.processes());
+        let processes = question.group.processes();
         let choices =
             Vec::from_iter(processes.map(|process| self.states_of(system, process, sets)));
 
@@ -68,15 +67,17 @@ impl Lemmas {
     fn states_of(
         &mut self,
         system: &System<'_>,
-        process: usize,
+        process: Process,
         sets: &[&[LocalId]],
     ) -> Vec<usize> {
-        let sets_of_parts =
-            Vec::from_iter(sets[process..].iter().step_by(system.processes().into()));
+        // A replayed agent has not booted between two ballots, so its variables are not known.
+        let agents =
+            system.agents_of(process).into_iter().filter(|agent| !system.is_replayed(*agent));
+        let sets_of_parts = Vec::from_iter(agents.map(|agent| sets[usize::from(agent)]));
 
         let mut states = Vec::new();
         for parts in product::<LocalId>(&sets_of_parts) {
-            if let Some(snapshot) = joined(system, &parts) {
+            if let Some(snapshot) = joined(system, process, &parts) {
                 states.push(self.snapshots.insert_full(snapshot).0);
             }
         }
@@ -90,15 +91,19 @@ impl Lemmas {
 }
 
 /// Returns the process whose parts have these local states, or `None` if one of them is down.
-fn joined(system: &System<'_>, locals: &[LocalId]) -> Option<Snapshot<AnyProtocol>> {
-    let config = system.blueprint.question.config;
-    let mut whole = system.snapshot(locals[0])?;
+fn joined(
+    system: &System<'_>,
+    process: Process,
+    locals: &[LocalId],
+) -> Option<Snapshot<AnyProtocol>> {
+    if system.blueprint.division.is_none() {
+        return system.snapshot(locals[0]);
+    }
 
-    // The copy of the first part gets the variables of each other part.
-    if let Some(parts) = &system.blueprint.parts {
-        for (local, variables) in locals.iter().zip(parts.variables()).skip(1) {
-            AnyProtocol::copy_variables(config, *variables, &system.snapshot(*local)?, &mut whole);
-        }
+    let mut whole = system.templates[process.index()].clone();
+    for &local in locals {
+        let variables = system.owned_by(system.local(local).agent);
+        whole = system.with_variables(whole, variables, &system.snapshot(local)?);
     }
     Some(whole)
 }

@@ -18,15 +18,19 @@ pub(super) type Ballots = Rc<[u64]>;
 /// The distance between two numbers that follow each other. The lower bits of a key name the
 /// proposer.
 const UNIT: u64 = 1 << 16;
+/// The distance between two ballots of a message. Guessed ballots fit in between.
+const STEP: u64 = (1 << 17) * UNIT;
 /// The distance between two old ballots of a state. The ballots of a message fit in between.
-const GAP: u64 = 32 * UNIT;
+const GAP: u64 = 32 * STEP;
 /// The current ballot. All larger numbers are later ballots.
-pub(super) const NOW: u64 = (1 << 20) * UNIT;
+pub(super) const NOW: u64 = (1 << 30) * UNIT;
+/// No ballot has a larger number. A handler may still draw a few ballots above it.
+const CEILING: u64 = 3 * NOW;
 /// The most ballots that a state or a message may hold.
 pub(super) const BALLOTS_MAX: usize = 12;
 
 // All ballots of a message fit between two old ballots of a state.
-const _: () = assert!((BALLOTS_MAX as u64) * UNIT < GAP);
+const _: () = assert!((BALLOTS_MAX as u64) * STEP < GAP);
 
 /// Returns the number of the old ballot that has this rank among the old ones, from 0.
 pub(super) fn old(rank: usize) -> u64 {
@@ -90,15 +94,70 @@ pub(super) fn placements(count: usize, held: &[u64]) -> Vec<Vec<u64>> {
             // The next ballot equals a larger held one, or lies in the gap above such a one.
             for &ballot in held.iter().filter(|ballot| **ballot > last) {
                 continue_with(ballot);
-                continue_with(ballot + UNIT);
+                continue_with(ballot + STEP);
             }
 
             // Or no held ballot lies between it and the last.
-            continue_with(last + UNIT);
+            continue_with(last + STEP);
         }
         lists = longer_lists;
     }
     lists
+}
+
+/// Returns one rising list of `count` ballots for each order in which they can stand among some
+/// sorted `ballots`. Unlike [`placements`], it takes any numbers, also later ones than [`NOW`].
+///
+/// Returns `None` if there is no room left between two of them.
+pub(super) fn places_among(count: usize, ballots: &[u64]) -> Option<Vec<Vec<u64>>> {
+    let just_above = |number: u64| {
+        let next = ballots.iter().copied().find(|ballot| *ballot > number).unwrap_or(CEILING);
+
+        // The result is 2 more than a multiple of 4. So it differs from the ballots that a state or
+        // a message has beside these, and from that which a handler draws above one.
+        let round = (number + (next - number) / 4) / UNIT / 4 * 4 + 2;
+        (number / UNIT + 2 <= round && round + 2 <= next / UNIT).then_some(round * UNIT)
+    };
+
+    let mut lists = vec![Vec::new()];
+    for _ in 0..count {
+        let mut longer_lists = Vec::new();
+        for list in &lists {
+            let last = list.last().copied().unwrap_or(0);
+            longer_lists.push([&list[..], &[just_above(last)?]].concat());
+            for &ballot in ballots.iter().filter(|ballot| **ballot > last) {
+                longer_lists.push([&list[..], &[ballot]].concat());
+                longer_lists.push([&list[..], &[just_above(ballot)?]].concat());
+            }
+        }
+        lists = longer_lists;
+    }
+    Some(lists)
+}
+
+/// Returns the number of one of these sorted ballots, if the ballot `current` among them is to be
+/// [`NOW`]. The smaller ones are numbered by their rank, and the larger ones are later ballots.
+pub(super) fn around(current: u64, ballots: &[u64], ballot: u64) -> u64 {
+    let rank = rank_of(ballot, ballots);
+    match rank.checked_sub(rank_of(current, ballots)) {
+        Some(distance) => NOW + distance as u64 * GAP,
+        None => old(rank),
+    }
+}
+
+/// Returns the number that a replayed agent gives to one of its sorted invented `ballots`, if the
+/// current ballot has the number `current`. No ballot of another agent has such a number.
+pub(super) fn invented(current: u64, ballots: &[u64], ballot: u64) -> u64 {
+    let rank = rank_of(ballot, ballots);
+    match rank.checked_sub(rank_of(current, ballots)) {
+        Some(later) => NOW + (later as u64 + 1) * GAP,
+        None => (rank as u64 + 1) * STEP,
+    }
+}
+
+/// Returns true for a result of [`invented`].
+pub(super) fn is_invented(number: u64) -> bool {
+    !(GAP..=NOW).contains(&number)
 }
 
 /// Returns each rising list of `count` of these sorted ballots, in lexicographic order.
@@ -142,7 +201,7 @@ mod tests {
     fn all_rising_lists(count: usize, held: &[u64]) -> Vec<Vec<u64>> {
         let mut numbers = Vec::new();
         for base in held.iter().chain([&0]) {
-            numbers.extend((0..4).map(|distance| base + distance * UNIT));
+            numbers.extend((0..4).map(|distance| base + distance * STEP));
         }
         numbers.retain(|number| *number > 0);
 
@@ -164,6 +223,10 @@ mod tests {
                 let orders = BTreeSet::from_iter(placed.iter().map(order_of));
                 assert_eq!(orders, all_rising_lists(count, &held).iter().map(order_of).collect());
                 assert_eq!(orders.len(), placed.len());
+
+                let anywhere = places_among(count, &held).expect("there is room");
+                assert_eq!(orders, anywhere.iter().map(order_of).collect());
+                assert_eq!(orders.len(), anywhere.len());
             }
         }
     }

@@ -1,15 +1,16 @@
 //! Tests a proof for all ballots by random runs with real ballots, whose steps come in any order.
 //!
-//! The proof consists of *cuts*: sets of states between two ballots. In a cut, each local state has
-//! been replaced by a *representative* that behaves alike, the ballots are numbered by their rank,
-//! and only the *items* (messages and facts) without a ballot are kept. A run may stop anywhere, so
-//! every state of a real run must be in a cut after the same changes.
+//! The proof consists of *cuts*: sets of states between two ballots. In a cut, each process has
+//! been divided into *agents*, each local state has been replaced by a *representative* that
+//! behaves alike, the ballots are numbered by their rank, and only the *items* (messages and facts)
+//! without a ballot are kept. A run may stop anywhere, so every state of a real run must be in a
+//! cut after the same changes.
 //!
-//! That tests the reordering of steps by ballot, the renumbering, and whether the handlers depend
-//! on nothing but the order of ballots. The test can only take a proof away, and never gives one.
-//!
-//! An *agent* is a process or an independent part of one, and a `local` is one of its states.
+//! That tests the division, the reordering of steps by ballot, the renumbering, and whether the
+//! handlers depend on nothing but the order of ballots. The test can only take a proof away, and
+//! never gives one. The system `real` has whole processes, and a `local` is one of their states.
 
+use quorate_kernel::Process;
 use rand_core::{Rng, SeedableRng};
 use rand_pcg::Pcg64Mcg;
 
@@ -17,7 +18,7 @@ use super::cuts::CutSearch;
 use super::lemmas::Lemmas;
 use super::numbering::{BALLOTS_MAX, by_rank, from_rank, product, union};
 use super::report::Result;
-use super::system::{Datum, LocalId, System};
+use super::system::{Datum, LocalId, System, Transition};
 use crate::network::question::ballots::Reason;
 use crate::network::saturation::items::{ItemId, ItemSet};
 
@@ -35,88 +36,56 @@ pub(super) struct TestedRuns {
     pub(super) most_ballots: usize,
 }
 
-/// A run in which a message can be delivered any number of times, or never.
-struct RandomRun {
-    random: Pcg64Mcg,
-    /// One in so many steps is on an internal event, such as a timer, and not on a message.
-    internal_rarity: usize,
-    /// The local state of each agent.
-    locals: Vec<LocalId>,
-    /// The messages to each agent, in the order in which they were last sent.
-    inboxes: Vec<Vec<ItemId>>,
-    /// The items without a ballot.
-    lasting: Vec<ItemId>,
-    /// The largest ballot after each step, or 0 if there was none.
-    ballots: Vec<u64>,
+/// A step of a whole process.
+#[derive(Clone, Copy)]
+pub(super) struct RealStep {
+    pub(super) from: LocalId,
+    pub(super) message: Option<ItemId>,
+    pub(super) transition: Transition,
 }
 
-impl RandomRun {
-    /// Boots the agents for the run with this number.
-    fn new(real: &mut System<'_>, seed: u64, number: u64) -> Result<Self> {
-        let locals = Vec::from_iter((0..real.agents()).map(|agent| real.start(agent)));
-        let mut run = Self {
-            random: Pcg64Mcg::seed_from_u64(seed.wrapping_add(number)),
-            // Runs with many timeouts have many ballots, and runs with few complete their ballots.
-            internal_rarity: 2 << (number % 4),
+/// A run in which a message can be delivered any number of times, or never.
+#[derive(Clone)]
+pub(super) struct Run {
+    /// The local state of each process.
+    pub(super) locals: Vec<LocalId>,
+    /// For each process, its states after its last boot and after its last draw. A proof keeps the
+    /// hints of one of those.
+    pub(super) hints: Vec<[LocalId; 2]>,
+    /// The messages to each process, in the order in which they were last sent.
+    pub(super) inboxes: Vec<Vec<ItemId>>,
+    /// The items without a ballot.
+    lasting: Vec<ItemId>,
+    pub(super) steps: Vec<RealStep>,
+}
+
+impl Run {
+    /// Returns the run in which no process has booted.
+    pub(super) fn new(real: &mut System<'_>) -> Self {
+        let locals = Vec::from_iter((0..real.agent_count()).map(|process| real.start(process)));
+        Self {
+            hints: locals.iter().map(|start| [*start; 2]).collect(),
             inboxes: vec![Vec::new(); locals.len()],
             locals,
             lasting: Vec::new(),
-            ballots: Vec::new(),
-        };
-
-        for agent in 0..run.locals.len() {
-            run.take(real, agent, None)?;
+            steps: Vec::new(),
         }
-        Ok(run)
     }
 
-    /// Returns a random number below `bound`, or 0 if the bound is 0.
-    fn below(&mut self, bound: usize) -> usize {
-        ((u128::from(self.random.next_u64()) * bound as u128) >> 64) as usize
-    }
+    pub(super) fn take(&mut self, real: &mut System<'_>, step: RealStep) -> Result<()> {
+        let RealStep { from, transition, .. } = step;
+        let process = real.local_state(from).process.index();
+        self.locals[process] = transition.next;
+        self.steps.push(step);
 
-    /// Returns true once in `times` calls, on average.
-    fn once_in(&mut self, times: usize) -> bool {
-        self.below(times) == 0
-    }
-
-    /// Lets a random agent take a step if it can, and returns that agent.
-    fn step(&mut self, real: &mut System<'_>) -> Result<usize> {
-        let agent = self.below(self.locals.len());
-        let message = self.choose_message(agent);
-        self.take(real, agent, message)?;
-        Ok(agent)
-    }
-
-    /// Returns a message for an agent, or `None` if it is to have an internal event. Recent
-    /// messages are the likeliest, because old ones are mostly ignored.
-    fn choose_message(&mut self, agent: usize) -> Option<ItemId> {
-        let count = self.inboxes[agent].len();
-        if count == 0 || self.once_in(self.internal_rarity) {
-            return None;
+        if transition.has_restart() || real.local(from).is_new {
+            self.hints[process][0] = transition.next;
+        }
+        if transition.footprint.new_ballots > 0 {
+            self.hints[process][1] = transition.next;
         }
 
-        let eligible = if self.once_in(4) { count } else { count.min(RECENT_MESSAGES) };
-        let age = self.below(eligible);
-        Some(self.inboxes[agent][count - 1 - age])
-    }
-
-    /// Takes a random transition of an agent on a message, or on an internal event, if there is
-    /// one.
-    fn take(&mut self, real: &mut System<'_>, agent: usize, message: Option<ItemId>) -> Result<()> {
-        // A crash can interrupt a step in many places, so a uniform choice would crash too often.
-        let may_crash = self.once_in(4);
-        let transitions = real.transitions(self.locals[agent], message)?;
-        let allowed =
-            transitions.iter().filter(|transition| may_crash || !transition.has_restart());
-        let allowed = Vec::from_iter(allowed);
-        let Some(taken) = allowed.get(self.below(allowed.len())) else { return Ok(()) };
-
-        real.check_ballot_count(taken.next)?;
-        self.locals[agent] = taken.next;
-        self.ballots.push(taken.highest);
-
-        for item in real.items_added_by(taken) {
+        for item in real.items_added_by(&transition) {
             if !real.has_ballot(item) && !self.lasting.contains(&item) {
                 self.lasting.push(item);
             }
@@ -133,29 +102,132 @@ impl RandomRun {
 
     /// Returns the number of different ballots in which the run has had a step.
     fn ballot_count(&self) -> usize {
-        union([&self.ballots[..]]).iter().filter(|ballot| **ballot != 0).count()
+        let ballots = Vec::from_iter(self.steps.iter().map(|step| step.transition.highest));
+        union([&ballots[..]]).iter().filter(|ballot| **ballot != 0).count()
     }
 }
 
-/// Returns the patterns of the messages in some short runs: each message up to the numbers of its
-/// ballots. A search that knows those from its beginning seldom has to begin again.
-pub(super) fn sample_messages(real: &mut System<'_>, seed: u64) -> Result<Vec<ItemId>> {
-    let mut patterns = Vec::new();
-    for number in 0..RUNS {
-        // These runs get another seed than those that will test the proof.
-        let mut run = RandomRun::new(real, !seed, number)?;
-        for _ in 0..STEPS / 2 {
-            run.step(real)?;
-        }
+/// Chooses the steps of one run.
+pub(super) struct Scheduler {
+    random: Pcg64Mcg,
+    /// One in so many steps is on an internal event, such as a timer, and not on a message.
+    internal_rarity: usize,
+    has_crashes: bool,
+}
 
-        // A message with too many ballots is left to the search, which reports its step.
-        for message in run.inboxes.concat() {
-            if real.ballots(Datum::Item(message)).len() <= BALLOTS_MAX {
-                patterns.push(real.pattern(message));
-            }
+impl Scheduler {
+    /// Returns the scheduler of the run with this number.
+    pub(super) fn new(seed: u64, number: u64) -> Self {
+        Self {
+            random: Pcg64Mcg::seed_from_u64(seed.wrapping_add(number)),
+            // Runs with many timeouts have many ballots, and runs with few complete their ballots.
+            internal_rarity: 2 << (number % 4),
+            // A crash empties the memory, and often stops a proposer for good.
+            has_crashes: !number.is_multiple_of(3),
         }
     }
-    Ok(patterns)
+
+    /// Returns a random number below `bound`, or 0 if the bound is 0.
+    fn below(&mut self, bound: usize) -> usize {
+        ((u128::from(self.random.next_u64()) * bound as u128) >> 64) as usize
+    }
+
+    /// Returns true once in `times` calls, on average.
+    fn once_in(&mut self, times: usize) -> bool {
+        self.below(times) == 0
+    }
+
+    /// Returns a run in which all processes have booted.
+    pub(super) fn boot(&mut self, real: &mut System<'_>) -> Result<Run> {
+        let mut run = Run::new(real);
+        for process in 0..run.locals.len() {
+            self.step_on(real, &mut run, process, None)?;
+        }
+        Ok(run)
+    }
+
+    /// Lets a random process take a step if it can, and returns that process.
+    pub(super) fn step(&mut self, real: &mut System<'_>, run: &mut Run) -> Result<usize> {
+        let process = self.below(run.locals.len());
+        let message = self.choose_message(&run.inboxes[process]);
+        self.step_on(real, run, process, message)?;
+        Ok(process)
+    }
+
+    /// Returns a message of an inbox, or `None` for an internal event. Recent messages are the
+    /// likeliest, because old ones are mostly ignored.
+    fn choose_message(&mut self, inbox: &[ItemId]) -> Option<ItemId> {
+        let count = inbox.len();
+        if count == 0 || self.once_in(self.internal_rarity) {
+            return None;
+        }
+
+        let eligible = if self.once_in(4) { count } else { count.min(RECENT_MESSAGES) };
+        Some(inbox[count - 1 - self.below(eligible)])
+    }
+
+    /// Takes a random transition of a process on a message, or on an internal event, if there is
+    /// one.
+    fn step_on(
+        &mut self,
+        real: &mut System<'_>,
+        run: &mut Run,
+        process: usize,
+        message: Option<ItemId>,
+    ) -> Result<()> {
+        // A crash can interrupt a step in many places, so a uniform choice would crash too often.
+        let may_crash = self.has_crashes && self.once_in(4);
+        let from = run.locals[process];
+        let transitions = real.transitions(from, message)?;
+        let allowed =
+            transitions.iter().filter(|transition| may_crash || !transition.has_restart());
+        let allowed = Vec::from_iter(allowed);
+
+        match allowed.get(self.below(allowed.len())) {
+            Some(&&transition) => run.take(real, RealStep { from, message, transition }),
+            None => Ok(()),
+        }
+    }
+}
+
+/// A system of whole processes with real ballots that has made some short runs.
+pub(super) struct Sample<'q> {
+    pub(super) real: System<'q>,
+    /// The patterns of their messages: each message up to the numbers of its ballots. A search that
+    /// knows those from its beginning seldom has to begin again.
+    pub(super) patterns: Vec<ItemId>,
+    /// The states with more ballots than a proof can number. Each has ended its run.
+    pub(super) overfull: Vec<LocalId>,
+}
+
+impl<'q> Sample<'q> {
+    pub(super) fn new(real: System<'q>) -> Self {
+        Self { real, patterns: Vec::new(), overfull: Vec::new() }
+    }
+
+    pub(super) fn make_runs(&mut self, seed: u64) -> Result<()> {
+        let real = &mut self.real;
+        for number in 0..RUNS {
+            // These runs get another seed than those that will test the proof.
+            let mut scheduler = Scheduler::new(!seed, number);
+            let mut run = scheduler.boot(real)?;
+            for _ in 0..STEPS / 2 {
+                let process = scheduler.step(real, &mut run)?;
+                if real.local_ballots(run.locals[process]).len() > BALLOTS_MAX {
+                    self.overfull.push(run.locals[process]);
+                    break;
+                }
+            }
+
+            // A message with too many ballots is left to the search, which reports its step.
+            for message in run.inboxes.concat() {
+                if real.ballots(Datum::Item(message)).len() <= BALLOTS_MAX {
+                    self.patterns.push(real.pattern(message));
+                }
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Which of the states that can stand for a local state are looked up.
@@ -165,6 +237,28 @@ enum Substitutes {
     Likeliest,
     /// Every known state that behaves alike.
     All,
+}
+
+impl<'q> System<'q> {
+    /// Returns each state that an agent may have between two ballots if its process is as in a run.
+    /// They have real ballots, and differ only in the lower bounds of their hints.
+    fn agent_states(&mut self, agent: u16, real: &Self, run: &Run) -> Vec<LocalId> {
+        let process: Process = self.agent(agent).process;
+        let adopted = self.adopt_local(agent, (real, run.locals[process.index()]), |_| false);
+        let local = self.between_ballots(adopted);
+
+        let mut states = vec![local];
+        if self.is_loose() && !self.is_replayed(agent) {
+            let hints = self.division().of(process).hints & self.owned_by(agent);
+            let earlier = run.hints[process.index()].iter().filter_map(|id| real.snapshot(*id));
+            for source in earlier.chain([self.templates[process.index()].clone()]) {
+                states.push(self.local_with(local, hints, &source));
+            }
+            states.sort_unstable();
+            states.dedup();
+        }
+        states
+    }
 }
 
 impl<'q> CutSearch<'_, 'q> {
@@ -178,17 +272,23 @@ impl<'q> CutSearch<'_, 'q> {
     ) -> Result<TestedRuns> {
         let mut most_ballots = 0;
         for number in 0..RUNS {
-            let mut run = RandomRun::new(real, seed, number)?;
+            let mut scheduler = Scheduler::new(seed, number);
+            let mut run = scheduler.boot(real)?;
             for step in 1..=STEPS {
-                let agent = run.step(real)?;
+                let process = scheduler.step(real, &mut run)?;
                 if step % LOOKUP_INTERVAL != 0 {
                     continue;
                 }
 
                 lemmas.check(real, &singletons(&run.locals))?;
                 if !self.has_state_of(real, &run)? {
-                    let local = run.locals[agent];
+                    let local = run.locals[process];
                     return Err(real.obstacle(Reason::LacksState, local, None, None).into());
+                }
+
+                // The tables of a process may grow for ever, and each step takes ever longer.
+                if run.locals.iter().any(|local| real.local_ballots(*local).len() > BALLOTS_MAX) {
+                    break;
                 }
             }
             most_ballots = most_ballots.max(run.ballot_count());
@@ -198,27 +298,33 @@ impl<'q> CutSearch<'_, 'q> {
 
     /// Returns true if a cut has the current state of a run, with some substitute for the local
     /// state of each agent.
-    fn has_state_of(&mut self, real: &mut System<'q>, run: &RandomRun) -> Result<bool> {
+    fn has_state_of(&mut self, real: &System<'q>, run: &Run) -> Result<bool> {
         // The run's system has other ids than the proof's, and real numbers for its ballots.
         let system = self.system();
         let mut items = ItemSet::default();
         for &item in &run.lasting {
-            items.insert(system.adopt_item(real, item));
+            let item = system.adopt_item(real, item);
+            if system.unsolicited_receiver(item).is_none() {
+                items.insert(item);
+            }
         }
-        let ballots = union(run.locals.iter().map(|local| real.local_ballots(*local)));
-        let mut locals = Vec::new();
-        for &local in &run.locals {
-            let ranked = real.renumber(Datum::Local(local), by_rank(&ballots));
-            locals.push(system.adopt_local(real, ranked));
-        }
+        let agents = 0..system.agent_count();
+        let states = Vec::from_iter(agents.map(|agent| system.agent_states(agent, real, run)));
 
         // The search has met only a representative of some states, and that may have another. So
         // if the quick lookup fails, all substitutes are tried.
         for which in [Substitutes::Likeliest, Substitutes::All] {
             let mut choices = Vec::new();
-            for &local in &locals {
-                choices.push(self.substitutes_of(local, which)?);
+            for of_agent in &states {
+                let mut substitutes = Vec::new();
+                for &local in of_agent {
+                    substitutes.extend(self.substitutes_of(local, which)?);
+                }
+                substitutes.sort_unstable();
+                substitutes.dedup();
+                choices.push(substitutes);
             }
+
             for substitutes in product::<LocalId>(&choices) {
                 if self.is_in_a_cut(&substitutes, &items) {
                     return Ok(true);
@@ -233,8 +339,14 @@ impl<'q> CutSearch<'_, 'q> {
     fn substitutes_of(&mut self, local: LocalId, which: Substitutes) -> Result<Vec<LocalId>> {
         let knowledge = &mut *self.layers.closures.graph.knowledge;
         let held = knowledge.system.ballots(Datum::Local(local));
-        let ranked = knowledge.system.renumber(Datum::Local(local), by_rank(&held));
+        if knowledge.system.is_replayed(knowledge.system.local(local).agent) {
+            return Ok(vec![local]);
+        }
+        if held.len() > BALLOTS_MAX {
+            return Ok(Vec::new());
+        }
 
+        let ranked = knowledge.system.renumber(Datum::Local(local), by_rank(&held));
         let substitutes = match (which, self.representatives.of.get(&ranked)) {
             (Substitutes::Likeliest, Some(representative)) => vec![*representative],
             (Substitutes::Likeliest, None) => {

@@ -2,23 +2,26 @@
 //! the report. An interrupted search proves nothing.
 
 use quorate_kernel::any::AnyProtocol;
+use quorate_kernel::engine::ballot_with_key;
 use quorate_kernel::{Field, Fields, Snapshot, marked_text};
 
+use super::obstacle::Blocked;
 use crate::StopReason;
-use crate::network::question::ballots::Obstacle;
+use crate::network::question::ballots::Unserved;
 
-/// Why a search has ended before its result. After the last three, another search follows.
+/// Why a search has ended before its result. After most, another search follows.
 #[derive(Debug)]
 pub(super) enum Interruption {
     /// Time, work or memory is spent, or the user has interrupted.
     Stopped(StopReason),
     /// A step breaks a condition on which the proof relies.
-    Obstacle(Box<Obstacle>),
-    /// A step has changed how a process falls into parts that share no variable.
+    Obstacle(Box<Blocked>),
+    /// A step has changed how a process falls into parts, or what those know of each other.
     NewParts,
-    /// The requirement with this index depends on outputs of several ballots, so a search that
-    /// forgets each ballot at its end cannot decide it.
-    Unserved(usize),
+    /// A loose division forgets so much that a part has too many states or steps.
+    TooLoose,
+    /// A search that forgets each ballot at its end cannot decide the requirement with this index.
+    Unserved(usize, Unserved),
     /// Something that the search has relied on no longer holds. For example, it has met a new kind
     /// of message, which the states that it has explored so far were never given.
     Outdated,
@@ -30,9 +33,9 @@ impl From<StopReason> for Interruption {
     }
 }
 
-impl From<Obstacle> for Interruption {
-    fn from(obstacle: Obstacle) -> Self {
-        Self::Obstacle(Box::new(obstacle))
+impl From<Blocked> for Interruption {
+    fn from(blocked: Blocked) -> Self {
+        Self::Obstacle(Box::new(blocked))
     }
 }
 
@@ -47,4 +50,9 @@ pub(super) fn fields_text((state, stable): &Snapshot<AnyProtocol>) -> String {
     stable.fields(&mut add_field);
     state.fields(&mut add_field);
     texts.join(", ")
+}
+
+/// Returns the text of a real ballot, which is given by its key.
+pub(super) fn ballot_text(key: u64) -> String {
+    ballot_with_key(key).to_string()
 }

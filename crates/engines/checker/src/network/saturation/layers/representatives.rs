@@ -90,6 +90,11 @@ impl Representatives {
         knowledge: &mut Knowledge<'_>,
         local: LocalId,
     ) -> Result<LocalId> {
+        let local = knowledge.system.between_ballots(local);
+        if knowledge.system.is_replayed(knowledge.system.local(local).agent) {
+            return Ok(local);
+        }
+
         // Ranking makes the current ballot an old one, as it will be for all later steps.
         let ballots = knowledge.system.ballots(Datum::Local(local));
         let ranked = knowledge.system.renumber(Datum::Local(local), by_rank(&ballots));
@@ -263,6 +268,10 @@ impl Representatives {
         first_pattern: usize,
     ) -> Result<bool> {
         let Pair { replaced, substitute, stage } = pair;
+        if !knowledge.system.look_alike(replaced, substitute) {
+            return Ok(false);
+        }
+
         let system = &knowledge.system;
         let agent = system.local(replaced).agent;
         let held: Ballots =

@@ -15,10 +15,11 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use quorate_kernel::any::AnyProtocol;
+use quorate_kernel::any::{AnyData, AnyProtocol};
 use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{Effects, Footprint, Randomness, Stable, TimerCommand};
 
+use super::division::Cause;
 use super::report::Result;
 use super::responses::{Effect, Response};
 use super::system::{LocalId, System};
@@ -96,7 +97,7 @@ impl Scratch {
 
     /// Completes the effect of a handler that has just run with this footprint, by moving into it
     /// what the handler has left in `pending`.
-    fn collect(&mut self, footprint: Footprint) {
+    fn collect(&mut self, footprint: Footprint, timer_bit: impl Fn(&AnyData) -> u64) {
         let Self { before, effect, pending, .. } = self;
         effect.footprint = footprint;
 
@@ -125,10 +126,11 @@ impl Scratch {
         effect.outputs_before_sends.extend(released.outputs_before_sends());
         effect.sends.extend(released.sends());
 
-        // For dividing a process into parts, its timers count as one variable, and so do its
+        // For dividing a process into parts, each timer counts as a variable, and so do the
         // outputs.
         for command in released.timers() {
-            effect.footprint.writes |= Footprint::TIMERS;
+            let (TimerCommand::Set(timer, _) | TimerCommand::Cancel(timer)) = &command;
+            effect.footprint.timers |= timer_bit(timer);
             match command {
                 // The set is shared with `before`, and is copied only if it changes.
                 TimerCommand::Set(timer, _) if effect.timers.contains(&timer) => {}
@@ -142,7 +144,7 @@ impl Scratch {
         }
         effect.outputs.extend(released.outputs());
         if !effect.outputs.is_empty() {
-            effect.footprint.writes |= Footprint::OBSERVATIONS;
+            effect.footprint.writes |= Footprint::OUTPUTS;
         }
     }
 }
@@ -219,19 +221,23 @@ impl System<'_> {
         let mut choices = FirstChoices::default();
         engine::step(receiver, state, event, stable, pending, &mut choices, annotations);
         scratch.fired_rules |= annotations.take_cited();
-        scratch.collect(annotations.take_footprint());
+        scratch.collect(annotations.take_footprint(), |timer| self.graph.interner.timer_bit(timer));
 
         // Even a handler that ignores the message has read variables. If those belong to another
         // part, they are out of date in this copy, and the parts must be joined.
         let footprint = scratch.effect.footprint;
-        self.learn_delivery(scratch.agent, footprint)?;
+        self.learn(scratch.agent, footprint, Cause::Message)?;
 
         let work_of_copying = if scratch.is_changed { Work::CALL / 2 } else { 0 };
         self.graph.work.spend(work_of_copying + Work::STATE / 3 * question.scope.step_cost)?;
 
         // Only one result of the random choices was tried. And a handler that draws a ballot may
-        // seem to ignore a message only because of the ballot that it has got here.
-        if choices.has_alternatives || footprint.needs_judging() {
+        // seem to ignore a message only because of the ballot that it has got here, or because of
+        // the value that this copy has for a variable of another part.
+        if choices.has_alternatives
+            || footprint.needs_judging()
+            || !self.is_exact(scratch.agent, footprint)
+        {
             return Ok(Response::Unknown);
         }
         if scratch.is_changed { Ok(Response::Effect(())) } else { Ok(Response::Ignored) }

@@ -6,8 +6,8 @@
 //! nothing only because of the ballot that the proof has given it. An execution is never left out,
 //! so the verifier judges the draws here.
 //!
-//! A `local` is a state of an *agent*, which is a process or one *part* of a process that shares no
-//! variable with the rest.
+//! A `local` is a state of an *agent*, which is a process or one *part* of a process. An execution
+//! in that agent's copy of the process is *exact* if it touches no variable that others share.
 
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::engine::HandlerEvent;
@@ -17,6 +17,7 @@ use super::Result;
 use crate::network::protocol::handler_execution::StepExecution;
 use crate::network::protocol::{ProcessEvent, ProcessState};
 use crate::network::saturation::items::{ItemId, NOTHING};
+use crate::network::saturation::layers::division::{Cause, INPUTS};
 use crate::network::saturation::layers::system::{LocalId, System};
 use crate::network::saturation::limits::Work;
 
@@ -47,7 +48,12 @@ fn on_message(system: &mut System<'_>, local: LocalId, message: ItemId) -> Resul
     system.graph.work.spend(Work::CALL)?;
 
     // This fails if the handler has touched a variable of another part, even if it changed nothing.
-    system.learn_delivery(system.local(local).agent, joint_footprint(&executions))?;
+    let agent = system.local(local).agent;
+    let cause =
+        if system.agent(agent).part.is_some() { Cause::Message } else { Cause::UnorderedMessage };
+    for execution in &executions {
+        system.learn(agent, execution.footprint, cause)?;
+    }
     Ok(executions)
 }
 
@@ -62,7 +68,8 @@ fn on_internal_events(system: &System<'_>, local: LocalId) -> Vec<Execution> {
 
     // If there are restarts, a process may crash in any state, and boot again.
     let mut executions = Vec::new();
-    if system.local(local).is_new || question.scope.restarts > 0 {
+    let may_restart = question.scope.restarts > 0 && question.scope.roles.may_restart(process);
+    if system.local(local).is_new || may_restart {
         executions = interner.executions(process, None, durable, HandlerEvent::Boot);
     }
     let ProcessState::Up(up) = &local_state.state else { return executions };
@@ -71,8 +78,9 @@ fn on_internal_events(system: &System<'_>, local: LocalId) -> Vec<Execution> {
     // configuration.
     let mut events = Vec::from_iter(up.timers.iter().cloned().map(HandlerEvent::Timer));
     let has_chosen_queue = system.local(local).inputs != NOTHING;
+    let has_inputs = system.may_own(system.local(local).agent, INPUTS);
     for (config, initial) in (0..).zip(&question.initial_configs) {
-        if has_chosen_queue && config != local_state.initial_config {
+        if !has_inputs || has_chosen_queue && config != local_state.initial_config {
             continue;
         }
         let (_, queue) = &initial.requests[process.index()];
@@ -81,27 +89,44 @@ fn on_internal_events(system: &System<'_>, local: LocalId) -> Vec<Execution> {
         }
     }
 
-    // An event of another part is executed by that part's agent, which has the right variables.
-    let part = system.part_of_agent(system.local(local).agent);
+    // The timers and inputs of another part are executed by that part's agent.
     for event in events {
-        let of_event = interner.executions(process, Some(up), durable, event);
-        if system.part_of(joint_footprint(&of_event)) == part {
-            executions.extend(of_event);
-        }
+        executions.extend(interner.executions(process, Some(up), durable, event));
     }
     executions
 }
 
-/// Returns the footprint of a step that does all that these executions do.
-fn joint_footprint(executions: &[Execution]) -> Footprint {
-    let footprints = executions.iter().map(|execution| execution.footprint);
-    footprints.fold(Footprint::default(), Footprint::union)
+/// Returns true if these executions of a local state are all that its whole process could do.
+pub(super) fn are_exact(system: &System<'_>, local: LocalId, executions: &[Execution]) -> bool {
+    let agent = system.local(local).agent;
+    executions.iter().all(|execution| system.is_exact(agent, execution.footprint))
 }
 
-/// Returns a clause if one of these executions may have another result in a run than in a proof.
-/// `is_now` tells whether they are steps of the current ballot, whatever their results.
-pub(super) fn misuse_of_ballots(executions: &[Execution], is_now: bool) -> Option<&'static str> {
-    for Execution { footprint, .. } in executions {
+/// Returns a clause if an event of a local state may have another result in a run than in a proof.
+/// `is_now` tells whether it is a step of the current ballot, whatever its results.
+///
+/// If its `executions` are not exact, the system has tried the values of the other variables.
+pub(super) fn misuse_of_ballots(
+    system: &mut System<'_>,
+    (local, message): (LocalId, Option<ItemId>),
+    executions: &[Execution],
+    is_now: bool,
+) -> Result<Option<&'static str>> {
+    let mut footprints = Vec::from_iter(executions.iter().map(|execution| execution.footprint));
+    let is_replayed = system.is_replayed(system.local(local).agent);
+    if is_replayed
+        || system.is_loose() && (message.is_none() || !are_exact(system, local, executions))
+    {
+        system.transitions(local, message)?;
+        footprints = system.draws(local, message).iter().map(|draw| draw.footprint).collect();
+    }
+
+    // A replayed agent may open any ballot.
+    Ok(misuse_in(&footprints, is_now && !is_replayed))
+}
+
+fn misuse_in(footprints: &[Footprint], is_now: bool) -> Option<&'static str> {
+    for footprint in footprints {
         // A proof renumbers the ballots, and keeps only their order.
         if footprint.uses_numbers {
             return Some("reads the number of a ballot");
@@ -126,6 +151,10 @@ pub(super) fn are_idle(system: &System<'_>, local: LocalId, executions: &[Execut
     // A process that is down gets no messages.
     let ProcessState::Up(before) = &system.local_state(local).state else { return true };
 
+    if !are_exact(system, local, executions) {
+        return false;
+    }
+
     executions.iter().all(|execution| {
         // A second handler runs only if the first has sent a message to its own process.
         let [handler] = &execution.handlers[..] else { return false };
@@ -145,6 +174,11 @@ pub(super) fn have_same_result(
     [left_local, right_local]: [LocalId; 2],
     executions: [&[Execution]; 2],
 ) -> bool {
+    if !are_exact(system, left_local, executions[0])
+        || !are_exact(system, right_local, executions[1])
+    {
+        return false;
+    }
     let [[left], [right]] = executions else { return false };
     let [left_handler] = &left.handlers[..] else { return false };
     let [right_handler] = &right.handlers[..] else { return false };

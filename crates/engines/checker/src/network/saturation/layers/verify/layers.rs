@@ -115,9 +115,15 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
         let mut states = self.explore(starts, Vec::new())?;
 
         for cut in &self.claims.cuts {
-            let before_ballot = |local: &LocalId| TimedState { local: *local, time: Time::Earlier };
+            // A replayed agent takes all its steps in every ballot.
+            let system = &self.rules.system;
+            let before_ballot = |&local: &LocalId| {
+                let is_replayed = system.is_replayed(system.local(local).agent);
+                TimedState { local, time: if is_replayed { Time::Now } else { Time::Earlier } }
+            };
             let sets = cut.sets.iter().map(|set| set.iter().map(before_ballot).collect());
-            states += self.explore(sets.collect(), cut.items.iter().copied().collect())?;
+            let sets = Vec::from_iter(sets);
+            states += self.explore(sets, cut.items.iter().copied().collect())?;
         }
         Ok(states)
     }
@@ -127,13 +133,13 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
     fn starts(&mut self) -> Result<Vec<BTreeSet<TimedState>>> {
         let system = &mut self.rules.system;
         let mut starts = Vec::new();
-        for agent in 0..system.agents() {
+        for agent in 0..system.agent_count() {
             // A process that begins with a ballot on disk, such as a first epoch, is in that
             // ballot.
             let start = system.start(agent);
             let time = match system.local_ballots(start).len() {
                 0 => Time::Zero,
-                1 => Time::Now,
+                1 if !system.is_loose() => Time::Now,
                 _ => return refuse("a process begins with several ballots"),
             };
             let local = system.renumber(Datum::Local(start), |_| NOW);
@@ -177,6 +183,7 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
             }
 
             self.judge(&state)?;
+            self.judge_invariants(&state)?;
             self.check_end(&state)?;
             for (agent, reachable) in reachables.iter().enumerate() {
                 unexplored.extend(successors(&state, agent, reachable));
@@ -220,7 +227,7 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
     /// can neither read nor add the rest. Leaving those out lets many states share a result.
     fn items_for(&mut self, agent: u16, items: &[ItemId]) -> Result<(Vec<ItemId>, Vec<ItemId>)> {
         let system = &mut self.rules.system;
-        let process = system.process_of_agent(agent).0;
+        let process = system.agent(agent).process.0;
 
         let mut inbox = Vec::new();
         let mut concerning = Vec::new();
@@ -339,6 +346,25 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
         Ok(())
     }
 
+    /// Fails if some combination of the local states of a state violates an invariant over states.
+    fn judge_invariants(&mut self, state: &State) -> Result<()> {
+        let system = &mut self.rules.system;
+        if system.blueprint.invariants == 0 {
+            return Ok(());
+        }
+
+        let locals_of =
+            |set: &SetId| self.sets[*set as usize].iter().map(|timed| timed.local).collect();
+        let sets = Vec::from_iter(state.sets.iter().map(locals_of));
+        if let Some(found) = system.false_invariants(&sets, state.items.iter().copied())? {
+            let name = system.blueprint.question.requirements
+                [found.violated.trailing_zeros() as usize]
+                .name;
+            return refuse(format!("a state that the certificate allows violates {name}"));
+        }
+        Ok(())
+    }
+
     /// Replaces the local states of a set by their representatives, and groups those by the ballots
     /// that they hold. Returns the id of that grouping.
     fn end_of(&mut self, set: SetId) -> Result<u32> {
@@ -349,6 +375,8 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
         let system = &mut self.rules.system;
         let mut groups = BTreeMap::<_, BTreeSet<LocalId>>::new();
         for &TimedState { local, .. } in &self.sets[set as usize] {
+            let local = system.between_ballots(local);
+
             // The certificate lists representatives for states whose ballots are numbered by rank.
             // A state that it does not list stands for itself.
             let held = system.ballots(Datum::Local(local));
@@ -381,8 +409,7 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
         let system = &mut self.rules.system;
         let mut lasting = Vec::new();
         for &item in &state.items {
-            let may_last = matches!(system.item(item), Item::Message { .. } | Item::Fact { .. });
-            if may_last && !system.has_ballot(item) {
+            if system.item(item).may_last() && !system.has_ballot(item) {
                 lasting.push(item);
             }
         }

@@ -14,13 +14,12 @@
 //! of the process for each part, whose states it calls `local`. The two are compared by their
 //! [`View`]s.
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use quorate_kernel::any::{AnyProblem, AnyProtocol};
 use quorate_kernel::engine::renumbering;
 use quorate_kernel::monotone::History;
-use quorate_kernel::{Footprint, Protocol, Snapshot, substitute_names};
+use quorate_kernel::substitute_names;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::reader::Claims;
@@ -32,6 +31,8 @@ use crate::network::protocol::{InternTable, LocalState, ProcessState};
 use crate::network::saturation::antichain::Search;
 use crate::network::saturation::closure::NodeSetId;
 use crate::network::saturation::items::{Item, ItemId, ItemSet};
+use crate::network::saturation::layers::agents::set_variables;
+use crate::network::saturation::layers::division::INPUTS;
 use crate::network::saturation::layers::numbering::{by_rank, old, rank_of, selections, union};
 use crate::network::saturation::layers::report::fields_text;
 use crate::network::saturation::layers::system::{Datum, LocalId, System, rename_history};
@@ -54,13 +55,12 @@ type ViewId = u32;
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct View {
     agent: u16,
-    is_up: bool,
-    /// A fixed state of the process, into which the variables of the part have been copied.
-    variables: Snapshot<AnyProtocol>,
-    /// The timers, if they belong to this part.
-    timers: Option<BTreeSet<<AnyProtocol as Protocol>::Timer>>,
-    /// The inputs and what the monitors keep of the outputs, if those belong to this part.
-    observed: Option<(Vec<Item>, Vec<History<AnyProblem>>)>,
+    /// The variables and timers that the agent keeps between two ballots, without its hints, of
+    /// which it has only a lower bound. It is `None` for a replayed agent, which keeps none.
+    kept: Option<ProcessState<AnyProtocol>>,
+    /// The inputs, and what the monitors keep of the outputs, as far as they belong to this part.
+    inputs: Vec<Item>,
+    histories: Vec<History<AnyProblem>>,
 }
 
 pub(super) struct Membership<'m, 'q> {
@@ -70,8 +70,6 @@ pub(super) struct Membership<'m, 'q> {
     search: &'m mut Search<RealSteps<'q>>,
     /// The sorted keys of the real ballots. In a view, they are numbered by their rank.
     ballots: Vec<u64>,
-    /// For each process, the fixed state into which variables are copied.
-    templates: Vec<Snapshot<AnyProtocol>>,
     /// The views of the proof's local states.
     views: InternTable<View>,
     view_of_local: FxHashMap<LocalId, ViewId>,
@@ -101,22 +99,10 @@ impl<'m, 'q> Membership<'m, 'q> {
             return Err(StopReason::Time.into());
         }
 
-        // Any state will do as a template, since both sides of a comparison use the same one.
-        let mut templates = Vec::new();
-        for process in 0..proof.processes() {
-            let start = proof.start(process);
-            let boots = proof.transitions(start, None)?;
-            match boots.iter().find_map(|boot| proof.snapshot(boot.next)) {
-                Some(booted) => templates.push(booted),
-                None => return refuse("a process never starts"),
-            }
-        }
-
         let mut membership = Self {
             proof,
             search,
             ballots,
-            templates,
             views: InternTable::default(),
             view_of_local: FxHashMap::default(),
             instances_with_view: FxHashMap::default(),
@@ -213,42 +199,30 @@ impl<'m, 'q> Membership<'m, 'q> {
         mut inputs: Vec<Item>,
         histories: &[History<AnyProblem>],
     ) -> View {
-        // A process that is down has no volatile state, so the template's fills the place.
-        let template = &self.templates[local_state.process.index()];
-        let up = match &local_state.state {
-            ProcessState::Up(up) => Some(up),
-            _ => None,
-        };
-        let volatile = up.map_or(&template.0, |up| &up.state);
-        let stable = local_state.state.durable().map_or(&template.1, |durable| &durable.stable);
-        let whole = (volatile.clone(), stable.clone());
-
-        // The mask has a bit for each variable of the part. An undivided process has them all.
-        let blueprint = &self.proof.blueprint;
-        let (mask, variables) = match &blueprint.parts {
-            Some(parts) if parts.count() > 1 => {
-                let mask = parts.variables()[usize::from(self.proof.part_of_agent(agent))];
-                let mut variables = template.clone();
-                AnyProtocol::copy_variables(
-                    blueprint.question.config,
-                    mask,
-                    &whole,
-                    &mut variables,
-                );
-                (mask, variables)
-            }
-            _ => (u64::MAX, whole),
-        };
-
-        let mut view = View { agent, is_up: up.is_some(), variables, timers: None, observed: None };
-        if mask & Footprint::TIMERS != 0 {
-            view.timers = up.map(|up| (*up.timers).clone());
+        let proof = &*self.proof;
+        let process = local_state.process;
+        let mut projected = proof.projected(agent, local_state, |_| false);
+        if proof.is_loose() {
+            let hints = proof.division().of(process).hints;
+            let template = &proof.templates[process.index()];
+            let variables = proof.with_variables(proof.variables_of(&projected), hints, template);
+            set_variables(&mut projected, variables);
         }
-        if mask & Footprint::OBSERVATIONS != 0 {
-            inputs.sort_by_key(Item::input_index);
-            view.observed = Some((inputs, histories.to_vec()));
+
+        // The real search tells a first boot from a restart, and a proof does not.
+        if let ProcessState::Up(up) = &mut projected.state {
+            up.never_crashed = false;
         }
-        view
+        let kept = (!proof.is_replayed(agent)).then_some(projected.state);
+
+        inputs.sort_by_key(Item::input_index);
+        if proof.owned_by(agent) & INPUTS == 0 {
+            inputs.clear();
+        }
+        let division = proof.blueprint.division.as_ref();
+        let has_summary = division.is_none_or(|division| division.has_summary(proof.agent(agent)));
+        let histories = if has_summary { histories.to_vec() } else { Vec::new() };
+        View { agent, kept, inputs, histories }
     }
 
     /// Returns the instances in which a real node can lie, if its process has got these inputs.
@@ -264,10 +238,8 @@ impl<'m, 'q> Membership<'m, 'q> {
         let items = &self.real().items.table;
         let inputs = Vec::from_iter(inputs.iter().map(|input| items[*input as usize].clone()));
 
-        // The agents of process p have the numbers p, p + n, p + 2n and so on.
         let mut instances = self.all_instances.clone();
-        let agents = local_state.process.0..self.proof.agents();
-        for agent in agents.step_by(self.proof.processes().into()) {
+        for agent in self.proof.agents_of(local_state.process) {
             let view = self.view(agent, &local_state, inputs.clone(), &histories);
             instances = instances.intersection(&self.instances_simulating(&view));
         }
@@ -407,6 +379,11 @@ impl<'m, 'q> Membership<'m, 'q> {
                 *event = self.proof.graph.interner.intern_event(delivery);
             }
             let item = self.proof.graph.items.intern(item);
+
+            // Such a message can arrive in every state, so no cut lists it.
+            if self.proof.unsolicited_receiver(item).is_some() {
+                continue;
+            }
 
             instances = match self.instances_with_item.get(&item) {
                 Some(with_item) => instances.intersection(with_item),

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Rejection, Result, refuse};
 use crate::network::question::ballots::{BallotCertificate, Derivation};
-use crate::network::saturation::items::ItemId;
+use crate::network::saturation::items::{Item, ItemId};
 use crate::network::saturation::layers::numbering::{BALLOTS_MAX, NOW, old};
 use crate::network::saturation::layers::system::{Datum, LocalId, System, Transition};
 
@@ -109,7 +109,7 @@ impl Data {
         text: &str,
     ) -> Result<Option<Datum>> {
         match *derivation {
-            Derivation::Start(agent) if agent >= system.agents() => Ok(None),
+            Derivation::Start(agent) if agent >= system.agent_count() => Ok(None),
             Derivation::Start(agent) => Ok(Some(Datum::Local(system.start(agent)))),
             Derivation::After(from, message, index) => {
                 let transition = self.transition(system, from, message, index)?;
@@ -129,6 +129,19 @@ impl Data {
                     None => ballot,
                 };
                 Ok(Some(from.with_id(system.renumber(from, new_number))))
+            }
+            Derivation::Forgotten(from) => {
+                Ok(Some(Datum::Local(system.between_ballots(self.local(from)?))))
+            }
+            Derivation::Invented(pattern, is_spontaneous) => {
+                let pattern = self.item(pattern)?;
+                let is_replayed =
+                    system.receiver(pattern)?.is_some_and(|agent| system.is_replayed(agent));
+                if !is_replayed || system.message(pattern).is_none() {
+                    return Ok(None);
+                }
+                let invented = Item::Invented { pattern, is_spontaneous };
+                Ok(Some(Datum::Item(system.graph.items.intern(invented))))
             }
         }
     }
@@ -163,6 +176,7 @@ impl Claims {
         // Only a message has a receiver, so no other item can pass for a pattern.
         let mut patterns = BTreeMap::new();
         for pattern in data.items(&certificate.patterns)? {
+            system.message(pattern).ok_or_else(damaged)?;
             patterns.insert(pattern, system.receiver(pattern)?.ok_or_else(damaged)?);
         }
 
@@ -221,7 +235,10 @@ fn has_form_of_representative(
 
     let replaced = system.local(replaced);
     let representative = system.local(representative);
-    replaced.agent == representative.agent && replaced.inputs == representative.inputs
+    // A replayed agent begins each ballot anew, so nothing can stand for it.
+    !system.is_replayed(replaced.agent)
+        && replaced.agent == representative.agent
+        && replaced.inputs == representative.inputs
 }
 
 /// Returns the cuts of a certificate. Fails if one of them could not lie between two ballots.
@@ -250,10 +267,10 @@ fn read_cuts(
 /// Returns true if a cut has states of each agent that have booted, and nothing of the current
 /// ballot or of a later one.
 fn is_between_ballots(system: &mut System<'_>, cut: &Cut) -> Result<bool> {
-    if cut.sets.len() != usize::from(system.agents()) {
+    if cut.sets.len() != usize::from(system.agent_count()) {
         return Ok(false);
     }
-    if cut.items.iter().any(|item| system.has_ballot(*item)) {
+    if cut.items.iter().any(|item| system.has_ballot(*item) || !system.item(*item).may_last()) {
         return Ok(false);
     }
 

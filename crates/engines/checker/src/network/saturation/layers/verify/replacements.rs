@@ -99,7 +99,8 @@ impl Simulation<'_, '_, '_> {
             if !seen.insert(pair) {
                 continue;
             }
-            if seen.len() > seen_max {
+            if seen.len() > seen_max || !self.rules.system.look_alike(pair.replaced, pair.simulator)
+            {
                 return Ok(false);
             }
             for event in self.events(pair) {
@@ -163,8 +164,12 @@ impl Simulation<'_, '_, '_> {
         // ballots by the replaced state alone. If both misuse them, the certificate is refused
         // wherever this event really happens, and their results do not matter.
         let is_now = event.is_in_ballot(time);
-        if executions::misuse_of_ballots(&wanted, is_now).is_some() {
-            return Ok(executions::misuse_of_ballots(&offered, is_now).is_some());
+        let system = &mut self.rules.system;
+        if executions::misuse_of_ballots(system, (replaced, event.message), &wanted, is_now)?
+            .is_some()
+        {
+            let stimulus = (simulator, event.message);
+            return Ok(executions::misuse_of_ballots(system, stimulus, &offered, is_now)?.is_some());
         }
 
         // Nearly all messages are settled without making transitions. A message that is ignored

@@ -30,7 +30,7 @@ use rustc_hash::FxHashMap;
 use super::executions::Execution;
 use super::reader::Claims;
 use super::{Result, executions, refuse};
-use crate::network::saturation::items::{Item, ItemId, ItemSet};
+use crate::network::saturation::items::{Item, ItemId};
 use crate::network::saturation::layers::numbering::{
     BALLOTS_MAX, NOW, from_rank, old, old_by_rank, placements, rank_of,
 };
@@ -156,7 +156,9 @@ impl<'c, 'q> Rules<'c, 'q> {
     /// that the proof has given it.
     fn checked_executions(&mut self, from: TimedState, event: Event) -> Result<Vec<Execution>> {
         let executions = executions::on_event(&mut self.system, from.local, event.message)?;
-        match executions::misuse_of_ballots(&executions, event.is_in_ballot(from.time)) {
+        let stimulus = (from.local, event.message);
+        let is_now = event.is_in_ballot(from.time);
+        match executions::misuse_of_ballots(&mut self.system, stimulus, &executions, is_now)? {
             Some(clause) => self.refuse_state(from.local, clause),
             None => Ok(executions),
         }
@@ -178,6 +180,11 @@ impl<'c, 'q> Rules<'c, 'q> {
                 let event = self.delivery_of(from, item)?;
                 self.outcomes_on(from, event)?.into()
             }
+            None if self.is_replayed(from.local) => {
+                let mut outcomes = self.outcomes_on(from, Event::INTERNAL)?;
+                outcomes.extend(self.outcomes_in_other_ballots(from)?);
+                outcomes.into()
+            }
             None => {
                 let mut outcomes = self.outcomes_on(from, Event::INTERNAL)?;
                 outcomes.extend(self.outcomes_on_unsent_messages(from)?);
@@ -186,6 +193,29 @@ impl<'c, 'q> Rules<'c, 'q> {
             }
         };
         self.outcomes.insert((from, item), Rc::clone(&outcomes));
+        Ok(outcomes)
+    }
+
+    fn is_replayed(&self, local: LocalId) -> bool {
+        self.system.is_replayed(self.system.local(local).agent)
+    }
+
+    /// Returns the steps of a replayed agent on the messages of other ballots. Those may be any
+    /// that have a listed pattern.
+    fn outcomes_in_other_ballots(&mut self, from: TimedState) -> Result<Vec<Outcome>> {
+        // In a run without any ballot, there are none.
+        let mut outcomes = Vec::new();
+        if from.time == Time::Zero {
+            return Ok(outcomes);
+        }
+
+        for pattern in self.patterns_for(from.local) {
+            let is_spontaneous = self.claims.spontaneous.contains(&pattern);
+            let invented =
+                self.system.graph.items.intern(Item::Invented { pattern, is_spontaneous });
+            let event = Event { message: Some(invented), is_current: false };
+            outcomes.extend(self.outcomes_on(from, event)?);
+        }
         Ok(outcomes)
     }
 
@@ -371,7 +401,7 @@ impl<'c, 'q> Rules<'c, 'q> {
         if step.footprint.new_ballots > 1 {
             return self.refuse_state(from.local, "opens two ballots in one step");
         }
-        if is_now && step.footprint.is_above_older {
+        if is_now && step.footprint.is_above_older && !self.is_replayed(from.local) {
             return self.refuse_state(from.local, "may open an earlier ballot");
         }
 
@@ -438,6 +468,9 @@ impl<'c, 'q> Rules<'c, 'q> {
                 self.check_fact(from.local, item, requirement, &ballots)?;
                 continue;
             }
+            if let Item::Assigned { .. } = self.system.item(item) {
+                continue;
+            }
 
             self.check_message(from.local, item, &ballots)?;
             if ballots.is_empty() && from.time != Time::Zero {
@@ -501,11 +534,8 @@ impl<'c, 'q> Rules<'c, 'q> {
                 continue;
             }
 
-            let earlier = self.system.renumber(Datum::Item(fact), |_| old(0));
             for &later in &self.paired_facts {
-                let mut pair = ItemSet::default();
-                pair.insert_all(&[earlier, later]);
-                if self.system.violated(&pair, self.system.blueprint.served)? != 0 {
+                if self.system.conflicts_across_ballots(fact, later)? {
                     let text = self.system.text_among(Datum::Item(fact), &[NOW]);
                     return refuse(format!(
                         "the output \"{text}\" may conflict with one of a later ballot"
