@@ -94,7 +94,7 @@ fn a_group_that_is_too_large_for_the_proof_is_told_so() -> Result<()> {
 fn the_searches_after_a_failed_proof_judge_only_safety() -> Result<()> {
     let verdict = check("paxos -n 2 -f 1 --set learn=all --inputs 0,1")?;
     assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
-    assert!(verdict.to_string().contains("an earlier ballot.\n  step   on_"), "{verdict}");
+    assert!(verdict.to_string().contains("There is no proof for all ballots: p"), "{verdict}");
     Ok(())
 }
 

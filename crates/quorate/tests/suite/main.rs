@@ -6,6 +6,7 @@ mod all_sizes;
 mod all_sizes_beside_search;
 mod ballots;
 mod ballots_are_opaque;
+mod ballots_as_written;
 mod ballots_beside_search;
 mod ballots_from_grammar;
 mod common_coin_liveness_attack;

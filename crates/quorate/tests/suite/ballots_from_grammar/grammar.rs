@@ -90,6 +90,18 @@ pub(super) struct Program {
     pub(super) on_note: Vec<Statement>,
     /// These handle every message of an earlier ballot than the promised one.
     pub(super) on_old_message: Vec<Statement>,
+
+    // The other fields matter only if a process is a proposer, an acceptor and a learner.
+    /// Whether a new ballot is also above [`Variable::Saved`], which a rejection may have raised.
+    pub(super) skips_ahead: bool,
+    /// Whether the proposer opens no ballot while its flag is set.
+    pub(super) stops: bool,
+    /// Whether the acceptor rejects old ballots, and whether it tells the learners of new ones.
+    pub(super) rejects: bool,
+    pub(super) votes: bool,
+    /// These run whatever the ballot of their message is.
+    pub(super) on_reject: Vec<Statement>,
+    pub(super) on_vote: Vec<Statement>,
 }
 
 impl Program {
@@ -111,6 +123,12 @@ impl Program {
             on_reply: random.rare_block(2),
             on_note: random.block(),
             on_old_message: random.rare_block(if random.compares_draws { 1 } else { 6 }),
+            skips_ahead: random.below(3) > 0,
+            stops: random.below(2) == 0,
+            rejects: random.below(3) > 0,
+            votes: random.below(2) == 0,
+            on_reject: [vec![random.hint()], random.rare_block(6)].concat(),
+            on_vote: random.block(),
         }
     }
 }
@@ -160,6 +178,17 @@ impl Generator {
             15 => [Statement::SetTick, Statement::CancelRetry][self.below(2) as usize].clone(),
             16 => Statement::SetLease(self.expression(1)),
             _ => Statement::Decide(self.below(2) as u16),
+        }
+    }
+
+    /// Returns a statement that notes the ballot of a rejection, and that may also lower the note.
+    fn hint(&mut self) -> Statement {
+        let saved = Box::new(Expression::Variable(Variable::Saved));
+        let promised = Expression::Argument(1);
+        if self.below(4) == 0 {
+            Statement::Assign(Variable::Saved, promised)
+        } else {
+            Statement::Assign(Variable::Saved, Expression::Larger(saved, Box::new(promised)))
         }
     }
 

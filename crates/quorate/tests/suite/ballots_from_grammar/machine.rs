@@ -11,13 +11,27 @@ use super::grammar::{Condition, Expression, Program, Statement, Variable};
 type FixedHasher = BuildHasherDefault<DefaultHasher>;
 type Cx<'a> = Context<'a, Machine>;
 
+/// A protocol that can run statements: the [`Machine`], or one part of a process.
+pub(super) trait Host:
+    Protocol<
+        Problem = Consensus,
+        Message = Letter,
+        Config = Program,
+        Timer = Alarm,
+        Stable = Stored<Disk>,
+    >
+{
+}
+
+impl Host for Machine {}
+
 /// The ballots of the message or the timer that is being handled.
 type Arguments = [Ballot; 2];
 
 #[derive(Clone, Default, Data)]
 pub(super) struct Disk {
-    promised: Ballot,
-    vote: Ballot,
+    pub(super) promised: Ballot,
+    pub(super) vote: Ballot,
 }
 
 #[derive(Clone, Data)]
@@ -25,6 +39,9 @@ pub(super) enum Letter {
     Prepare(Ballot),
     Reply(Ballot, Ballot),
     Note,
+    /// A ballot, and the larger one that its acceptor has promised.
+    Reject(Ballot, Ballot),
+    Vote(Ballot),
 }
 
 #[derive(Clone, Data)]
@@ -43,11 +60,11 @@ pub(super) struct Machine {
     map: BTreeMap<Ballot, bool>,
 }
 
-fn other_process(cx: &Cx<'_>) -> Process {
+pub(super) fn other_process(cx: &Context<'_, impl Host>) -> Process {
     Process(1 - cx.me.0)
 }
 
-fn draw(above: Ballot, cx: &mut Cx<'_>) -> Ballot {
+fn draw(above: Ballot, cx: &mut Context<'_, impl Host>) -> Ballot {
     match cx.config.has_epochs {
         true => cx.epoch_above(epoch_of(above)).into(),
         false => cx.ballot_above(above),
@@ -55,7 +72,12 @@ fn draw(above: Ballot, cx: &mut Cx<'_>) -> Ballot {
 }
 
 impl Machine {
-    fn value(&self, expression: &Expression, arguments: Arguments, cx: &mut Cx<'_>) -> Ballot {
+    fn value(
+        &self,
+        expression: &Expression,
+        arguments: Arguments,
+        cx: &mut Context<'_, impl Host>,
+    ) -> Ballot {
         match expression {
             Expression::Smallest => Ballot::default(),
             Expression::Variable(Variable::Promised) => cx.stable().promised,
@@ -76,7 +98,12 @@ impl Machine {
         }
     }
 
-    fn holds(&self, condition: &Condition, arguments: Arguments, cx: &mut Cx<'_>) -> bool {
+    fn holds(
+        &self,
+        condition: &Condition,
+        arguments: Arguments,
+        cx: &mut Context<'_, impl Host>,
+    ) -> bool {
         let mut value = |expression| self.value(expression, arguments, cx);
         match condition {
             Condition::Less(a, b) => value(a) < value(b),
@@ -98,7 +125,12 @@ impl Machine {
         }
     }
 
-    fn assign(&mut self, variable: Variable, ballot: Ballot, cx: &mut Cx<'_>) {
+    pub(super) fn assign(
+        &mut self,
+        variable: Variable,
+        ballot: Ballot,
+        cx: &mut Context<'_, impl Host>,
+    ) {
         let mut disk = cx.stable().0.clone();
         match variable {
             Variable::Promised => disk.promised = ballot,
@@ -110,13 +142,23 @@ impl Machine {
         }
     }
 
-    fn run(&mut self, block: &[Statement], arguments: Arguments, cx: &mut Cx<'_>) {
+    pub(super) fn run(
+        &mut self,
+        block: &[Statement],
+        arguments: Arguments,
+        cx: &mut Context<'_, impl Host>,
+    ) {
         for statement in block {
             self.execute(statement, arguments, cx);
         }
     }
 
-    fn execute(&mut self, statement: &Statement, arguments: Arguments, cx: &mut Cx<'_>) {
+    fn execute(
+        &mut self,
+        statement: &Statement,
+        arguments: Arguments,
+        cx: &mut Context<'_, impl Host>,
+    ) {
         match statement {
             Statement::If(condition, then) => {
                 if self.holds(condition, arguments, cx) {
@@ -175,7 +217,11 @@ impl Protocol for Machine {
     }
 
     fn configure(setup: &Setup) -> Result<Program, String> {
-        setup.number("program", 0, 0, u64::MAX).map(Program::generate)
+        let mut program = Program::generate(setup.number("program", 0, 0, u64::MAX)?);
+        if setup.number("parts", 0, 0, 1)? == 0 {
+            (program.skips_ahead, program.stops) = (false, false);
+        }
+        Ok(program)
     }
 
     fn domain(_: &Program) -> Domain {
@@ -198,8 +244,10 @@ impl Protocol for Machine {
     fn on_timer(&mut self, alarm: Alarm, cx: &mut Cx<'_>) {
         let program = cx.config;
         match alarm {
+            Alarm::Retry if program.stops && self.flag => {}
             Alarm::Retry => {
-                let ballot = draw(cx.stable().promised, cx);
+                let hint = if program.skips_ahead { self.saved } else { Ballot::default() };
+                let ballot = draw(cx.stable().promised.max(hint), cx);
                 self.assign(Variable::Promised, ballot, cx);
                 cx.send(other_process(cx), Letter::Prepare(ballot));
                 cx.set_timer(Alarm::Retry, 100_000);
@@ -221,6 +269,10 @@ impl Protocol for Machine {
             Letter::Prepare(ballot) => (&program.on_prepare, [ballot; 2]),
             Letter::Reply(first, second) => (&program.on_reply, [first, second]),
             Letter::Note => return self.run(&program.on_note, Arguments::default(), cx),
+            Letter::Reject(own, promised) => {
+                return self.run(&program.on_reject, [own, promised], cx);
+            }
+            Letter::Vote(_) => unreachable!("a vote goes to the learner"),
         };
 
         let ballot = arguments[0].max(arguments[1]);

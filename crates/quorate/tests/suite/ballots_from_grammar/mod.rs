@@ -8,6 +8,7 @@
 
 mod grammar;
 mod machine;
+mod parts;
 
 use std::collections::BTreeMap;
 
@@ -21,9 +22,12 @@ use quorate_checker::{SearchBudget, SearchProgress};
 
 use self::grammar::Program;
 use self::machine::Machine;
+use self::parts::Parts;
 
 /// The work of one proof, which is that of about a fifth of a second.
 const WORK_MAX: u64 = 12_000_000;
+/// The same for a process with parts, for which several divisions are tried.
+const WORK_MAX_OF_PARTS: u64 = 40_000_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Answer {
@@ -56,19 +60,26 @@ fn options(runner: &NetworkRunner<'_>, program: &Program) -> NetworkSearchOption
 }
 
 /// Tries the proof on the program with a seed, and checks it by brute force.
-fn answer(catalogue: &Catalogue, seed: u64) -> Result<Answer> {
-    let mut question = Question::new(2, 1).protocol("generated").set("program", seed);
+fn answer(catalogue: &Catalogue, seed: u64, has_parts: bool) -> Result<Answer> {
+    let question = Question::new(2, 1).protocol("generated").set("program", seed);
+    let mut question = question.set("parts", u64::from(has_parts));
     question.subject.require = vec!["uniform-agreement".into()];
     let experiment = Experiment::new(catalogue, &question)?;
     let (runner, program) = (NetworkRunner::new(&experiment)?, Program::generate(seed));
     let (instance, mut options) = (runner.instance.as_dyn(), options(&runner, &program));
+
+    if has_parts {
+        options.budget.steps_max = Some(WORK_MAX_OF_PARTS);
+    }
 
     let proof = BallotOptions { entries: u16::MAX, seed, has_certificate: true };
     let found = saturate_ballots(&instance, &options, proof, &SearchProgress::default()).findings;
     if !found.counterexamples.is_empty() {
         return Ok(Answer::Violated);
     }
-    let Some(ballots) = found.ballots else { return Ok(Answer::Unfinished) };
+    let Some(ballots) = found.ballots.filter(|_| found.stopped.is_none()) else {
+        return Ok(Answer::Unfinished);
+    };
     let Some(certificate) = ballots.certificate else {
         let lacks_state =
             ballots.obstacle.as_ref().is_some_and(|why| why.reason == Reason::LacksState);
@@ -84,18 +95,19 @@ fn answer(catalogue: &Catalogue, seed: u64) -> Result<Answer> {
     }
 }
 
-fn catalogue() -> Catalogue {
-    let mut catalogue = quorate_built_in::catalogue().clone();
-    catalogue.add(protocol::<Machine>().into());
-    catalogue
-}
-
-#[test]
+/// Checks the programs with these seeds, each as one protocol or as the parts of a process.
 #[expect(clippy::print_stdout, reason = "the log of a soak run tells what was tested")]
-fn every_state_with_four_real_ballots_lies_in_a_cut() -> Result<()> {
-    let (catalogue, mut counts) = (catalogue(), BTreeMap::<Answer, usize>::new());
-    for seed in quorate_seeds::seeds(12, 500) {
-        *counts.entry(answer(&catalogue, seed)?).or_default() += 1;
+fn check_programs(seeds: impl Iterator<Item = u64>, has_parts: bool) -> Result<()> {
+    let mut catalogue = quorate_built_in::catalogue().clone();
+    catalogue.add(if has_parts {
+        protocol::<Parts>().into()
+    } else {
+        protocol::<Machine>().into()
+    });
+
+    let mut counts = BTreeMap::<Answer, usize>::new();
+    for seed in seeds {
+        *counts.entry(answer(&catalogue, seed, has_parts)?).or_default() += 1;
     }
     println!("{counts:?}");
 
@@ -103,4 +115,14 @@ fn every_state_with_four_real_ballots_lies_in_a_cut() -> Result<()> {
     let proved = counts.get(&Answer::Proved).copied().unwrap_or(0);
     assert!(proved * 5 >= counts.values().sum(), "{counts:?}");
     Ok(())
+}
+
+#[test]
+fn every_state_with_four_real_ballots_lies_in_a_cut() -> Result<()> {
+    check_programs(quorate_seeds::seeds(12, 500), false)
+}
+
+#[test]
+fn the_same_holds_for_a_proposer_an_acceptor_and_a_learner() -> Result<()> {
+    check_programs(quorate_seeds::seeds(5, 200), true)
 }
