@@ -389,7 +389,10 @@ class Declaration:
 
             wanted = f"def {name}(self, {parameters})" if parameters else f"def {name}(self)"
             if not callable(handler):
-                raise ProtocolError(f"{cls.__name__} lacks a handler. Write {wanted}.")
+                message = f"{cls.__name__} lacks a handler. Write {wanted}."
+                if name == "on_input" and not self.has_own_problem:
+                    message += " If only your own invariants are to hold, write problem = None."
+                raise ProtocolError(message)
             sends_to_each = name == "send" and takes(handler, 3)
             if not takes(handler, len(parameters.split()) + 1) and not sends_to_each:
                 message = f"{name} has the wrong parameters. Write {wanted}."

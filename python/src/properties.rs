@@ -65,6 +65,7 @@ impl Property {
             _ => Modality::Always,
         };
         let reads = Reads {
+            volatile_state: true,
             fields: self.reads.clone(),
             messages: self.sees_messages,
             outputs: self.sees_outputs,

@@ -363,6 +363,7 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
                 name: leak(name),
                 is_durable: role.is_durable(&attribute),
                 is_table: declaration.variable(&attribute) & declaration.tables != 0,
+                is_traced: true,
             });
         }
         variables

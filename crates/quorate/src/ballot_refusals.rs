@@ -95,8 +95,8 @@ fn advice(obstacle: &Obstacle) -> String {
             deliver it. The proof tries each old message in each later state."
             .into(),
         Reason::SendsOldMessage => {
-            "If the process acts in a later ballot, let it give up its own, \
-            and send nothing more in that."
+            "If the process acts in a later ballot, or gets an answer that names one, let it give \
+             up its own ballot at once, and send nothing more in that."
                 .into()
         }
         Reason::OpensOldBallot => format!(
@@ -170,6 +170,12 @@ pub(crate) fn describe_unserved(why: &Unserved) -> String {
         Unserved::ReadsForgotten(variables) => format!(
             "it reads `{}`, of which the proof has to forget all but the current ballot. State it \
              over a variable that has only the result, such as the chosen value, or over outputs",
+            variables.join("` and `")
+        ),
+        Unserved::MayReadForgotten(variables) => format!(
+            "it gets whole processes, so it may read `{}`, of which the proof has to forget all \
+             but the current ballot. In Python, list the attributes that it reads in `watch`. In \
+             Rust, use `invariant_of_disks` or `invariant_of_output_pairs`",
             variables.join("` and `")
         ),
     }

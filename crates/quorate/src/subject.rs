@@ -283,6 +283,27 @@ fn of_each<P: 'static>(
     property
 }
 
+impl<P: Protocol> Subject<P, P::Problem> {
+    /// Requires that a predicate holds in every global state for the stable storage of the
+    /// processes. It gets that of each process that is honest and has booted, also if it is down.
+    ///
+    /// A proof for all ballots forgets much of the volatile state, such as the tallies of a learner.
+    /// So it can often decide this where it cannot decide an [`invariant`](Self::invariant).
+    #[must_use]
+    pub fn invariant_of_disks(
+        self,
+        name: &'static str,
+        holds: impl Fn(&[(Process, &P::Stable)]) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let reads = Reads { volatile_state: false, ..Reads::default() };
+        let truth = move |state: &State<'_, P>, _| {
+            let disks = state.group().processes().filter_map(|who| Some((who, state.stable(who)?)));
+            Truth::of(holds(&Vec::from_iter(disks)), "it is false")
+        };
+        self.with(StateProperty::new(name, Modality::Always, reads, truth))
+    }
+}
+
 impl<P, Q> From<Subject<P, Q>> for CatalogueEntry {
     fn from(subject: Subject<P, Q>) -> Self {
         subject.entry

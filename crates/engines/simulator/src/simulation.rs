@@ -12,7 +12,7 @@ mod run_digest;
 mod timers;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::semantics::{HandlerEvent, MidStepCrash, ProcessHost, StepEnvironment};
 use quorate_kernel::engine::{self, Step};
@@ -45,6 +45,12 @@ pub const NEVER: u64 = 1 << 40;
 
 /// The number of events between checks of the wall clock and the queue size.
 const LIMIT_CHECK_INTERVAL: u64 = 1 << 10;
+
+/// A shorter run than that is finished after its deadline, unless that takes longer than this.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// The number of events between checks of that grace.
+const GRACE_CHECK_INTERVAL: u64 = 16;
 
 /// The bytes of states that a run may copy or hash, for each event that its queue may hold. For a
 /// small group this is 1 GiB in all, which takes a few seconds.
@@ -267,8 +273,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
                 }
                 self.recorder.take_if(|recorder| recorder.is_full());
                 cut = self.meets_limit(self.outcome.events - instant.1);
-                let step = if self.setup.bounds.is_some() { 0 } else { LIMIT_CHECK_INTERVAL };
-                next_check = self.setup.events_max.min(self.outcome.events + step);
+                next_check = self.setup.events_max.min(self.outcome.events + self.check_interval());
             }
             if is_over || cut {
                 if !cut {
@@ -291,6 +296,17 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         self.finish(quiescent, cut);
     }
 
+    /// Returns the number of events after which the limits are to be checked again.
+    fn check_interval(&self) -> u64 {
+        if self.setup.bounds.is_some() {
+            0
+        } else if self.setup.until.is_some() && self.outcome.events < LIMIT_CHECK_INTERVAL {
+            GRACE_CHECK_INTERVAL
+        } else {
+            LIMIT_CHECK_INTERVAL
+        }
+    }
+
     /// Returns true if the run must be truncated for its events, work, wall-clock time, memory or
     /// bounds. `same_instant` counts events without time passing, which zero-length timers can
     /// produce for ever.
@@ -304,7 +320,12 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             || same_instant > pending_max as u64
             || self.exceeds_bounds()
             || looks && self.state_bytes_read() > pending_max as u64 * STATE_BYTES_PER_PENDING_EVENT
-            || self.setup.until.is_some_and(|until| looks && Instant::now() >= until)
+            || self.is_past_deadline(if looks { Duration::ZERO } else { GRACE })
+    }
+
+    fn is_past_deadline(&self, grace: Duration) -> bool {
+        let has_begun = self.outcome.events >= GRACE_CHECK_INTERVAL;
+        has_begun && self.setup.until.is_some_and(|until| Instant::now() >= until + grace)
     }
 
     /// Estimates how many bytes of states the run has copied or hashed. Every step copies its state

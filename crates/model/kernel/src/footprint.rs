@@ -16,6 +16,9 @@ pub struct Variable {
     /// Whether it is a *table*: a map or a set whose steps report each key that they use. An
     /// *entry* of a table belongs to the largest ballot in its key.
     pub is_table: bool,
+    /// Whether a boot reports that it has read the variable. In Rust it cannot, and any other step
+    /// reports all variables of the protocol that has handled it.
+    pub is_traced: bool,
 }
 
 /// What a step has done that matters to a proof for any number of ballots.
@@ -118,7 +121,9 @@ impl EntryUse {
 pub(crate) fn fields_as_variables<P: Protocol>() -> Vec<Variable> {
     let mut variables = Vec::new();
     for (names, is_durable) in [(P::field_names(), false), (P::Stable::field_names(), true)] {
-        variables.extend(names.iter().map(|name| Variable { name, is_durable, is_table: false }));
+        for name in names {
+            variables.push(Variable { name, is_durable, is_table: false, is_traced: false });
+        }
     }
     variables
 }

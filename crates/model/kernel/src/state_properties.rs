@@ -63,6 +63,8 @@ impl Truth {
 pub struct Reads {
     /// The fields of states and stable storage; `None` for all.
     pub fields: Option<Vec<String>>,
+    /// Whether it can see more of a process than its stable storage.
+    pub volatile_state: bool,
     /// Whether it reads the messages in flight.
     pub messages: bool,
     /// Whether it reads the outputs so far.
@@ -73,7 +75,13 @@ pub struct Reads {
 
 impl Default for Reads {
     fn default() -> Self {
-        Self { fields: None, messages: false, outputs: false, other_processes: true }
+        Self {
+            fields: None,
+            volatile_state: true,
+            messages: false,
+            outputs: false,
+            other_processes: true,
+        }
     }
 }
 

@@ -22,7 +22,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use quorate_checker::StopReason;
-use quorate_kernel::Links;
+use quorate_kernel::any::AnyProtocol;
+use quorate_kernel::{Links, Protocol};
 use quorate_simulator::{
     CheckedRun, EVENTS_MAX, RunPlan, SeedSweep, SimulationRunner, SweepProgress, SweepStats,
 };
@@ -54,6 +55,8 @@ const PILOTS: u64 = 8;
 const SAMPLE_RUN_EVENTS: u64 = 5_000;
 /// The events after which any run of an interpreter's probe or sample is cut off.
 const INTERPRETED_RUN_EVENTS: u64 = 500;
+/// The same if an invariant reads the outputs. It may compare every two of them after each event.
+const INTERPRETED_RUN_EVENTS_WITH_OUTPUTS: u64 = 128;
 /// The number of seeds that are run before the results are first saved.
 const FIRST_BLOCK: u64 = 4_096;
 
@@ -68,6 +71,22 @@ struct Failure {
 }
 
 impl NetworkRunner<'_> {
+    /// Returns the events after which a run of a probe or a sample is cut off, if there are some.
+    /// The state of a class may grow with each event, and its handlers then get ever slower.
+    fn interpreted_events_max(&self) -> Option<u64> {
+        if self.experiment.capabilities.handler_cost <= 1 {
+            return None;
+        }
+
+        for property in AnyProtocol::properties(&self.instance.config) {
+            let is_required = self.required.iter().any(|required| required.name == property.name);
+            if is_required && property.reads_outputs() {
+                return Some(INTERPRETED_RUN_EVENTS_WITH_OUTPUTS);
+            }
+        }
+        Some(INTERPRETED_RUN_EVENTS)
+    }
+
     /// Makes a few runs, and keeps the violation that matters most.
     pub(super) fn probe(&self, work: Work) -> Evidence {
         let experiment = self.experiment;
@@ -75,9 +94,8 @@ impl NetworkRunner<'_> {
         let simulator = self.instance.as_dyn().runner();
         let mut events_left = work.count_of(self.event_work());
 
-        // The state of a class may grow with each event, and its handlers then get ever slower.
         let is_interpreted = experiment.capabilities.handler_cost > 1;
-        let events_max = if is_interpreted { INTERPRETED_RUN_EVENTS } else { u64::MAX };
+        let events_max = self.interpreted_events_max().unwrap_or(u64::MAX);
 
         let mut found = Vec::new();
         for run in 0..PROBE_RUNS {
@@ -95,7 +113,7 @@ impl NetworkRunner<'_> {
                     .retain(|&(index, _)| simulator.run_to_violation(&plan, index).violates(index));
             }
             found.extend(violations.into_iter().map(|(index, _)| (index, plan.clone())));
-            if events_left == 0 {
+            if events_left == 0 || (outcome.truncated && experiment.is_time_up()) {
                 break;
             }
         }
@@ -115,14 +133,15 @@ impl NetworkRunner<'_> {
         self.check_sweepable()?;
         let simulator = self.simulator();
         let is_interpreted = self.experiment.capabilities.handler_cost > 1;
-        let events_max = if is_interpreted { INTERPRETED_RUN_EVENTS } else { EVENTS_MAX };
+        let events_max = self.interpreted_events_max().unwrap_or(EVENTS_MAX);
         let simulator = ShortRuns { runner: &*simulator, events_max };
 
         // A few runs show what one costs. Long runs of an interpreter could use up all the work.
         let mut weighted_events = 0;
         let mut pilots = 0;
         while pilots < PILOTS && self.event_work().times(weighted_events) <= work.divided_by(4) {
-            let events = simulator.run(&simulator.plan(pilots), SAMPLE_RUN_EVENTS).outcome.events;
+            let (plan, deadline) = (simulator.plan(pilots), self.experiment.deadline());
+            let events = simulator.run_until(&plan, SAMPLE_RUN_EVENTS, deadline).outcome.events;
             weighted_events += if is_interpreted { price_of_run(events) } else { events };
             pilots += 1;
         }
@@ -326,7 +345,7 @@ impl NetworkRunner<'_> {
         let failures = self.failures(&tally);
         let mut findings = self.counterexamples(&failures, tally.runs, &mut notes);
 
-        let untested = self.untested(simulator, from..next);
+        let untested = if is_incomplete { 0 } else { self.untested(simulator, from..next) };
         for (index, required) in self.required.iter().enumerate() {
             if tally.violations.contains_key(required.name) {
                 continue;

@@ -106,7 +106,9 @@ impl Display for Verdict {
             writeln!(out, "  {line}")?;
         }
         for note in &self.notes {
-            writeln!(out, "  {}", note.with_advice())?;
+            for line in note.with_advice().lines() {
+                writeln!(out, "  {line}")?;
+            }
         }
 
         // Writing the script runs handlers. If a handler panics while the message of another panic

@@ -140,6 +140,10 @@ impl Protocol for Opener {
     }
 
     fn on_message(&mut self, _: Process, _: Prepare, _: &mut Context<'_, Self>) {}
+
+    fn on_timer(&mut self, (): (), cx: &mut Context<'_, Self>) {
+        cx.output(Value(1));
+    }
 }
 
 impl Protocol for Keeper {
@@ -169,17 +173,16 @@ impl Part<Opener> for Keeper {
     }
 }
 
-/// The first part gets all timers. Searched by itself, it would never get those of the second.
+/// The first part gets all timers. Searched by itself, it once never got those of the second,
+/// because its copy of the second part had an empty disk.
 #[test]
-fn a_timer_of_the_second_part_keeps_a_composition_whole() -> Result<()> {
+fn a_timer_that_the_second_part_sets_at_a_boot_reaches_the_first() -> Result<()> {
     for wakes in [0, 1] {
         let question = Question::new(2, 1).inputs([0, 0]).set("wakes", wakes).rounds(Max::Any);
         let question = question.max_timeouts(1).max_restarts(1);
         let verdict = protocol::<Composition<Opener, Keeper>>().check(&question)?;
-        let is_whole = verdict.to_string().contains("may open an earlier ballot");
-        assert_eq!(is_whole, wakes == 1, "{verdict}");
-        // Here only restarts lead to further ballots, so a search with one of them has too few.
-        assert_eq!(verdict.outcome == Outcome::Proved, !is_whole, "{verdict}");
+        let wanted = if wakes == 1 { Outcome::Violated } else { Outcome::Proved };
+        assert_eq!(verdict.outcome, wanted, "{verdict}");
     }
     Ok(())
 }

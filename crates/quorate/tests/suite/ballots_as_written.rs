@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use quorate::Result;
 use quorate::prelude::*;
+use quorate::{Result, Subject};
 
 type Vote = (Ballot, Value);
 
@@ -239,28 +239,52 @@ fn an_invariant_over_all_outputs_gets_the_reason() -> Result<()> {
     Ok(())
 }
 
+/// Checks one invariant of a subject.
+fn check_invariant(subject: &Subject<Paxos, Consensus>, name: &str) -> Result<Verdict> {
+    let mut question = for_all_ballots(2);
+    question.subject.require = vec![name.into()];
+    subject.check(&question)
+}
+
+fn has_one_value_in_a_ballot(votes: &[Vote]) -> bool {
+    votes.iter().all(|first| votes.iter().all(|second| first.0 != second.0 || first.1 == second.1))
+}
+
 #[test]
-fn an_invariant_over_states_is_proved_or_violated_or_gets_the_reason() -> Result<()> {
-    let votes = |state: &State<'_, Paxos>| {
-        let disks = state.group().processes().filter_map(|who| state.stable(who));
-        Vec::from_iter(disks.filter_map(|disks| disks.0.1.0.vote))
+fn an_invariant_over_disks_is_proved_or_violated() -> Result<()> {
+    let votes = |disks: &[(Process, &<Paxos as Protocol>::Stable)]| {
+        Vec::from_iter(disks.iter().filter_map(|(_, disk)| disk.0.1.0.vote))
     };
     let subject = protocol::<Paxos>()
-        .invariant("one-value-in-a-ballot", move |state| {
-            let votes = votes(state);
-            votes.iter().all(|a| votes.iter().all(|b| a.0 != b.0 || a.1 == b.1))
-        })
-        .invariant("one-ballot", move |state| votes(state).windows(2).all(|two| two[0] == two[1]))
-        .invariant("few-messages", |state| state.in_flight().count() < 50);
-    let check = |name: &str| {
-        let mut question = for_all_ballots(2);
-        question.subject.require = vec![name.into()];
-        subject.check(&question)
-    };
+        .invariant_of_disks("one-value", move |disks| has_one_value_in_a_ballot(&votes(disks)))
+        .invariant_of_disks("one-ballot", move |disks| {
+            votes(disks).windows(2).all(|two| two[0] == two[1])
+        });
 
-    assert_proved_for_all_ballots(&check("one-value-in-a-ballot")?);
-    check("one-ballot")?.assert_violated("one-ballot");
-    let verdict = check("few-messages")?;
+    assert_proved_for_all_ballots(&check_invariant(&subject, "one-value")?);
+    check_invariant(&subject, "one-ballot")?.assert_violated("one-ballot");
+    Ok(())
+}
+
+/// Such an invariant once made the hint `seen` count as a variable like any other, and the refusal
+/// then blamed the protocol. The test above follows the advice.
+#[test]
+fn an_invariant_over_whole_states_gets_the_reason() -> Result<()> {
+    let subject = protocol::<Paxos>().invariant("one-value", |state| {
+        let disks = state.group().processes().filter_map(|who| state.stable(who));
+        has_one_value_in_a_ballot(&Vec::from_iter(disks.filter_map(|disk| disk.0.1.0.vote)))
+    });
+
+    let verdict = check_invariant(&subject, "one-value")?;
+    assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
+    assert!(verdict.to_string().contains("`invariant_of_disks`"), "{verdict}");
+    Ok(())
+}
+
+#[test]
+fn an_invariant_over_messages_gets_the_reason() -> Result<()> {
+    let subject = protocol::<Paxos>().invariant("few", |state| state.in_flight().count() < 50);
+    let verdict = check_invariant(&subject, "few")?;
     assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
     assert!(verdict.to_string().contains("the messages in flight"), "{verdict}");
     Ok(())

@@ -37,6 +37,8 @@ pub enum Unserved {
     ReadsHistory,
     /// It reads these variables, which the proof has to forget.
     ReadsForgotten(Vec<String>),
+    /// Nothing shows which variables it reads, and the proof has to forget these.
+    MayReadForgotten(Vec<String>),
 }
 
 /// A step that no proof for any number of ballots can put in order. The texts have

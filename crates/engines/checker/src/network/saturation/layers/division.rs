@@ -64,7 +64,9 @@ pub(super) struct ProcessDivision {
     /// The variables that have a name. Any other bit stands for several, and is never shared.
     pub(super) named: Variables,
     pub(super) durable: Variables,
-    /// The durable variables that only boots have been seen to change.
+    /// The variables that a boot may read without reporting it.
+    untraced: Variables,
+    /// The durable or untraced variables that only boots have been seen to change.
     changed_by_boots: Variables,
 
     // The other fields are empty in an exact division.
@@ -92,6 +94,9 @@ impl ProcessDivision {
             division.named |= 1 << index;
             if variable.is_durable {
                 division.durable |= 1 << index;
+            }
+            if !variable.is_traced {
+                division.untraced |= 1 << index;
             }
         }
         division
@@ -132,6 +137,10 @@ impl ProcessDivision {
             access.writes |= timer;
         }
 
+        // A boot may compute one such variable, or a timer, from the disk without saying so. Their
+        // agent must therefore own that disk, as far as the disk is not guessed in every boot.
+        access.reads |= all.reads & self.untraced & !self.latches & !self.hints;
+
         let reads = all.reads & !self.latches;
         let writes = all.writes & FIELDS & !self.latches;
         let is_deciding =
@@ -148,6 +157,17 @@ impl ProcessDivision {
             access.writes |= writes & !self.hints;
         }
         access
+    }
+
+    /// Returns the same for a boot. An agent that owns a timer or the outputs would not know that
+    /// it has to guess an untraced variable from which the boot decides about those.
+    fn loose_access_of_boot(&self, all: Access) -> Access {
+        let untraced = all.reads & self.untraced & !self.latches & !self.hints;
+        let events = all.writes & !FIELDS;
+        if untraced == 0 || events == 0 {
+            return Access::default();
+        }
+        Access { reads: untraced, ..Access::writing(events) }
     }
 }
 
@@ -243,7 +263,8 @@ impl Division {
     pub(super) fn access(&self, process: Process, footprint: Footprint, cause: Cause) -> Access {
         let all = self.touched(footprint);
         match cause {
-            Cause::Boot | Cause::UnorderedMessage if self.is_loose => Access::default(),
+            Cause::UnorderedMessage if self.is_loose => Access::default(),
+            Cause::Boot if self.is_loose => self.of(process).loose_access_of_boot(all),
             _ if self.is_loose => self.of(process).loose_access(all, footprint, cause),
             _ => Access { is_boot: cause == Cause::Boot, ..all },
         }
@@ -282,15 +303,15 @@ impl Division {
     /// Takes note of variables that no step writes, but that do not have the same value after every
     /// boot. Returns false as [`Division::learn`] does.
     ///
-    /// The durable ones all get into one part, because a boot in Rust does not report which of them
-    /// it reads. Nor can a step have told, unless it has touched them.
+    /// The durable and the untraced ones all get into one part, because a boot in Rust does not
+    /// report which of them it reads. Nor can a step have told, unless it has touched them.
     pub(super) fn learn_boot(&mut self, process: Process, changed: Variables) -> bool {
         let division = self.of_mut(process);
-        division.changed_by_boots |= changed & division.durable;
-        let durable = division.changed_by_boots;
+        division.changed_by_boots |= changed & (division.durable | division.untraced);
+        let together = division.changed_by_boots;
 
-        let mut is_unchanged = self.join(process, Access::writing(durable));
-        for volatile in each_variable(changed & !durable) {
+        let mut is_unchanged = self.join(process, Access::writing(together));
+        for volatile in each_variable(changed & !together) {
             is_unchanged &= self.join(process, Access::writing(volatile));
         }
         is_unchanged

@@ -77,6 +77,7 @@ impl Explainer<'_, '_> {
         let (variable, users) = self.variable_in_the_way(&blocked, entering, &mut obstacle);
         let question = self.real.blueprint.question;
         obstacle.variable = names_of(question, process, variable).pop();
+        obstacle.joins_parts &= obstacle.variable.is_some();
         if let Some(name) = obstacle.variable.clone() {
             obstacle.code = self.lines_using(&name, &blocked, &users);
         }

@@ -10,8 +10,8 @@
 
 use std::collections::BTreeSet;
 
-use quorate_kernel::any::{AnyProtocol, AnyStable, Modality, StateProperty};
-use quorate_kernel::{Fields, Process, Protocol};
+use quorate_kernel::any::{AnyProtocol, AnyStable, Modality, Reads, StateProperty};
+use quorate_kernel::{Fields, Footprint, Process, Protocol};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::agents::ProcessSnapshot;
@@ -32,6 +32,9 @@ use crate::network::saturation::limits::Work;
 /// the invariants read, as far as their types can do without the rest.
 type View = (Option<AnyProtocol>, AnyStable);
 
+/// The most variables with a bit of their own. The last bit stands for all further ones.
+const NAMED_MAX: usize = Footprint::VARIABLES as usize - 1;
+
 /// An index into [`Views::table`].
 type ViewId = u32;
 
@@ -42,6 +45,8 @@ pub(super) struct Views {
     observed: Vec<Variables>,
     /// The names of those variables, or `None` if an invariant may read any.
     names: Option<Vec<String>>,
+    /// Whether some invariant sees more than the stable storage.
+    has_volatile_state: bool,
     table: InternTable<View>,
     of_locals: FxHashMap<LocalId, ViewId>,
     /// The views of each agent and the assignments, whose combinations have been judged.
@@ -96,20 +101,37 @@ fn names_read(question: &Question<'_>, invariants: u64) -> Option<Vec<String>> {
     Some(names)
 }
 
+/// Returns those of some invariants whose [`Reads`] has a property.
+fn invariants_with(question: &Question<'_>, invariants: u64, has: impl Fn(&Reads) -> bool) -> u64 {
+    let mut found = 0;
+    for index in members(invariants) {
+        if invariant_of(question, index).and_then(StateProperty::reads).is_some_and(&has) {
+            found |= 1 << index;
+        }
+    }
+    found
+}
+
+/// Returns those of some invariants that get whole processes, and may read any variable.
+pub(super) fn untraced_invariants(question: &Question<'_>, invariants: u64) -> u64 {
+    invariants_with(question, invariants, |reads| reads.volatile_state && reads.fields.is_none())
+}
+
 /// Returns the variables of a process that some invariants read. A bit without a name of its own
 /// may stand for any of them.
 pub(super) fn variables_read(question: &Question<'_>, invariants: u64, who: Process) -> Variables {
-    if invariants == 0 {
-        return 0;
-    }
-
-    let mut read = FIELDS;
-    if let Some(names) = names_read(question, invariants) {
-        for (index, variable) in AnyProtocol::variables(question.config, who).iter().enumerate() {
-            if names.iter().all(|name| name != variable.name) {
-                read &= !(1 << index);
+    let variables = AnyProtocol::variables(question.config, who);
+    let mut read = 0;
+    for reads in members(invariants).filter_map(|index| invariant_of(question, index)?.reads()) {
+        let mut unread = 0;
+        for (index, variable) in variables.iter().enumerate().take(NAMED_MAX) {
+            let is_named = |names: &Vec<String>| names.iter().any(|name| name == variable.name);
+            let is_visible = variable.is_durable || reads.volatile_state;
+            if !is_visible || !reads.fields.as_ref().is_none_or(is_named) {
+                unread |= 1 << index;
             }
         }
+        read |= FIELDS & !unread;
     }
     read
 }
@@ -120,6 +142,8 @@ impl Views {
         Self {
             observed: processes.map(|who| variables_read(question, invariants, who)).collect(),
             names: names_read(question, invariants),
+            has_volatile_state: invariants_with(question, invariants, |reads| reads.volatile_state)
+                != 0,
             ..Self::default()
         }
     }
@@ -175,7 +199,11 @@ impl System<'_> {
                 let read = variables_read(question, 1 << index, process) & forgotten;
                 if read != 0 {
                     let names = self.division().names(question, process, read);
-                    return Err(Interruption::Unserved(index, Unserved::ReadsForgotten(names)));
+                    let why = match untraced_invariants(question, 1 << index) {
+                        0 => Unserved::ReadsForgotten(names),
+                        _ => Unserved::MayReadForgotten(names),
+                    };
+                    return Err(Interruption::Unserved(index, why));
                 }
             }
             let free = self.observed_variables(process) & self.division().of(process).free();
@@ -196,12 +224,16 @@ impl System<'_> {
 
         let local_state = self.local_state(id);
         let is_up = matches!(local_state.state, ProcessState::Up(_));
-        let view = self.intern_view(is_up, self.variables_of(local_state));
+        let view = self.intern_view(local_state.process, is_up, self.variables_of(local_state));
         self.views.of_locals.insert(id, view);
         view
     }
 
-    fn intern_view(&mut self, is_up: bool, (mut volatile, mut stable): ProcessSnapshot) -> ViewId {
+    fn intern_view(&mut self, process: Process, is_up: bool, variables: ProcessSnapshot) -> ViewId {
+        let (mut volatile, mut stable) = variables;
+        if !self.views.has_volatile_state {
+            volatile = self.templates[process.index()].0.clone();
+        }
         if let Some(names) = &self.views.names {
             let is_read = |name: &str| names.iter().any(|read| read == name);
             volatile.retain(&is_read);
@@ -246,7 +278,7 @@ impl System<'_> {
             let mut seen = BTreeSet::new();
             let mut of_process = Vec::new();
             for candidate in self.candidates(process, &distinct, &assigned)? {
-                let view = self.intern_view(candidate.is_up, candidate.variables);
+                let view = self.intern_view(process, candidate.is_up, candidate.variables);
                 if seen.insert(view) {
                     of_process.push((view, candidate.locals));
                 }

@@ -16,7 +16,7 @@ use quorate_kernel::{Footprint, Process, Protocol};
 
 use super::agents::{ProcessSnapshot, ballots_of};
 use super::division::{Cause, Division, FIELDS, ProcessDivision};
-use super::invariants::variables_read;
+use super::invariants::{untraced_invariants, variables_read};
 use super::parts::{Variables, each_variable};
 use super::random_runs::RealStep;
 use super::report::Result;
@@ -85,7 +85,9 @@ impl System<'_> {
 
             let steps = self.sampled_steps(process);
             if division.is_loose {
-                let observed = variables_read(question, invariants, process);
+                // An invariant that may read anything must not hide that there are hints.
+                let traced = invariants & !untraced_invariants(question, invariants);
+                let observed = variables_read(question, traced, process);
                 self.classify_variables(process, &steps, observed, division.of_mut(process))?;
                 if has_unordered {
                     let announcements = self.announcements(&steps, division.of(process));

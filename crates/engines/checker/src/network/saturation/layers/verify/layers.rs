@@ -16,7 +16,8 @@
 //!   `replacements.rs` has shown to do all that the state does.
 //!
 //! More items disable no step, except for an owner. So if one successor has all that a state has,
-//! the other successors are not needed.
+//! the other successors are not needed. Nor is a state that differs from an explored one only in
+//! having fewer items.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -39,7 +40,7 @@ const CLOSURE_MAX: usize = 100_000;
 /// An index into [`Explorer::sets`].
 type SetId = u32;
 
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone)]
 struct State {
     /// The set of timed states of each agent.
     sets: Vec<SetId>,
@@ -157,7 +158,8 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
     fn explore(&mut self, sets: Vec<BTreeSet<TimedState>>, items: Vec<ItemId>) -> Result<u64> {
         let sets = sets.into_iter().map(|set| self.intern(set)).collect();
         let mut unexplored = vec![State { sets, items }];
-        let mut seen = FxHashSet::default();
+        let mut explored = FxHashMap::<_, Vec<Vec<ItemId>>>::default();
+        let mut count = 0;
 
         while let Some(State { sets, items }) = unexplored.pop() {
             debug_assert!(items.is_sorted());
@@ -170,9 +172,18 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
             }
             let sets = reachables.iter().map(|reachable| reachable.set).collect();
             let state = State { sets, items };
-            if !seen.insert(state.clone()) {
+
+            // An explored state with more items is not on the way to this one, since moves only add
+            // items. So the checks of the two do not rest on each other.
+            let owner = state.items.iter().copied().find(|item| self.has_owner(&[*item]));
+            let largest = explored.entry((state.sets.clone(), owner)).or_default();
+            self.rules.system.graph.work.spend(largest.len() as u64)?;
+            if largest.iter().any(|items| is_subset(&state.items, items)) {
                 continue;
             }
+            largest.retain(|items| !is_subset(items, &state.items));
+            largest.push(state.items.clone());
+            count += 1;
 
             // The state after a move that loses nothing contains this one. So it has each violation
             // of this state, each of its ends, and each of its other moves. Every such move adds an
@@ -189,7 +200,7 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
                 unexplored.extend(successors(&state, agent, reachable));
             }
         }
-        Ok(seen.len() as u64)
+        Ok(count)
     }
 
     /// Returns what an agent can do from a set of timed states, in a state with these items.
@@ -224,7 +235,8 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
     /// Returns the items of a state that an agent receives, and those that concern it at all.
     ///
     /// The messages and facts of another process concern it only if it receives them, because it
-    /// can neither read nor add the rest. Leaving those out lets many states share a result.
+    /// can neither read nor add the rest, unless they are deferred to it. Leaving those out lets
+    /// many states share a result.
     fn items_for(&mut self, agent: u16, items: &[ItemId]) -> Result<(Vec<ItemId>, Vec<ItemId>)> {
         let system = &mut self.rules.system;
         let process = system.agent(agent).process.0;
@@ -245,7 +257,8 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
             if is_received {
                 inbox.push(item);
             }
-            if is_received || !is_of_another_process {
+            let may_be_deferred = system.is_loose() && !system.has_ballot(content);
+            if is_received || !is_of_another_process || may_be_deferred {
                 concerning.push(item);
             }
         }
@@ -461,6 +474,11 @@ impl<'e, 'c, 'q> Explorer<'e, 'c, 'q> {
     }
 }
 
+/// Returns true if each of some sorted items is among the sorted `others`.
+fn is_subset(items: &[ItemId], others: &[ItemId]) -> bool {
+    items.len() <= others.len() && items.iter().all(|item| others.binary_search(item).is_ok())
+}
+
 /// Returns the state after each move of one agent.
 fn successors(state: &State, agent: usize, reachable: &Reachable) -> impl Iterator<Item = State> {
     reachable.moves.iter().map(move |(added, set)| {
@@ -468,6 +486,7 @@ fn successors(state: &State, agent: usize, reachable: &Reachable) -> impl Iterat
         successor.sets[agent] = *set;
         successor.items.extend(added);
         successor.items.sort_unstable();
+        assert!(successor.items.is_sorted_by(|a, b| a < b), "a move adds only new items");
         successor
     })
 }
