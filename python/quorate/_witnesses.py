@@ -167,6 +167,8 @@ class _Analysis:
         #: Every name that the function binds. Such a name never means a global.
         self._bound = _assigned_in(definition) | set(self._variables)
         self._loops = 0
+        #: The number of comprehensions around an expression whose turns all count together.
+        self._comprehensions = 0
         self._most = 1
 
     def count(self) -> int:
@@ -180,7 +182,8 @@ class _Analysis:
             raise NotUnderstood(node, f"can take {self._most} outputs to be false")
 
     # Statements. `path` has the cases in which one is reached. A statement that fails is itself a
-    # violation, so passing an earlier assertion needs no witness.
+    # violation, so passing an earlier assertion needs no witness. An assignment and a test can fail
+    # too, by raising an exception.
 
     def _block(self, statements: list[ast.stmt], path: Cases) -> Cases:
         """Returns the cases in which the code goes on behind some statements, or is violated."""
@@ -212,10 +215,16 @@ class _Analysis:
                 self._for(node, path)
                 return path
             case ast.Assign([ast.Name(name)], value) | ast.AnnAssign(ast.Name(name), _, value):
-                self._variables[name] = self._assigned_meaning(value or node)
+                meaning = self._variables[name] = self._assigned_meaning(value or node)
+                if isinstance(meaning, Members):
+                    self._violated(node, _both(path, [meaning.member(None)]))
+                elif isinstance(meaning, frozenset):
+                    self._violated(node, _both(path, [meaning]))
                 return path
             case ast.Assign([ast.Tuple() as target], value):
-                self._bind(target, self._value(value))
+                witness = self._value(value)
+                self._violated(node, _both(path, [witness]))
+                self._bind(target, witness)
                 return path
             case _ if self._is_filling(node):
                 return path
@@ -228,7 +237,9 @@ class _Analysis:
         for branch, truth in ((node.body, True), (node.orelse, False)):
             # An empty branch matters only if the other one can skip what follows.
             if branch or may_skip_rest:
-                continuing += self._block(branch, _both(path, self._cases(node.test, truth)))
+                taken = _both(path, self._cases(node.test, truth))
+                self._violated(node.test, taken)
+                continuing += self._block(branch, taken)
             self._variables = dict(before)
 
         # A dict that a branch has filled is no longer known to be empty.
@@ -250,6 +261,7 @@ class _Analysis:
                 self._variables[name] = filled[name]
 
         self._loops += 1
+        self._violated(node, _both(path, [member]))
         self._block(node.body, _both(path, [member]))
         self._loops -= 1
 
@@ -389,6 +401,10 @@ class _Analysis:
                 # The first member stays the first in a shorter list, and the last stays the last.
                 if not members.is_ordered or ast.unparse(index) not in ("0", "-1"):
                     raise NotUnderstood(node)
+
+                # A list that is made anew in each turn may end in another output each time.
+                if self._comprehensions and not isinstance(listed, ast.Name):
+                    raise NotUnderstood(node)
                 return members.member(ast.unparse(index))
             case ast.Call(function) if not self._is_pure(function):
                 raise NotUnderstood(node, "calls a function whose effects are not known")
@@ -410,12 +426,14 @@ class _Analysis:
 
     def _value_of_comprehension(self, node: Any) -> Witness:
         before = dict(self._variables)
+        self._comprehensions += 1
         witness = _NO_OUTPUT
         for generator in node.generators:
             witness |= self._value(generator.iter)
             self._bind(generator.target, witness)
             witness = witness.union(*map(self._value, generator.ifs))
         witness = witness.union(*map(self._value, _results_of(node)))
+        self._comprehensions -= 1
         self._variables = before
         return witness
 
@@ -459,6 +477,7 @@ class _Analysis:
 
         # The variables of the comprehension stand for the one output that makes a member.
         before = dict(self._variables)
+        self._comprehensions += 1
         self._bind(first.target, _NO_OUTPUT)
         base = members.base.union(*map(self._value, first.ifs))
         for generator in further:
@@ -466,6 +485,7 @@ class _Analysis:
             self._bind(generator.target, _NO_OUTPUT)
             base = base.union(*map(self._value, generator.ifs))
         base = base.union(*map(self._value, _results_of(node)))
+        self._comprehensions -= 1
         self._variables = before
 
         derived = members.derived(node, base=base)
@@ -713,8 +733,9 @@ def _carriers_of(tables: set[str], loop: ast.For) -> set[str]:
 
 def _is_assigned_twice(loop: ast.For) -> bool:
     """Returns true if the same text may mean two different keys within one turn of a loop."""
-    stores = [node for node in ast.walk(loop) if isinstance(node, ast.Name)]
-    names = [node.id for node in stores if isinstance(node.ctx, ast.Store) and node.id != "_"]
+    uses = [node for node in ast.walk(loop) if isinstance(node, ast.Name)]
+    read = {node.id for node in uses if isinstance(node.ctx, ast.Load)}
+    names = [node.id for node in uses if isinstance(node.ctx, ast.Store) and node.id in read]
     return len(names) > len(set(names))
 
 

@@ -1,7 +1,6 @@
 """Ballots are opaque, and a class that keeps to them is proved for all of them."""
 
 import copy
-import re
 
 import pytest
 from conftest import ROOT, cases, python_blocks, quorate, sized, solution
@@ -70,7 +69,7 @@ def test_a_handler_that_heeds_an_old_ballot_is_named(paxos):
     file = paxos(("ballot if ballot > self.promised:", "ballot:"))
     verdict = check(file, **BRIEF)
     assert "ballots" not in verdict.unbounded
-    assert all(word in str(verdict) for word in ["on_message", "prepare", "promised", "earlier"])
+    assert all(word in str(verdict) for word in ["self.promised = ballot", "prepare", "earlier"])
 
 
 def test_a_handler_that_fails_on_an_old_ballot_is_named(paxos):
@@ -92,12 +91,10 @@ TELLS = ("self.decide(self.value)", 'self.broadcast(("decided", self.value))')
 LEARNS = '            case "decided", value:\n                self.decide(value)\n'
 
 
-def test_a_decision_that_is_told_is_named_as_the_obstacle(paxos):
+def test_a_decision_that_is_only_told_is_no_obstacle(paxos):
     verdict = check(paxos(TELLS, more=LEARNS), **BRIEF)
-    assert "ballots" not in verdict.unbounded
-    assert re.search(
-        r"without a ballot, such as .*decided.* store that", " ".join(str(verdict).split())
-    )
+    assert verdict.proved
+    assert "ballots" in verdict.unbounded
 
 
 def test_a_decision_that_is_told_and_stored_is_no_obstacle(paxos):

@@ -102,7 +102,10 @@ BUGS = {
 }
 
 
-@pytest.mark.parametrize("bug", BUGS)
+SLOW_BUGS = ["counts the votes of all ballots", "takes a rejection for an acknowledgement"]
+
+
+@pytest.mark.parametrize("bug", cases(BUGS, slow=SLOW_BUGS))
 def test_a_planted_bug_is_never_proved(check, bug):
     case, old, new = BUGS[bug]
     options = sized(short={}, full=AT_FULL_SIZE if case in CONSENSUS else {})
@@ -114,7 +117,9 @@ def test_a_planted_bug_is_never_proved(check, bug):
     assert verdict.violated, verdict
 
 
-@pytest.mark.parametrize("case", cases(["nack", "raft_election", "learner"], slow=["learner"]))
+@pytest.mark.parametrize(
+    "case", cases(["nack", "raft_election", "learner"], slow=["nack", "learner"])
+)
 def test_a_certificate_is_valid_only_for_its_code(check, write, tmp_path, case):
     certificate = tmp_path / "proof.json"
     assert check(case, certificate=certificate).proved
@@ -278,7 +283,10 @@ REFUSALS = {
 }
 
 
-@pytest.mark.parametrize("name", REFUSALS)
+SLOW_REFUSALS = ["fails on an old message", "hides its use of a dict", "mixes two entries"]
+
+
+@pytest.mark.parametrize("name", cases(REFUSALS, slow=SLOW_REFUSALS))
 def test_the_advice_of_a_refusal_leads_to_a_proof(check, name):
     refusal = REFUSALS[name]
     verdict = check(refusal.case, *refusal.faults, **refusal.options)
@@ -379,3 +387,47 @@ def test_a_vote_that_a_restart_forgets_is_found(check):
     ]
     verdict = check("raft_election", *forgets, max_timeouts=2, max_crashes=None)
     assert verdict.violated == ["one-leader-per-term"], verdict
+
+
+def test_an_endless_series_of_outputs_does_not_delay_the_proof(write):
+    """The first random runs once took minutes, as they compared all outputs after each event."""
+    source = """
+import itertools
+
+import quorate as q
+
+
+class Counter(q.Protocol):
+    problem = None
+    epoch = q.durable(q.Ballot())
+
+    def start(self):
+        self.set_timer("next", ms=1)
+
+    def on_timer(self, name):
+        self.epoch = self.ballot_above(self.epoch)
+        self.output(self.epoch)
+        self.set_timer("next", ms=1)
+
+    @staticmethod
+    def invariant(outputs):
+        return all(p == r or a != b for (p, a), (r, b) in itertools.combinations(outputs, 2))
+"""
+    verdict = q.check(load(str(write(source)), None), n=2, f=0, rounds="any")
+    assert is_proved_for_all_ballots(verdict), verdict
+
+
+def test_the_assertions_of_the_handlers_are_proved_without_an_invariant(write):
+    source = text_of("raft_election")
+    source = source[: source.index("    @staticmethod")]
+    for body, is_right in [("self.term >= old", True), ("self.role != 'leader'", False)]:
+        more = f"""
+class Asserting({load(str(write(source)), None).__name__}):
+    def on_message(self, sender, message):
+        old = self.term
+        super().on_message(sender, message)
+        assert {body}
+"""
+        protocol = load(str(write(source + more)), "Asserting")
+        verdict = q.check(protocol, rounds="any", **WITHOUT_INPUTS)
+        assert is_proved_for_all_ballots(verdict) if is_right else verdict.violated, verdict

@@ -84,7 +84,7 @@ def test_a_refused_proof_with_a_certificate_is_a_verdict(tmp_path):
     group = sized(short=["-n", 2, "-f", 1, "--inputs", "0,1"], full=["--inputs", "0,1,-"])
     options = ["--rounds", "any", "--certificate", tmp_path / "proof.json", *group]
     answer = quorate(
-        "check", CASES / "lease.py", *options, *sized(short=["--budget", "2s"], full=[])
+        "check", CASES / "stale_vote.py", *options, *sized(short=["--budget", "2s"], full=[])
     )
     assert answer.returncode == 20, answer.stderr
     # On a slow machine, the short form's budget may end before the refusal.
@@ -92,10 +92,17 @@ def test_a_refused_proof_with_a_certificate_is_a_verdict(tmp_path):
 
 
 def test_a_refusal_has_short_lines_and_shows_the_code():
-    verdict = check("lease", rounds="any", **GROUP, **BRIEF)
+    verdict = check("stale_vote", rounds="any", **GROUP, **BRIEF)
     refusal = str(verdict)[str(verdict).index("There is no proof") :].split("\n\n")[0].splitlines()
-    assert "self.ballot_above(self.tried)" in "\n".join(refusal)
+    assert "self.ballot_above(" in "\n".join(refusal)
     assert max(map(len, refusal)) <= 100
+
+
+def test_a_draw_that_other_ballots_skip_must_not_lower_a_hint():
+    """Only one layer ran the step that lowers `tried`, so all others kept a false lower bound."""
+    verdict = check("lowers_counter_rarely", rounds="any", n=2, f=0, max_timeouts=1, max_crashes=0)
+    assert verdict.outcome == "inconclusive"
+    assert "may lower a variable above which it opens its ballots" in " ".join(str(verdict).split())
 
 
 def test_the_line_that_ignores_an_old_message_counts_as_covered():

@@ -45,7 +45,7 @@ def answer(seed, folder):
 @pytest.mark.parametrize("part", range(sized(short=1, full=4)))
 def test_no_proof_disagrees_with_a_search_with_real_ballots(part, tmp_path):
     # The short form has one protocol, which is proved.
-    chosen = sized(short=[1], full=seeds(short=0, full=80)[part::4])
+    chosen = sized(short=[5], full=seeds(short=0, full=80)[part::4])
     counts = collections.Counter(answer(seed, tmp_path) for seed in chosen)
     print(dict(counts))
     # Only the proofs test anything, so the grammar must not drift towards refusals.

@@ -73,6 +73,29 @@ def test_a_usual_invariant_is_understood(predicate_of, body):
     assert_has_witnesses(predicate_of(body), count, body, random.Random(0))
 
 
+#: Each of these was once said to need fewer outputs than it does, and so was proved although false.
+MISJUDGED = {
+    "another last output in each turn": "if outputs:\n"
+    "    assert sum([t for _, (t, _) in outputs if t == i or t == outputs[0][1][0]][-1] == i"
+    " for i in (0, 1, 2)) < 3",
+    "an assignment that fails": "for a, b in itertools.combinations(outputs, 2):\n"
+    "    (only,) = {a[1], b[1]}",
+    "a test that fails": "for a, b in itertools.combinations(outputs, 2):\n"
+    "    if {a[1]: 0}[b[1]]:\n        pass",
+    "several keys in one name": "seen = {}\nfor p, (t, v) in outputs:\n"
+    "    _ = 0\n    a = _ in seen\n    _ = 1\n    b = _ in seen\n    _ = t\n    seen[_] = p\n"
+    "    assert not (a and b and t == 2)",
+}
+
+
+@pytest.mark.parametrize("name", MISJUDGED)
+def test_an_unusual_invariant_is_refused_or_has_its_witnesses(predicate_of, name):
+    predicate = predicate_of(MISJUDGED[name])
+    count, _ = count_witnesses(predicate)
+    if count > 0:
+        assert_has_witnesses(predicate, count, MISJUDGED[name], random.Random(0))
+
+
 def generated(generator):
     """Returns the body of a predicate. Most can take many outputs to be false."""
     pick = generator.choice
@@ -122,6 +145,7 @@ def generated(generator):
                 f"seen.pop({key}, None)",
                 f"assert {condition(0)}",
                 "assert len(seen) < 3",
+                f"(only,) = {{seen.get({key}, v), v}}",
             ]
         )
 

@@ -136,6 +136,8 @@ pub(crate) struct Simulation<'a, P: Protocol> {
     used: BoundedEventCounts,
     /// The number of steps of silent Byzantine processes since the last step of any other process.
     silent_steps: u32,
+    /// The number of outputs so far, if a property reads them all after each event.
+    outputs_read: Option<u64>,
     monitors: Vec<LivenessMonitor>,
     /// The state and messages of the current step, collected only if invariants over global states
     /// are checked.
@@ -208,6 +210,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         if let Some(at) = plan.cycle_start {
             queue.push(at, QueuedEvent::CycleStart);
         }
+        let reads_outputs = P::properties(setup.config).iter().any(|known| known.reads_outputs());
         Self {
             setup,
             plan,
@@ -228,6 +231,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             own_left: 0,
             used: BoundedEventCounts::default(),
             silent_steps: 0,
+            outputs_read: reads_outputs.then_some(0),
             monitors: observer::monitors(&setup, plan),
             step: None,
             needs_check: false,
@@ -298,7 +302,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
 
     /// Returns the number of events after which the limits are to be checked again.
     fn check_interval(&self) -> u64 {
-        if self.setup.bounds.is_some() {
+        if self.setup.bounds.is_some() || self.outputs_read.is_some() {
             0
         } else if self.setup.until.is_some() && self.outcome.events < LIMIT_CHECK_INTERVAL {
             GRACE_CHECK_INTERVAL
@@ -315,7 +319,10 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         // An all-to-all exchange for each sender has n^3 messages in flight.
         let pending_max = (2 * self.nodes.len().saturating_pow(3)).clamp(1 << 18, 1 << 23);
         let looks = self.outcome.events >= LIMIT_CHECK_INTERVAL;
-        self.outcome.events >= self.setup.events_max
+
+        // A property may compare every two outputs, so the time of a run is cubic in their number.
+        let pairs_of_outputs = self.outputs_read.map_or(0, |count| count * count);
+        self.outcome.events + pairs_of_outputs >= self.setup.events_max
             || self.queue.len() + self.held.len() > pending_max
             || same_instant > pending_max as u64
             || self.exceeds_bounds()
@@ -334,8 +341,8 @@ impl<'a, P: Protocol> Simulation<'a, P> {
     fn state_bytes_read(&self) -> u64 {
         let omits_rule = matches!(self.setup.mutation, Mutation::OmitRule(_));
         let reads_states = omits_rule || self.digest.is_some();
-        // A run with bounds is short, and asks for this estimate after every event.
-        if !reads_states || self.setup.bounds.is_some() {
+        // Such a run is short, and asks for this estimate after every event.
+        if !reads_states || self.check_interval() == 0 {
             return 0;
         }
         let hosts = self.nodes.iter().map(|node| &node.host);
@@ -507,6 +514,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
                 self.observe(who, |observations, now| {
                     observations.observe(who, now, Observation::Output(&output))
                 });
+                self.outputs_read = self.outputs_read.map(|count| count + 1);
                 self.outcome.output(
                     who,
                     self.now,

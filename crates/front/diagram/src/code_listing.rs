@@ -112,7 +112,11 @@ fn row<'t>(scene: &TraceIndex<'t>, step: &AtomicStep<'t>, states: &mut States<'t
             EventKind::State { fields, .. } => {
                 let before = states.insert(step.process, fields).unwrap_or_default();
                 changes.extend(fields.iter().filter(|one| !before.contains(one)).map(assignment));
-                let is_gone = |name: &&String| fields.iter().all(|field| field.0 != **name);
+
+                // A process whose handler has failed has no state left, and has deleted nothing.
+                let has_failed = fields.is_empty() && before.len() > 1;
+                let is_gone =
+                    |name: &&String| !has_failed && fields.iter().all(|field| field.0 != **name);
                 let gone = before.iter().map(|field| &field.0).filter(is_gone);
                 changes.extend(gone.map(|name| format!("del {name}")));
             }

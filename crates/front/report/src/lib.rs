@@ -352,7 +352,11 @@ pub fn steps(verdict: &Verdict, width: usize) -> Option<String> {
     let is_wanted =
         judged.class.is_some_and(RequirementClass::is_liveness) || has_long_state(trace);
     let property = asked.properties.iter().find(|property| property.name == name && is_wanted);
-    let predicate = property.and_then(|property| property.reads()).map(|reads| ShownPredicate {
+
+    // An invariant over outputs reads no variable that could be shown.
+    let reads = property.and_then(|property| property.reads());
+    let reads = reads.filter(|reads| reads.fields.as_ref().is_none_or(|names| !names.is_empty()));
+    let predicate = reads.map(|reads| ShownPredicate {
         caption: &caption,
         fields: reads.fields.as_deref(),
         processes: if reads.other_processes { &[] } else { &judged.witnesses },

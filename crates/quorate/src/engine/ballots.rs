@@ -31,7 +31,7 @@ use quorate_checker::network::{
     BallotCertificate, BallotOptions, Durations, NetworkSearchOptions, NetworkSearchResult,
     Rejection, VerifiedBallots, saturate_ballots, verify_ballots,
 };
-use quorate_kernel::any::{AnyProtocol, Modality};
+use quorate_kernel::any::{AnyProtocol, Modality, is_no_panic};
 use quorate_kernel::{Faults, Protocol, Timing};
 
 use crate::ballot_refusals::{describe_obstacle, describe_unserved};
@@ -99,6 +99,9 @@ impl NetworkRunner<'_> {
             Some("it does not cover disks that lose records")
         } else if experiment.question.search.no_reduction {
             Some("it is a reduction")
+        } else if self.required.iter().all(|required| is_no_panic(required.name)) {
+            // The assertions in the handlers are then all that the protocol claims.
+            None
         } else if provable.is_empty() && self.invariants().is_empty() {
             Some("it decides only invariants, and requirements that stay violated once they are")
         } else if provable.is_empty() {

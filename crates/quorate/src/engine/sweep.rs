@@ -22,8 +22,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use quorate_checker::StopReason;
-use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Links, Protocol};
+use quorate_kernel::Links;
 use quorate_simulator::{
     CheckedRun, EVENTS_MAX, RunPlan, SeedSweep, SimulationRunner, SweepProgress, SweepStats,
 };
@@ -55,8 +54,6 @@ const PILOTS: u64 = 8;
 const SAMPLE_RUN_EVENTS: u64 = 5_000;
 /// The events after which any run of an interpreter's probe or sample is cut off.
 const INTERPRETED_RUN_EVENTS: u64 = 500;
-/// The same if an invariant reads the outputs. It may compare every two of them after each event.
-const INTERPRETED_RUN_EVENTS_WITH_OUTPUTS: u64 = 128;
 /// The number of seeds that are run before the results are first saved.
 const FIRST_BLOCK: u64 = 4_096;
 
@@ -71,22 +68,6 @@ struct Failure {
 }
 
 impl NetworkRunner<'_> {
-    /// Returns the events after which a run of a probe or a sample is cut off, if there are some.
-    /// The state of a class may grow with each event, and its handlers then get ever slower.
-    fn interpreted_events_max(&self) -> Option<u64> {
-        if self.experiment.capabilities.handler_cost <= 1 {
-            return None;
-        }
-
-        for property in AnyProtocol::properties(&self.instance.config) {
-            let is_required = self.required.iter().any(|required| required.name == property.name);
-            if is_required && property.reads_outputs() {
-                return Some(INTERPRETED_RUN_EVENTS_WITH_OUTPUTS);
-            }
-        }
-        Some(INTERPRETED_RUN_EVENTS)
-    }
-
     /// Makes a few runs, and keeps the violation that matters most.
     pub(super) fn probe(&self, work: Work) -> Evidence {
         let experiment = self.experiment;
@@ -94,8 +75,9 @@ impl NetworkRunner<'_> {
         let simulator = self.instance.as_dyn().runner();
         let mut events_left = work.count_of(self.event_work());
 
+        // The state of a class may grow with each event, and its handlers then get ever slower.
         let is_interpreted = experiment.capabilities.handler_cost > 1;
-        let events_max = self.interpreted_events_max().unwrap_or(u64::MAX);
+        let events_max = if is_interpreted { INTERPRETED_RUN_EVENTS } else { u64::MAX };
 
         let mut found = Vec::new();
         for run in 0..PROBE_RUNS {
@@ -133,7 +115,7 @@ impl NetworkRunner<'_> {
         self.check_sweepable()?;
         let simulator = self.simulator();
         let is_interpreted = self.experiment.capabilities.handler_cost > 1;
-        let events_max = self.interpreted_events_max().unwrap_or(EVENTS_MAX);
+        let events_max = if is_interpreted { INTERPRETED_RUN_EVENTS } else { EVENTS_MAX };
         let simulator = ShortRuns { runner: &*simulator, events_max };
 
         // A few runs show what one costs. Long runs of an interpreter could use up all the work.

@@ -241,38 +241,39 @@ impl System<'_> {
         let before = self.variables_of(&states[phase.before as usize]);
         let after = self.variables_of(&local_state);
 
+        // A draw renews the agent's lower bounds, but only in the layers that run it.
+        let mut bounded = division.bounded_hints();
+        if phase.footprint.new_ballots > 0 && !is_skipped_elsewhere {
+            bounded &= !self.owned_by(attempt.agent);
+        }
+
         // Of a step with a crash, only the changes on the disk last.
         let mut written = self.division().touched(phase.footprint).writes;
         let ProcessState::Up(up) = &local_state.state else {
             written = self.differing(process, written & division.durable, [&before, &after]);
-            self.check_hints(attempt, phase, written, [&before, &after])?;
+            self.check_hints(attempt, written & bounded, [&before, &after])?;
             items.extend(self.note_assignment(process, written, &after, false));
             let running = Default::default();
             let interference = Interference { variables: written, values: after, running };
             return self.report_interference(attempt, phase, interference, is_skipped_elsewhere);
         };
 
-        self.check_hints(attempt, phase, written, [&before, &after])?;
+        self.check_hints(attempt, written & bounded, [&before, &after])?;
         items.extend(self.note_assignment(process, written, &after, false));
         let running = (*up.timers).clone();
         let interference = Interference { variables: written, values: after, running };
         self.report_interference(attempt, phase, interference, is_skipped_elsewhere)
     }
 
-    /// Fails if a step makes a hint smaller behind the back of the part that keeps a lower bound.
+    /// Fails if a step makes one of these hints smaller, behind the back of the part that keeps a
+    /// lower bound of it.
     fn check_hints(
         &mut self,
         attempt: Attempt,
-        phase: &Phase,
-        written: Variables,
+        hints: Variables,
         [before, after]: [&ProcessSnapshot; 2],
     ) -> Result<()> {
-        let mut hints = self.division().of(self.agent(attempt.agent).process).bounded_hints();
-        if phase.footprint.new_ballots > 0 {
-            hints &= !self.owned_by(attempt.agent);
-        }
-
-        for hint in each_variable(written & hints) {
+        for hint in each_variable(hints) {
             if self.highest_in(attempt, hint, after) < self.highest_in(attempt, hint, before) {
                 return Err(self.obstacle_of(attempt, Reason::LowersBallot, hint));
             }

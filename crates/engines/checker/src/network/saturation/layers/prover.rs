@@ -440,7 +440,7 @@ impl<'q> Prover<'q> {
             |index: &usize| variables_read(self.asked, 1 << index, process) & variables != 0;
         let reading = members(self.invariants).filter(reads_part).map(|index| 1 << index).sum();
         if variables == 0
-            || self.is_pointless_without(reading)
+            || (reading != 0 && self.is_pointless_without(reading))
             || system.is_replayed(blocked.agent)
             || sample.real.reports_old_ballots(process, variables)
         {
