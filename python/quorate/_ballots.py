@@ -69,6 +69,7 @@ class Ballot:
             return "none"
         if getattr(_thread, "is_in_handler", False):
             return HIDDEN
+        _thread.shown = count_of_shown() + 1
         if owner == 0:
             return str(round)
         return f"{round}.{owner - 1}"
@@ -89,6 +90,12 @@ def ballot_with_key(key: int) -> Ballot:
         object.__setattr__(ballot, "_quorate_key", key)
         _by_key.setdefault(key, ballot)
     return _by_key[key]
+
+
+def count_of_shown() -> int:
+    """Returns how often this thread has been given the text of a ballot with its number."""
+    count: int = getattr(_thread, "shown", 0)
+    return count
 
 
 @contextlib.contextmanager

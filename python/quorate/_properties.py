@@ -37,6 +37,7 @@ from typing import Any
 
 from . import _core
 from ._api import Service, Step
+from ._ballots import count_of_shown
 from ._coverage import Mistakes, as_bytes
 from ._declaration import Declaration, head, listed_names, refuse_coroutine
 from ._diagnosis import hidden_mistake
@@ -687,12 +688,18 @@ class Property:
 
     def _call(self, function: Any, arguments: list[Any]) -> Truth:
         """Calls the user's function, and reads its result or its failed assertion as a truth."""
+        shown = count_of_shown()
         try:
             result = function(*arguments)
         except AssertionError as error:
             if not self._may_assert():
                 raise
             return True, False, _failed_assertion(error)
+
+        # A proof for all ballots would show it other numbers than a run has.
+        if count_of_shown() != shown and result is not False:
+            message = f"{self._method} reads the text of a ballot. Only compare ballots"
+            raise ProtocolError(f"{message}, except in the message of an assert.", head(function))
 
         # Only real bools count, because most other objects are true whatever they hold.
         match self.kind, result:

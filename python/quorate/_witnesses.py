@@ -172,7 +172,8 @@ class _Analysis:
         self._most = 1
 
     def count(self) -> int:
-        self._block(self._definition.body, [_NO_OUTPUT])
+        ending = self._block(self._definition.body, [_NO_OUTPUT])
+        self._returns_nothing(self._definition, ending)
         return self._most
 
     def _violated(self, node: ast.AST, cases: Cases) -> None:
@@ -180,6 +181,11 @@ class _Analysis:
         self._most = max([self._most, *map(_size, cases)])
         if self._most > 2:
             raise NotUnderstood(node, f"can take {self._most} outputs to be false")
+
+    def _returns_nothing(self, node: ast.AST, cases: Cases) -> None:
+        """Notes where the predicate returns `None`, which is an error if it may return a bool."""
+        if any(isinstance(part, ast.Return) and part.value for part in ast.walk(self._definition)):
+            self._violated(node, cases)
 
     # Statements. `path` has the cases in which one is reached. A statement that fails is itself a
     # violation, so passing an earlier assertion needs no witness. An assignment and a test can fail
@@ -204,7 +210,9 @@ class _Analysis:
                 self._violated(node, path)
                 return path
             case ast.Return(result) if not self._loops:
-                if result is not None:
+                if result is None:
+                    self._returns_nothing(node, path)
+                else:
                     self._violated(result, _both(path, self._cases(result, False)))
                 return []
             case ast.Continue():

@@ -431,3 +431,26 @@ class Asserting({load(str(write(source)), None).__name__}):
         protocol = load(str(write(source + more)), "Asserting")
         verdict = q.check(protocol, rounds="any", **WITHOUT_INPUTS)
         assert is_proved_for_all_ballots(verdict) if is_right else verdict.violated, verdict
+
+
+def test_an_invariant_cannot_read_the_number_of_a_ballot(check):
+    """The proof numbers ballots by their order, so this was never false in any of its states."""
+    invariant = """
+    @staticmethod
+    def invariant_not_700(processes):
+        return all(str(p.term) != "700" for p in processes)
+"""
+    with pytest.raises(q.ProtocolError, match="reads the text of a ballot"):
+        check("raft_election", more=invariant)
+
+
+def test_an_invariant_does_not_cost_a_proposer_with_a_hint_its_proof(check):
+    """With an invariant, a crash may undo the whole step on an input, and so discard its ballot."""
+    invariant = """
+    @staticmethod
+    def invariant_promised(processes):
+        assert all(not p.accepted or p.accepted[0] <= p.promised for p in processes)
+"""
+    verdict = check("nack", more=invariant, inputs="0,-", max_crashes=None)
+    assert is_proved_for_all_ballots(verdict), verdict
+    assert "times of events" not in str(verdict)

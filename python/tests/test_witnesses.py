@@ -96,6 +96,13 @@ def test_an_unusual_invariant_is_refused_or_has_its_witnesses(predicate_of, name
         assert_has_witnesses(predicate, count, MISJUDGED[name], random.Random(0))
 
 
+def test_a_missing_result_counts_like_a_violation(predicate_of):
+    """A check refuses a predicate that returns `None` in some run, so a proof must too."""
+    count, why_not = count_witnesses(predicate_of("if len(set(outputs)) < 3:\n    return True"))
+    assert count == 0
+    assert "can take 3 outputs" in why_not
+
+
 def generated(generator):
     """Returns the body of a predicate. Most can take many outputs to be false."""
     pick = generator.choice

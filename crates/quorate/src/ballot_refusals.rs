@@ -167,6 +167,9 @@ pub(crate) fn describe_unserved(why: &Unserved) -> String {
             proof forgets those of each ballot at its end. State it over the variables of the \
             processes, or over their outputs"
             .into(),
+        Unserved::ReadsNumbers => "it prints or encodes a ballot, and the proof knows only the \
+            order of ballots. Let it only compare them"
+            .into(),
         Unserved::ReadsForgotten(variables) => format!(
             "it reads `{}`, of which the proof has to forget all but the current ballot. State it \
              over a variable that has only the result, such as the chosen value, or over outputs",

@@ -5,9 +5,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt::{self, Debug};
+use core::sync::atomic::AtomicBool;
+use core::sync::atomic::Ordering::Relaxed;
 
 use crate::monotone::Witnesses;
-use crate::{Field, Fields, Form, Process, Term};
+use crate::{Field, Fields, Form, Process, Term, opaque};
 
 /// The name of the requirement that no run ends in a state that is not final.
 pub const NO_DEADLOCK: &str = "no-deadlock";
@@ -133,6 +135,8 @@ pub struct StateProperty {
     pub witnesses: Result<Witnesses, &'static str>,
 
     predicate: Predicate,
+    /// Whether the predicate has ever been true after it has read the number of a ballot.
+    has_read_numbers: Arc<AtomicBool>,
 }
 
 impl Debug for StateProperty {
@@ -156,7 +160,15 @@ impl StateProperty {
             Modality::Final => "when nothing can happen any more, the state is final",
         };
         let witnesses = Err("it may depend on more than two outputs at once");
-        Self { name, text, modality, is_of_each: false, witnesses, predicate }
+        Self {
+            name,
+            text,
+            modality,
+            is_of_each: false,
+            witnesses,
+            predicate,
+            has_read_numbers: Arc::default(),
+        }
     }
 
     /// Returns true if it reads the messages in flight.
@@ -167,6 +179,12 @@ impl StateProperty {
     /// Returns true if it reads the outputs so far.
     pub fn reads_outputs(&self) -> bool {
         self.reads().is_some_and(|reads| reads.outputs)
+    }
+
+    /// Returns true if the predicate has printed or encoded a ballot, and was then true. A proof
+    /// for all ballots cannot rely on it, because that shows it other numbers than a run has.
+    pub fn has_read_numbers(&self) -> bool {
+        self.has_read_numbers.load(Relaxed)
     }
 
     /// Returns what the predicate reads, unless it is one of [`Facts`].
@@ -185,7 +203,15 @@ impl StateProperty {
         memories: impl Iterator<Item = u64>,
     ) -> Truth {
         match &self.predicate {
-            Predicate::OfState(_, truth) => truth(observed, who),
+            Predicate::OfState(_, predicate) => {
+                // The message of a violation may show ballots.
+                let mut truth = Truth::Vacuous;
+                let reads_numbers = opaque::run_as_handler(|| truth = predicate(observed, who));
+                if reads_numbers && !matches!(truth, Truth::False(_)) {
+                    self.has_read_numbers.store(true, Relaxed);
+                }
+                truth
+            }
             Predicate::OfFacts(facts) => facts.truth(&Vec::from_iter(memories)),
         }
     }

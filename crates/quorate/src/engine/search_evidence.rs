@@ -375,7 +375,13 @@ impl NetworkRunner<'_> {
         if options.is_split() {
             notes.push(Note::PerSender);
         }
-        if found.uses_timestamps {
+
+        // A predicate on states sees no times, although it makes the problem's monitors record them.
+        let is_property = |name| experiment.properties.iter().any(|known| known.name == name);
+        let mut requirements = self.instance.requirements.iter();
+        let has_own_monitor =
+            requirements.any(|known| !known.is_standard() && !is_property(known.name));
+        if found.uses_timestamps && has_own_monitor {
             notes.push(Note::Timestamps);
         }
         notes

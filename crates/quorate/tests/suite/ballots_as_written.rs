@@ -289,3 +289,15 @@ fn an_invariant_over_messages_gets_the_reason() -> Result<()> {
     assert!(verdict.to_string().contains("the messages in flight"), "{verdict}");
     Ok(())
 }
+
+/// The proof numbers ballots by their order, so this was never false in any of its states.
+#[test]
+fn an_invariant_that_prints_a_ballot_gets_the_reason() -> Result<()> {
+    let subject = protocol::<Paxos>().invariant_of_disks("not-700", |disks| {
+        disks.iter().all(|(_, disk)| disk.0.1.0.promised.to_string() != "700.0")
+    });
+    let verdict = check_invariant(&subject, "not-700")?;
+    assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
+    assert!(verdict.to_string().contains("prints or encodes a ballot"), "{verdict}");
+    Ok(())
+}

@@ -35,6 +35,8 @@ pub enum Unserved {
     ReadsOldBallots,
     /// It reads the messages in flight, or the observations of the problem.
     ReadsHistory,
+    /// It prints or encodes a ballot.
+    ReadsNumbers,
     /// It reads these variables, which the proof has to forget.
     ReadsForgotten(Vec<String>),
     /// Nothing shows which variables it reads, and the proof has to forget these.

@@ -212,6 +212,17 @@ impl System<'_> {
         Ok(())
     }
 
+    /// Fails if an invariant has read the number of a ballot in the states that it has judged.
+    pub(super) fn check_numbers_unread(&self) -> Result<()> {
+        for index in members(self.blueprint.served | self.blueprint.invariants) {
+            let invariant = invariant_of(self.blueprint.question, index);
+            if invariant.is_some_and(StateProperty::has_read_numbers) {
+                return Err(Interruption::Unserved(index, Unserved::ReadsNumbers));
+            }
+        }
+        Ok(())
+    }
+
     /// Returns true if no invariant can tell two local states of one agent apart.
     pub(super) fn look_alike(&mut self, first: LocalId, second: LocalId) -> bool {
         !self.is_observed(self.local(first).agent) || self.view_of(first) == self.view_of(second)

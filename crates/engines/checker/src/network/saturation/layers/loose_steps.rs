@@ -21,7 +21,7 @@ use super::report::{Interruption, Result};
 use super::steps::{Event, Outcome, Outcomes, Phase};
 use super::system::{Datum, LocalId, Stimulus, System};
 use super::variants::{Attempt, Variant};
-use crate::network::protocol::ProcessState;
+use crate::network::protocol::{ObservableEvent, ProcessState};
 use crate::network::question::ballots::Reason;
 use crate::network::saturation::items::{Item, ItemId};
 use crate::network::saturation::local_graph::Node;
@@ -454,11 +454,28 @@ impl System<'_> {
         // is as little determined as one above an old ballot, and is judged like that.
         let has_later_guess = variant.ballots.last().is_some_and(|highest| *highest > NOW);
         let keeps_later = ballots.iter().any(|ballot| *ballot > NOW);
-        if footprint.new_ballots > 0 && !draws_now && has_later_guess && !keeps_later {
+        let is_discarded = footprint.new_ballots > 0 && !draws_now && !keeps_later;
+        if is_discarded && has_later_guess && !self.is_undone_by_crash(outcome) {
             let step = self.plain_step(attempt.agent, attempt.event);
             outcomes.note_draw(step, Footprint { is_above_older: true, ..footprint });
         }
         Ok(())
+    }
+
+    /// Returns true if a crash has left nothing of the step of an outcome, and the boot after it
+    /// draws no ballot. It then does not matter which ballot the step has drawn.
+    fn is_undone_by_crash(&self, outcome: &Outcome) -> bool {
+        let Some((step, boots)) = outcome.phases.split_first() else { return false };
+        let interner = &self.graph.interner;
+        let disk_of = |state: u32| interner.local_states[state as usize].state.durable();
+
+        let effects = interner.table.effects_of(&step.transition);
+        let is_output = |entry: &ObservableEvent<_>| matches!(entry, ObservableEvent::Output(_));
+        effects.crashed
+            && effects.sends.is_empty()
+            && !interner.entries_of(effects.entry).iter().any(is_output)
+            && disk_of(step.before) == disk_of(step.transition.next)
+            && boots.iter().all(|boot| boot.footprint.new_ballots == 0)
     }
 
     /// Adds an outcome for each write that the other parts may make to an agent's variables.

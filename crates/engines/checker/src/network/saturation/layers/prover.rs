@@ -566,6 +566,7 @@ impl<'q> Prover<'q> {
     fn conclude(&mut self, search: &mut CutSearch<'_, 'q>) -> Result<SearchFindings> {
         assert!(!search.knowledge().is_outdated, "an outdated search lacks steps");
         assert!(search.system().stale_since.is_none(), "a stale search lacks values of variables");
+        search.system().check_numbers_unread()?;
 
         // A finished proof must not be lost because its tests exceed the limit on work.
         search.system().graph.work.max = u64::MAX;

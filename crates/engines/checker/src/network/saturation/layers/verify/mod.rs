@@ -144,6 +144,7 @@ pub(crate) fn verify(
     rules.check_facts()?;
 
     let mut system = rules.system;
+    system.check_numbers_unread()?;
     if system.graph.interner.is_truncated.get() {
         return refuse("a handler's random choices have too many outcomes to check them all");
     }
