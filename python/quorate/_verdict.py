@@ -75,6 +75,7 @@ class Verdict:
         """Whether every run within the bounds was searched, and none violates a requirement.
 
         It is false for "proved only if", because a counterexample is then known. See `only_if`.
+        The exception is the condition of termination, which no protocol can do without.
         """
         return self.outcome == "proved" and not self.only_if
 

@@ -52,6 +52,9 @@ pub enum Assumed {
     DeclaredFairness,
     /// Lossy links do not lose a message every time that it is sent.
     FairLoss,
+    /// The network settles, and then each process that has not decided gets a time in which only
+    /// its timers fire, and only when no message is in flight.
+    Turns,
     /// What the services of a design guarantee, in their own words.
     Guarantee(String),
 }
@@ -82,6 +85,7 @@ impl Assumed {
             Self::StrongFairness => "strong-fairness",
             Self::DeclaredFairness => "declared-fairness",
             Self::FairLoss => "fair-loss",
+            Self::Turns => "turns",
             Self::Guarantee(_) => "guarantee",
         }
     }
@@ -126,6 +130,10 @@ impl Display for Assumed {
                 out.write_str("strong fairness where an action declares it, and else weak")
             }
             Self::FairLoss => out.write_str("a message that is sent again and again arrives"),
+            Self::Turns => {
+                out.write_str("the network settles, and one process at a time keeps trying (two can duel for ever: \
+                 quorate run paxos-duel)")
+            }
             Self::Guarantee(text) => out.write_str(text),
         }
     }

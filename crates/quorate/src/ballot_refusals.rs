@@ -4,7 +4,7 @@
 //! state that breaks a condition of the proof. Each piece of advice here is followed by a test, and
 //! leads to a proof there.
 
-use quorate_checker::network::{Obstacle, Reason, Unserved};
+use quorate_checker::network::{Obstacle, Reason, Stall, StallKind, TerminationObstacle, Unserved};
 use quorate_kernel::substitute_names;
 use quorate_simulator::semantics::Names;
 use quorate_trace::text::{hanging, wrapped};
@@ -182,4 +182,79 @@ pub(crate) fn describe_unserved(why: &Unserved) -> String {
             variables.join("` and `")
         ),
     }
+}
+
+/// Returns why termination has no proof, and what to do. The text continues a sentence, and lacks
+/// its last full stop.
+pub(crate) fn describe_termination_obstacle(
+    names: &Names,
+    obstacle: &TerminationObstacle,
+) -> String {
+    let named = |text: &str| substitute_names(text, &|value| names.of(value));
+    let of_step = |reason| format!("a process {}", fault(reason));
+    match obstacle {
+        TerminationObstacle::Stalls(stall) => describe_stall(names, stall),
+        TerminationObstacle::NoInput(up) => format!(
+            "only {} may stay up, without any input. Give more processes an input",
+            names.list(up.iter().copied())
+        ),
+        TerminationObstacle::EndlessMessages(texts) => format!(
+            "messages may cause each other for ever, as in {}. Let a process wait for a timer \
+             before it sends again",
+            named(&texts.join(", then "))
+        ),
+        TerminationObstacle::OpensOnMessage(text) => format!(
+            "a process opens a ballot when it gets {}, so two may duel without any timeout. Let it \
+             wait for a timer before it tries again",
+            named(text)
+        ),
+        TerminationObstacle::RepeatsBallots(process) => format!(
+            "{} may open a ballot that is not above its last one. Keep the last in a variable that \
+             never falls, and ask for a ballot above that",
+            names.process(*process)
+        ),
+        TerminationObstacle::KeepsManyBallots => format!(
+            "{}. Keep only the latest ballot, and empty a dict by ballot at each new one",
+            of_step(Reason::KeepsManyBallots)
+        ),
+        TerminationObstacle::OpensTwoBallots => of_step(Reason::OpensTwoBallots),
+        TerminationObstacle::UsesNumber => of_step(Reason::UsesNumber),
+        TerminationObstacle::HidesBallot => of_step(Reason::HidesBallot),
+        TerminationObstacle::TossesCommonCoin => of_step(Reason::TossesCommonCoin),
+        TerminationObstacle::HidesVariable => "a step changes a field that `Fields` leaves out. \
+            Derive `Data` for the state and its storage"
+            .into(),
+        TerminationObstacle::HasActions => "it does not cover actions. Use a timer".into(),
+        TerminationObstacle::LacksState => format!(
+            "{}. This is a bug in Quorate. Please report it with the protocol",
+            of_step(Reason::LacksState)
+        ),
+    }
+}
+
+fn describe_stall(names: &Names, Stall { kind, leader, up, state }: &Stall) -> String {
+    let leader = names.process(*leader);
+    let (fault, advice) = match kind {
+        StallKind::Waits => (
+            format!("{leader} may be left without a timer or a message"),
+            "Keep a timer running from the input to the decision, also after a restart.",
+        ),
+        StallKind::Repeats => (
+            format!("{leader} may try for ever"),
+            "Let each timeout lead to a new ballot, and let a ballot that is above all others decide.",
+        ),
+    };
+
+    let state = substitute_names(state, &|value| names.of(value));
+    let rows =
+        [hanging("  up        ", &names.list(up.iter().copied())), hanging("  state     ", &state)];
+    let advice = format!(
+        "{advice} No real run was found, and there may be none: the proof combines any states of \
+         the processes, and any results of their choices"
+    );
+    format!(
+        "{fault}, although the network has settled.\n{}\n{}",
+        rows.join("\n"),
+        wrapped(&advice, "")
+    )
 }

@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 use quorate_catalogue::coverage::Covered;
 use quorate_checker::StopReason;
-use quorate_checker::network::{BallotFindings, BoundsHit, Durations, SearchFindings};
+use quorate_checker::network::{BallotFindings, BoundsHit, Durations, SearchFindings, Termination};
 use quorate_kernel::Assumption;
 use quorate_threshold::theorem::Sizes;
 use quorate_trace::text::{grouped, plural};
@@ -487,8 +487,14 @@ impl Evidence {
 
         let found = search.network.unwrap_or_default();
         let states = count(search.states, "state");
-        if found.ballots.is_some() {
-            return format!("for all {}, in {states}", self.experiment.descriptor.ballots);
+        if let Some(proof) = found.ballots {
+            let ballots = self.experiment.descriptor.ballots;
+            return match proof.termination {
+                Some(Termination::Proved { ballots_max: Some(most) }) => {
+                    format!("for all {ballots}, with a decision within {most}, in {states}")
+                }
+                _ => format!("for all {ballots}, in {states}"),
+            };
         }
         if let Some(cycles) = found.liveness
             && cycles.is_complete()

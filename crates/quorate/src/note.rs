@@ -386,12 +386,14 @@ pub enum Note {
         "{}",
         with_first_line_wrapped(&format!("There is no proof of {name} for all {ballots}: {why}."))
     )]
-    NoProofOfInvariant { ballots: &'static str, name: &'static str, why: String },
+    NoProofOfRequirement { ballots: &'static str, name: &'static str, why: String },
     #[display(
         "{}",
         with_first_line_wrapped(&format!("The proof could not be made more general: {_0}."))
     )]
     NoWiderProof(String),
+    #[display("{}", with_first_line_wrapped(&turns(ballots, *ballots_max)))]
+    Turns { ballots: &'static str, ballots_max: Option<u8> },
     #[display("Not checked, because no proof for all {_0} covers it: {}.", _1.join(", "))]
     BeyondBallots(&'static str, Vec<&'static str>),
     #[display(
@@ -762,6 +764,19 @@ fn span(numbers: &BTreeSet<u16>) -> String {
         (Some(only), _) => only.to_string(),
         (None, _) => String::new(),
     }
+}
+
+/// Returns what a proof of termination has shown.
+fn turns(ballots: &str, ballots_max: Option<u8>) -> String {
+    let bound = match ballots_max {
+        Some(most) => format!(" within {most} {ballots}"),
+        None => String::new(),
+    };
+    format!(
+        "After any faults, a process with an input decides{bound} once the network has settled, at \
+         most f processes are down, and only its own timers fire, each after all messages have \
+         arrived. A process without an input does so once another has decided."
+    )
 }
 
 /// Wraps the first line of a text. Its further lines have a layout of their own.

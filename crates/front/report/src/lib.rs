@@ -143,7 +143,7 @@ impl<'v> Answer<'v> {
             for note in &verdict.notes {
                 // Without this note, nothing would say why the verdict is inconclusive.
                 if verdict.outcome == Outcome::Inconclusive
-                    && matches!(note, Note::NoBallotProof(..))
+                    && matches!(note, Note::NoBallotProof(..) | Note::NoProofOfRequirement { .. })
                 {
                     paragraphs.push(note.with_advice());
                 }

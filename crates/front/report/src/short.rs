@@ -5,7 +5,7 @@
 //! reader's decision is never dropped silently: if it does not fit, the closing line *mentions* it
 //! in a few words. `-v` and the JSON always have everything.
 
-use quorate::verdict::{Line, Note, Topic, Weight, abridged};
+use quorate::verdict::{Assumed, Line, Note, Topic, Weight, abridged};
 use quorate::{Outcome, Question, Verdict};
 use quorate_terminal::text::plural;
 
@@ -160,7 +160,13 @@ impl ShortVerdict<'_> {
                 Topic::Assumptions => {
                     // A check that was cut short may not have found out that its proof needs one.
                     let is_tested = verdict.cut_short.is_none();
-                    let rank = if is_tested { Rank::Assumption } else { Rank::Unproved };
+                    let rank = if extent.assumes.contains(&Assumed::Turns) {
+                        Rank::Limit
+                    } else if is_tested {
+                        Rank::Assumption
+                    } else {
+                        Rank::Unproved
+                    };
                     Row::of_line(rank, line)
                         .mentioned_as(plural(extent.assumes.len() as u128, "assumption"))
                 }

@@ -155,6 +155,28 @@ pub fn ballots_in(visit: impl FnOnce(&Renaming)) -> Vec<u64> {
     Renaming::ballots(visit)
 }
 
+/// Compares the sorted [keys](ballot_key) of the ballots in an earlier and a later state. If the
+/// highest ones have risen by the same number of rounds and all others have stayed, returns that
+/// number. If the states differ in nothing else, the run between them can repeat for ever.
+pub fn ballot_shift(earlier: &[u64], later: &[u64], group: Group) -> Option<u32> {
+    if earlier.len() != later.len() {
+        return None;
+    }
+
+    let pairs = earlier.iter().zip(later);
+    let risen = Vec::from_iter(pairs.skip_while(|(before, after)| before == after));
+    let Some((first_before, first_after)) = risen.first() else { return Some(0) };
+    let distance = first_after.checked_sub(**first_before)?;
+    let rounds = u32::try_from(distance >> 16).ok()?;
+
+    // The low bits of a key name its proposer. An epoch has none, and its leaders take turns.
+    let keeps_owner = |key: u64| key as u16 != 0 || rounds.is_multiple_of(group.n.into());
+    let have_all_risen = risen.iter().all(|(before, after)| {
+        before.checked_add(u64::from(rounds) << 16) == Some(**after) && keeps_owner(**before)
+    });
+    have_all_risen.then_some(rounds)
+}
+
 /// Returns the calls in the data to which `visit` applies the renaming, each as its caller and its
 /// number. In the data, each number is replaced by its index in that list.
 pub fn index_calls(visit: impl FnOnce(&Renaming)) -> Vec<(Process, u64)> {

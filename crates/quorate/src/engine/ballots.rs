@@ -81,12 +81,10 @@ impl NetworkRunner<'_> {
         names
     }
 
-    /// Returns what keeps this scope from being searched ballot by ballot, as a clause.
-    pub(crate) fn ballot_obstacle(&self) -> Option<&'static str> {
+    /// Returns what keeps any requirement from being proved for all ballots here, as a clause.
+    pub(super) fn obstacle_of_model(&self) -> Option<&'static str> {
         let experiment = self.experiment;
         let model = &self.network.model;
-        let provable = self.provable_by_ballots();
-
         if model.faults == Faults::Byzantine {
             Some("it does not cover traitors")
         } else if model.timing == Timing::Synchronous {
@@ -99,6 +97,18 @@ impl NetworkRunner<'_> {
             Some("it does not cover disks that lose records")
         } else if experiment.question.search.no_reduction {
             Some("it is a reduction")
+        } else {
+            None
+        }
+    }
+
+    /// Returns what keeps this scope from being searched ballot by ballot, as a clause.
+    pub(crate) fn ballot_obstacle(&self) -> Option<&'static str> {
+        let experiment = self.experiment;
+        let provable = self.provable_by_ballots();
+
+        if let Some(obstacle) = self.obstacle_of_model() {
+            Some(obstacle)
         } else if self.required.iter().all(|required| is_no_panic(required.name)) {
             // The assertions in the handlers are then all that the protocol claims.
             None
@@ -115,7 +125,7 @@ impl NetworkRunner<'_> {
 
     /// Returns the options of a search by ballots. It ignores durations, which only adds runs. A
     /// bound on retries that ends a run becomes a gap that the verdict states.
-    fn ballot_options(&self, work: Option<Work>) -> Result<NetworkSearchOptions> {
+    pub(super) fn ballot_options(&self, work: Option<Work>) -> Result<NetworkSearchOptions> {
         let mut options = self.saturation_options(work, Durations::Ignored)?;
         if !self.decides_once() && !self.monotone().is_empty() {
             // A log stores a request once more with each retry, so the retries need a bound.
@@ -184,7 +194,7 @@ impl NetworkRunner<'_> {
             let name = self.required[*index].name;
             if self.invariants().iter().any(|(invariant, _)| *invariant == name) {
                 let (ballots, why) = (self.experiment.descriptor.ballots, describe_unserved(why));
-                notes.push(Note::NoProofOfInvariant { ballots, name, why });
+                notes.push(Note::NoProofOfRequirement { ballots, name, why });
             }
         }
         notes

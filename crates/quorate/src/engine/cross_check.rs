@@ -75,7 +75,13 @@ impl NetworkRunner<'_> {
     ) -> Result<()> {
         let events = self.work_of_cross_check(options, found).count_of(self.event_work());
         // A saturated search speaks only of the requirements that it has shown to hold.
-        let judged = found.saturation.map_or(u64::MAX, |stats| stats.holding);
+        let mut judged = found.saturation.map_or(u64::MAX, |stats| stats.holding);
+        // It proves liveness only if processes take turns, which they do not in a random run.
+        for (index, required) in self.required.iter().enumerate() {
+            if found.saturation.is_some() && required.class.is_liveness() {
+                judged &= !(1 << index);
+            }
+        }
         let (runs, missed) = self.first_violation_within(options, judged, events);
         evidence.work += self.event_work().times(events);
         let Some(missed) = missed else {

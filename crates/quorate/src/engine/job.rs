@@ -73,6 +73,9 @@ pub(crate) enum Engine {
     /// The checker searches every run for the monotone requirements, one ballot after another.
     #[display("search by ballots")]
     Ballots,
+    /// The checker searches the turn of each process for a decision, from every state.
+    #[display("search of turns")]
+    Termination,
     /// The fuzzer searches by one of its methods.
     #[display("{_0}")]
     Guided(GuidedSearch),
@@ -142,6 +145,7 @@ impl<'e> Worker<'e> {
             Engine::Search(search) => network()?.search(*search, *work),
             Engine::Saturate(saturation) => network()?.saturate(*saturation, *work),
             Engine::Ballots => network()?.search_ballots(*work),
+            Engine::Termination => network()?.prove_termination(*work),
             Engine::Guided(search) => guided::search(
                 self.shared_runner()?,
                 search,

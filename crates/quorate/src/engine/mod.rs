@@ -47,6 +47,7 @@ mod short_runs;
 mod splitting_adversary;
 mod stuck;
 mod sweep;
+mod termination;
 mod traitors;
 mod variation;
 
@@ -63,6 +64,7 @@ pub(crate) use self::replay::{difference, repeat};
 pub use self::rounds::{RoundsRunner, erase_inputs};
 pub(crate) use self::saturation::Saturation;
 pub(crate) use self::search_options::Search;
+pub(crate) use self::termination::TERMINATION;
 pub(crate) use self::variation::tight_groups;
 use crate::error::{Result, refuse};
 use crate::experiment::Experiment;

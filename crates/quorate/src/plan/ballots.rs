@@ -26,19 +26,20 @@
 //!   machine. The *budget* is the user's limit on real time.
 
 use quorate_catalogue::coverage::Covered;
+use quorate_kernel::any::is_no_panic;
 
 use super::bounds::inputs_of_proposers;
 use super::scheduler::Scheduler;
 use crate::ballot_certificate;
 use crate::ballot_refusals::ADVICE_ON_OUTPUTS;
-use crate::engine::{Engine, NetworkRunner};
+use crate::engine::{Engine, NetworkRunner, TERMINATION};
 use crate::error::Result;
-use crate::evidence::Evidence;
+use crate::evidence::{Evidence, Finding};
 use crate::experiment::Experiment;
-use crate::judge::exceeds_limits;
+use crate::judge::{exceeds_limits, is_settled};
 use crate::note::Note;
 use crate::question::Max;
-use crate::scope::Limit;
+use crate::scope::{Limit, Limits};
 use crate::task::Task;
 use crate::work::Work;
 
@@ -55,6 +56,11 @@ const LEAST_GROWTH_OF_LOGS: u64 = 8;
 /// log. `None` stands for all vectors of inputs.
 const SIZES: [(Option<u16>, u16); 6] =
     [(Some(1), 1), (Some(2), 1), (Some(2), 2), (None, 2), (None, 3), (None, 4)];
+
+/// Why there is no proof, as clauses.
+const HAS_NO_BALLOTS: &str = "no handler asks for a ballot. A proof needs the opaque types Ballot or \
+    Epoch in place of numbers";
+const BEYOND_BOUNDS: &str = "it has met a violation beyond the given bounds. Leave those out";
 
 /// How the series of searches has ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -83,15 +89,81 @@ pub(super) fn has_new_ballot(evidence: &Evidence) -> bool {
 /// Tries the proof, if the runs so far have asked for a ballot. If the question asks for any number
 /// of rounds, a note says why there is none.
 pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
+    let required = asked.requirements()?.required;
+    let names_termination = asked.task == Task::AllBallots
+        && !asked.question.subject.require.is_empty()
+        && required.iter().any(|required| required.name == TERMINATION);
+    if !names_termination {
+        return prove_safety(scheduler, asked);
+    }
+
+    let termination = attempt_termination(scheduler, asked)?;
+    let holds = |name| termination.finding(name).is_some_and(Finding::holds);
+    let mut others = Vec::from_iter(required.iter().map(|required| required.name));
+    others.retain(|name| *name != TERMINATION);
+
+    // The proof of termination says nothing of the runs with a panic. If it has met one, then the
+    // proof of safety must show that no run has it.
+    let no_panic = others.iter().copied().find(|name| is_no_panic(name));
+    let needs_no_panic = holds(TERMINATION) && no_panic.is_some_and(|name| !holds(name));
+    let has_safety = others.iter().any(|name| !is_no_panic(name));
+
+    let mut ending = Ending::Done;
+    if !termination.is_violated() && (has_safety || needs_no_panic) {
+        let mut question = asked.question.clone();
+        question.subject.require = others.iter().map(|name| (*name).into()).collect();
+        ending = prove_safety(scheduler, &asked.with(question)?)?;
+    } else if let Some(note) = ballot_certificate::write(asked, &[])? {
+        scheduler.accept(Evidence::of_note(asked, note));
+    }
+
+    let has_no_panic =
+        no_panic.is_some_and(|name| is_settled(asked, &scheduler.ledger.evidence, name));
+    if needs_no_panic && !has_no_panic {
+        let why = "a handler may fail, and nothing is known of the runs after that";
+        scheduler.accept(no_proof_of_termination(asked, why));
+    } else {
+        scheduler.accept(termination);
+    }
+    Ok(ending)
+}
+
+fn no_proof_of_termination(asked: &Experiment, why: &str) -> Evidence {
+    let ballots = asked.descriptor.ballots;
+    Evidence::of_note(
+        asked,
+        Note::NoProofOfRequirement { ballots, name: TERMINATION, why: why.into() },
+    )
+}
+
+/// Returns the evidence of the proof of termination, for the caller to accept.
+fn attempt_termination(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Evidence> {
+    if let Some(obstacle) = NetworkRunner::new(asked)?.termination_obstacle() {
+        return Ok(no_proof_of_termination(asked, obstacle));
+    }
+    if !scheduler.ledger.evidence.iter().any(has_new_ballot) {
+        return Ok(no_proof_of_termination(asked, HAS_NO_BALLOTS));
+    }
+
+    let mut question = asked.question.clone();
+    question.subject.require = vec![TERMINATION.into()];
+    let experiment = asked.restricted(question, &without_bounds(asked))?;
+    let work = Some(work_of_proof(asked));
+    let evidence = scheduler.attempt("termination", &experiment, Engine::Termination, work)?;
+    if evidence.counterexamples().any(|(_, found)| exceeds_limits(asked, found)) {
+        return Ok(no_proof_of_termination(asked, BEYOND_BOUNDS));
+    }
+    Ok(evidence)
+}
+
+/// Does the work of [`prove`] for all requirements but termination.
+fn prove_safety(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
     let has_ballots = scheduler.ledger.evidence.iter().any(has_new_ballot);
 
     let ending = if let Some(obstacle) = NetworkRunner::new(asked)?.ballot_obstacle() {
         Ending::NoSearch(obstacle)
     } else if !has_ballots {
-        Ending::NoSearch(
-            "no handler asks for a ballot. A proof needs the opaque types Ballot or Epoch in place \
-             of numbers",
-        )
+        Ending::NoSearch(HAS_NO_BALLOTS)
     } else {
         search(scheduler, asked)?
     };
@@ -104,7 +176,7 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<End
         for (name, why_not) in NetworkRunner::new(asked)?.invariants() {
             if let Some(why_not) = why_not {
                 let why = format!("{why_not}. {ADVICE_ON_OUTPUTS}");
-                notes.push(Note::NoProofOfInvariant {
+                notes.push(Note::NoProofOfRequirement {
                     ballots: asked.descriptor.ballots,
                     name,
                     why,
@@ -117,17 +189,35 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<End
     Ok(ending)
 }
 
-/// Searches the sizes in turn while the work lasts.
-fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
+/// Returns the work of a proof, with all its sizes.
+fn work_of_proof(asked: &Experiment) -> Work {
     let is_asked = asked.task == Task::AllBallots;
-    let mut work_left = match asked.resources.time {
+    match asked.resources.time {
         // A short budget must not narrow the proof silently. So it plans as much work as usual, and
         // if the time runs out, the verdict says so.
         Some(time) if is_asked => ASKED_WORK.max(Work::seconds(0.7 * time.as_secs_f64())),
         Some(time) => Work::of_proofs_within(time),
         None if is_asked => ASKED_WORK,
         None => USUAL_WORK,
-    };
+    }
+}
+
+/// Returns the limits of a proof, which needs no bound on rounds, timeouts or restarts.
+fn without_bounds(asked: &Experiment) -> Limits {
+    let mut limits = asked.scope.limits.clone();
+    limits.set(Limit::Rounds, Max::Any);
+    limits.set_default(Limit::Timeouts, Max::Any);
+    if asked.has_restarts() {
+        limits.set_default(Limit::Crashes, Max::Any);
+        limits.set_default(Limit::Restarts, Max::Any);
+    }
+    limits
+}
+
+/// Searches the sizes in turn while the work lasts.
+fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
+    let is_asked = asked.task == Task::AllBallots;
+    let mut work_left = work_of_proof(asked);
 
     let mut proved: Option<Proved> = None;
     for experiment in experiments(asked)? {
@@ -146,12 +236,12 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
             scheduler.attempt(purpose, &experiment, Engine::Ballots, Some(work_left))?;
         // The search covers any number of timeouts and restarts, whatever the question allows.
         if evidence.counterexamples().any(|(_, found)| exceeds_limits(asked, found)) {
-            let why = "it has met a violation beyond the given bounds. Leave those out".into();
+            let why = BEYOND_BOUNDS.into();
             evidence = Evidence { ballot_obstacle: Some(why), ..Evidence::new(asked) };
         }
 
         // A verdict has the notes of only one search, and these are needed whichever that is.
-        let is_reason = |note: &mut Note| matches!(note, Note::NoProofOfInvariant { .. });
+        let is_reason = |note: &mut Note| matches!(note, Note::NoProofOfRequirement { .. });
         let notes = Vec::from_iter(evidence.notes.extract_if(.., is_reason));
         if is_asked && proved.is_none() && !notes.is_empty() {
             scheduler.accept(Evidence { notes, ..Evidence::new(asked) });
@@ -236,14 +326,8 @@ fn experiments(asked: &Experiment) -> Result<Vec<Experiment>> {
     }
 
     // The requirements that are left out above get no finding from these searches, so the judge
-    // does not take them as proved. The search needs no bound on rounds, timeouts or restarts.
-    let mut limits = asked.scope.limits.clone();
-    limits.set(Limit::Rounds, Max::Any);
-    limits.set_default(Limit::Timeouts, Max::Any);
-    if asked.has_restarts() {
-        limits.set_default(Limit::Crashes, Max::Any);
-        limits.set_default(Limit::Restarts, Max::Any);
-    }
+    // does not take them as proved.
+    let mut limits = without_bounds(asked);
 
     // With one proposal, all processes that decide once agree anyway.
     let sizes = if runner.decides_once() { &SIZES[1..] } else { &SIZES[..] };

@@ -35,6 +35,7 @@ use quorate_trace::Outcome;
 use crate::assumed::{Assumed, Unbounded};
 use crate::evidence::{AssumptionTest, Condition, Evidence, Explored};
 use crate::experiment::{Experiment, Required};
+use crate::phrase::assumed;
 use crate::question::{Adversary, Fairness, Max};
 use crate::scope::{Dimension, Gap, Limit, Model, Scope};
 use crate::task::Task;
@@ -272,6 +273,17 @@ impl Extent {
         extent
     }
 
+    /// Returns the assumptions without which a proved requirement is known to fail, as clauses.
+    pub(crate) fn needed(&self) -> Vec<&'static str> {
+        let mut needed =
+            Vec::from_iter(self.only_if.iter().map(|condition| assumed(condition.assumption)));
+        // No protocol terminates in every run (Fischer, Lynch, Paterson 1985).
+        if self.assumes.contains(&Assumed::Turns) {
+            needed.push("processes take turns");
+        }
+        needed
+    }
+
     /// Returns true if every proof covers any number of ballots, terms or rounds.
     pub fn covers_all_ballots(&self) -> bool {
         self.unbounded.iter().any(|unbounded| matches!(unbounded, Unbounded::Ballots(_)))
@@ -350,6 +362,10 @@ impl Extent {
             // Liveness on a network holds only in the fair runs.
             let Some(model) = asked.model() else { continue };
             if !proof.required.class.is_liveness() {
+                continue;
+            }
+            if proof.evidence.ballots().is_some() {
+                assumptions.insert(0, Assumed::Turns);
                 continue;
             }
             assumptions.push(match proof.covered.infinite_runs.fairness {

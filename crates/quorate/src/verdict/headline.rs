@@ -28,7 +28,7 @@
 use quorate_trace::Outcome;
 
 use crate::note::except_for;
-use crate::phrase::{assumed, count, each};
+use crate::phrase::{count, each};
 use crate::verdict::{AllSizes, Note, Report};
 
 /// The most characters of the first line.
@@ -85,7 +85,7 @@ impl Report {
         // The reader needs the first assumption of a proof more than the names of its requirements.
         // Without any claim, the next line names the requirements.
         let mut claims = self.claims();
-        if !self.extent.only_if.is_empty() {
+        if !self.extent.needed().is_empty() {
             claims.push(String::new());
         }
 
@@ -119,8 +119,7 @@ impl Report {
         let extent = &self.extent;
         let is_proved = self.leading_outcome() == Outcome::Proved;
         let is_bounded = is_proved && extent.is_within_bounds;
-        let needed =
-            Vec::from_iter(extent.only_if.iter().map(|condition| assumed(condition.assumption)));
+        let needed = extent.needed();
 
         let mut parts = Vec::new();
         let ballots = self.asked.descriptor.ballots;

@@ -16,4 +16,5 @@ mod library_api;
 mod own_problems;
 mod plan;
 mod saturation;
+mod termination;
 mod unfinished;

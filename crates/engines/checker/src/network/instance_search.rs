@@ -20,6 +20,7 @@ use super::question::scope::{
     Durations, InitialConfig, NetworkQuestion, RequestQueue, SearchScope, TIMER_RATIO_GROUP_MAX,
     sets_up_to,
 };
+use super::question::termination::TerminationOptions;
 use super::saturation::layers::verify::{Rejection, VerifiedBallots, verify};
 use super::saturation::layers::{self, BallotOptions};
 use super::saturation::saturate;
@@ -292,13 +293,34 @@ pub fn saturate_ballots(
     ballots: BallotOptions,
     progress: &SearchProgress,
 ) -> NetworkSearchResult {
-    let SearchScope { has_gst, durations, flips, lossy_disks, .. } = options.scope;
-    let has_traitors = options.faulty.iter().any(|(traitors, _)| !traitors.is_empty());
-    let is_plain = !has_gst && durations == Durations::Ignored && flips == 0;
-    assert!(is_plain && !lossy_disks && !has_traitors, "ballots cannot be searched one by one");
+    assert_has_plain_faults(options);
     search_with(instance, options.with_crash_steps().as_ref().unwrap_or(options), |question| {
         layers::prove(question, ballots, progress)
     })
+}
+
+/// Proves that each correct process of a protocol for consensus decides once it gets a turn of its
+/// own, for any number of ballots. If that fails, it looks for a run in which one never decides.
+///
+/// # Panics
+/// As [`saturate_ballots`] does.
+pub fn prove_termination(
+    instance: &TypeErasedInstance<'_>,
+    options: &NetworkSearchOptions,
+    termination: TerminationOptions,
+    progress: &SearchProgress,
+) -> NetworkSearchResult {
+    assert_has_plain_faults(options);
+    search_with(instance, options, |question| {
+        layers::termination::prove(question, termination, progress)
+    })
+}
+
+fn assert_has_plain_faults(options: &NetworkSearchOptions) {
+    let SearchScope { has_gst, durations, flips, lossy_disks, .. } = options.scope;
+    let has_traitors = options.faulty.iter().any(|(traitors, _)| !traitors.is_empty());
+    let is_plain = !has_gst && durations == Durations::Ignored && flips == 0;
+    assert!(is_plain && !lossy_disks && !has_traitors, "no proof for all ballots has this scope");
 }
 
 /// Checks that a certificate of [`saturate_ballots`] proves its requirements for an instance.

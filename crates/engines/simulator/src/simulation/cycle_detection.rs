@@ -6,7 +6,7 @@ use crate::simulation::{SimulatedProcess, Simulation};
 
 /// The part of a process that determines its future behaviour: state, stable storage and running
 /// timers.
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 pub(crate) struct ProcessSnapshot<P: Protocol> {
     state: Option<P>,
     stable: P::Stable,
@@ -22,6 +22,18 @@ impl<P: Protocol> Renamed for ProcessSnapshot<P> {
 }
 
 impl<P: Protocol> Simulation<'_, P> {
+    /// Returns true if the processes are as they were, or if only their highest ballots have risen.
+    /// An old vote may stay as it is while a proposer opens ballot after ballot.
+    pub(crate) fn has_returned_to(&self, earlier: &[ProcessSnapshot<P>]) -> bool {
+        let (mut earlier, mut now) = (earlier.to_vec(), self.snapshot_processes());
+        let [before, after] = [&mut earlier, &mut now]
+            .map(|processes| engine::ballots_in(|recorder| processes.rename(recorder)));
+        if engine::ballot_shift(&before, &after, self.setup.group).is_some() {
+            earlier.rename(&engine::renumbering(before.into_iter().zip(after).collect()));
+        }
+        earlier == now
+    }
+
     /// Returns the state, stable storage and timers of the processes, for cycle detection. Round
     /// numbers are shifted to a common base if the protocol does not depend on their absolute
     /// values.

@@ -252,10 +252,8 @@ impl<P: Protocol> Simulation<'_, P> {
     pub(crate) fn finish(&mut self, quiescent: bool, truncated: bool) {
         let plan = self.plan;
         let timed_out = !truncated && self.now >= plan.liveness_due_at(self.setup.recovery_ticks);
-        let returned = self
-            .cycle_snapshot
-            .as_ref()
-            .is_some_and(|snapshot| *snapshot == self.snapshot_processes());
+        let returned =
+            self.cycle_snapshot.as_ref().is_some_and(|snapshot| self.has_returned_to(snapshot));
         self.suffix = match plan.cycle_start {
             Some(from) if returned => Some(InfiniteSuffix::Loop(from)),
             _ if quiescent || !timed_out => None,

@@ -5,5 +5,5 @@ mod fair_cycles;
 pub(crate) mod infinite_runs;
 mod lasso_dfs;
 mod round_normalisation;
-mod scc;
+pub(crate) mod scc;
 mod state_graph;

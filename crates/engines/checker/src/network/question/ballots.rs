@@ -5,6 +5,8 @@ use std::sync::Arc;
 use quorate_kernel::Process;
 use serde::{Deserialize, Serialize};
 
+use super::termination::Termination;
+
 /// The results of a search for any number of ballots, beside those of every saturated search.
 #[derive(Clone, Debug, Default)]
 pub struct BallotFindings {
@@ -24,6 +26,8 @@ pub struct BallotFindings {
     pub ballots_in_a_run: usize,
     /// The certificate of the proof, if it was asked for.
     pub certificate: Option<Arc<BallotCertificate>>,
+    /// How the search has ended, if it was one for a proof of termination, and was not stopped.
+    pub termination: Option<Termination>,
 }
 
 /// Why a proof for any number of ballots cannot decide a requirement.

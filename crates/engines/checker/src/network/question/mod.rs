@@ -8,4 +8,5 @@ pub(crate) mod findings;
 pub(crate) mod run;
 pub(crate) mod scope;
 pub(crate) mod symmetry;
+pub(crate) mod termination;
 pub(crate) mod twin_slots;

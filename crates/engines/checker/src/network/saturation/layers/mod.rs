@@ -48,6 +48,7 @@ mod shortcuts;
 mod steps;
 mod survey;
 mod system;
+pub(crate) mod termination;
 mod unsolicited;
 mod variants;
 pub(crate) mod verify;

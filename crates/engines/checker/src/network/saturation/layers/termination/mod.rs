@@ -1,0 +1,309 @@
+//! Proves that consensus terminates, for a fixed group and any number of ballots (decision 0078).
+//!
+//! No protocol terminates in every run (Fischer, Lynch, Paterson 1985), so the theorem has a
+//! condition. After any history of faults the network *settles*: at most f processes stay down, and
+//! each new message arrives once. In the *turn* of a process, only its timers fire, and only when no
+//! message is in flight. The theorem is that a process with an input decides in its turn, and that
+//! one without an input does once another has decided.
+//!
+//! The proof needs no order of steps by ballots, only handlers that copy and compare ballots:
+//!
+//! 1. `rules.rs` lists all states that each part of a process can have, and all their steps.
+//! 2. `progress.rs` shows that messages end, and that the ballots of a process rise. So a turn that
+//!    never ends has a point from which all new ballots are above all others, if there are any.
+//! 3. `turn.rs` shows that every turn from such a point leads to a decision.
+//!
+//! If that fails, `lasso.rs` looks for a real run in which some process never decides.
+
+mod lasso;
+mod parts;
+mod progress;
+mod rules;
+mod turn;
+
+use quorate_kernel::{Message, Process, Value};
+
+use self::lasso::LassoSearch;
+use self::parts::{MAIN_PART, Parts};
+use self::rules::Rules;
+use self::turn::{Alarm, Cast, Setback, TRIES_MAX, Turn};
+use super::generalised;
+use super::numbering::for_display;
+use super::random_runs::Sample;
+use super::report::Interruption;
+use super::system::{Blueprint, Datum, Local, System};
+use crate::network::protocol::ProcessEvent;
+use crate::network::question::ballots::BallotFindings;
+use crate::network::question::findings::{Counterexample, SaturationStats, SearchFindings};
+use crate::network::question::scope::sets_up_to;
+use crate::network::question::termination::{
+    Stall, StallKind, Termination, TerminationObstacle, TerminationOptions,
+};
+use crate::network::saturation::Question;
+use crate::network::saturation::items::{ItemId, NOTHING};
+use crate::network::saturation::limits::Work;
+use crate::{SearchProgress, StopReason};
+
+/// The work of the search for a bound on the ballots, which is that of about four seconds. The
+/// theorem stands without a bound.
+const BOUND_WORK: u64 = 200_000_000;
+/// The work of the search for a real run before the proof, and after a proof that has failed.
+const FIRST_LASSO_WORK: u64 = 10_000_000;
+const LASSO_WORK: u64 = 150_000_000;
+
+/// Why a step of the proof has no result.
+enum Failure {
+    Stopped(StopReason),
+    Obstacle(TerminationObstacle),
+    /// The division into parts has changed, so the lists must begin again.
+    NewParts,
+    /// A stimulus touches more parts than it was given, so its rules must be computed again.
+    TouchesMore,
+}
+
+impl From<StopReason> for Failure {
+    fn from(reason: StopReason) -> Self {
+        Self::Stopped(reason)
+    }
+}
+
+impl From<TerminationObstacle> for Failure {
+    fn from(obstacle: TerminationObstacle) -> Self {
+        Self::Obstacle(obstacle)
+    }
+}
+
+/// Translates the failures of the random runs, whose processes are whole.
+impl From<Interruption> for Failure {
+    fn from(interruption: Interruption) -> Self {
+        match interruption {
+            Interruption::Stopped(reason) => Self::Stopped(reason),
+            _ => TerminationObstacle::HidesBallot.into(),
+        }
+    }
+}
+
+type Result<T> = std::result::Result<T, Failure>;
+
+/// Returns the most processes that may stay down.
+fn lasting_crashes(question: &Question<'_>) -> u16 {
+    let silent = question.initial_configs.iter().map(|config| config.crash_stop.len() as u16).max();
+    let crashing = question.scope.faulty_max.min(question.scope.crashes.into());
+    crashing.max(silent.unwrap_or(0))
+}
+
+fn blueprint<'q>(question: &'q Question<'q>) -> Blueprint<'q> {
+    Blueprint { question, served: 0, invariants: 0, lasting: 0, division: None, entries: u16::MAX }
+}
+
+/// Returns a proof of termination, a run that violates it, or the reason why there is neither.
+pub(crate) fn prove(
+    asked: &Question<'_>,
+    options: TerminationOptions,
+    progress: &SearchProgress,
+) -> SearchFindings {
+    // Most bugs show in a short run, and the lists of a wrong protocol may be long.
+    let mut work = Work::new(asked, progress);
+    let mut counterexample = search_run(asked, options, &mut work, FIRST_LASSO_WORK);
+
+    let mut findings = SearchFindings::default();
+    let mut stats = SaturationStats::default();
+    let mut termination = None;
+    if counterexample.is_none() {
+        // A message to oneself that travels like any other may still arrive at once.
+        let question = generalised(asked, false, true);
+        let system = System::in_current_ballot(blueprint(&question), work.clone());
+        system.graph.interner.annotations.set_hypothetical(false);
+
+        let mut rules = Rules::new(Parts::new(system));
+        match prove_by_turns(&mut rules, options.seed) {
+            Ok((proved, states)) => {
+                let no_panic = if rules.has_panic { 0 } else { asked.implicit_requirements() };
+                stats.holding = 1 << options.requirement | no_panic;
+                findings.tested = stats.holding;
+                findings.explored.states = states as u64;
+                findings.fired_rules = rules.fired_rules;
+                termination = Some(proved);
+            }
+            Err(Failure::Obstacle(obstacle)) => termination = Some(Termination::Refused(obstacle)),
+            Err(Failure::Stopped(reason)) => findings.stopped = Some(reason),
+            Err(Failure::NewParts | Failure::TouchesMore) => {
+                unreachable!("the lists react to those")
+            }
+        }
+
+        work.done = rules.parts.system.graph.work.done;
+        if stats.holding == 0 {
+            counterexample = search_run(asked, options, &mut work, LASSO_WORK);
+        }
+    }
+
+    findings.stopped.take_if(|_| counterexample.is_some());
+    findings.counterexamples.extend(counterexample);
+    stats.work = work.done;
+    let ballots = BallotFindings { termination, queues_self_messages: true, ..Default::default() };
+    SearchFindings { saturation: Some(stats), ballots: Some(ballots), ..findings }
+}
+
+/// Looks for a real run that violates termination, with so much further work.
+fn search_run<'q>(
+    asked: &'q Question<'q>,
+    options: TerminationOptions,
+    work: &mut Work<'q>,
+    amount: u64,
+) -> Option<Counterexample> {
+    let mut real = System::real(blueprint(asked), work.clone());
+    real.graph.work.max = work.done + amount;
+
+    let mut search = LassoSearch { real, has_gst: options.has_gst };
+    let counterexample = search.find(options.requirement, options.seed);
+    work.done = search.real.graph.work.done;
+    counterexample
+}
+
+/// Returns the proof, and the number of its states.
+fn prove_by_turns(rules: &mut Rules<'_>, seed: u64) -> Result<(Termination, usize)> {
+    // Lists without an end would only use up the work, so some random runs look for those first.
+    let question = rules.parts.system.blueprint.question;
+    let work = rules.parts.system.graph.work.clone();
+    let mut sample = Sample::new(System::real(blueprint(question), work));
+    sample.make_runs(seed)?;
+    rules.parts.system.graph.work.done = sample.real.graph.work.done;
+    if !sample.overfull.is_empty() || sample.real.has_endless_table() {
+        return Err(TerminationObstacle::KeepsManyBallots.into());
+    }
+
+    rules.saturate()?;
+    if rules.parts.system.graph.interner.is_truncated.get() {
+        return Err(StopReason::EnumerationLimit.into());
+    }
+    check_sample(rules, &sample)?;
+    check_progress(rules)?;
+
+    let casts = casts(question)?;
+    let mut states = rules.state_count();
+    for cast in &casts {
+        let (alarm, count) = Turn::search(rules, cast)?;
+        if let Some(alarm) = alarm {
+            return Err(TerminationObstacle::Stalls(describe(rules, cast, &alarm)).into());
+        }
+        states += count;
+    }
+
+    // A finished proof must not be lost for lack of work or time.
+    let work = &mut rules.parts.system.graph.work;
+    work.max = work.done + BOUND_WORK;
+    let has_bound = casts.iter().all(|cast| matches!(Turn::has_bound(rules, cast), Ok(true)));
+    let ballots_max = has_bound.then_some(TRIES_MAX);
+    Ok((Termination::Proved { ballots_max }, states))
+}
+
+/// Fails if a state of a random run with real ballots has a part that the lists lack. That can only
+/// take a proof away, and guards against a handler that depends on more than the order of ballots.
+fn check_sample(rules: &mut Rules<'_>, sample: &Sample<'_>) -> Result<()> {
+    // Those runs go on after a panic, from a state that no rule leads to.
+    if rules.has_panic {
+        return Ok(());
+    }
+
+    for (local, _) in sample.real.transitions.keys() {
+        if sample.real.snapshot(*local).is_none() {
+            continue;
+        }
+        let local_state = sample.real.local_state(*local).clone();
+        let process = local_state.process;
+        let node = rules.parts.intern_node(local_state);
+        for part in 0..rules.parts.count() {
+            let undecided = rules.parts.state_in(node, part, false)?;
+            let decided = rules.parts.state_in(node, part, true)?;
+            if !rules.is_reached(process, undecided) && !rules.is_reached(process, decided) {
+                return Err(TerminationObstacle::LacksState.into());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Fails unless messages end, and the ballots of each process rise.
+fn check_progress(rules: &mut Rules<'_>) -> Result<()> {
+    let system = &mut rules.parts.system;
+    if let Some(pattern) = rules.progress.drawing_message {
+        return Err(TerminationObstacle::OpensOnMessage(text_of(system, pattern)).into());
+    }
+    if let Some(patterns) = rules.progress.endless_messages() {
+        let texts = patterns.into_iter().map(|pattern| text_of(system, pattern)).collect();
+        return Err(TerminationObstacle::EndlessMessages(texts).into());
+    }
+
+    for process in system.blueprint.question.group.processes() {
+        if !rules.progress.do_ballots_rise(process) {
+            return Err(TerminationObstacle::RepeatsBallots(process).into());
+        }
+    }
+    Ok(())
+}
+
+/// Returns the text of a message of a pattern, whose ballots are numbered from 1.
+fn text_of(system: &mut System<'_>, pattern: ItemId) -> String {
+    let ballots = system.ballots(Datum::Item(pattern));
+    let shown = system.renumber(Datum::Item(pattern), for_display(&ballots));
+    let Some(ProcessEvent::Message { message, .. }) = system.message(shown) else {
+        unreachable!("a pattern is a message")
+    };
+    message.label(&Value::marked)
+}
+
+/// Returns each set of processes that may stay up, with each of them as the leader. The small sets
+/// come first, because their turns are short and the likeliest to stall.
+fn casts(question: &Question<'_>) -> Result<Vec<Cast>> {
+    let has_no_input = |config: usize, process: &Process| {
+        question.initial_configs[config].requests[process.index()].1.is_empty()
+    };
+    let configs = || 0..question.initial_configs.len();
+
+    let mut casts = Vec::new();
+    for down in sets_up_to(question.group, lasting_crashes(question)) {
+        let up =
+            Vec::from_iter(question.group.processes().filter(|process| !down.contains(*process)));
+        if !up.is_empty()
+            && configs().any(|config| up.iter().all(|process| has_no_input(config, process)))
+        {
+            return Err(TerminationObstacle::NoInput(up).into());
+        }
+
+        for &leader in &up {
+            casts.push(Cast { leader, up: up.clone(), informed: None });
+            if configs().any(|config| has_no_input(config, &leader)) {
+                let others = up.iter().filter(|process| **process != leader);
+                casts.extend(others.map(|other| Cast {
+                    leader,
+                    up: up.clone(),
+                    informed: Some(*other),
+                }));
+            }
+        }
+    }
+    casts.sort_by_key(|cast| cast.up.len());
+    Ok(casts)
+}
+
+/// Describes an alarm for its reader.
+fn describe(rules: &mut Rules<'_>, cast: &Cast, alarm: &Alarm) -> Stall {
+    let kind = match alarm.setback {
+        Setback::Waits => StallKind::Waits,
+        Setback::Repeats | Setback::TriesAgain => StallKind::Repeats,
+    };
+
+    let node = rules.parts.state(alarm.start).node;
+    let variables = rules.parts.variables_of(MAIN_PART);
+    let system = &mut rules.parts.system;
+    let ballots = system.ballots_of_node(node);
+    let node = system.renumbered_node(node, for_display(&ballots));
+    let local = system.intern(Local { agent: cast.leader.0, node, inputs: NOTHING, is_new: false });
+    Stall {
+        kind,
+        leader: cast.leader,
+        up: cast.up.clone(),
+        state: system.state_text(local, variables),
+    }
+}
