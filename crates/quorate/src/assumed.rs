@@ -130,10 +130,10 @@ impl Display for Assumed {
                 out.write_str("strong fairness where an action declares it, and else weak")
             }
             Self::FairLoss => out.write_str("a message that is sent again and again arrives"),
-            Self::Turns => {
-                out.write_str("the network settles, and one process at a time keeps trying (two can duel for ever: \
-                 quorate run paxos-duel)")
-            }
+            Self::Turns => out.write_str(
+                "the network settles, and one process at a time keeps trying (two can duel for \
+                 ever: quorate run paxos-duel)",
+            ),
             Self::Guarantee(text) => out.write_str(text),
         }
     }

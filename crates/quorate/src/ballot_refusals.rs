@@ -241,7 +241,7 @@ fn describe_stall(names: &Names, Stall { kind, leader, up, state }: &Stall) -> S
         ),
         StallKind::Repeats => (
             format!("{leader} may try for ever"),
-            "Let each timeout lead to a new ballot, and let a ballot that is above all others decide.",
+            "Let each timeout lead to a new ballot, and let the highest ballot decide.",
         ),
     };
 

@@ -287,8 +287,9 @@ impl<P: Protocol> Subject<P, P::Problem> {
     /// Requires that a predicate holds in every global state for the stable storage of the
     /// processes. It gets that of each process that is honest and has booted, also if it is down.
     ///
-    /// A proof for all ballots forgets much of the volatile state, such as the tallies of a learner.
-    /// So it can often decide this where it cannot decide an [`invariant`](Self::invariant).
+    /// A proof for all ballots forgets much of the volatile state, such as the tallies of a
+    /// learner. So it can often decide this where it cannot decide an
+    /// [`invariant`](Self::invariant).
     #[must_use]
     pub fn invariant_of_disks(
         self,

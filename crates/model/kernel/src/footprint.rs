@@ -1,9 +1,7 @@
 //! What a step tells a proof for any number of ballots: which variables it has touched, and what
 //! it has done with ballots (decisions 0064 and 0077).
 
-use alloc::vec::Vec;
-
-use crate::{Fields, Process, Protocol, Snapshot};
+use crate::{Fields, Process};
 
 /// A variable of a process: a field in Rust, or an attribute in Python. A set of variables is a
 /// `u64`, in which bit k stands for variable k.
@@ -113,34 +111,6 @@ impl EntryUse {
                 || have_different_ballots,
             reads_whole_table: self.reads_whole_table || later.reads_whole_table,
             replaced: self.replaced | later.replaced,
-        }
-    }
-}
-
-/// Returns the fields of a protocol's state and then those of its stable storage, as variables.
-pub(crate) fn fields_as_variables<P: Protocol>() -> Vec<Variable> {
-    let mut variables = Vec::new();
-    for (names, is_durable) in [(P::field_names(), false), (P::Stable::field_names(), true)] {
-        for name in names {
-            variables.push(Variable { name, is_durable, is_table: false, is_traced: false });
-        }
-    }
-    variables
-}
-
-/// Copies some of the [`fields_as_variables`] from one process to another.
-pub(crate) fn copy_fields<P: Protocol>(variables: u64, from: &Snapshot<P>, to: &mut Snapshot<P>) {
-    let (mut state, mut stable) = from.clone();
-    let volatile_count = P::field_names().len();
-
-    for index in 0..volatile_count + P::Stable::field_names().len() {
-        if variables.checked_shr(index as u32).unwrap_or(0) & 1 == 0 {
-            continue;
-        }
-        if index < volatile_count {
-            to.0.swap_field(&mut state, index);
-        } else {
-            to.1.swap_field(&mut stable, index - volatile_count);
         }
     }
 }

@@ -7,7 +7,6 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::ops::{Deref, RangeInclusive};
 
-use crate::footprint::{copy_fields, fields_as_variables};
 use crate::setup::standard_domain;
 use crate::state_properties::StateProperty;
 use crate::{
@@ -916,5 +915,33 @@ impl<P: Protocol> Lemma<P> {
 impl<P: Protocol> Debug for Lemma<P> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "Lemma({:?})", self.text)
+    }
+}
+
+/// Returns the fields of a protocol's state and then those of its stable storage, as variables.
+fn fields_as_variables<P: Protocol>() -> Vec<Variable> {
+    let mut variables = Vec::new();
+    for (names, is_durable) in [(P::field_names(), false), (P::Stable::field_names(), true)] {
+        for name in names {
+            variables.push(Variable { name, is_durable, is_table: false, is_traced: false });
+        }
+    }
+    variables
+}
+
+/// Copies some of the [`fields_as_variables`] from one process to another.
+fn copy_fields<P: Protocol>(variables: u64, from: &Snapshot<P>, to: &mut Snapshot<P>) {
+    let (mut state, mut stable) = from.clone();
+    let volatile_count = P::field_names().len();
+
+    for index in 0..volatile_count + P::Stable::field_names().len() {
+        if variables.checked_shr(index as u32).unwrap_or(0) & 1 == 0 {
+            continue;
+        }
+        if index < volatile_count {
+            to.0.swap_field(&mut state, index);
+        } else {
+            to.1.swap_field(&mut stable, index - volatile_count);
+        }
     }
 }

@@ -376,7 +376,8 @@ impl NetworkRunner<'_> {
             notes.push(Note::PerSender);
         }
 
-        // A predicate on states sees no times, although it makes the problem's monitors record them.
+        // A predicate on states sees no times, although it makes the problem's monitors record
+        // them.
         let is_property = |name| experiment.properties.iter().any(|known| known.name == name);
         let mut requirements = self.instance.requirements.iter();
         let has_own_monitor =

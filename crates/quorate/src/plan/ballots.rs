@@ -58,8 +58,8 @@ const SIZES: [(Option<u16>, u16); 6] =
     [(Some(1), 1), (Some(2), 1), (Some(2), 2), (None, 2), (None, 3), (None, 4)];
 
 /// Why there is no proof, as clauses.
-const HAS_NO_BALLOTS: &str = "no handler asks for a ballot. A proof needs the opaque types Ballot or \
-    Epoch in place of numbers";
+const HAS_NO_BALLOTS: &str = "no handler asks for a ballot. A proof needs the opaque types \
+    Ballot or Epoch in place of numbers";
 const BEYOND_BOUNDS: &str = "it has met a violation beyond the given bounds. Leave those out";
 
 /// How the series of searches has ended.

@@ -27,7 +27,8 @@ pub enum Termination {
     Refused(TerminationObstacle),
 }
 
-/// Why there is no proof of termination. The texts have [marked](quorate_kernel::marked_text) values.
+/// Why there is no proof of termination. The texts have [marked](quorate_kernel::marked_text)
+/// values.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TerminationObstacle {
     /// A process may not decide in its turn.

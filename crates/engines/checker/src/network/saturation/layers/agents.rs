@@ -8,47 +8,17 @@
 use std::sync::Arc;
 
 use quorate_kernel::any::{AnyMessage, AnyProtocol};
-use quorate_kernel::engine::{ballot_key, ballots_in, renumbering};
-use quorate_kernel::{Footprint, Process, Protocol, Renamed, Snapshot};
+use quorate_kernel::engine::ballot_key;
+use quorate_kernel::{Footprint, Process, Protocol};
 
 use super::division::{Agent, Cause, Division, FIELDS, INPUTS};
 use super::parts::{Access, Variables, each_variable, timer_variables};
+use super::process::{ProcessSnapshot, set_variables};
 use super::report::{Interruption, Result};
 use super::system::{Local, LocalId, System};
 use crate::network::protocol::{LocalState, ProcessEvent, ProcessState};
 use crate::network::saturation::items::{Item, ItemId, NOTHING};
 use crate::network::saturation::local_graph::Node;
-
-pub(super) type ProcessSnapshot = Snapshot<AnyProtocol>;
-
-/// Returns the sorted ballots that a process holds in its variables.
-pub(super) fn ballots_of(snapshot: &ProcessSnapshot) -> Vec<u64> {
-    ballots_in(|recorder| snapshot.clone().rename(recorder))
-}
-
-/// Returns a process in which each ballot has been replaced by its `new_number`.
-pub(super) fn renumbered(
-    snapshot: &ProcessSnapshot,
-    new_number: impl Fn(u64) -> u64,
-) -> ProcessSnapshot {
-    let pairs = ballots_of(snapshot).into_iter().map(|ballot| (ballot, new_number(ballot)));
-    let mut result = snapshot.clone();
-    result.rename(&renumbering(pairs.collect()));
-    result
-}
-
-/// Replaces the variables of a local state. One that is down takes only the stable storage.
-pub(super) fn set_variables(local_state: &mut LocalState<AnyProtocol>, variables: ProcessSnapshot) {
-    let (volatile, stable) = variables;
-    match &mut local_state.state {
-        ProcessState::Up(up) => {
-            up.state = volatile;
-            up.durable.stable = stable;
-        }
-        ProcessState::Down(durable) => durable.stable = stable,
-        _ => {}
-    }
-}
 
 impl System<'_> {
     pub(super) fn agent_count(&self) -> u16 {

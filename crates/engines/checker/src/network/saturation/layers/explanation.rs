@@ -7,15 +7,14 @@
 
 use quorate_kernel::{Footprint, Process};
 
-use super::agents::ballots_of;
 use super::division::{Cause, FIELDS, INPUTS, names_of};
 use super::layer::{Knowledge, Stage, Trigger};
 use super::numbering::{NOW, around, union};
-use super::obstacle::Blocked;
 use super::parts::{Variables, each_variable};
-use super::random_runs::{RealStep, Run, Scheduler};
-use super::report::{Interruption, Result, ballot_text};
-use super::system::{Datum, LocalId, System, Transition};
+use super::process::ballots_of;
+use super::random_runs::{Run, Scheduler};
+use super::report::{Blocked, Interruption, Result, ballot_text};
+use super::system::{Datum, LocalId, RealStep, System, Transition};
 use crate::network::question::ballots::{Obstacle, Reason, Use, UseKind};
 use crate::network::saturation::items::ItemId;
 

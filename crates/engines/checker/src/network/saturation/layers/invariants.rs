@@ -10,50 +10,26 @@
 
 use std::collections::BTreeSet;
 
-use quorate_kernel::any::{AnyProtocol, AnyStable, Modality, Reads, StateProperty};
+use quorate_kernel::any::{AnyProtocol, Modality, Reads, StateProperty};
 use quorate_kernel::{Fields, Footprint, Process, Protocol};
-use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::agents::ProcessSnapshot;
+use super::caches::{ViewId, Views};
 use super::division::FIELDS;
 use super::numbering::{NOW, old};
 use super::parts::Variables;
+use super::process::ProcessSnapshot;
 use super::report::{Interruption, Result};
 use super::system::{Datum, LocalId, System};
 use crate::network::global_state_encoding::members;
-use crate::network::protocol::{InternTable, ProcessState};
+use crate::network::protocol::ProcessState;
 use crate::network::question::ballots::Unserved;
 use crate::network::question::scope::ANY;
 use crate::network::saturation::Question;
 use crate::network::saturation::items::{Item, ItemId, ItemSet};
 use crate::network::saturation::limits::Work;
 
-/// The volatile state of a process unless it is down, and its stable storage. Both have only what
-/// the invariants read, as far as their types can do without the rest.
-type View = (Option<AnyProtocol>, AnyStable);
-
 /// The most variables with a bit of their own. The last bit stands for all further ones.
 const NAMED_MAX: usize = Footprint::VARIABLES as usize - 1;
-
-/// An index into [`Views::table`].
-type ViewId = u32;
-
-/// What has been computed about the views of a system.
-#[derive(Default)]
-pub(super) struct Views {
-    /// For each process, the variables that some invariant reads.
-    observed: Vec<Variables>,
-    /// The names of those variables, or `None` if an invariant may read any.
-    names: Option<Vec<String>>,
-    /// Whether some invariant sees more than the stable storage.
-    has_volatile_state: bool,
-    table: InternTable<View>,
-    of_locals: FxHashMap<LocalId, ViewId>,
-    /// The views of each agent and the assignments, whose combinations have been judged.
-    judged_sets: FxHashSet<(Vec<Vec<ViewId>>, Vec<ItemId>)>,
-    /// The views of all processes that have been judged.
-    judged: FxHashSet<Vec<ViewId>>,
-}
 
 /// A state in which some invariants are false.
 pub(super) struct FalseInvariants {

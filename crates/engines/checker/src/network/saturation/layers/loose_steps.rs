@@ -12,15 +12,16 @@ use std::sync::Arc;
 
 use quorate_kernel::Footprint;
 
-use super::agents::{ProcessSnapshot, ballots_of, set_variables};
 use super::assignments::Interference;
+use super::caches::Variant;
 use super::division::{FIELDS, INPUTS};
 use super::numbering::{NOW, union};
 use super::parts::{Access, Variables, each_variable, timer_variables};
+use super::process::{Event, ProcessSnapshot, ballots_of, set_variables};
 use super::report::{Interruption, Result};
-use super::steps::{Event, Outcome, Outcomes, Phase};
+use super::steps::{Outcome, Outcomes, Phase};
 use super::system::{Datum, LocalId, Stimulus, System};
-use super::variants::{Attempt, Variant};
+use super::variants::Attempt;
 use crate::network::protocol::{ObservableEvent, ProcessState};
 use crate::network::question::ballots::Reason;
 use crate::network::saturation::items::{Item, ItemId};

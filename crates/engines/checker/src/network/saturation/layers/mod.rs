@@ -24,12 +24,14 @@
 
 mod agents;
 mod assignments;
+mod caches;
 mod certificate;
 mod counterexample;
 mod cuts;
 mod division;
 mod draws;
 mod explanation;
+mod guarantees;
 mod invariants;
 mod layer;
 mod lemmas;
@@ -38,6 +40,7 @@ mod numbering;
 mod obstacle;
 mod parts;
 mod patterns;
+mod process;
 mod prover;
 mod random_runs;
 mod replay;

@@ -11,13 +11,12 @@ use quorate_kernel::{
     Annotations, Field, Fields, Figure, Footprint, Message, Protocol, Value, marked_text,
 };
 
-use super::agents::ballots_of;
 use super::division::{FIELDS, names_of};
 use super::numbering::{NOW, for_display, rank_of, union};
 use super::parts::{Variables, each_variable};
-use super::random_runs::RealStep;
-use super::report::Result;
-use super::system::{Datum, LocalId, System};
+use super::process::ballots_of;
+use super::report::{Blocked, Result};
+use super::system::{Datum, LocalId, RealStep, System};
 use crate::network::model::step::{Step, StepKind};
 use crate::network::protocol::run_reconstruction::plain_event;
 use crate::network::protocol::{ProcessEvent, ProcessState};
@@ -26,18 +25,6 @@ use crate::network::saturation::items::{Item, ItemId};
 
 /// The most lines of code that describe a step.
 const CODE_LINES_MAX: usize = 2;
-
-/// An obstacle, with what it takes to get round it or to explain it.
-#[derive(Clone, Debug)]
-pub(super) struct Blocked {
-    pub(super) obstacle: Obstacle,
-    pub(super) agent: u16,
-    /// The variables that are to blame, or none if the condition does not name any.
-    pub(super) variables: Variables,
-    /// All that the outcomes of the step's event touch.
-    pub(super) footprint: Footprint,
-    pub(super) uses: Vec<Use>,
-}
 
 impl System<'_> {
     /// Fails if a local state holds more than so many ballots. Such a process probably keeps every

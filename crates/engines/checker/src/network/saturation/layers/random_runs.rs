@@ -18,7 +18,7 @@ use super::cuts::CutSearch;
 use super::lemmas::Lemmas;
 use super::numbering::{BALLOTS_MAX, by_rank, from_rank, product, union};
 use super::report::Result;
-use super::system::{Datum, LocalId, System, Transition};
+use super::system::{Datum, LocalId, RealStep, System};
 use crate::network::question::ballots::Reason;
 use crate::network::saturation::items::{ItemId, ItemSet};
 
@@ -34,14 +34,6 @@ pub(super) struct TestedRuns {
     pub(super) runs: u64,
     /// The most ballots that one run has had.
     pub(super) most_ballots: usize,
-}
-
-/// A step of a whole process.
-#[derive(Clone, Copy)]
-pub(super) struct RealStep {
-    pub(super) from: LocalId,
-    pub(super) message: Option<ItemId>,
-    pub(super) transition: Transition,
 }
 
 /// A run in which a message can be delivered any number of times, or never.

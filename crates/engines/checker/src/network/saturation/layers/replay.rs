@@ -17,15 +17,17 @@
 use quorate_kernel::Footprint;
 use quorate_kernel::engine::renumbering;
 
+use super::caches::Variant;
 use super::division::{INPUTS, OUTPUTS};
 use super::numbering::{
     BALLOTS_MAX, NOW, around, invented, is_invented, placements, places_among, rank_of, union,
 };
 use super::parts::Variables;
+use super::process::Event;
 use super::report::{Interruption, Result};
-use super::steps::{Event, Outcome, Outcomes};
+use super::steps::{Outcome, Outcomes};
 use super::system::{Datum, LocalId, Stimulus, System};
-use super::variants::{Attempt, Variant};
+use super::variants::Attempt;
 use crate::network::model::step::StepKind;
 use crate::network::model::transition::InternedKind;
 use crate::network::question::ballots::Reason;

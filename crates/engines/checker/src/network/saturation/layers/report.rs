@@ -3,11 +3,23 @@
 
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::engine::ballot_with_key;
-use quorate_kernel::{Field, Fields, Snapshot, marked_text};
+use quorate_kernel::{Field, Fields, Footprint, Snapshot, marked_text};
 
-use super::obstacle::Blocked;
+use super::parts::Variables;
 use crate::StopReason;
-use crate::network::question::ballots::Unserved;
+use crate::network::question::ballots::{Obstacle, Unserved, Use};
+
+/// An obstacle, with what it takes to get round it or to explain it.
+#[derive(Clone, Debug)]
+pub(super) struct Blocked {
+    pub(super) obstacle: Obstacle,
+    pub(super) agent: u16,
+    /// The variables that are to blame, or none if the condition does not name any.
+    pub(super) variables: Variables,
+    /// All that the outcomes of the step's event touch.
+    pub(super) footprint: Footprint,
+    pub(super) uses: Vec<Use>,
+}
 
 /// Why a search has ended before its result. After most, another search follows.
 #[derive(Debug)]

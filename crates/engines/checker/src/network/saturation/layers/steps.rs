@@ -17,6 +17,7 @@ use smallvec::SmallVec;
 use super::division::{Cause, INPUTS};
 use super::draws::Draw;
 use super::numbering::NOW;
+use super::process::Event;
 use super::report::{Interruption, Result};
 use super::system::{Local, LocalId, Stimulus, System, Transition};
 use crate::network::model::step::{Step, StepKind};
@@ -31,14 +32,6 @@ use crate::network::saturation::local_steps::NodeId;
 
 /// The work after which a stale search is given up, which is that of about 20 ms.
 const WORK_WHILE_STALE: u64 = 1_000_000;
-
-/// What can happen to a process.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum Event {
-    FirstBoot,
-    /// The event with this id in the interner.
-    Step(StepKind, u32),
-}
 
 /// One run of a handler within an outcome, or a crash.
 #[derive(Clone, Copy)]

@@ -14,13 +14,12 @@ use quorate_kernel::any::{AnyMessage, AnyProtocol};
 use quorate_kernel::engine::ballot_key;
 use quorate_kernel::{Footprint, Process, Protocol};
 
-use super::agents::{ProcessSnapshot, ballots_of};
 use super::division::{Cause, Division, FIELDS, ProcessDivision};
 use super::invariants::{untraced_invariants, variables_read};
 use super::parts::{Variables, each_variable};
-use super::random_runs::RealStep;
+use super::process::{ProcessSnapshot, ballots_of};
 use super::report::Result;
-use super::system::{Datum, LocalId, System, Transition};
+use super::system::{Datum, LocalId, RealStep, System, Transition};
 use crate::network::saturation::items::ItemId;
 
 /// A table grows if it has had entries of so many ballots at once.

@@ -26,16 +26,15 @@ use quorate_kernel::monotone::{History, LocalEvent};
 use quorate_kernel::{Footprint, Process, Protocol, Renamed, Renaming, Snapshot};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
-use super::agents::{ProcessSnapshot, renumbered};
 use super::assignments::Overlay;
+use super::caches::{KnownVariants, Views};
 use super::division::{Agent, Division};
 use super::draws::Draw;
-use super::invariants::Views;
 use super::numbering::{Ballots, NOW, union};
 use super::parts::Variables;
+use super::process::{ProcessSnapshot, renumbered};
 use super::report::Result;
 use super::responses::Responses;
-use super::variants::KnownVariants;
 use crate::network::model::step::Step;
 use crate::network::model::transition::InternedKind;
 use crate::network::protocol::timer_names::TimerNames;
@@ -118,6 +117,14 @@ impl Transition {
         (self.next, self.label) == (other.next, other.label)
             && use_of_ballots(self) == use_of_ballots(other)
     }
+}
+
+/// A step of a whole process.
+#[derive(Clone, Copy)]
+pub(super) struct RealStep {
+    pub(super) from: LocalId,
+    pub(super) message: Option<ItemId>,
+    pub(super) transition: Transition,
 }
 
 /// What a [`System`] is made for.

@@ -12,8 +12,9 @@
 use quorate_kernel::Process;
 
 use super::numbering::{NOW, union};
+use super::process::Event;
 use super::report::Result;
-use super::steps::{Event, Outcomes};
+use super::steps::Outcomes;
 use super::system::{LocalId, System};
 use super::variants::Attempt;
 use crate::network::protocol::ProcessEvent;

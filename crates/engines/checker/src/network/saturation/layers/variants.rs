@@ -13,14 +13,14 @@
 use std::rc::Rc;
 
 use quorate_kernel::Footprint;
-use rustc_hash::FxHashMap;
 
-use super::agents::{ProcessSnapshot, ballots_of, renumbered, set_variables};
 use super::assignments::Overlay;
+use super::caches::{Dependence, Variant};
 use super::numbering::{NOW, from_rank, places_among, union};
 use super::parts::{Variables, each_variable};
+use super::process::{Event, ProcessSnapshot, ballots_of, renumbered, set_variables};
 use super::report::{Interruption, Result};
-use super::steps::{Event, Outcomes, Phase};
+use super::steps::{Outcomes, Phase};
 use super::system::{Stimulus, System};
 use crate::network::protocol::ProcessState;
 use crate::network::question::ballots::Reason;
@@ -39,37 +39,6 @@ pub(super) struct Attempt {
     /// The node of the agent's own state, before any variable was guessed.
     pub(super) node: NodeId,
     pub(super) event: Event,
-}
-
-/// A copy of a process in which some unknown variables have been given values.
-#[derive(Clone)]
-pub(super) struct Variant {
-    pub(super) node: NodeId,
-    /// The sorted ballots that the handler can see, whether they are guessed or not, and [`NOW`].
-    pub(super) ballots: Vec<u64>,
-    /// The variables that hold a decision, each set with the index of the assignment that gave it.
-    pub(super) decisions: Vec<(Variables, usize)>,
-    /// The items that the event adds in some variant without a decision.
-    pub(super) usual_items: Rc<[ItemId]>,
-}
-
-/// The variables on which the outcomes of an event depend.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
-pub(super) struct Dependence {
-    owned: Variables,
-    guessed: Variables,
-}
-
-/// The variants that have been found to matter.
-#[derive(Default)]
-pub(super) struct KnownVariants {
-    /// For an agent and an event, the dependences that it has had.
-    dependences: FxHashMap<(u16, Event), Vec<Dependence>>,
-    /// For a node and some variables, the node that has only those.
-    reduced: FxHashMap<(NodeId, Variables), NodeId>,
-    /// For an agent, an event, and such a reduced node: some variants that together have all
-    /// results.
-    variants: FxHashMap<(u16, Event, Dependence, NodeId), Rc<[Variant]>>,
 }
 
 /// What tells two outcomes of one event apart, in every state with the same variables to read.

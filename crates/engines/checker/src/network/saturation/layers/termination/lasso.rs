@@ -1,16 +1,16 @@
 //! Looks for a real run in which a correct process never decides, after the proof has failed.
 //!
 //! A random *prefix* leaves votes and promises behind. Then some processes crash for good, the
-//! network settles, and the others take turns: each fires its timers, and all messages arrive before
-//! the next timer. If that ends, or comes back to an earlier state with higher ballots, it is a fair
-//! run. The simulator repeats the run, so nothing here can make a verdict false.
+//! network settles, and the others take turns: each fires its timers, and all messages arrive
+//! before the next timer. If that ends, or comes back to an earlier state with higher ballots, it
+//! is a fair run. The simulator repeats the run, so nothing here can make a verdict false.
 
 use quorate_kernel::engine::ballot_shift;
 use quorate_kernel::{Links, Process};
 use rand_core::{Rng, SeedableRng};
 use rand_pcg::Pcg64Mcg;
 
-use super::rules::{Outputs, outputs_of};
+use super::lists::{Outputs, outputs_of};
 use super::{Result, lasting_crashes};
 use crate::network::model::local_state_info::ProcessStatus;
 use crate::network::model::step::{Step, StepKind};
@@ -51,7 +51,8 @@ struct Run {
 /// A whole run in which some process that is up never decides.
 struct Stalled {
     steps: Vec<Step>,
-    /// The index of the step at which its cycle begins, and the rounds by which that raises ballots.
+    /// The index of the step at which its cycle begins, and the rounds by which that raises
+    /// ballots.
     cycle: Option<(usize, u32)>,
 }
 
@@ -211,8 +212,8 @@ impl LassoSearch<'_> {
         Ok(true)
     }
 
-    /// Makes so many random attempts at a step. Each message is offered once, and a timer fires only
-    /// when all have been offered, so that most ballots come far.
+    /// Makes so many random attempts at a step. Each message is offered once, and a timer fires
+    /// only when all have been offered, so that most ballots come far.
     fn extend_at_random(
         &mut self,
         run: &mut Run,
@@ -314,8 +315,8 @@ impl LassoSearch<'_> {
         self.take_turns(run, &up)
     }
 
-    /// Delivers messages in the order of their sending, until none is left. Returns false if they do
-    /// not end.
+    /// Delivers messages in the order of their sending, until none is left. Returns false if they
+    /// do not end.
     fn deliver_all(&mut self, run: &mut Run, up: &[Process]) -> Result<bool> {
         for _ in 0..DELIVERIES_MAX {
             let interner = &self.real.graph.interner;

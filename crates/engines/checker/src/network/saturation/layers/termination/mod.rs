@@ -2,13 +2,13 @@
 //!
 //! No protocol terminates in every run (Fischer, Lynch, Paterson 1985), so the theorem has a
 //! condition. After any history of faults the network *settles*: at most f processes stay down, and
-//! each new message arrives once. In the *turn* of a process, only its timers fire, and only when no
-//! message is in flight. The theorem is that a process with an input decides in its turn, and that
-//! one without an input does once another has decided.
+//! each new message arrives once. In the *turn* of a process, only its timers fire, and only when
+//! no message is in flight. The theorem is that a process with an input decides in its turn, and
+//! that one without an input does once another has decided.
 //!
 //! The proof needs no order of steps by ballots, only handlers that copy and compare ballots:
 //!
-//! 1. `rules.rs` lists all states that each part of a process can have, and all their steps.
+//! 1. `lists.rs` has all states that each part of a process can have, and all their steps.
 //! 2. `progress.rs` shows that messages end, and that the ballots of a process rise. So a turn that
 //!    never ends has a point from which all new ballots are above all others, if there are any.
 //! 3. `turn.rs` shows that every turn from such a point leads to a decision.
@@ -16,6 +16,7 @@
 //! If that fails, `lasso.rs` looks for a real run in which some process never decides.
 
 mod lasso;
+mod lists;
 mod parts;
 mod progress;
 mod rules;
@@ -24,8 +25,8 @@ mod turn;
 use quorate_kernel::{Message, Process, Value};
 
 use self::lasso::LassoSearch;
+use self::lists::Lists;
 use self::parts::{MAIN_PART, Parts};
-use self::rules::Rules;
 use self::turn::{Alarm, Cast, Setback, TRIES_MAX, Turn};
 use super::generalised;
 use super::numbering::for_display;
@@ -115,7 +116,7 @@ pub(crate) fn prove(
         let system = System::in_current_ballot(blueprint(&question), work.clone());
         system.graph.interner.annotations.set_hypothetical(false);
 
-        let mut rules = Rules::new(Parts::new(system));
+        let mut rules = Lists::new(Parts::new(system));
         match prove_by_turns(&mut rules, options.seed) {
             Ok((proved, states)) => {
                 let no_panic = if rules.has_panic { 0 } else { asked.implicit_requirements() };
@@ -162,7 +163,7 @@ fn search_run<'q>(
 }
 
 /// Returns the proof, and the number of its states.
-fn prove_by_turns(rules: &mut Rules<'_>, seed: u64) -> Result<(Termination, usize)> {
+fn prove_by_turns(rules: &mut Lists<'_>, seed: u64) -> Result<(Termination, usize)> {
     // Lists without an end would only use up the work, so some random runs look for those first.
     let question = rules.parts.system.blueprint.question;
     let work = rules.parts.system.graph.work.clone();
@@ -200,7 +201,7 @@ fn prove_by_turns(rules: &mut Rules<'_>, seed: u64) -> Result<(Termination, usiz
 
 /// Fails if a state of a random run with real ballots has a part that the lists lack. That can only
 /// take a proof away, and guards against a handler that depends on more than the order of ballots.
-fn check_sample(rules: &mut Rules<'_>, sample: &Sample<'_>) -> Result<()> {
+fn check_sample(rules: &mut Lists<'_>, sample: &Sample<'_>) -> Result<()> {
     // Those runs go on after a panic, from a state that no rule leads to.
     if rules.has_panic {
         return Ok(());
@@ -225,7 +226,7 @@ fn check_sample(rules: &mut Rules<'_>, sample: &Sample<'_>) -> Result<()> {
 }
 
 /// Fails unless messages end, and the ballots of each process rise.
-fn check_progress(rules: &mut Rules<'_>) -> Result<()> {
+fn check_progress(rules: &mut Lists<'_>) -> Result<()> {
     let system = &mut rules.parts.system;
     if let Some(pattern) = rules.progress.drawing_message {
         return Err(TerminationObstacle::OpensOnMessage(text_of(system, pattern)).into());
@@ -288,7 +289,7 @@ fn casts(question: &Question<'_>) -> Result<Vec<Cast>> {
 }
 
 /// Describes an alarm for its reader.
-fn describe(rules: &mut Rules<'_>, cast: &Cast, alarm: &Alarm) -> Stall {
+fn describe(rules: &mut Lists<'_>, cast: &Cast, alarm: &Alarm) -> Stall {
     let kind = match alarm.setback {
         Setback::Waits => StallKind::Waits,
         Setback::Repeats | Setback::TriesAgain => StallKind::Repeats,

@@ -18,12 +18,12 @@ use crate::network::protocol::{
     DurableState, InternTable, LocalState, ProcessState, RunningProcessState,
 };
 use crate::network::question::termination::TerminationObstacle;
-use crate::network::saturation::layers::agents::set_variables;
 use crate::network::saturation::layers::division::{INPUTS, OUTPUTS};
 use crate::network::saturation::layers::numbering::{
     by_rank, from_rank, old, placements, rank_of, union,
 };
 use crate::network::saturation::layers::parts::{Variables, timer_variables};
+use crate::network::saturation::layers::process::set_variables;
 use crate::network::saturation::layers::system::System;
 use crate::network::saturation::limits::Work;
 use crate::network::saturation::local_graph::Node;

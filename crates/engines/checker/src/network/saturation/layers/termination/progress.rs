@@ -16,10 +16,10 @@ use super::rules::{Rule, Situation, Stimulus};
 use crate::network::liveness::scc::components;
 use crate::network::saturation::Question;
 use crate::network::saturation::items::ItemId;
-use crate::network::saturation::layers::agents::ballots_of;
 use crate::network::saturation::layers::division::FIELDS;
 use crate::network::saturation::layers::numbering::NOW;
 use crate::network::saturation::layers::parts::{Variables, each_variable};
+use crate::network::saturation::layers::process::ballots_of;
 use crate::network::saturation::local_steps::NodeId;
 
 /// A step on a message.

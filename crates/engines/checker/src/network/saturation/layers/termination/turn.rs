@@ -5,9 +5,9 @@
 //! first needs it, from all that the part can have. Steps are taken by [rules](super::rules).
 //!
 //! The order of ballots is kept only within one part or message, and relative to at most two
-//! *landmarks*. The *place* of a ballot is odd if it is a landmark, and even if it lies between two:
-//! 0 is below the first landmark, 1 is that landmark, and so on. A rule may be applied if its order
-//! of the ballots agrees with their places. That only adds runs.
+//! *landmarks*. The *place* of a ballot is odd if it is a landmark, and even if it lies between
+//! two: 0 is below the first landmark, 1 is that landmark, and so on. A rule may be applied if its
+//! order of the ballots agrees with their places. That only adds runs.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +15,10 @@ use quorate_kernel::Process;
 use rustc_hash::FxHashMap;
 
 use super::Result;
+use super::lists::Lists;
 use super::parts::{MAIN_PART, PartStateId, Ranks};
 use super::progress::component_numbers;
-use super::rules::{Ranked, Rule, Rules, Situation, Stimulus};
+use super::rules::{Ranked, Rule, Situation, Stimulus};
 use crate::network::protocol::InternTable;
 use crate::network::saturation::layers::numbering::product;
 use crate::network::saturation::layers::parts::each_variable;
@@ -54,7 +55,8 @@ pub(super) enum Stage {
     /// Its last ballot is the only landmark, and no ballot is higher.
     Ahead,
     /// Its first ballot is not above all others. The landmarks are that ballot, and the highest in
-    /// any part that the turn uses. That is a prophecy: a path counts only once it has met that one.
+    /// any part that the turn uses. That is a prophecy: a path counts only once it has met that
+    /// one.
     Behind { has_met_highest: bool },
 }
 
@@ -107,7 +109,7 @@ pub(super) struct Alarm {
 }
 
 pub(super) struct Turn<'t, 'q> {
-    rules: &'t mut Rules<'q>,
+    rules: &'t mut Lists<'q>,
     cast: &'t Cast,
     counts_tries: bool,
     placed: InternTable<Ranked>,
@@ -122,7 +124,7 @@ pub(super) struct Turn<'t, 'q> {
 }
 
 impl<'t, 'q> Turn<'t, 'q> {
-    fn new(rules: &'t mut Rules<'q>, cast: &'t Cast, counts_tries: bool) -> Self {
+    fn new(rules: &'t mut Lists<'q>, cast: &'t Cast, counts_tries: bool) -> Self {
         Self {
             rules,
             cast,
@@ -138,7 +140,7 @@ impl<'t, 'q> Turn<'t, 'q> {
     /// Returns an alarm unless the leader decides in each turn in which all its ballots are above
     /// those of the others. Also returns the number of states.
     pub(super) fn search(
-        rules: &'t mut Rules<'q>,
+        rules: &'t mut Lists<'q>,
         cast: &'t Cast,
     ) -> Result<(Option<Alarm>, usize)> {
         let mut turn = Self::new(rules, cast, false);
@@ -148,7 +150,7 @@ impl<'t, 'q> Turn<'t, 'q> {
 
     /// Returns true if the leader never draws more than [`TRIES_MAX`] ballots before it decides,
     /// however low the first is.
-    pub(super) fn has_bound(rules: &mut Rules<'q>, cast: &Cast) -> Result<bool> {
+    pub(super) fn has_bound(rules: &mut Lists<'q>, cast: &Cast) -> Result<bool> {
         for stage in [Stage::Ready, Stage::Behind { has_met_highest: false }] {
             if Turn::new(rules, cast, true).explore(stage)?.is_some() {
                 return Ok(false);
@@ -254,7 +256,8 @@ impl<'t, 'q> Turn<'t, 'q> {
         for &part in parts {
             let index = self.slot_index(process, part);
 
-            // If no part has had the highest ballot so far, one that has been used does not have it.
+            // If no part has had the highest ballot so far, one that has been used does not have
+            // it.
             let highest = match (state.slots[index], state.stage) {
                 (Slot::Known(_), _) => continue,
                 (Slot::Forgotten, Stage::Behind { has_met_highest: false }) => HIGHEST - 1,
@@ -295,7 +298,8 @@ impl<'t, 'q> Turn<'t, 'q> {
 
     /// Adds the successors of the state with this index.
     fn expand(&mut self, index: u32, state: &State) -> Result<Option<Setback>> {
-        // Each step is a process, its stimulus, the places in its message, and the rest of the state.
+        // Each step is a process, its stimulus, the places in its message, and the rest of the
+        // state.
         let mut steps = Vec::new();
         for (position, &message) in state.in_flight.iter().enumerate() {
             if position == 0 || state.in_flight[position - 1] != message {
@@ -321,7 +325,8 @@ impl<'t, 'q> Turn<'t, 'q> {
             }
         }
 
-        // The search for a bound follows a proof that the leader decides, so only tries matter in it.
+        // The search for a bound follows a proof that the leader decides, so only tries matter in
+        // it.
         if steps.is_empty() && !self.counts_tries {
             return Ok(Some(Setback::Waits));
         }
