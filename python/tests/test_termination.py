@@ -9,7 +9,7 @@ from quorate._loading import load
 CASES = ROOT / "python" / "tests" / "cases" / "termination"
 
 #: These bounds only shorten the searches after a refusal.
-BRIEF = {"budget": "2s", "max_timeouts": 0}
+BRIEF = {"max_timeouts": 0}
 
 
 @pytest.fixture
@@ -82,7 +82,7 @@ def test_the_run_of_an_old_vote_beside_rising_ballots_is_a_cycle_that_can_be_rep
     options = ["--rounds", "any", "--require", "termination", "--trace", trace, "-v"]
     answer = quorate("check", CASES / "two_values.py", *options)
     assert answer.returncode == 12, answer.stderr
-    assert "can repeat for ever, with rounds higher by" in " ".join(answer.stdout.split())
+    assert "from here on, the run repeats" in answer.stdout
     assert quorate("replay", trace).stdout.startswith("violated")
 
 
@@ -228,3 +228,102 @@ def test_an_assertion_that_no_run_breaks_is_left_to_the_proof_of_safety(check):
 def test_an_assertion_that_a_run_breaks_is_no_way_to_terminate(check):
     verdict = check((VOTES, f"assert not self.vote; {VOTES}"), n=2, f=0)
     assert verdict.violated == ["no-exception"], verdict
+
+
+def test_rising_ballots_are_no_cycle_while_they_may_pass_a_ballot_that_stays(check):
+    """The floor is drawn anew in each step, so no state shows it. The ninth ballot decides."""
+    waits = """floor = q.Ballot()
+        for _ in range(8):
+            floor = self.ballot_above(floor)
+        if self.mine > floor:
+            self.broadcast(("prepare" """.rstrip()
+    verdict = check(('self.broadcast(("prepare"', waits), n=2, f=0, **BRIEF)
+    assert not verdict.violated, verdict
+    assert "opens two ballots in one step" in in_one_line(verdict), verdict
+
+
+ASKS_AT_TIMEOUT = """\
+        if self.phase == "ready":
+            self.phase, self.heard, self.best = "two", set(), None
+            return self.broadcast(("accept", self.mine, self.value))
+"""
+
+
+def test_a_duel_is_no_counterexample_if_each_would_decide_in_its_turn(check):
+    """A ballot takes two timeouts here, and another's ballot between them makes it fail."""
+    verdict = check(
+        ('self.phase, self.heard, self.best = "two", set(), None', 'self.phase = "ready"'),
+        (ASKS, "self.value = value"),
+        (
+            STARTS + "        if self.chosen",
+            STARTS + "        self.value = None\n        if self.chosen",
+        ),
+        (OPENS, OPENS.replace("wait()\n", "wait()\n" + ASKS_AT_TIMEOUT)),
+        n=2,
+        f=0,
+    )
+    assert verdict.proved, verdict
+
+
+def test_the_name_of_a_timer_may_have_a_ballot(check):
+    """The record of coverage printed that name, and the proof took that for the handler's doing."""
+    named = [
+        (f'{use}("retry"', f'{use}(("retry", q.Ballot())') for use in ("set_timer", "cancel_timer")
+    ]
+    assert check(*named, n=2, f=0).proved
+
+
+TICKS = """
+import quorate as q
+
+
+class Ticking(q.Protocol):
+    bound, timing, links = "n > 2f", "partial", "lossy"
+    mine = q.durable(q.Ballot())
+
+    def start(self):
+        self.ticks = 0
+
+    def on_input(self, value):
+        self.value, self.mine = value, self.ballot_above(self.mine)
+        self.set_timer("retry", ms=5000)
+        self.set_timer("tick", ms=10)
+
+    def on_timer(self, name):
+        if name == "retry":
+            self.mine, self.ticks = self.ballot_above(self.mine), 0
+            self.set_timer("retry", ms=5000)
+        elif self.ticks == 0:
+            self.ticks = 1
+            self.set_timer("tick", ms=10)
+        else:
+            self.cancel_timer("retry")
+            self.decide(self.value)
+
+    def on_message(self, sender, message):
+        pass
+"""
+
+
+def test_a_counterexample_keeps_to_the_durations_of_timers(write):
+    """A cycle once fired the timer of 5 s as often as that of 10 ms, which two ticks outrun."""
+    protocol = load(str(write(TICKS)), None)
+    options = {"n": 1, "f": 0, "max_crashes": 0, "max_timeouts": 2}
+    verdict = q.check(protocol, rounds="any", require="termination", **options)
+    assert not verdict.violated, verdict
+
+
+def test_a_counterexample_keeps_to_the_bound_on_timeouts(check):
+    """A lone proposer that tries only once fails only if it does so before the network settles."""
+    only_first = (
+        "if self.wish is None and",
+        "if self.me == 1:\n            self.decide(0)\n        elif",
+    )
+    options = {"n": 2, "f": 0, "inputs": "0,0", "max_crashes": 0}
+    assert check(BUGS["tries only once"], only_first, **options).violated
+    assert not check(BUGS["tries only once"], only_first, **options, **BRIEF).violated
+
+
+def test_a_class_whose_attributes_are_not_traced_is_proved(check):
+    verdict = check(("def on_input(", "async def on_input("), n=1, f=0)
+    assert verdict.proved, verdict

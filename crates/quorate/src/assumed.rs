@@ -131,8 +131,8 @@ impl Display for Assumed {
             }
             Self::FairLoss => out.write_str("a message that is sent again and again arrives"),
             Self::Turns => out.write_str(
-                "the network settles, and one process at a time keeps trying (two can duel for \
-                 ever: quorate run paxos-duel)",
+                "the network settles, one process at a time keeps trying, and its timers wait for \
+                 all answers (else: quorate run paxos-duel)",
             ),
             Self::Guarantee(text) => out.write_str(text),
         }

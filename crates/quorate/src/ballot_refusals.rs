@@ -221,8 +221,9 @@ pub(crate) fn describe_termination_obstacle(
         TerminationObstacle::UsesNumber => of_step(Reason::UsesNumber),
         TerminationObstacle::HidesBallot => of_step(Reason::HidesBallot),
         TerminationObstacle::TossesCommonCoin => of_step(Reason::TossesCommonCoin),
-        TerminationObstacle::HidesVariable => "a step changes a field that `Fields` leaves out. \
-            Derive `Data` for the state and its storage"
+        TerminationObstacle::HidesVariable => "a step changes something that it does not \
+            report: the attribute `round` in Python, or a field that a handwritten `Fields` leaves \
+            out in Rust. Keep only ballots, and no number of the round"
             .into(),
         TerminationObstacle::HasActions => "it does not cover actions. Use a timer".into(),
         TerminationObstacle::LacksState => format!(

@@ -303,6 +303,8 @@ pub(crate) enum Source {
     Scenes,
     #[display("in a long run")]
     LongRun,
+    #[display("in a run in which the processes take turns")]
+    Turns,
     #[display("against the common coin")]
     CoinGame,
     #[display("in a run that the check for all sizes found")]

@@ -447,6 +447,8 @@ pub enum Note {
     Incomplete,
     #[display("Not written, since there is no proof: {}.", _0.display())]
     NoCertificate(PathBuf),
+    #[display("The proof of termination has no certificate. Only one of safety has.")]
+    NoCertificateOfTermination,
     #[display("wrote {}", _0.display())]
     Wrote(PathBuf),
 }
@@ -568,7 +570,9 @@ impl Note {
             Self::FalseLemma(_) => "an unconfirmed lemma",
             Self::OtherSizeMayBreak(..) => "other sizes that may fail",
             Self::OnlyQuorums => "only the quorums proved",
-            Self::SaveFailed(..) | Self::NoCertificate(_) => "a file not written",
+            Self::SaveFailed(..) | Self::NoCertificate(_) | Self::NoCertificateOfTermination => {
+                "a file not written"
+            }
 
             Self::Coverage(_)
             | Self::Recovered { .. }

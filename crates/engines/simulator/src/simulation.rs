@@ -22,7 +22,7 @@ use quorate_kernel::{
 };
 
 use self::calendar_queue::CalendarQueue;
-use self::cycle_detection::ProcessSnapshot;
+use self::cycle_detection::CycleStart;
 use self::network::Network;
 use self::randomness::PlannedRandomness;
 use self::run_digest::RunDigest;
@@ -169,7 +169,7 @@ pub(crate) struct Simulation<'a, P: Protocol> {
     durations: BTreeMap<u64, (u64, u64)>,
     /// The snapshot of the processes at the start of an infinite counterexample's cycle, to compare
     /// with the end of the run.
-    pub(crate) cycle_snapshot: Option<Vec<ProcessSnapshot<P>>>,
+    pub(crate) cycle_snapshot: Option<CycleStart<P>>,
     /// The samples of the run's history from which vacuously satisfied requirements are detected,
     /// if they are being collected.
     pub(crate) vacuity_samples: Option<VacuitySamples<P::Problem>>,

@@ -155,26 +155,34 @@ pub fn ballots_in(visit: impl FnOnce(&Renaming)) -> Vec<u64> {
     Renaming::ballots(visit)
 }
 
-/// Compares the sorted [keys](ballot_key) of the ballots in an earlier and a later state. If the
-/// highest ones have risen by the same number of rounds and all others have stayed, returns that
-/// number. If the states differ in nothing else, the run between them can repeat for ever.
-pub fn ballot_shift(earlier: &[u64], later: &[u64], group: Group) -> Option<u32> {
+/// Compares the sorted [keys](ballot_key) of the ballots in an earlier and a later state, which
+/// differ in nothing else. Returns the rounds by which the highest has risen, if the run between
+/// them can repeat for ever. That run has asked for `draws` ballots.
+///
+/// Handlers only compare ballots, so each repetition is the same if their order is. That holds if
+/// no ballot rises faster than a higher one, and no draws above a slower ballot can reach a faster
+/// one.
+pub fn ballot_shift(earlier: &[u64], later: &[u64], draws: u64, group: Group) -> Option<u32> {
     if earlier.len() != later.len() {
         return None;
     }
 
-    let pairs = earlier.iter().zip(later);
-    let risen = Vec::from_iter(pairs.skip_while(|(before, after)| before == after));
-    let Some((first_before, first_after)) = risen.first() else { return Some(0) };
-    let distance = first_after.checked_sub(**first_before)?;
-    let rounds = u32::try_from(distance >> 16).ok()?;
+    // The default ballot is below all others, and never rises.
+    let (mut lower_round, mut lower_shift) = (0, 0);
+    for (before, after) in earlier.iter().zip(later) {
+        let (round, owner) = (before >> 16, *before as u16);
+        let shift = (after >> 16).checked_sub(round)?;
+        let is_out_of_reach = shift > lower_shift && round > lower_round + draws.max(lower_shift);
 
-    // The low bits of a key name its proposer. An epoch has none, and its leaders take turns.
-    let keeps_owner = |key: u64| key as u16 != 0 || rounds.is_multiple_of(group.n.into());
-    let have_all_risen = risen.iter().all(|(before, after)| {
-        before.checked_add(u64::from(rounds) << 16) == Some(**after) && keeps_owner(**before)
-    });
-    have_all_risen.then_some(rounds)
+        // An epoch has no proposer in its key, and its leaders take turns.
+        let keeps_owner =
+            owner == *after as u16 && (owner != 0 || shift.is_multiple_of(group.n.into()));
+        if !keeps_owner || (shift != lower_shift && !is_out_of_reach) {
+            return None;
+        }
+        (lower_round, lower_shift) = (round, shift);
+    }
+    u32::try_from(lower_shift).ok()
 }
 
 /// Returns the calls in the data to which `visit` applies the renaming, each as its caller and its

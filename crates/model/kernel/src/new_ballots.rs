@@ -69,6 +69,7 @@ impl<P: Protocol> Context<'_, P> {
     /// current ballot if that is large enough, and otherwise a later one.
     fn new_ballot(&self, above: Ballot, owner: Option<Process>) -> Option<Ballot> {
         self.coverage.inspect(|coverage| coverage.record(crate::CoveragePoint::NewBallot));
+        self.annotations.count_drawn_ballot();
         if !self.needs_footprint() {
             return None;
         }

@@ -82,6 +82,13 @@ pub(crate) fn run_as_handler(handler: impl FnOnce()) -> bool {
     thread::with_running(Cell::get) == Running::HandlerThatReadsNumbers
 }
 
+/// Runs code of an engine within a handler. What that reads of ballots, the protocol has not read.
+#[inline]
+pub(crate) fn run_as_engine(engine: impl FnOnce()) {
+    let _restore = Restore::after(Running::Engine);
+    engine();
+}
+
 /// Notes that the number of a ballot is being read or written.
 #[inline]
 pub(crate) fn note_use_of_number() {

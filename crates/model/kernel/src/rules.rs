@@ -66,6 +66,8 @@ pub struct Annotations {
     footprint: Cell<Footprint>,
     /// Whether the engine reads footprints. Finding the variables of one takes time.
     needs_footprints: bool,
+    /// The number of ballots that handlers have asked for, in all steps.
+    drawn_ballots: Cell<u64>,
     accusations: RefCell<Vec<Accusation>>,
     /// The intermediate results that a step recorded for the trace, such as a vote count, as (name,
     /// text) pairs.
@@ -102,6 +104,15 @@ impl Annotations {
     /// monitors need.
     pub fn unmonitored(self) -> Self {
         Self { unmonitored: true, ..self }
+    }
+
+    /// Returns the number of ballots that handlers have asked for so far.
+    pub fn drawn_ballots(&self) -> u64 {
+        self.drawn_ballots.get()
+    }
+
+    pub(crate) fn count_drawn_ballot(&self) {
+        self.drawn_ballots.set(self.drawn_ballots.get() + 1);
     }
 
     /// Makes every step one of the ballot with this [key](crate::engine::ballot_key). A handler

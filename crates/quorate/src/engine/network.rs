@@ -179,7 +179,7 @@ impl<'e> NetworkRunner<'e> {
 
     /// Returns true if a single run holds back for ever what must happen. It is then only the
     /// prefix of a run of its model.
-    fn is_unfair(&self, plan: &RunPlan, run: &Run) -> bool {
+    pub(super) fn is_unfair(&self, plan: &RunPlan, run: &Run) -> bool {
         // Fairness is judged on the end of the run: its cycle, or the last half after GST.
         let since = plan.cycle_start.unwrap_or(plan.gst.midpoint(plan.end_time));
         if may_withhold_messages(plan)

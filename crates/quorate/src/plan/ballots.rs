@@ -113,8 +113,9 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<End
         let mut question = asked.question.clone();
         question.subject.require = others.iter().map(|name| (*name).into()).collect();
         ending = prove_safety(scheduler, &asked.with(question)?)?;
-    } else if let Some(note) = ballot_certificate::write(asked, &[])? {
-        scheduler.accept(Evidence::of_note(asked, note));
+    }
+    if asked.question.files.certificate.is_some() {
+        scheduler.accept(Evidence::of_note(asked, Note::NoCertificateOfTermination));
     }
 
     let has_no_panic =

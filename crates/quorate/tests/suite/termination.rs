@@ -45,7 +45,7 @@ fn without_rejections_it_decides_without_a_bound() -> Result<()> {
 fn a_proposer_that_never_retries_gets_an_infinite_run() -> Result<()> {
     let verdict = check(&format!("paxos --mutant never-retries {}", group()))?;
     verdict.assert_violated("termination");
-    assert!(verdict.to_string().contains("can repeat for ever"), "{verdict}");
+    assert!(verdict.to_string().contains("cycle"), "{verdict}");
     Ok(())
 }
 

@@ -300,7 +300,7 @@ pub fn saturate_ballots(
 }
 
 /// Proves that each correct process of a protocol for consensus decides once it gets a turn of its
-/// own, for any number of ballots. If that fails, it looks for a run in which one never decides.
+/// own, for any number of ballots.
 ///
 /// # Panics
 /// As [`saturate_ballots`] does.
@@ -313,6 +313,23 @@ pub fn prove_termination(
     assert_has_plain_faults(options);
     search_with(instance, options, |question| {
         layers::termination::prove(question, termination, progress)
+    })
+}
+
+/// Looks for runs in which a correct process never decides, although it has turns of its own. They
+/// ignore the durations of timers, and the bound on timeouts.
+///
+/// # Panics
+/// As [`saturate_ballots`] does.
+pub fn find_stalls(
+    instance: &TypeErasedInstance<'_>,
+    options: &NetworkSearchOptions,
+    termination: TerminationOptions,
+    progress: &SearchProgress,
+) -> NetworkSearchResult {
+    assert_has_plain_faults(options);
+    search_with(instance, options, |question| {
+        layers::termination::find_stalls(question, termination, progress)
     })
 }
 

@@ -51,6 +51,6 @@ pub use self::saturation::layers::BallotOptions;
 pub use self::saturation::layers::verify::{RealBallotSearch, Rejection, VerifiedBallots};
 pub use instance_search::{
     DEFAULT_TIMEOUTS, NetworkSearchOptions, NetworkSearchResult, ReplayableBivalentRun, all_inputs,
-    decision_probabilities, find_bivalent_plan, prove_termination, saturate_ballots,
+    decision_probabilities, find_bivalent_plan, find_stalls, prove_termination, saturate_ballots,
     saturate_instance, search_instance, verify_ballots,
 };

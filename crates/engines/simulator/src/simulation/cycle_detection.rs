@@ -7,7 +7,7 @@ use crate::simulation::{SimulatedProcess, Simulation};
 /// The part of a process that determines its future behaviour: state, stable storage and running
 /// timers.
 #[derive(Clone, PartialEq)]
-pub(crate) struct ProcessSnapshot<P: Protocol> {
+struct ProcessSnapshot<P: Protocol> {
     state: Option<P>,
     stable: P::Stable,
     timers: Vec<P::Timer>,
@@ -21,14 +21,29 @@ impl<P: Protocol> Renamed for ProcessSnapshot<P> {
     }
 }
 
+/// The moment at which a plan says that a cycle begins.
+pub(crate) struct CycleStart<P: Protocol> {
+    processes: Vec<ProcessSnapshot<P>>,
+    /// The number of ballots that handlers have asked for until then.
+    drawn_ballots: u64,
+}
+
 impl<P: Protocol> Simulation<'_, P> {
+    pub(crate) fn cycle_start(&self) -> CycleStart<P> {
+        CycleStart {
+            processes: self.snapshot_processes(),
+            drawn_ballots: self.annotations.drawn_ballots(),
+        }
+    }
+
     /// Returns true if the processes are as they were, or if only their highest ballots have risen.
     /// An old vote may stay as it is while a proposer opens ballot after ballot.
-    pub(crate) fn has_returned_to(&self, earlier: &[ProcessSnapshot<P>]) -> bool {
-        let (mut earlier, mut now) = (earlier.to_vec(), self.snapshot_processes());
+    pub(crate) fn has_returned_to(&self, start: &CycleStart<P>) -> bool {
+        let draws = self.annotations.drawn_ballots() - start.drawn_ballots;
+        let (mut earlier, mut now) = (start.processes.clone(), self.snapshot_processes());
         let [before, after] = [&mut earlier, &mut now]
             .map(|processes| engine::ballots_in(|recorder| processes.rename(recorder)));
-        if engine::ballot_shift(&before, &after, self.setup.group).is_some() {
+        if engine::ballot_shift(&before, &after, draws, self.setup.group).is_some() {
             earlier.rename(&engine::renumbering(before.into_iter().zip(after).collect()));
         }
         earlier == now
@@ -37,7 +52,7 @@ impl<P: Protocol> Simulation<'_, P> {
     /// Returns the state, stable storage and timers of the processes, for cycle detection. Round
     /// numbers are shifted to a common base if the protocol does not depend on their absolute
     /// values.
-    pub(crate) fn snapshot_processes(&self) -> Vec<ProcessSnapshot<P>> {
+    fn snapshot_processes(&self) -> Vec<ProcessSnapshot<P>> {
         let snapshot = |node: &SimulatedProcess<P>| {
             let mut timers: Vec<P::Timer> =
                 node.timers.iter().map(|(timer, ..)| timer.clone()).collect();

@@ -36,7 +36,7 @@ impl<P: Protocol> Simulation<'_, P> {
                 self.deliver_requests(who, effects);
             }
             QueuedEvent::FaultEvent(number) => self.fault_event(number, effects),
-            QueuedEvent::CycleStart => self.cycle_snapshot = Some(self.snapshot_processes()),
+            QueuedEvent::CycleStart => self.cycle_snapshot = Some(self.cycle_start()),
         }
     }
 

@@ -196,7 +196,10 @@ pub(super) fn update_actions<T: Data + Ord + Reflect + Renamed>(
 }
 
 pub(super) fn record(cx: &Context<'_, AnyProtocol>, point: CoveragePoint<'_>) {
-    cx.config.additions().coverage_of(cx.annotations).inspect(|coverage| coverage.record(point));
+    // The name of a timer is recorded as a text, and may have a ballot.
+    if let Some(coverage) = cx.config.additions().coverage_of(cx.annotations) {
+        crate::opaque::run_as_engine(|| coverage.record(point));
+    }
 }
 
 /// Runs a handler of the concrete protocol `P` on a type-erased context, and erases the types of
@@ -227,7 +230,9 @@ pub(super) fn typed<P: Protocol, T>(
     all.timers.extend(effects.timers.drain(..).map(|command| match command {
         TimerCommand::Set(timer, ticks) => {
             let timer = AnyData::new(timer);
-            coverage.inspect(|coverage| coverage.record(CoveragePoint::TimerSet(&timer)));
+            if let Some(coverage) = coverage {
+                crate::opaque::run_as_engine(|| coverage.record(CoveragePoint::TimerSet(&timer)));
+            }
             TimerCommand::Set(timer, ticks)
         }
         TimerCommand::Cancel(timer) => TimerCommand::Cancel(AnyData::new(timer)),

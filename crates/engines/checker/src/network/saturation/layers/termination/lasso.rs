@@ -1,9 +1,10 @@
-//! Looks for a real run in which a correct process never decides, after the proof has failed.
+//! Looks for a real run in which a correct process never decides.
 //!
 //! A random *prefix* leaves votes and promises behind. Then some processes crash for good, the
-//! network settles, and the others take turns: each fires its timers, and all messages arrive
-//! before the next timer. If that ends, or comes back to an earlier state with higher ballots, it
-//! is a fair run. The simulator repeats the run, so nothing here can make a verdict false.
+//! network settles, and round after round each of the others fires its timers, and all messages
+//! arrive before the next timer. If that ends, or comes back to an earlier state with higher
+//! ballots, it is a fair run. The simulator repeats the run, so nothing here can make a verdict
+//! false.
 
 use quorate_kernel::engine::ballot_shift;
 use quorate_kernel::{Links, Process};
@@ -28,9 +29,9 @@ use crate::network::saturation::local_steps::NodeId;
 const PREFIXES: u64 = 4_000;
 /// So many prefixes have each length, so the short ones come first.
 const PREFIXES_OF_ONE_LENGTH: u64 = 100;
-/// The number of counterexamples of which the shortest is taken.
-const RUNS_COMPARED: usize = 5;
-/// The most times that each process gets its turn.
+/// The most counterexamples. Some are long, and the real durations of timers rule out others.
+const RUNS_MAX: usize = 5;
+/// The most rounds, and the most times that a process fires its timers in one turn.
 const ROUNDS_MAX: usize = 24;
 /// The most deliveries between two timeouts.
 const DELIVERIES_MAX: usize = 200;
@@ -44,8 +45,16 @@ struct Run {
     in_flight: Vec<u32>,
     has_decided: Vec<bool>,
     crashes: usize,
+    /// The number of ballots that its steps have asked for.
+    draws: u64,
     /// Whether some step has had several results, or has panicked.
     is_irregular: bool,
+}
+
+impl Run {
+    fn have_decided(&self, processes: &[Process]) -> bool {
+        processes.iter().all(|process| self.has_decided[process.index()])
+    }
 }
 
 /// A whole run in which some process that is up never decides.
@@ -63,8 +72,8 @@ pub(super) struct LassoSearch<'q> {
 }
 
 impl LassoSearch<'_> {
-    /// Returns the shortest counterexample that it finds to the requirement with this index.
-    pub(super) fn find(&mut self, requirement: usize, seed: u64) -> Option<Counterexample> {
+    /// Returns some counterexamples to the requirement with this index, the shortest first.
+    pub(super) fn find(&mut self, requirement: usize, seed: u64) -> Vec<Counterexample> {
         let mut random = Pcg64Mcg::seed_from_u64(seed);
         let mut found = Vec::new();
         for number in 0..PREFIXES {
@@ -72,17 +81,20 @@ impl LassoSearch<'_> {
                 Ok(stalled) => found.extend(stalled),
                 Err(_) => break,
             }
-            if found.len() == RUNS_COMPARED {
+            if found.len() == RUNS_MAX {
                 break;
             }
         }
 
-        let (root, Stalled { steps, cycle }) =
-            found.into_iter().min_by_key(|(_, run)| run.steps.len())?;
-        let mut run = reconstruct_run(&mut self.real.graph.interner, &root, &steps, &[]);
-        run.cycle_start = cycle.map(|(start, _)| start);
-        run.round_shift = cycle.map_or(0, |(_, shift)| shift);
-        Some(Counterexample { requirement, complete: cycle.is_none(), run })
+        found.sort_by_key(|(_, stalled)| stalled.steps.len());
+        let mut counterexamples = Vec::new();
+        for (root, Stalled { steps, cycle }) in found {
+            let mut run = reconstruct_run(&mut self.real.graph.interner, &root, &steps, &[]);
+            run.cycle_start = cycle.map(|(start, _)| start);
+            run.round_shift = cycle.map_or(0, |(_, shift)| shift);
+            counterexamples.push(Counterexample { requirement, complete: cycle.is_none(), run });
+        }
+        counterexamples
     }
 
     /// Makes a random prefix, and settles it with each set of processes that may stay down.
@@ -122,6 +134,7 @@ impl LassoSearch<'_> {
             states,
             in_flight: Vec::new(),
             crashes: 0,
+            draws: 0,
             is_irregular: false,
         };
 
@@ -207,6 +220,7 @@ impl LassoSearch<'_> {
         run.states[process] = transition.next;
         run.has_decided[process] |= outputs == Outputs::Decision;
         run.crashes += usize::from(effects.crashed);
+        run.draws += u64::from(effects.details.footprint.new_ballots);
         run.is_irregular |= transitions.len() > 1 || outputs == Outputs::Panic;
         run.steps.push(step);
         Ok(true)
@@ -281,7 +295,7 @@ impl LassoSearch<'_> {
         Ok(shortest)
     }
 
-    /// Ends the faults of a run with these processes down, and lets the others take turns. Returns
+    /// Ends the faults of a run with these processes down, and lets the others go on. Returns
     /// the whole run if one of those never decides.
     fn settle(&mut self, mut run: Run, down: &[Process]) -> Result<Option<Stalled>> {
         let question = self.real.blueprint.question;
@@ -312,7 +326,14 @@ impl LassoSearch<'_> {
         if self.has_gst {
             run.steps.push(Step { kind: StepKind::Gst, process: 0, event: 0, branch: 0 });
         }
-        self.take_turns(run, &up)
+
+        // Two processes may duel although each would decide in its turn, which is all that is
+        // claimed.
+        let stalled = self.go_round(run.clone(), &up)?;
+        if stalled.is_some() && self.decide_in_turns(run, &up)? {
+            return Ok(None);
+        }
+        Ok(stalled)
     }
 
     /// Delivers messages in the order of their sending, until none is left. Returns false if they
@@ -327,42 +348,40 @@ impl LassoSearch<'_> {
         Ok(false)
     }
 
+    /// Fires each running timer of a process once. Returns false if the messages do not end, or if
+    /// the process has an action, which a fair run would have to take.
+    fn fire_timers(&mut self, run: &mut Run, process: Process, up: &[Process]) -> Result<bool> {
+        let info = self.real.graph.interner.info_of(run.states[process.index()]);
+        for &timer in &info.timers {
+            self.take(run, self.step_on(StepKind::Timer, timer))?;
+            if !self.deliver_all(run, up)? {
+                return Ok(false);
+            }
+        }
+        Ok(info.actions.is_empty())
+    }
+
     /// Lets the processes that are up fire their timers, round after round.
-    fn take_turns(&mut self, mut run: Run, up: &[Process]) -> Result<Option<Stalled>> {
+    fn go_round(&mut self, mut run: Run, up: &[Process]) -> Result<Option<Stalled>> {
         // A cycle that always takes the first result of a coin would have the probability 0.
         run.is_irregular = false;
 
-        // The states and the number of steps before each round.
-        let mut rounds = Vec::<(Vec<u32>, usize)>::new();
-        while rounds.len() < ROUNDS_MAX {
-            if run.is_irregular || up.iter().all(|process| run.has_decided[process.index()]) {
-                return Ok(None);
-            }
-            if rounds.last().is_some_and(|(_, length)| *length == run.steps.len()) {
+        // The run before each round.
+        let mut rounds = Vec::<Run>::new();
+        while rounds.len() < ROUNDS_MAX && !run.is_irregular && !run.have_decided(up) {
+            if rounds.last().is_some_and(|last| last.steps.len() == run.steps.len()) {
                 return Ok(Some(Stalled { steps: run.steps, cycle: None }));
             }
-
-            // The cycle has to come twice, since the first time may be due to a chance equality.
-            rounds.push((run.states.clone(), run.steps.len()));
-            let last = rounds.len() - 1;
-            for period in 1..=last / 2 {
-                let [first, second, third] = [2, 1, 0].map(|back| &rounds[last - back * period]);
-                let shift = self.shift_between(&first.0, &second.0);
-                if shift.is_some() && shift == self.shift_between(&second.0, &third.0) {
-                    run.steps.truncate(second.1);
-                    return Ok(Some(Stalled { steps: run.steps, cycle: Some(first.1).zip(shift) }));
+            for earlier in rounds.iter().rev() {
+                if let Some(shift) = self.shift_between(earlier, &run) {
+                    let cycle = Some((earlier.steps.len(), shift));
+                    return Ok(Some(Stalled { steps: run.steps, cycle }));
                 }
             }
 
-            for process in up {
-                let info = self.real.graph.interner.info_of(run.states[process.index()]);
-                for &timer in &info.timers {
-                    self.take(&mut run, self.step_on(StepKind::Timer, timer))?;
-                    if !self.deliver_all(&mut run, up)? {
-                        return Ok(None);
-                    }
-                }
-                if !info.actions.is_empty() {
+            rounds.push(run.clone());
+            for &process in up {
+                if !self.fire_timers(&mut run, process, up)? {
                     return Ok(None);
                 }
             }
@@ -370,18 +389,32 @@ impl LassoSearch<'_> {
         Ok(None)
     }
 
-    /// Returns by how many rounds the highest ballots have risen from some states to later ones, if
-    /// those differ in nothing else.
-    fn shift_between(&mut self, earlier: &[u32], later: &[u32]) -> Option<u32> {
+    /// Returns true if all decide once each has had a long turn of its own. A process without an
+    /// input may need another to decide first, so each gets two.
+    fn decide_in_turns(&mut self, mut run: Run, up: &[Process]) -> Result<bool> {
+        for &process in up.iter().chain(up) {
+            for _ in 0..ROUNDS_MAX {
+                if run.has_decided[process.index()] || !self.fire_timers(&mut run, process, up)? {
+                    break;
+                }
+            }
+        }
+        Ok(run.have_decided(up))
+    }
+
+    /// Returns by how many rounds the highest ballots have risen from a run to a longer one, if
+    /// their states differ in nothing else.
+    fn shift_between(&mut self, earlier: &Run, later: &Run) -> Option<u32> {
         let real = &mut self.real;
-        let [earlier, later] = [earlier, later].map(|states| {
+        let draws = later.draws - earlier.draws;
+        let [earlier, later] = [&earlier.states, &later.states].map(|states| {
             let node_of = |state: &u32| real.graph.intern(Node { state: *state, summary: 0 });
             let nodes: Vec<NodeId> = states.iter().map(node_of).collect();
             let ballots = Vec::from_iter(nodes.iter().map(|node| real.ballots_of_node(*node)));
             (nodes, union(ballots.iter().map(|held| &held[..])))
         });
 
-        let shift = ballot_shift(&earlier.1, &later.1, real.blueprint.question.group)?;
+        let shift = ballot_shift(&earlier.1, &later.1, draws, real.blueprint.question.group)?;
         let raised = |ballot| later.1[rank_of(ballot, &earlier.1)];
         let mut pairs = earlier.0.iter().zip(&later.0);
         pairs

@@ -83,11 +83,11 @@ impl<'q> Lists<'q> {
         }
 
         Self {
+            progress: Progress::new(&parts.system),
             parts,
             reached: FxHashMap::default(),
             stimuli: IndexMap::default(),
             table: FxHashMap::default(),
-            progress: Progress::new(question),
             untraced,
             has_panic: false,
             fired_rules: 0,
@@ -104,7 +104,7 @@ impl<'q> Lists<'q> {
             self.reached.clear();
             self.stimuli.clear();
             self.table.clear();
-            self.progress = Progress::new(self.parts.system.blueprint.question);
+            self.progress = Progress::new(&self.parts.system);
             self.has_panic = false;
         }
     }

@@ -13,7 +13,7 @@
 //!    never ends has a point from which all new ballots are above all others, if there are any.
 //! 3. `turn.rs` shows that every turn from such a point leads to a decision.
 //!
-//! If that fails, `lasso.rs` looks for a real run in which some process never decides.
+//! `lasso.rs` looks for a real run in which some process never decides.
 
 mod lasso;
 mod lists;
@@ -35,7 +35,7 @@ use super::report::Interruption;
 use super::system::{Blueprint, Datum, Local, System};
 use crate::network::protocol::ProcessEvent;
 use crate::network::question::ballots::BallotFindings;
-use crate::network::question::findings::{Counterexample, SaturationStats, SearchFindings};
+use crate::network::question::findings::{SaturationStats, SearchFindings};
 use crate::network::question::scope::sets_up_to;
 use crate::network::question::termination::{
     Stall, StallKind, Termination, TerminationObstacle, TerminationOptions,
@@ -45,12 +45,9 @@ use crate::network::saturation::items::{ItemId, NOTHING};
 use crate::network::saturation::limits::Work;
 use crate::{SearchProgress, StopReason};
 
-/// The work of the search for a bound on the ballots, which is that of about four seconds. The
-/// theorem stands without a bound.
+/// The least work of the search for a bound on the ballots, which is that of about four seconds.
+/// The theorem stands without a bound.
 const BOUND_WORK: u64 = 200_000_000;
-/// The work of the search for a real run before the proof, and after a proof that has failed.
-const FIRST_LASSO_WORK: u64 = 10_000_000;
-const LASSO_WORK: u64 = 150_000_000;
 
 /// Why a step of the proof has no result.
 enum Failure {
@@ -97,113 +94,96 @@ fn blueprint<'q>(question: &'q Question<'q>) -> Blueprint<'q> {
     Blueprint { question, served: 0, invariants: 0, lasting: 0, division: None, entries: u16::MAX }
 }
 
-/// Returns a proof of termination, a run that violates it, or the reason why there is neither.
+/// Returns a proof of termination, or the reason why there is none.
 pub(crate) fn prove(
     asked: &Question<'_>,
     options: TerminationOptions,
     progress: &SearchProgress,
 ) -> SearchFindings {
-    // Most bugs show in a short run, and the lists of a wrong protocol may be long.
-    let mut work = Work::new(asked, progress);
-    let mut counterexample = search_run(asked, options, &mut work, FIRST_LASSO_WORK);
+    // A message to oneself that travels like any other may still arrive at once.
+    let question = generalised(asked, false, true);
+    let system = System::in_current_ballot(blueprint(&question), Work::new(asked, progress));
+    system.graph.interner.annotations.set_hypothetical(false);
 
+    let mut lists = Lists::new(Parts::new(system));
     let mut findings = SearchFindings::default();
     let mut stats = SaturationStats::default();
     let mut termination = None;
-    if counterexample.is_none() {
-        // A message to oneself that travels like any other may still arrive at once.
-        let question = generalised(asked, false, true);
-        let system = System::in_current_ballot(blueprint(&question), work.clone());
-        system.graph.interner.annotations.set_hypothetical(false);
-
-        let mut rules = Lists::new(Parts::new(system));
-        match prove_by_turns(&mut rules, options.seed) {
-            Ok((proved, states)) => {
-                let no_panic = if rules.has_panic { 0 } else { asked.implicit_requirements() };
-                stats.holding = 1 << options.requirement | no_panic;
-                findings.tested = stats.holding;
-                findings.explored.states = states as u64;
-                findings.fired_rules = rules.fired_rules;
-                termination = Some(proved);
-            }
-            Err(Failure::Obstacle(obstacle)) => termination = Some(Termination::Refused(obstacle)),
-            Err(Failure::Stopped(reason)) => findings.stopped = Some(reason),
-            Err(Failure::NewParts | Failure::TouchesMore) => {
-                unreachable!("the lists react to those")
-            }
+    match prove_by_turns(&mut lists, options.seed) {
+        Ok((proved, states)) => {
+            let no_panic = if lists.has_panic { 0 } else { asked.implicit_requirements() };
+            stats.holding = 1 << options.requirement | no_panic;
+            findings.tested = stats.holding;
+            findings.explored.states = states as u64;
+            findings.fired_rules = lists.fired_rules;
+            termination = Some(proved);
         }
-
-        work.done = rules.parts.system.graph.work.done;
-        if stats.holding == 0 {
-            counterexample = search_run(asked, options, &mut work, LASSO_WORK);
-        }
+        Err(Failure::Obstacle(obstacle)) => termination = Some(Termination::Refused(obstacle)),
+        Err(Failure::Stopped(reason)) => findings.stopped = Some(reason),
+        Err(Failure::NewParts | Failure::TouchesMore) => unreachable!("the lists react to those"),
     }
 
-    findings.stopped.take_if(|_| counterexample.is_some());
-    findings.counterexamples.extend(counterexample);
-    stats.work = work.done;
+    stats.work = lists.parts.system.graph.work.done;
     let ballots = BallotFindings { termination, queues_self_messages: true, ..Default::default() };
     SearchFindings { saturation: Some(stats), ballots: Some(ballots), ..findings }
 }
 
-/// Looks for a real run that violates termination, with so much further work.
-fn search_run<'q>(
-    asked: &'q Question<'q>,
+/// Looks for real runs that violate termination. The findings have the shortest first.
+pub(crate) fn find_stalls(
+    asked: &Question<'_>,
     options: TerminationOptions,
-    work: &mut Work<'q>,
-    amount: u64,
-) -> Option<Counterexample> {
-    let mut real = System::real(blueprint(asked), work.clone());
-    real.graph.work.max = work.done + amount;
-
+    progress: &SearchProgress,
+) -> SearchFindings {
+    let real = System::real(blueprint(asked), Work::new(asked, progress));
     let mut search = LassoSearch { real, has_gst: options.has_gst };
-    let counterexample = search.find(options.requirement, options.seed);
-    work.done = search.real.graph.work.done;
-    counterexample
+    let counterexamples = search.find(options.requirement, options.seed);
+
+    let stats = SaturationStats { work: search.real.graph.work.done, ..Default::default() };
+    SearchFindings { counterexamples, saturation: Some(stats), ..Default::default() }
 }
 
 /// Returns the proof, and the number of its states.
-fn prove_by_turns(rules: &mut Lists<'_>, seed: u64) -> Result<(Termination, usize)> {
+fn prove_by_turns(lists: &mut Lists<'_>, seed: u64) -> Result<(Termination, usize)> {
     // Lists without an end would only use up the work, so some random runs look for those first.
-    let question = rules.parts.system.blueprint.question;
-    let work = rules.parts.system.graph.work.clone();
+    let question = lists.parts.system.blueprint.question;
+    let work = lists.parts.system.graph.work.clone();
     let mut sample = Sample::new(System::real(blueprint(question), work));
     sample.make_runs(seed)?;
-    rules.parts.system.graph.work.done = sample.real.graph.work.done;
+    lists.parts.system.graph.work.done = sample.real.graph.work.done;
     if !sample.overfull.is_empty() || sample.real.has_endless_table() {
         return Err(TerminationObstacle::KeepsManyBallots.into());
     }
 
-    rules.saturate()?;
-    if rules.parts.system.graph.interner.is_truncated.get() {
+    lists.saturate()?;
+    if lists.parts.system.graph.interner.is_truncated.get() {
         return Err(StopReason::EnumerationLimit.into());
     }
-    check_sample(rules, &sample)?;
-    check_progress(rules)?;
+    check_sample(lists, &sample)?;
+    check_progress(lists)?;
 
     let casts = casts(question)?;
-    let mut states = rules.state_count();
+    let mut states = lists.state_count();
     for cast in &casts {
-        let (alarm, count) = Turn::search(rules, cast)?;
+        let (alarm, count) = Turn::search(lists, cast)?;
         if let Some(alarm) = alarm {
-            return Err(TerminationObstacle::Stalls(describe(rules, cast, &alarm)).into());
+            return Err(TerminationObstacle::Stalls(describe(lists, cast, &alarm)).into());
         }
         states += count;
     }
 
     // A finished proof must not be lost for lack of work or time.
-    let work = &mut rules.parts.system.graph.work;
-    work.max = work.done + BOUND_WORK;
-    let has_bound = casts.iter().all(|cast| matches!(Turn::has_bound(rules, cast), Ok(true)));
+    let work = &mut lists.parts.system.graph.work;
+    work.max = work.max.max(work.done + BOUND_WORK);
+    let has_bound = casts.iter().all(|cast| matches!(Turn::has_bound(lists, cast), Ok(true)));
     let ballots_max = has_bound.then_some(TRIES_MAX);
     Ok((Termination::Proved { ballots_max }, states))
 }
 
 /// Fails if a state of a random run with real ballots has a part that the lists lack. That can only
 /// take a proof away, and guards against a handler that depends on more than the order of ballots.
-fn check_sample(rules: &mut Lists<'_>, sample: &Sample<'_>) -> Result<()> {
+fn check_sample(lists: &mut Lists<'_>, sample: &Sample<'_>) -> Result<()> {
     // Those runs go on after a panic, from a state that no rule leads to.
-    if rules.has_panic {
+    if lists.has_panic {
         return Ok(());
     }
 
@@ -213,11 +193,11 @@ fn check_sample(rules: &mut Lists<'_>, sample: &Sample<'_>) -> Result<()> {
         }
         let local_state = sample.real.local_state(*local).clone();
         let process = local_state.process;
-        let node = rules.parts.intern_node(local_state);
-        for part in 0..rules.parts.count() {
-            let undecided = rules.parts.state_in(node, part, false)?;
-            let decided = rules.parts.state_in(node, part, true)?;
-            if !rules.is_reached(process, undecided) && !rules.is_reached(process, decided) {
+        let node = lists.parts.intern_node(local_state);
+        for part in 0..lists.parts.count() {
+            let undecided = lists.parts.state_in(node, part, false)?;
+            let decided = lists.parts.state_in(node, part, true)?;
+            if !lists.is_reached(process, undecided) && !lists.is_reached(process, decided) {
                 return Err(TerminationObstacle::LacksState.into());
             }
         }
@@ -226,18 +206,18 @@ fn check_sample(rules: &mut Lists<'_>, sample: &Sample<'_>) -> Result<()> {
 }
 
 /// Fails unless messages end, and the ballots of each process rise.
-fn check_progress(rules: &mut Lists<'_>) -> Result<()> {
-    let system = &mut rules.parts.system;
-    if let Some(pattern) = rules.progress.drawing_message {
+fn check_progress(lists: &mut Lists<'_>) -> Result<()> {
+    let system = &mut lists.parts.system;
+    if let Some(pattern) = lists.progress.drawing_message {
         return Err(TerminationObstacle::OpensOnMessage(text_of(system, pattern)).into());
     }
-    if let Some(patterns) = rules.progress.endless_messages() {
+    if let Some(patterns) = lists.progress.endless_messages() {
         let texts = patterns.into_iter().map(|pattern| text_of(system, pattern)).collect();
         return Err(TerminationObstacle::EndlessMessages(texts).into());
     }
 
     for process in system.blueprint.question.group.processes() {
-        if !rules.progress.do_ballots_rise(process) {
+        if !lists.progress.do_ballots_rise(process) {
             return Err(TerminationObstacle::RepeatsBallots(process).into());
         }
     }
@@ -289,15 +269,15 @@ fn casts(question: &Question<'_>) -> Result<Vec<Cast>> {
 }
 
 /// Describes an alarm for its reader.
-fn describe(rules: &mut Lists<'_>, cast: &Cast, alarm: &Alarm) -> Stall {
+fn describe(lists: &mut Lists<'_>, cast: &Cast, alarm: &Alarm) -> Stall {
     let kind = match alarm.setback {
         Setback::Waits => StallKind::Waits,
         Setback::Repeats | Setback::TriesAgain => StallKind::Repeats,
     };
 
-    let node = rules.parts.state(alarm.start).node;
-    let variables = rules.parts.variables_of(MAIN_PART);
-    let system = &mut rules.parts.system;
+    let node = lists.parts.state(alarm.start).node;
+    let variables = lists.parts.variables_of(MAIN_PART);
+    let system = &mut lists.parts.system;
     let ballots = system.ballots_of_node(node);
     let node = system.renumbered_node(node, for_display(&ballots));
     let local = system.intern(Local { agent: cast.leader.0, node, inputs: NOTHING, is_new: false });

@@ -8,18 +8,18 @@
 
 use indexmap::IndexSet;
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Process, Protocol};
+use quorate_kernel::{Field, Fields, Process, Protocol};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::parts::{PartStateId, Parts};
 use super::rules::{Rule, Situation, Stimulus};
 use crate::network::liveness::scc::components;
-use crate::network::saturation::Question;
 use crate::network::saturation::items::ItemId;
 use crate::network::saturation::layers::division::FIELDS;
 use crate::network::saturation::layers::numbering::NOW;
 use crate::network::saturation::layers::parts::{Variables, each_variable};
-use crate::network::saturation::layers::process::ballots_of;
+use crate::network::saturation::layers::process::{ProcessSnapshot, ballots_of};
+use crate::network::saturation::layers::system::System;
 use crate::network::saturation::local_steps::NodeId;
 
 /// A step on a message.
@@ -31,22 +31,55 @@ struct Reaction {
     changes: Vec<(PartStateId, PartStateId)>,
 }
 
+/// A variable that may hold the last ballot that its process has drawn.
+#[derive(Clone, Copy)]
+enum Counter {
+    Bit(Variables),
+    /// The field with this name, of a process that is not divided. It need not have a bit.
+    Field(&'static str),
+}
+
+impl Counter {
+    /// Returns the highest ballot in the variable, or 0.
+    fn highest(self, system: &System<'_>, process: Process, state: &ProcessSnapshot) -> u64 {
+        let only = match self {
+            Self::Bit(variable) => system.only(process, variable, state),
+            Self::Field(wanted) => {
+                let (mut volatile, mut stable) = state.clone();
+                volatile.retain(&|name| name == wanted);
+                stable.retain(&|name| name == wanted);
+                (volatile, stable)
+            }
+        };
+        ballots_of(&only).last().copied().unwrap_or(0)
+    }
+}
+
 pub(super) struct Progress {
     reactions: IndexSet<Reaction, FxBuildHasher>,
     /// For each process, the variables whose highest ballot no step has lowered, and each draw has
     /// raised to at least the drawn ballot.
-    counters: Vec<Variables>,
+    counters: Vec<Vec<Counter>>,
     /// The pattern of some message on which a process draws a ballot.
     pub(super) drawing_message: Option<ItemId>,
 }
 
 impl Progress {
-    pub(super) fn new(question: &Question<'_>) -> Self {
-        let named = |process| {
+    pub(super) fn new(system: &System<'_>) -> Self {
+        let question = system.blueprint.question;
+        let mut counters = Vec::new();
+        for (process, (state, stable)) in question.group.processes().zip(&system.templates) {
+            // The bit after those with a name stands for all further variables.
             let count = AnyProtocol::variables(question.config, process).len();
-            each_variable(FIELDS).take(count).sum()
-        };
-        let counters = question.group.processes().map(named).collect();
+            let mut of_process =
+                Vec::from_iter(each_variable(FIELDS).take(count + 1).map(Counter::Bit));
+            if !AnyProtocol::has_footprints(question.config) {
+                let mut add_field = |name, _: &dyn Field| of_process.push(Counter::Field(name));
+                state.fields(&mut add_field);
+                stable.fields(&mut add_field);
+            }
+            counters.push(of_process);
+        }
         Self { reactions: IndexSet::default(), counters, drawing_message: None }
     }
 
@@ -83,22 +116,16 @@ impl Progress {
         }
         let system = &parts.system;
         let states = [before, after].map(|node| system.variables_of(parts.local_state(node)));
-        let counters = &mut self.counters[situation.process.index()];
-        for counter in each_variable(*counters) {
-            let [before, after] = [&states[0], &states[1]].map(|state| {
-                let ballots = ballots_of(&system.only(situation.process, counter, state));
-                ballots.last().copied().unwrap_or(0)
-            });
-            let has_counted = rule.drawn.is_none() || (before < NOW && NOW <= after);
-            if after < before || !has_counted {
-                *counters &= !counter;
-            }
-        }
+        self.counters[situation.process.index()].retain(|counter| {
+            let [before, after] = [&states[0], &states[1]]
+                .map(|state| counter.highest(system, situation.process, state));
+            before <= after && (rule.drawn.is_none() || (before < NOW && NOW <= after))
+        });
     }
 
     /// Returns true if each ballot that a process draws between two crashes is above the last.
     pub(super) fn do_ballots_rise(&self, process: Process) -> bool {
-        self.counters[process.index()] != 0
+        !self.counters[process.index()].is_empty()
     }
 
     /// Returns some patterns whose messages may cause each other for ever, if there are any.

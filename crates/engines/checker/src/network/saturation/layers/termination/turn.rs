@@ -109,7 +109,7 @@ pub(super) struct Alarm {
 }
 
 pub(super) struct Turn<'t, 'q> {
-    rules: &'t mut Lists<'q>,
+    lists: &'t mut Lists<'q>,
     cast: &'t Cast,
     counts_tries: bool,
     placed: InternTable<Ranked>,
@@ -124,9 +124,9 @@ pub(super) struct Turn<'t, 'q> {
 }
 
 impl<'t, 'q> Turn<'t, 'q> {
-    fn new(rules: &'t mut Lists<'q>, cast: &'t Cast, counts_tries: bool) -> Self {
+    fn new(lists: &'t mut Lists<'q>, cast: &'t Cast, counts_tries: bool) -> Self {
         Self {
-            rules,
+            lists,
             cast,
             counts_tries,
             placed: InternTable::default(),
@@ -140,19 +140,19 @@ impl<'t, 'q> Turn<'t, 'q> {
     /// Returns an alarm unless the leader decides in each turn in which all its ballots are above
     /// those of the others. Also returns the number of states.
     pub(super) fn search(
-        rules: &'t mut Lists<'q>,
+        lists: &'t mut Lists<'q>,
         cast: &'t Cast,
     ) -> Result<(Option<Alarm>, usize)> {
-        let mut turn = Self::new(rules, cast, false);
+        let mut turn = Self::new(lists, cast, false);
         let alarm = turn.explore(Stage::Ready)?.or_else(|| turn.fair_cycle());
         Ok((alarm, turn.states.len()))
     }
 
     /// Returns true if the leader never draws more than [`TRIES_MAX`] ballots before it decides,
     /// however low the first is.
-    pub(super) fn has_bound(rules: &mut Lists<'q>, cast: &Cast) -> Result<bool> {
+    pub(super) fn has_bound(lists: &mut Lists<'q>, cast: &Cast) -> Result<bool> {
         for stage in [Stage::Ready, Stage::Behind { has_met_highest: false }] {
-            if Turn::new(rules, cast, true).explore(stage)?.is_some() {
+            if Turn::new(lists, cast, true).explore(stage)?.is_some() {
                 return Ok(false);
             }
         }
@@ -160,7 +160,7 @@ impl<'t, 'q> Turn<'t, 'q> {
     }
 
     fn slot_index(&self, process: Process, part: usize) -> usize {
-        process.index() * self.rules.parts.count() + part
+        process.index() * self.lists.parts.count() + part
     }
 
     fn intern(&mut self, placed: Ranked) -> PlacedId {
@@ -184,17 +184,17 @@ impl<'t, 'q> Turn<'t, 'q> {
     /// Adds a state for each combination of the leader's main part and its parts with timers.
     fn add_first_states(&mut self, stage: Stage) -> Result<()> {
         let leader = self.cast.leader;
-        let process_count = self.rules.parts.system.blueprint.question.group.size();
-        let slots = vec![Slot::Unused; process_count * self.rules.parts.count()];
+        let process_count = self.lists.parts.system.blueprint.question.group.size();
+        let slots = vec![Slot::Unused; process_count * self.lists.parts.count()];
         let blank = State { slots, in_flight: Vec::new(), stage, tries: 0 };
 
         let has_timer = |id: &PartStateId| {
-            self.rules.parts.running_timers(self.rules.parts.state(*id).node) != 0
+            self.lists.parts.running_timers(self.lists.parts.state(*id).node) != 0
         };
         let is_needed = |part: &usize| {
-            *part == MAIN_PART || self.rules.states_of(leader, *part, true).iter().any(has_timer)
+            *part == MAIN_PART || self.lists.states_of(leader, *part, true).iter().any(has_timer)
         };
-        let parts = Vec::from_iter((0..self.rules.parts.count()).filter(is_needed));
+        let parts = Vec::from_iter((0..self.lists.parts.count()).filter(is_needed));
 
         for state in self.with_parts_known(&blank, leader, &parts)? {
             let Slot::Known(main) = state.slots[self.slot_index(leader, MAIN_PART)] else {
@@ -209,16 +209,16 @@ impl<'t, 'q> Turn<'t, 'q> {
 
     /// Returns true if a process may be in a state of its main part during this turn.
     fn fits_cast(&self, process: Process, id: PartStateId) -> bool {
-        let state = self.rules.parts.state(id);
-        if !self.rules.has_got_inputs(id) {
+        let state = self.lists.parts.state(id);
+        if !self.lists.has_got_inputs(id) {
             return false;
         }
         if process != self.cast.leader {
             return state.has_decided || self.cast.informed != Some(process);
         }
 
-        let interner = &self.rules.parts.system.graph.interner;
-        let (_, inputs) = interner.requests(self.rules.parts.local_state(state.node));
+        let interner = &self.lists.parts.system.graph.interner;
+        let (_, inputs) = interner.requests(self.lists.parts.local_state(state.node));
         !state.has_decided && inputs.is_empty() == self.cast.informed.is_some()
     }
 
@@ -229,12 +229,12 @@ impl<'t, 'q> Turn<'t, 'q> {
         }
 
         let mut candidates = Vec::new();
-        for id in self.rules.states_of(process, part, true) {
+        for id in self.lists.states_of(process, part, true) {
             if part == MAIN_PART && !self.fits_cast(process, id) {
                 continue;
             }
-            let node = self.rules.parts.state(id).node;
-            let count = self.rules.parts.system.ballots_of_node(node).len();
+            let node = self.lists.parts.state(id).node;
+            let count = self.lists.parts.system.ballots_of_node(node).len();
             for places in product::<u8>(&vec![Vec::from_iter(0..=highest); count]) {
                 if is_rising(&places) {
                     candidates.push(self.intern(Ranked { id, ranks: places.into() }));
@@ -265,7 +265,7 @@ impl<'t, 'q> Turn<'t, 'q> {
             };
 
             let candidates = self.candidates(process, part, highest);
-            let work = &mut self.rules.parts.system.graph.work;
+            let work = &mut self.lists.parts.system.graph.work;
             work.spend(Work::STATE * (states.len() * candidates.len()) as u64)?;
 
             let mut known_states = Vec::new();
@@ -287,10 +287,10 @@ impl<'t, 'q> Turn<'t, 'q> {
     /// Returns the leader's running timers, as bits.
     fn running_timers(&self, state: &State) -> u64 {
         let mut timers = 0;
-        for part in 0..self.rules.parts.count() {
+        for part in 0..self.lists.parts.count() {
             if let Slot::Known(placed) = state.slots[self.slot_index(self.cast.leader, part)] {
-                let node = self.rules.parts.state(self.placed[placed as usize].id).node;
-                timers |= self.rules.parts.running_timers(node);
+                let node = self.lists.parts.state(self.placed[placed as usize].id).node;
+                timers |= self.lists.parts.running_timers(node);
             }
         }
         timers
@@ -307,7 +307,7 @@ impl<'t, 'q> Turn<'t, 'q> {
                 let mut rest = state.clone();
                 rest.in_flight.remove(position);
                 steps.push((
-                    self.rules.receiver(pattern),
+                    self.lists.receiver(pattern),
                     Stimulus::Message(pattern),
                     places,
                     rest,
@@ -332,7 +332,7 @@ impl<'t, 'q> Turn<'t, 'q> {
         }
 
         for (process, stimulus, received, rest) in steps {
-            let parts = self.rules.parts_for(process, stimulus).to_vec();
+            let parts = self.lists.parts_for(process, stimulus).to_vec();
             for known in self.with_parts_known(&rest, process, &parts)? {
                 let step =
                     Step { from: index, process, stimulus, parts: &parts, received: &received };
@@ -358,7 +358,7 @@ impl<'t, 'q> Turn<'t, 'q> {
         }
         given.extend_from_slice(step.received);
 
-        let rules = self.rules.of(Situation { process, stimulus, states: &states });
+        let rules = self.lists.of(Situation { process, stimulus, states: &states });
         let mut work = Work::STATE + rules.len() as u64;
         let mut results = Vec::new();
         for rule in rules {
@@ -370,7 +370,7 @@ impl<'t, 'q> Turn<'t, 'q> {
                 }
             }
         }
-        self.rules.parts.system.graph.work.spend(work)?;
+        self.lists.parts.system.graph.work.spend(work)?;
 
         for outcome in results {
             if let Some(setback) = self.follow(step, state.clone(), outcome) {
@@ -399,14 +399,14 @@ impl<'t, 'q> Turn<'t, 'q> {
         }
 
         for (&part, next) in step.parts.iter().zip(outcome.next) {
-            if is_leader && self.rules.parts.state(next.id).has_decided {
+            if is_leader && self.lists.parts.state(next.id).has_decided {
                 return None;
             }
             let index = self.slot_index(step.process, part);
             state.slots[index] = Slot::Known(self.intern(next));
         }
         for message in outcome.sends {
-            if self.cast.up.contains(&self.rules.receiver(message.id)) {
+            if self.cast.up.contains(&self.lists.receiver(message.id)) {
                 state.in_flight.push(self.intern(message));
             }
         }
@@ -414,10 +414,7 @@ impl<'t, 'q> Turn<'t, 'q> {
         if outcome.drawn == Some(ABOVE_ALL) {
             self.move_landmark(&mut state);
         } else if !is_leader && matches!(state.stage, Stage::Behind { .. }) {
-            // A low ballot need not succeed, so only the answers to it matter.
-            for &part in step.parts {
-                state.slots[self.slot_index(step.process, part)] = Slot::Forgotten;
-            }
+            self.forget(&mut state, step);
         }
         state.in_flight.sort_unstable();
 
@@ -429,6 +426,27 @@ impl<'t, 'q> Turn<'t, 'q> {
             self.edges.push((step.from, next as u32, if is_leader { outcome.timers } else { 0 }));
         }
         None
+    }
+
+    /// Forgets the parts of another process after a step. A low ballot need not succeed, so all
+    /// that matters is that some part with the highest ballot keeps it, and tells the leader.
+    fn forget(&self, state: &mut State, step: Step<'_>) {
+        let has_highest = |slot: &Slot| match slot {
+            Slot::Known(placed) => self.placed[*placed as usize].ranks.contains(&HIGHEST),
+            Slot::Unused | Slot::Forgotten => false,
+        };
+        let leader = self.slot_index(self.cast.leader, 0);
+        let of_leader = leader..leader + self.lists.parts.count();
+
+        for &part in step.parts {
+            let index = self.slot_index(step.process, part);
+            let mut others = (0..state.slots.len()).filter(|other| !of_leader.contains(other));
+            let is_only_witness = has_highest(&state.slots[index])
+                && others.all(|other| other == index || !has_highest(&state.slots[other]));
+            if !is_only_witness {
+                state.slots[index] = Slot::Forgotten;
+            }
+        }
     }
 
     /// Makes the ballot that has just been drawn above all others the only landmark.
