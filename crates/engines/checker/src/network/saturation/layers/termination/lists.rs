@@ -206,6 +206,17 @@ impl<'q> Lists<'q> {
         &self.stimuli[&(process, stimulus)]
     }
 
+    /// Returns the main part of a process, and all parts that a step on one of its timers touches.
+    pub(super) fn parts_for_timers(&self, process: Process) -> BTreeSet<usize> {
+        let mut parts = BTreeSet::from([MAIN_PART]);
+        for ((who, stimulus), touched) in &self.stimuli {
+            if *who == process && matches!(stimulus, Stimulus::Timer(_)) {
+                parts.extend(touched);
+            }
+        }
+        parts
+    }
+
     /// Returns the rules of a situation, which has one reached state for each of those parts.
     pub(super) fn of(&self, Situation { process, stimulus, states }: Situation<'_>) -> &[Rule] {
         let index = self.stimuli.get_index_of(&(process, stimulus)).expect("it is listed");

@@ -45,8 +45,8 @@ use crate::network::saturation::items::{ItemId, NOTHING};
 use crate::network::saturation::limits::Work;
 use crate::{SearchProgress, StopReason};
 
-/// The least work of the search for a bound on the ballots, which is that of about four seconds.
-/// The theorem stands without a bound.
+/// The search for a bound on the ballots gets a third of all work, or else this, about four
+/// seconds. The theorem stands without a bound.
 const BOUND_WORK: u64 = 200_000_000;
 
 /// Why a step of the proof has no result.
@@ -173,7 +173,7 @@ fn prove_by_turns(lists: &mut Lists<'_>, seed: u64) -> Result<(Termination, usiz
 
     // A finished proof must not be lost for lack of work or time.
     let work = &mut lists.parts.system.graph.work;
-    work.max = work.max.max(work.done + BOUND_WORK);
+    work.max = work.done + BOUND_WORK.max(work.max / 3);
     let has_bound = casts.iter().all(|cast| matches!(Turn::has_bound(lists, cast), Ok(true)));
     let ballots_max = has_bound.then_some(TRIES_MAX);
     Ok((Termination::Proved { ballots_max }, states))

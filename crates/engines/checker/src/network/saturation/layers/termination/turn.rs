@@ -112,6 +112,8 @@ pub(super) struct Turn<'t, 'q> {
     lists: &'t mut Lists<'q>,
     cast: &'t Cast,
     counts_tries: bool,
+    /// The slots that are never forgotten: those of the parts with which the leader tries again.
+    lasting_slots: Vec<usize>,
     placed: InternTable<Ranked>,
     /// The results of [`Turn::candidates`].
     candidates: FxHashMap<(Process, usize, u8), Vec<PlacedId>>,
@@ -125,7 +127,10 @@ pub(super) struct Turn<'t, 'q> {
 
 impl<'t, 'q> Turn<'t, 'q> {
     fn new(lists: &'t mut Lists<'q>, cast: &'t Cast, counts_tries: bool) -> Self {
+        let first_slot = cast.leader.index() * lists.parts.count();
+        let parts = lists.parts_for_timers(cast.leader);
         Self {
+            lasting_slots: parts.into_iter().map(|part| first_slot + part).collect(),
             lists,
             cast,
             counts_tries,
@@ -413,7 +418,7 @@ impl<'t, 'q> Turn<'t, 'q> {
 
         if outcome.drawn == Some(ABOVE_ALL) {
             self.move_landmark(&mut state);
-        } else if !is_leader && matches!(state.stage, Stage::Behind { .. }) {
+        } else if matches!(state.stage, Stage::Behind { .. }) {
             self.forget(&mut state, step);
         }
         state.in_flight.sort_unstable();
@@ -428,19 +433,19 @@ impl<'t, 'q> Turn<'t, 'q> {
         None
     }
 
-    /// Forgets the parts of another process after a step. A low ballot need not succeed, so all
+    /// Forgets the parts of an acceptor after its step. A low ballot need not succeed, so all
     /// that matters is that some part with the highest ballot keeps it, and tells the leader.
     fn forget(&self, state: &mut State, step: Step<'_>) {
         let has_highest = |slot: &Slot| match slot {
             Slot::Known(placed) => self.placed[*placed as usize].ranks.contains(&HIGHEST),
             Slot::Unused | Slot::Forgotten => false,
         };
-        let leader = self.slot_index(self.cast.leader, 0);
-        let of_leader = leader..leader + self.lists.parts.count();
+        let can_forget = |index: &usize| !self.lasting_slots.contains(index);
 
-        for &part in step.parts {
-            let index = self.slot_index(step.process, part);
-            let mut others = (0..state.slots.len()).filter(|other| !of_leader.contains(other));
+        for index in
+            step.parts.iter().map(|part| self.slot_index(step.process, *part)).filter(can_forget)
+        {
+            let mut others = (0..state.slots.len()).filter(can_forget);
             let is_only_witness = has_highest(&state.slots[index])
                 && others.all(|other| other == index || !has_highest(&state.slots[other]));
             if !is_only_witness {
