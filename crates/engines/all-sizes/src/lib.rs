@@ -5,12 +5,14 @@
 //!   [`certificate`] with the prover, which calls it on every proof.
 //! - [`find_run`] searches one size for a violation, counting processes instead of naming them.
 //! - [`Proof::lemmas`] states a proof in sentences.
+//! - [`marked`] proves a protocol with ballots, which has no such automaton (decision 0079).
 //!
 //! A proof that fails is no violation: the method is sound, but not complete.
 
 mod analysis;
 pub mod certificate;
 mod explain;
+pub mod marked;
 mod search;
 mod verify;
 mod witness;

@@ -9,6 +9,7 @@ use quorate_kernel::{
 };
 use quorate_simulator::{SimulationRunner, TypeErasedInstance};
 use quorate_threshold::SymbolicCode;
+use quorate_threshold::voting::AnonymousCode;
 
 use crate::capabilities::{Capabilities, Origin};
 use crate::configured_protocol::{self, ConfiguredProtocol};
@@ -39,6 +40,8 @@ pub struct ProtocolFactories {
     pub no_panic: fn() -> Requirement<AnyProblem>,
     /// The code that reads an automaton off the handlers, if they only count messages.
     pub symbolic: Option<SymbolicCode>,
+    /// The handlers as a proof for all sizes and ballots runs them, if they may be anonymous.
+    pub anonymous: Option<AnonymousCode>,
 }
 
 impl Debug for ProtocolFactories {
@@ -115,6 +118,7 @@ impl CatalogueEntry {
             runner: |instance| instance.runner(),
             no_panic: Requirement::no_panic,
             symbolic: None,
+            anonymous: None,
         };
         Self::new(ProtocolDescriptor::hosted::<P>(description), code)
     }
@@ -133,6 +137,7 @@ impl CatalogueEntry {
             runner: |instance| instance.runner(),
             no_panic: Requirement::no_panic,
             symbolic: None,
+            anonymous: None,
         };
         Self::new(ProtocolDescriptor::in_rounds::<R>(description), code)
     }

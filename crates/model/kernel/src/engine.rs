@@ -199,6 +199,12 @@ pub fn has_other_ballots(datum: &impl Hash, keys: &[u64]) -> bool {
     opaque::hashed_ballots(datum).iter().any(|key| *key != 0 && keys.binary_search(key).is_err())
 }
 
+/// Runs a handler without a [`Context`]. Returns true if the handler has printed or encoded a
+/// ballot, or has made one from a number.
+pub fn run_with_opaque_ballots(handler: impl FnOnce()) -> bool {
+    opaque::run_as_handler(handler)
+}
+
 /// Returns the round that a process has reached, whether it reports a round or a ballot.
 pub fn round_of<P: Protocol>(state: &P) -> u32 {
     state.round().max(state.ballot().round())

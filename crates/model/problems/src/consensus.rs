@@ -6,7 +6,8 @@ use alloc::vec::Vec;
 
 use quorate_kernel::monotone::{History, LocalEvent, Witnesses, outputs_where};
 use quorate_kernel::{
-    Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation, marked_text,
+    Ballot, Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation,
+    marked_text,
 };
 
 use crate::OneShotObservations;
@@ -26,6 +27,12 @@ pub(crate) type ConsensusObservations = OneShotObservations<Value, Value>;
 pub trait ConsensusProblem: Problem<Input = Value> {
     /// Returns the value that an output decides, if it is a decision.
     fn decision(output: &Self::Output) -> Option<Value>;
+
+    /// Returns the ballot and the value of an output that reports an acceptor's vote.
+    fn vote(output: &Self::Output) -> Option<(Ballot, Value)> {
+        let _ = output;
+        None
+    }
 
     /// Returns the proposals and the decisions among the observations of a run.
     fn decisions(observations: &Self::Observations) -> &OneShotObservations<Value, Value>;

@@ -160,6 +160,13 @@ impl ConsensusProblem for ConsensusByVotes {
         }
     }
 
+    fn vote(output: &VoteOrDecision) -> Option<(Ballot, Value)> {
+        match *output {
+            VoteOrDecision::Decision(_) => None,
+            VoteOrDecision::Vote(ballot, value) => Some((ballot, value)),
+        }
+    }
+
     fn decisions(observations: &VoteObservations) -> &ConsensusObservations {
         &observations.consensus
     }

@@ -1,6 +1,13 @@
 //! The formulas in n and f with which a user replaces a threshold, such as `(n+f)/2+1`.
 
 use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::String;
+use core::fmt::{self, Display};
+use core::str::FromStr;
+
+use quorate_kernel::Group;
+use serde::{Deserialize, Serialize};
 
 use crate::count::Count;
 
@@ -9,6 +16,69 @@ const NUMBER_MAX: u32 = 100_000;
 
 /// The largest length of a formula, in bytes.
 const LENGTH_MAX: usize = 80;
+
+/// A number of processes, as a formula in n and f. A handler cannot evaluate it.
+///
+/// ```
+/// # use quorate_threshold::Threshold;
+/// let two_thirds: Threshold = "2n/3+1".parse()?;
+/// assert_ne!(two_thirds, Threshold::majority());
+/// # Ok::<(), String>(())
+/// ```
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Threshold {
+    text: String,
+    pub(crate) formula: Formula,
+}
+
+impl Threshold {
+    /// Returns the smallest majority, `n/2+1`.
+    pub fn majority() -> Self {
+        let half = Formula::Quotient(Formula::N.into(), 2);
+        Self { text: "n/2+1".into(), formula: Formula::Sum([half, Formula::Number(1)].into()) }
+    }
+
+    /// Returns the number of processes in one group, or 0 if the formula is negative there.
+    pub fn in_group(&self, group: Group) -> usize {
+        let size = self.formula.evaluate(Count::of(group.n), Count::of(group.f)).value();
+        size.and_then(|size| size.try_into().ok()).unwrap_or(0)
+    }
+}
+
+/// Reads sums, differences, and products and quotients by constants. Division rounds down.
+impl FromStr for Threshold {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match Formula::parse(text) {
+            Some(formula) => Ok(Self { text: text.trim().into(), formula }),
+            None => Err(format!(
+                "{text:?} is no threshold; write a short linear formula in n and f, such as n/2+1"
+            )),
+        }
+    }
+}
+
+impl TryFrom<String> for Threshold {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
+impl From<Threshold> for String {
+    fn from(threshold: Threshold) -> Self {
+        threshold.text
+    }
+}
+
+impl Display for Threshold {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&self.text)
+    }
+}
 
 /// A formula with sums, differences, and products and quotients by constants.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -12,6 +12,9 @@
 //!
 //! The automaton is exact because a handler cannot turn a count into an integer, keep one in its
 //! state, or learn the name of a process (decision 0048).
+//!
+//! A protocol with ballots has no finite automaton. It can still be proved for every n and f if it
+//! is written with [`voting`].
 #![no_std]
 
 extern crate alloc;
@@ -29,13 +32,15 @@ mod scope;
 mod synchronous;
 mod tally;
 pub mod theorem;
+pub mod voting;
 
 pub use asynchronous::{Asynchronous, NextRound, RoundMessage, label_in_round};
 pub use config::Config;
 pub use count::Count;
 pub use events::{Effect, EventContext, Instance, ThresholdHandlers};
-pub use extraction::quorums::{QuorumSize, quorum_automaton, quorum_size};
+pub use extraction::quorums::{QuorumSize, ThresholdFact, quorum_automaton, quorum_size};
 pub use extraction::{Extract, Extraction, SymbolicCode, events::event_automaton};
+pub use formula::Threshold;
 pub use one_shot::{OneShot, OneShotHandlers, Timeout};
 pub use rounds::{AsynchronousRounds, RoundView, ThresholdRounds};
 pub use scope::Scope;

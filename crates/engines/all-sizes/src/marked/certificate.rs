@@ -1,0 +1,60 @@
+//! The certificate of a proof for all sizes and ballots. Prover and verifier share only these
+//! types, and the trait `Machine`.
+//!
+//! A text is what `Machine::describe` returns if the ballots of the whole state or message are
+//! named as in [`BALLOT_NAMES`].
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_threshold::theorem::Theorem;
+use quorate_threshold::{Threshold, ThresholdFact};
+use serde::{Deserialize, Serialize};
+
+/// The names of the ballots of a state or a message, in ascending order.
+pub const BALLOT_NAMES: [&str; 6] = ["b1", "b2", "b3", "b4", "b5", "b6"];
+
+/// The requirements that hold if at most one value is ever decided.
+pub const AGREEMENT: [&str; 3] = ["agreement", "uniform-agreement", "irrevocability"];
+
+/// The requirements that hold if only proposed values are decided.
+pub const VALIDITY: [&str; 1] = ["validity-proposed"];
+
+/// The requirement that majorities vote for at most one value.
+pub const ONE_VALUE_CHOSEN: &str = "one-value-chosen";
+
+/// The requirements that no handler fails, as Rust and Python name them.
+pub const NO_FAILURE: [&str; 2] = ["no-panic", "no-exception"];
+
+/// The requirement that a process with an input decides in its turn.
+pub const TERMINATION: &str = "termination";
+
+/// A theorem about the handlers of a machine, with all that its proof had to search for.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Certificate {
+    /// What is proved. The proof covers losses and duplicates even if this does not.
+    pub theorem: Theorem,
+    /// The parts, of which the first is the main part. A variable that no part names belongs to the
+    /// main part.
+    pub parts: Vec<Part>,
+    /// The text of each message that can be sent, with the index of its home. Messages with equal
+    /// texts have the same home. A message whose steps change no variable may have none.
+    pub messages: BTreeMap<String, Option<usize>>,
+    /// The text of the message, and the threshold, of the decisive rules.
+    pub decisive: Vec<(String, Threshold)>,
+    /// The facts about thresholds that the proof uses, each with the solver's certificate for its
+    /// automaton, at the sizes of the theorem and with crashes.
+    pub facts: Vec<(ThresholdFact, crate::certificate::Certificate)>,
+}
+
+/// Some variables of a process, and all that they can hold together.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Part {
+    /// The names of the variables.
+    pub variables: BTreeSet<String>,
+    /// The states, also of a process that is down. Each has the name and the text of those
+    /// variables that do not have their initial content. The two flags, and the sizes of the sets
+    /// of voters, are left out.
+    pub states: BTreeSet<BTreeMap<String, String>>,
+}

@@ -1,0 +1,3 @@
+//! Proves consensus for all sizes and all ballots, by marking the first quorum (decision 0079).
+
+pub mod certificate;

@@ -1,0 +1,162 @@
+//! The only way in which the proof for all sizes and ballots reaches code (decision 0079).
+//!
+//! A step begins knowing nothing but its event. It asks for all else, one [`Question`] at a time,
+//! and is run again from its beginning with one more [`Answer`]. So it cannot depend on anything
+//! that the prover has not given it.
+//!
+//! Ballots are numbers from 1, of which only the order matters. A set of voters is known by the
+//! number of a *register*, which the prover chooses for the duration of one step.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+use crate::formula::Threshold;
+
+/// The handlers of one anonymous process.
+pub trait Machine {
+    /// Returns the variables that are known so far. A step may append some, which had their initial
+    /// values until then.
+    fn variables(&mut self) -> Vec<Variable>;
+
+    /// Returns the number of values that can be proposed and decided.
+    fn value_count(&self) -> u8;
+
+    /// Runs the handler of an event. Its first questions get these answers.
+    fn run(&mut self, event: &Event, answers: &[Answer]) -> Reply;
+
+    /// Returns the text of a pattern, with these names for its ballots in ascending order.
+    fn describe(&mut self, pattern: Pattern, ballots: &[&str]) -> String;
+}
+
+/// The number of a message, or of the content of a variable, up to the order of its ballots. The
+/// machine gives out these numbers.
+pub type Pattern = u32;
+
+/// A message, or the content of a variable.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Datum {
+    /// All of the datum but the following.
+    pub pattern: Pattern,
+    /// Its ballots in ascending order, without duplicates and without the default ballot.
+    pub ballots: Vec<u64>,
+    /// The register of each of its sets of voters. A message has none.
+    pub voters: Vec<u8>,
+}
+
+/// A variable of a process.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Variable {
+    /// Its name in the code.
+    pub name: String,
+    /// What happens to it outside of the handlers.
+    pub kind: VariableKind,
+    /// Its content before the first boot, which has no ballots and no voters.
+    pub initial: Pattern,
+}
+
+/// What happens to a variable outside of the handlers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum VariableKind {
+    /// It gets its initial content in a crash.
+    Volatile,
+    /// It survives a crash.
+    Durable,
+    /// It is volatile, and is a timer that runs unless it has its initial content. It gets that
+    /// content just before it fires.
+    Timer,
+}
+
+/// What a step handles.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Event {
+    /// The process boots, for the first time or after a crash.
+    Boot,
+    /// The process is asked to propose the value with this index.
+    Input(u8),
+    /// The timer with this index among the variables fires.
+    Timer(usize),
+    /// A message arrives, from any process or from this one.
+    Message(Datum),
+}
+
+/// What a step needs to go on. Each variant names the [`Answer`] that it takes.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Question {
+    /// Asks for the `Content` that the variable with this index had before the step. A step asks
+    /// for each variable at most once.
+    Variable(usize),
+    /// Asks for the `Number` of a new ballot above this one, which is 0 for the default ballot.
+    BallotAbove(u64),
+    /// Asks for any `Number` below this one.
+    Choice(u32),
+    /// Asks for the `Number` of an unused register, which has no voters.
+    NewVoters,
+    /// Asks for the `Truth` of whether the sender is among the voters in this register.
+    HasSender(u8),
+    /// Adds the sender to the voters in this register. The answer is `Done`.
+    AddSender(u8),
+    /// Asks for the `Truth` of whether a register has at least so many voters.
+    HasAtLeast(u8, Threshold),
+    /// Asks for the `Truth` of whether a register has exactly so many voters.
+    HasExactly(u8, Threshold),
+}
+
+/// The answer to a [`Question`].
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Answer {
+    /// The content of a variable.
+    Content(Datum),
+    /// A ballot, a choice or a register.
+    Number(u64),
+    /// Yes or no.
+    Truth(bool),
+    /// The request is carried out.
+    Done,
+}
+
+/// How far a step gets with the answers that it has.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Reply {
+    /// The step needs one more answer.
+    Asks(Question),
+    /// The step is complete.
+    Done(Effects),
+    /// The handler panics or raises an exception, with this text.
+    Fails(String),
+    /// The handler is not anonymous. The text says where, and what to write instead.
+    Refuses(String),
+}
+
+/// New contents for some variables, each with the index of its variable.
+pub type Writes = Vec<(usize, Datum)>;
+
+/// What a complete step has done. It has only ballots and registers that the step was given, and no
+/// register is in two places.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Effects {
+    /// The variables that the step may have changed. All others are as they were.
+    pub writes: Writes,
+    /// What a crash may leave on the disk, if it stores some of the step's records but not all.
+    pub partial_writes: Vec<Writes>,
+    /// The messages that the step sends.
+    pub sends: Vec<(Audience, Datum)>,
+    /// The indices of the values that it decides.
+    pub decisions: Vec<u8>,
+    /// The votes that it reports to the monitors, each as a ballot and the index of a value.
+    pub votes: Vec<(u64, u8)>,
+}
+
+/// The receivers of a message.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum Audience {
+    /// The sender of the message that the step handles.
+    Sender,
+    /// This process.
+    Itself,
+    /// Every process but this one.
+    Others,
+    /// Every process.
+    All,
+}

@@ -1,0 +1,251 @@
+//! Runs anonymous handlers as a [`Protocol`] in a real group.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::any::TypeId;
+
+use quorate_kernel::{
+    Ballot, Composition, Context, Cost, Data, Description, Domain, Epoch, Field, Fields, Figure,
+    Group, Lemma, Mutation, Part, Process, ProcessSet, Protocol, RuleId, Setup, Value,
+};
+
+use super::context::{Host, OutputOf, RecordOf, VotingContext, VotingHandlers};
+use super::machine::Audience;
+use crate::formula::Threshold;
+
+/// The protocol that runs the handlers `H`.
+#[derive(Clone, Data)]
+#[data(except(Fields, Ord, Coded, Message))]
+pub struct Voting<H, Tally = <H as VotingHandlers>::Tally> {
+    handlers: H,
+    /// The sets of voters that are not empty. The handlers cannot reach this field.
+    voters: BTreeMap<Tally, ProcessSet>,
+}
+
+/// The [`Tally`](VotingHandlers::Tally) of handlers that count nobody, such as an acceptor.
+#[derive(Clone, Copy, Data)]
+pub struct NoVoters;
+
+impl<H: VotingHandlers> Fields for Voting<H> {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
+        self.handlers.fields(each);
+        if TypeId::of::<H::Tally>() != TypeId::of::<NoVoters>() {
+            each("voters", &self.voters);
+        }
+    }
+}
+
+/// The configuration of a [`Voting`] protocol, of which the handlers get only their own part.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct VotingConfig<C> {
+    pub(super) of_handlers: C,
+    pub(super) domain: Domain,
+    special: Process,
+}
+
+/// The handlers of the second part of a [`Composition`] with `A`: see [`Part`].
+pub trait VotingPart<A: Protocol>: VotingHandlers {
+    /// Returns true if a message is for this part.
+    fn receives(message: &Self::Message) -> bool;
+
+    /// Returns the [lemmas](Protocol::lemmas) about both parts.
+    fn joint_lemmas() -> Vec<Lemma<Composition<A, Voting<Self>>>>
+    where
+        Voting<Self>: Part<A>,
+    {
+        Vec::new()
+    }
+}
+
+impl<A, H> Part<A> for Voting<H>
+where
+    H: VotingPart<A>,
+    A: Protocol<
+            Problem = H::Problem,
+            Config = VotingConfig<H::Config>,
+            Message = H::Message,
+            Timer = H::Timer,
+        >,
+{
+    fn receives(message: &H::Message) -> bool {
+        H::receives(message)
+    }
+
+    fn joint_lemmas() -> Vec<Lemma<Composition<A, Self>>> {
+        H::joint_lemmas()
+    }
+}
+
+/// Carries out the calls of a handler through the context of an engine.
+struct InGroup<'a, 'c, H: VotingHandlers> {
+    cx: &'a mut Context<'c, Voting<H>>,
+    voters: &'a mut BTreeMap<H::Tally, ProcessSet>,
+    sender: Option<Process>,
+}
+
+impl<H: VotingHandlers> InGroup<'_, '_, H> {
+    fn run<T>(mut self, handler: impl FnOnce(&mut VotingContext<'_, H>) -> T) -> T {
+        let config = &self.cx.config.of_handlers;
+        let has_sender = self.sender.is_some();
+        handler(&mut VotingContext { config, host: &mut self, has_sender })
+    }
+
+    fn sender(&self) -> Process {
+        self.sender.expect("the context has checked that there is a sender")
+    }
+}
+
+impl<H: VotingHandlers> Host<H> for InGroup<'_, '_, H> {
+    fn stable(&self) -> &H::Stable {
+        self.cx.stable()
+    }
+
+    fn persist(&mut self, record: RecordOf<H>) {
+        self.cx.persist(record);
+    }
+
+    fn send(&mut self, audience: Audience, message: H::Message) {
+        match audience {
+            Audience::Sender => self.cx.send(self.sender(), message),
+            Audience::Itself => self.cx.send(self.cx.me, message),
+            Audience::All => self.cx.broadcast(message),
+            Audience::Others => {
+                for other in self.cx.group.others(self.cx.me) {
+                    self.cx.send(other, message.clone());
+                }
+            }
+        }
+    }
+
+    fn set_timer(&mut self, timer: H::Timer, ticks: u64, has_backoff: bool) {
+        if has_backoff {
+            self.cx.set_timer_between(timer, 1..=2 * u64::from(self.cx.group.n), ticks);
+        } else {
+            self.cx.set_timer(timer, ticks);
+        }
+    }
+
+    fn cancel_timer(&mut self, timer: H::Timer) {
+        self.cx.cancel_timer(timer);
+    }
+
+    fn output(&mut self, output: OutputOf<H>) {
+        self.cx.output(output);
+    }
+
+    fn ballot_above(&mut self, above: Ballot) -> Ballot {
+        self.cx.ballot_above(above)
+    }
+
+    fn epoch_above(&mut self, above: Epoch) -> Epoch {
+        self.cx.epoch_above(above)
+    }
+
+    fn choose(&mut self, options: u32) -> u32 {
+        self.cx.choose(options)
+    }
+
+    fn is_special(&mut self) -> bool {
+        self.cx.me == self.cx.config.special
+    }
+
+    fn add_sender(&mut self, tally: &H::Tally) -> bool {
+        let sender = self.sender();
+        self.voters.entry(tally.clone()).or_default().insert(sender)
+    }
+
+    fn has_reached(&mut self, tally: &H::Tally, threshold: &Threshold) -> bool {
+        self.voters.get(tally).map_or(0, ProcessSet::len) >= threshold.in_group(self.cx.group)
+    }
+
+    fn clear(&mut self, tally: Option<&H::Tally>) {
+        match tally {
+            Some(tally) => drop(self.voters.remove(tally)),
+            None => self.voters.clear(),
+        }
+    }
+
+    fn has_mutation(&self, mutation: Mutation) -> bool {
+        self.cx.has_mutation(mutation)
+    }
+
+    fn is_monitored(&self) -> bool {
+        self.cx.is_monitored()
+    }
+
+    fn cite(&self, rule: RuleId) {
+        self.cx.cite(rule);
+    }
+
+    fn draw(&self, name: &'static str, figure: &dyn Fn() -> Figure) {
+        self.cx.draw(name, figure);
+    }
+
+    fn draw_voters(&self, tally: &H::Tally, threshold: &Threshold, caption: &dyn Fn() -> String) {
+        self.cx.draw("tally", || {
+            let members = self.voters.get(tally).into_iter().flat_map(ProcessSet::iter);
+            Figure::voters(caption(), members, threshold.in_group(self.cx.group))
+        });
+    }
+}
+
+impl<H: VotingHandlers> Protocol for Voting<H> {
+    type Problem = H::Problem;
+    type Message = H::Message;
+    type Config = VotingConfig<H::Config>;
+    type Timer = H::Timer;
+    type Stable = H::Stable;
+
+    const ROUND_INVARIANT: bool = H::ROUND_INVARIANT;
+
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        let mut voters = BTreeMap::new();
+        let handlers = InGroup { cx, voters: &mut voters, sender: None }.run(H::start);
+        Self { handlers, voters }
+    }
+
+    fn on_input(&mut self, input: Value, cx: &mut Context<'_, Self>) {
+        let host = InGroup { cx, voters: &mut self.voters, sender: None };
+        host.run(|cx| self.handlers.on_input(input, cx));
+    }
+
+    fn on_message(&mut self, from: Process, message: H::Message, cx: &mut Context<'_, Self>) {
+        let host = InGroup { cx, voters: &mut self.voters, sender: Some(from) };
+        host.run(|cx| self.handlers.on_message(message, cx));
+    }
+
+    fn on_timer(&mut self, timer: H::Timer, cx: &mut Context<'_, Self>) {
+        let host = InGroup { cx, voters: &mut self.voters, sender: None };
+        host.run(|cx| self.handlers.on_timer(timer, cx));
+    }
+
+    fn describe() -> Description {
+        H::describe()
+    }
+
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        // A configuration that knew the group could carry n into the handlers.
+        let of_no_group =
+            Setup { group: Group { n: 1, f: 0 }, special: Process(0), ..setup.clone() };
+        let of_handlers = H::configure(&of_no_group)?;
+        Ok(VotingConfig { of_handlers, domain: setup.domain, special: setup.special })
+    }
+
+    fn domain(config: &Self::Config) -> Domain {
+        config.domain
+    }
+
+    fn ballot(&self) -> Ballot {
+        self.handlers.ballot()
+    }
+
+    fn recovery_ticks(group: Group, config: &Self::Config) -> u64 {
+        H::recovery_ticks(group, &config.of_handlers)
+    }
+
+    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        let special_input = inputs.get(config.special.index()).copied().flatten();
+        H::cost(group, &config.of_handlers, special_input)
+    }
+}
