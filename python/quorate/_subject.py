@@ -22,6 +22,7 @@ import sys
 import sysconfig
 from typing import Any
 
+from ._anonymous import Machine, machine
 from ._automaton import automaton
 from ._declaration import Declaration
 from ._driver import Driver, growth_error
@@ -38,6 +39,9 @@ class Subject(Declaration):
         super().__init__(cls, name, overrides)
         #: Maps the names of the values to the automaton. `automaton.rs` calls it.
         self.automaton = functools.partial(automaton, self) if self.only_counts else None
+        #: Makes the machine of a proof for all sizes and ballots. `anonymous.rs` calls it.
+        has_ballots = self.problem == "consensus" and self._mentions_any(["ballot_above"])
+        self.anonymous = self._machine if has_ballots and not self.in_rounds else None
 
         predicates = read_properties(self, self._driver_of, self._overrides.get("properties"))
         self.properties = [predicate for predicate in predicates if predicate.kind != "lemma"]
@@ -59,6 +63,9 @@ class Subject(Declaration):
         driver = Driver(self, n, f, values, rounds, None, self._parameter_values(settings), model)
         self.drivers.append(driver)
         return driver
+
+    def _machine(self, values: int, settings: list[tuple[str, str]]) -> Machine | str:
+        return machine(self, values, self._parameter_values(settings))
 
     def source_hash(self) -> int:
         """Returns a 64-bit hash of the user's code, which a checkpoint names. `class.rs` calls it.

@@ -18,6 +18,7 @@ use quorate::problems::{
     ReplicatedLog, Unspecified,
 };
 
+use crate::anonymous::anonymous_code;
 use crate::automaton::symbolic_code;
 use crate::declaration::{Declaration, EACH, Point, Property};
 use crate::problems::PythonProblem;
@@ -151,6 +152,7 @@ pub(crate) fn entry(
 ) -> PyResult<CatalogueEntry> {
     let properties = subject.getattr("properties")?.extract()?;
     let extract: Option<Py<PyAny>> = subject.getattr("automaton")?.extract()?;
+    let anonymous: Option<Py<PyAny>> = subject.getattr("anonymous")?.extract()?;
     let declaration: Arc<Declaration> = Arc::new(subject.extract()?);
     let subject = Subject { session: Arc::clone(session), declaration: Arc::clone(&declaration) };
 
@@ -179,5 +181,6 @@ pub(crate) fn entry(
         if declaration.has_tasks { WAITING_HANDLER_COST } else { HANDLER_COST };
     entry.capabilities.has_smaller_cases = declaration.has_smaller_cases;
     entry.code.symbolic = extract.map(|extract| symbolic_code(Arc::clone(session), extract));
+    entry.code.anonymous = anonymous.map(|make| anonymous_code(Arc::clone(session), make));
     Ok(entry)
 }

@@ -11,6 +11,7 @@
 //! - `class` runs a check, for the command line here and for the package's `functions`.
 #![cfg(feature = "extension")]
 
+mod anonymous;
 mod automaton;
 mod call;
 mod class;

@@ -15,6 +15,7 @@ use quorate_catalogue::Catalogue;
 pub use quorate_checker::network::RealBallotSearch;
 use quorate_checker::network::{BallotCertificate, Rejection};
 use quorate_kernel::Assumption;
+use quorate_threshold::theorem::Sizes;
 use serde::{Deserialize, Serialize};
 
 use crate::engine::NetworkRunner;
@@ -42,7 +43,12 @@ pub struct CertificateFile {
     version: u32,
     /// The protocol, the group, the inputs and the model.
     question: Question,
-    certificate: BallotCertificate,
+    /// The certificate of a proof for one size.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    certificate: Option<BallotCertificate>,
+    /// Or else that of a proof for all sizes. Only a program with that prover knows its type.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    all_sizes: Option<serde_json::Value>,
 }
 
 /// A certificate that the verifier has accepted.
@@ -59,7 +65,9 @@ pub struct Verified {
     pub bounds: Vec<String>,
     /// The rules of the model that the certificate needs, and that its question does not show.
     pub assumes: Vec<&'static str>,
-    /// The number of states within ballots that were checked.
+    /// The sizes that are covered, unless that is only the one of the question.
+    pub sizes: Option<Sizes>,
+    /// The number of states within ballots that were checked, or of steps if there are `sizes`.
     pub states: u64,
     /// The exhaustive search with real ballots that the certificate was compared with.
     pub real: RealBallotSearch,
@@ -83,13 +91,36 @@ pub(crate) fn write(asked: &Experiment, evidence: &[Evidence]) -> Result<Option<
         schema: SCHEMA.into(),
         version: VERSION,
         question: proof.experiment.explicit(),
-        certificate: BallotCertificate::clone(certificate),
+        certificate: Some(BallotCertificate::clone(certificate)),
+        all_sizes: None,
     };
-    let bytes = serde_json::to_vec(&file).expect("the keys of a certificate are strings");
-    crate::all_sizes::write(path, &bytes).map(Some)
+    file.save().map(Some)
+}
+
+/// Writes the certificate of a proof for all sizes, and returns the note that says so.
+#[cfg(feature = "all-sizes")]
+pub(crate) fn write_for_all_sizes(
+    asked: &Experiment,
+    certificate: serde_json::Value,
+    path: &Path,
+) -> Result<Note> {
+    let file = CertificateFile {
+        path: path.into(),
+        schema: SCHEMA.into(),
+        version: VERSION,
+        question: asked.question.bare(),
+        certificate: None,
+        all_sizes: Some(certificate),
+    };
+    file.save()
 }
 
 impl CertificateFile {
+    fn save(&self) -> Result<Note> {
+        let bytes = serde_json::to_vec(self).expect("the keys of a certificate are strings");
+        crate::all_sizes::write(&self.path, &bytes)
+    }
+
     /// Reads a file. Returns `None` if it is no certificate for any number of ballots, and an error
     /// if it is a damaged one.
     pub fn read(path: &Path) -> Option<Result<Self>> {
@@ -132,6 +163,11 @@ fn verify(catalogue: &Catalogue, file: &CertificateFile) -> Result<Verified, Str
     if schema != SCHEMA || *version != VERSION {
         return Err(format!("{SCHEMA} version {VERSION} is what can be read"));
     }
+    let certificate = match (certificate, &file.all_sizes) {
+        (Some(certificate), None) => certificate,
+        (None, Some(certificate)) => return verify_all_sizes(catalogue, question, certificate),
+        _ => return Err("it must have exactly one certificate".into()),
+    };
     if !question.has_any_rounds() || question.method != Method::Check {
         return Err("its question is no check of any number of rounds".into());
     }
@@ -174,7 +210,35 @@ fn verify(catalogue: &Catalogue, file: &CertificateFile) -> Result<Verified, Str
         ballots: experiment.descriptor.ballots,
         bounds,
         assumes,
+        sizes: None,
         states: checked.states,
         real: checked.real,
+    })
+}
+
+/// Returns what the certificate of a proof for all sizes proves, or says why it is refused.
+fn verify_all_sizes(
+    catalogue: &Catalogue,
+    question: &Question,
+    certificate: &serde_json::Value,
+) -> Result<Verified, String> {
+    let experiment = Experiment::new(catalogue, question).map_err(|error| error.to_string())?;
+    let (theorem, rules) = crate::all_sizes::verify_with_ballots(&experiment, certificate)?;
+
+    // The theorem has the sizes and the requirements, so the question must not name others.
+    let mut question = question.bare();
+    question.group = Default::default();
+    question.subject.require = Vec::new();
+
+    let has_termination = theorem.requirements.iter().any(|name| name == "termination");
+    Ok(Verified {
+        question,
+        requirements: theorem.requirements,
+        ballots: experiment.descriptor.ballots,
+        bounds: Vec::new(),
+        assumes: Vec::from_iter(has_termination.then_some("processes take turns (for termination)")),
+        sizes: Some(theorem.sizes),
+        states: rules as u64,
+        real: RealBallotSearch::default(),
     })
 }

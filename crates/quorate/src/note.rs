@@ -418,11 +418,26 @@ pub enum Note {
     Formulas(usize),
     #[display(
         "Only this is proved for every n and f: any two quorums share a process. The protocol \
-        itself is not, because this method cannot handle ballots that grow without a bound."
+        itself is not, because its handlers tell processes apart."
     )]
     OnlyQuorums,
     #[display("A separate verifier has checked the {} of this proof.", count(*_0 as u64, "case"))]
     Verified(usize),
+    #[display(
+        "The proof lists {} of the parts of one process. A separate verifier has checked their {}.",
+        count(*states as u64, "state"), count(*rules as u64, "step")
+    )]
+    VerifiedRules { states: usize, rules: usize },
+    #[display("{}", with_first_line_wrapped(&format!(
+        "There is no proof{} for all sizes: {why}.",
+        if names.is_empty() { String::new() } else { format!(" of {}", names.join(", ")) }
+    )))]
+    NoProofOfSizes { names: Vec<String>, why: String },
+    #[display("{}", with_first_line_wrapped(
+        "After any faults, a process with an input decides once the network has settled, at most f \
+        processes are down, and only its own timers fire, each after all messages have arrived."
+    ))]
+    TurnsOfAllSizes,
     #[display(
         "No bound on n such as n > 2f or n > 3f could be proved to suffice, so the protocol's \
         own bound was tried."
@@ -595,6 +610,7 @@ impl Note {
                 | Self::Unminimised(_)
                 | Self::PerSender
                 | Self::BallotsTested { .. }
+                | Self::VerifiedRules { .. }
                 | Self::SimulatorAgrees(_)
                 | Self::Minimised { .. }
                 | Self::Variations { .. }

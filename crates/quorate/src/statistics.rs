@@ -111,6 +111,8 @@ pub struct AllSizes {
     pub uncovered: Vec<&'static str>,
     /// Whether only the quorums of the protocol are known.
     pub is_of_quorums: bool,
+    /// Whether the proof is also one for all ballots.
+    pub is_of_ballots: bool,
     /// The threshold that was left open, and the formulas for it that are proved.
     pub threshold: Option<(String, Vec<String>)>,
     /// The proof in words.

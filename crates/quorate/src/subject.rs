@@ -16,6 +16,7 @@ use quorate_kernel::any::{Modality, NO_DEADLOCK, Reads, State, StateProperty, Tr
 use quorate_kernel::{
     CataloguedRoundProtocol, Description, Monitor, Problem, Process, Protocol, Requirement,
 };
+use quorate_threshold::voting::{Anonymous, AnonymousCode};
 use quorate_threshold::{Extract, SymbolicCode};
 
 use crate::ask::ask;
@@ -71,6 +72,18 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         P: Extract,
     {
         self.entry.code.symbolic = Some(SymbolicCode::of::<P>());
+        self
+    }
+
+    /// Lets `all-sizes` prove the protocol for every n and f and for all ballots, and lets a check
+    /// without options try that first. Its handlers must be anonymous: see
+    /// [`voting`](crate::threshold::voting). The proof needs this crate's feature `all-sizes`.
+    #[must_use]
+    pub fn with_voters(mut self) -> Self
+    where
+        P: Anonymous,
+    {
+        self.entry.code.anonymous = Some(AnonymousCode::of::<P>());
         self
     }
 

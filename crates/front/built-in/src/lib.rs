@@ -17,7 +17,7 @@ use quorate_protocols::consensus::mmr::MmrConsensus;
 use quorate_protocols::consensus::paxos::Paxos;
 use quorate_protocols::log::raft::Raft;
 use quorate_protocols::{
-    ConfigureFn, ProtocolMapper, correctness_sketch, map_protocols, symbolic_code,
+    ConfigureFn, ProtocolMapper, anonymous_code, correctness_sketch, map_protocols, symbolic_code,
 };
 
 /// The protocols that are simulated for millions of seeds, each with a runner compiled for its
@@ -73,6 +73,7 @@ fn built_in(mut entry: CatalogueEntry, sketch: &'static str) -> CatalogueEntry {
     let name = entry.descriptor.name;
     entry.descriptor.idea = sketch;
     entry.code.symbolic = symbolic_code(name);
+    entry.code.anonymous = anonymous_code(name);
 
     // The claims of these protocols say in which models they hold, and tests check them.
     entry.capabilities = Capabilities::CATALOGUE;

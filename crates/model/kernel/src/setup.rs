@@ -140,7 +140,8 @@ pub(crate) fn cast<T: 'static, U: 'static>(value: T) -> Option<U> {
 impl Setup {
     /// Validates the settings and builds the default configuration, which must be a [`Setup`] or a
     /// [`Domain`].
-    pub(crate) fn standard<C: 'static>(&self, parameters: &[Parameter]) -> Result<C, String> {
+    #[doc(hidden)]
+    pub fn standard<C: 'static>(&self, parameters: &[Parameter]) -> Result<C, String> {
         self.check_known(parameters)?;
         let mut choices = parameters.iter().filter(|parameter| parameter.values.len() > 1);
         choices.try_for_each(|parameter| self.choice(parameter).map(drop))?;

@@ -38,4 +38,4 @@ pub mod views;
 pub use catalogue::{ConfigureFn, ProtocolMapper, descriptors, map_protocols};
 pub use composition::TwoStageMessage;
 pub use sketches::correctness_sketch;
-pub use symbolic::symbolic_code;
+pub use symbolic::{anonymous_code, symbolic_code};

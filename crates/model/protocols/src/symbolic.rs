@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 
 use quorate_kernel::Mutation;
 use quorate_threshold::automaton::Automaton;
+use quorate_threshold::voting::AnonymousCode;
 use quorate_threshold::{Extraction, QuorumSize, SymbolicCode, quorum_automaton};
 
 use crate::commitment::two_phase::TwoPhaseCommit;
@@ -12,7 +13,7 @@ use crate::consensus::ben_or::BenOr;
 use crate::consensus::ben_or_byzantine::BenOrByzantine;
 use crate::consensus::flood_set::FloodSet;
 use crate::consensus::min_flood::MinFlood;
-use crate::consensus::paxos;
+use crate::consensus::paxos::Paxos;
 use crate::consensus::phase_king::PhaseKing;
 use crate::consensus::phase_king_3f::PhaseKing3f;
 use crate::consensus::turpin_coan::TurpinCoan;
@@ -44,7 +45,6 @@ pub fn symbolic_code(name: &str) -> Option<SymbolicCode> {
         "uniform" => SymbolicCode::of::<UniformReliableMulticast>(),
         "bracha" => SymbolicCode::of::<BrachaBroadcast>(),
         "two-phase-commit" => SymbolicCode::of::<TwoPhaseCommit>(),
-        "paxos" => of_quorums(MAJORITY, Some(paxos::MUTANT_QUORUM)),
         "pbft" => of_quorums(QUORUM, Some(pbft::MUTANT_QUORUM)),
         "simplex" => of_quorums(QUORUM, Some(simplex::MUTANT_QUORUM)),
         "tendermint" | "hotstuff" => of_quorums(QUORUM, None),
@@ -58,6 +58,11 @@ pub fn symbolic_code(name: &str) -> Option<SymbolicCode> {
         | "raft-single-server" => of_quorums(MAJORITY, None),
         _ => return None,
     })
+}
+
+/// Returns the handlers of the built-in protocol `name`, if they are anonymous.
+pub fn anonymous_code(name: &str) -> Option<AnonymousCode> {
+    (name == "paxos").then(AnonymousCode::of::<Paxos>)
 }
 
 fn quorums(

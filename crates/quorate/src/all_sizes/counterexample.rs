@@ -65,7 +65,7 @@ impl RunFinder<'_> {
         if question.method != Method::Check {
             question.budget.memory = None;
         }
-        (self.check)(&self.question.experiment.with(question)?)
+        Ok((self.check)(&self.question.experiment.with(question)?)?.violations)
     }
 
     /// Returns true if further sizes are not worth trying.

@@ -4,9 +4,13 @@
 //! the requirements of that automaton. Where it fails, `counterexample` looks for a run of the real
 //! code. A proof can be saved as a certificate, which [`verify`] checks without searching again.
 //!
+//! A protocol with ballots has no automaton, and `ballots` proves it in another way.
+//!
 //! The prover is compiled only with the feature `all-sizes`. Without it, a check for all sizes and
 //! its certificate are refused.
 
+#[cfg(feature = "all-sizes")]
+mod ballots;
 #[cfg(feature = "all-sizes")]
 mod certificate_file;
 #[cfg(feature = "all-sizes")]
@@ -26,13 +30,15 @@ use quorate_catalogue::Catalogue;
 use quorate_threshold::theorem::Theorem;
 
 #[cfg(feature = "all-sizes")]
+pub(crate) use self::ballots::{verify_with_ballots, whole_proof};
+#[cfg(feature = "all-sizes")]
 use self::certificate_file::verify_text;
 #[cfg(feature = "all-sizes")]
 pub(crate) use self::proof::{note, prove};
 #[cfg(not(feature = "all-sizes"))]
 use self::without_prover::verify_text;
 #[cfg(not(feature = "all-sizes"))]
-pub(crate) use self::without_prover::{note, prove};
+pub(crate) use self::without_prover::{note, prove, verify_with_ballots, whole_proof};
 use crate::error::{Error, Result};
 use crate::evidence::Counterexample;
 use crate::experiment::{Experiment, Required};
@@ -49,8 +55,16 @@ const BYTES_MAX: u64 = 256 << 20;
 /// The violations at one size. The one that is to be shown comes first.
 pub(crate) type Violations = Vec<(Required, Counterexample)>;
 
-/// A function that returns the violations which the judge accepts for a question about one size.
-pub(crate) type CheckOneSize = fn(&Experiment) -> Result<Violations>;
+/// What the judge says of a question about one size.
+#[cfg_attr(not(feature = "all-sizes"), expect(dead_code, reason = "only the prover reads it"))]
+pub(crate) struct OneSize {
+    pub(crate) violations: Violations,
+    /// Whether all requirements are proved, within no bounds of the plan's choice.
+    pub(crate) is_proved: bool,
+}
+
+/// A function that answers a question about one size.
+pub(crate) type CheckOneSize = fn(&Experiment) -> Result<OneSize>;
 
 /// A certificate that the verifier has accepted.
 #[derive(Clone, Debug)]

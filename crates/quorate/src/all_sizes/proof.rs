@@ -26,7 +26,7 @@ use quorate_kernel::Group;
 
 use crate::all_sizes::counterexample::RunFinder;
 use crate::all_sizes::question::AllSizesQuestion;
-use crate::all_sizes::{CheckOneSize, Violations, certificate_file, thresholds, write};
+use crate::all_sizes::{CheckOneSize, Violations, ballots, certificate_file, thresholds, write};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Evidence, Finding, Stop};
 use crate::experiment::{Experiment, Required};
@@ -92,6 +92,10 @@ pub(crate) fn prove(experiment: &Experiment, check: CheckOneSize) -> Result<Evid
         refuse!(
             "a proof for all sizes has no checkpoints or hosts: leave out `checkpoint` and `hosts`"
         );
+    }
+
+    if experiment.code.anonymous.is_some() {
+        return ballots::prove(experiment, check);
     }
 
     // A budget replaces the limit on the solver's steps.

@@ -57,6 +57,15 @@ pub(super) struct AllSizesQuestion {
     pub(super) required: Vec<Required>,
 }
 
+/// Refuses an option that a proof for all sizes would ignore.
+pub(super) fn refuse_other_keys(experiment: &Experiment) -> Result<()> {
+    if let Some(key) = experiment.question.key_other_than(HONOURED) {
+        refuse!(key => "a proof for all sizes covers every input and every fault of the \
+            protocol's model: leave out `{key}`");
+    }
+    Ok(())
+}
+
 /// Reads the automaton of a protocol off its handlers.
 pub(crate) fn extract(
     experiment: &Experiment,
@@ -70,7 +79,8 @@ pub(crate) fn extract(
         } else {
             text!(
                 "write it with ThresholdRounds or ThresholdHandlers, and in Rust call \
-                with_automaton on it (see docs/all-sizes.md)"
+                with_automaton on it; for consensus with ballots, use ballot_above in Python, and \
+                VotingHandlers and with_voters in Rust (see docs/all-sizes.md)"
             )
         };
         refuse!(
@@ -101,10 +111,7 @@ impl AllSizesQuestion {
     /// Extracts the automaton and states the theorem. An option that the proof would ignore is
     /// refused, so that the theorem answers the question that was asked.
     pub(super) fn new(experiment: &Experiment) -> Result<Self> {
-        if let Some(key) = experiment.question.key_other_than(HONOURED) {
-            refuse!(key => "a proof for all sizes covers every input and every fault of the \
-                protocol's model: leave out `{key}`");
-        }
+        refuse_other_keys(experiment)?;
         let faults = match experiment.faults {
             Faults::None => FaultKind::None,
             Faults::Crash => FaultKind::Crash,
@@ -159,6 +166,7 @@ impl AllSizesQuestion {
             proved: None,
             uncovered: self.uncovered(),
             is_of_quorums: self.is_of_quorums(),
+            is_of_ballots: false,
             threshold: None,
             lemmas: Vec::new(),
             queries: 0,
@@ -244,7 +252,7 @@ fn quorum_requirements(experiment: &Experiment, automaton: &Automaton) -> Vec<Re
 
 /// Returns the sizes within the protocol's bound, with n or f fixed if the question gives it. If it
 /// gives both, that one size is meant, even outside the bound.
-fn sizes(experiment: &Experiment) -> Result<Sizes> {
+pub(super) fn sizes(experiment: &Experiment) -> Result<Sizes> {
     let Size { n, f } = &experiment.question.group;
     let Group { n: given_n, f: given_f } = experiment.group;
     if n.is_some() && f.is_some() {

@@ -1,6 +1,7 @@
 //! What a program answers if it was built without the feature `all-sizes`.
 
 use quorate_catalogue::Catalogue;
+use quorate_threshold::theorem::Theorem;
 
 use crate::all_sizes::{CheckOneSize, Verified};
 use crate::error::{Result, refuse};
@@ -21,5 +22,17 @@ pub(crate) fn prove(_: &Experiment, _: CheckOneSize) -> Result<Evidence> {
 }
 
 pub(super) fn verify_text(_: &Catalogue, _: &str) -> Result<Verified, String> {
+    Err(ADVICE.into())
+}
+
+/// A plain check then takes its usual course.
+pub(crate) fn whole_proof(_: &Experiment) -> Result<Option<Evidence>> {
+    Ok(None)
+}
+
+pub(crate) fn verify_with_ballots(
+    _: &Experiment,
+    _: &serde_json::Value,
+) -> Result<(Theorem, usize), String> {
     Err(ADVICE.into())
 }

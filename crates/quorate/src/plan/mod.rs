@@ -60,7 +60,7 @@ use quorate_trace::Outcome;
 
 pub(crate) use self::ledger::Ledger;
 use self::scheduler::Scheduler;
-use crate::all_sizes::{self, Violations};
+use crate::all_sizes::{self, OneSize};
 use crate::engine::{Engine, RoundsRunner, Search, check_unscripted};
 use crate::error::{Result, refuse};
 use crate::evidence::{Evidence, Finding};
@@ -78,9 +78,35 @@ pub(crate) fn gather(asked: &Experiment) -> Result<Ledger> {
     unreachable_bounds::check(asked)?;
     sharing::check(asked)?;
 
+    if let Some(ledger) = whole_theorem(asked)? {
+        return Ok(ledger);
+    }
+
     let mut scheduler = Scheduler::new(asked, asked.task.is_check());
     answer(&mut scheduler, asked)?;
     Ok(scheduler.ledger)
+}
+
+/// Tries the proof for all sizes and ballots, if the protocol was written for it and the check names
+/// no particular system. If that proves all requirements, nothing is left to search or to sample.
+///
+/// A question with a parameter or a mutant takes the usual course, because those may make proposers
+/// duel for ever, which the condition of this proof would hide.
+fn whole_theorem(asked: &Experiment) -> Result<Option<Ledger>> {
+    let is_declared = asked.code.anonymous.as_ref().is_some_and(|code| code.is_declared);
+    let is_plain = asked.task == Task::Check
+        && asked.question.key_other_than(&["seed"]).is_none()
+        && asked.question.files == question::Files::default()
+        && asked.resources.sharing.is_none();
+    if !is_declared || !is_plain || !matches!(asked.faults, Faults::None | Faults::Crash) {
+        return Ok(None);
+    }
+
+    let all_sizes = asked.with(asked.question.clone().all_sizes())?;
+    let Some(evidence) = all_sizes::whole_proof(&all_sizes)? else { return Ok(None) };
+    let mut scheduler = Scheduler::new(&all_sizes, false);
+    scheduler.accept(evidence);
+    Ok(Some(scheduler.ledger))
 }
 
 impl Ledger {
@@ -108,7 +134,7 @@ fn answer(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         // The states of a library seldom recur, so no search of all runs gets past an election.
         _ if is_library => only_guided(scheduler, asked),
         Task::AllSizes => {
-            let evidence = all_sizes::prove(asked, violations_at_one_size)?;
+            let evidence = all_sizes::prove(asked, check_one_size)?;
             scheduler.accept(evidence);
             Ok(())
         }
@@ -299,14 +325,19 @@ fn check_unclaimed(
     Ok(())
 }
 
-/// Returns the violations that the judge accepts for a question about one size.
-fn violations_at_one_size(asked: &Experiment) -> Result<Violations> {
+/// Returns what the judge says of a question about one size.
+fn check_one_size(asked: &Experiment) -> Result<OneSize> {
     let mut scheduler = Scheduler::new(asked, false);
     answer(&mut scheduler, asked)?;
 
-    // The verdict is not needed, but the judge must have admitted each run.
     let evidence = &scheduler.ledger.evidence;
-    drop(judge(asked, evidence)?);
+    let verdict = judge(asked, evidence)?;
+    let is_whole = !verdict.extent.is_within_bounds && verdict.extent.only_if.is_empty();
+
     let found = violations(asked, evidence).into_iter();
-    Ok(found.map(|violation| (*violation.required, violation.counterexample.clone())).collect())
+    let found = found.map(|violation| (*violation.required, violation.counterexample.clone()));
+    Ok(OneSize {
+        violations: found.collect(),
+        is_proved: verdict.outcome == Outcome::Proved && is_whole,
+    })
 }

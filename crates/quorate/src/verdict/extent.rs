@@ -222,6 +222,14 @@ impl Extent {
             || proofs.iter().any(|proof| !is_no_panic(proof.required.name));
         let proofs = if has_proof { proofs } else { &[] };
 
+        if let Some(all_sizes) = &report.statistics.all_sizes
+            && all_sizes.is_of_ballots
+            && !is_violated
+            && has_proof
+        {
+            return Self::of_all_sizes_and_ballots(subject, proofs);
+        }
+
         // A single run and a counterexample speak for themselves, and a proof for all sizes names
         // its sizes.
         if subject.task == Task::Run
@@ -271,6 +279,19 @@ impl Extent {
             extent.assumes.extend(subject.guarantees.iter().cloned().map(Assumed::Guarantee));
         }
         extent
+    }
+
+    /// Describes a proof for all sizes and ballots, which has no bounds.
+    fn of_all_sizes_and_ballots(subject: &Experiment, proofs: &[Proof<'_>]) -> Self {
+        use Unbounded::{Ballots, Delays, Duplicates, Inputs, Losses, Restarts, Timeouts};
+
+        let mut unbounded = vec![Inputs, Delays, Losses, Duplicates];
+        unbounded.extend(subject.has_restarts().then_some(Restarts));
+        unbounded.extend([Timeouts, Ballots(subject.descriptor.ballots)]);
+
+        let has_liveness = proofs.iter().any(|proof| proof.required.class.is_liveness());
+        let assumes = Vec::from_iter(has_liveness.then_some(Assumed::Turns));
+        Self { unbounded, assumes, ..Self::default() }
     }
 
     /// Returns the assumptions without which a proved requirement is known to fail, as clauses.

@@ -116,6 +116,11 @@ impl Report {
     /// Returns the forms of the words that say how far a proof goes. If the proof needs an
     /// assumption that nobody has declared, every form has "only if".
     fn qualifiers(&self) -> Vec<String> {
+        // The claim of a proof for all sizes says how far it goes.
+        if self.statistics.all_sizes.is_some() {
+            return vec![String::new()];
+        }
+
         let extent = &self.extent;
         let is_proved = self.leading_outcome() == Outcome::Proved;
         let is_bounded = is_proved && extent.is_within_bounds;
@@ -196,7 +201,12 @@ impl Report {
             return vec![format!(" (not promised here): {name}"), format!(" (unpromised): {name}")];
         }
         if let Some(all_sizes) = &self.statistics.all_sizes {
-            return vec![self.claim_of_sizes(all_sizes)];
+            let mut claims = vec![self.claim_of_sizes(all_sizes)];
+            // Even the shortest form must have the condition. The next line has the whole claim.
+            if self.outcome == Outcome::Proved && !self.extent.needed().is_empty() {
+                claims.push(" in part only if processes take turns".into());
+            }
+            return claims;
         }
 
         match self.leading_outcome() {
@@ -282,11 +292,18 @@ impl Report {
                 let uncovered = proof.uncovered.join(", ");
                 return format!(": no proof for all sizes can cover {uncovered}");
             }
+            if proof.is_of_ballots && self.names(Outcome::Inconclusive) == ["termination"] {
+                return format!(": no proof of termination for {sizes}");
+            }
             return format!(": no proof for {sizes}");
         };
 
         if proved != sizes {
             format!(": proved only for {proved}")
+        } else if proof.is_of_ballots {
+            let has_turns = !self.extent.needed().is_empty();
+            let turns = if has_turns { ", termination only if processes take turns" } else { "" };
+            format!("{start} for {sizes} and all {}{except}{turns}", self.asked.descriptor.ballots)
         } else if !proof.is_of_quorums {
             format!("{start} for {sizes}{except}")
         } else if is_proved {

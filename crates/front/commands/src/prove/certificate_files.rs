@@ -97,6 +97,7 @@ fn of_all_ballots(verified: &ballot_certificate::Verified) -> (String, Json) {
         ballots,
         bounds,
         assumes,
+        sizes,
         states,
         real,
         ..
@@ -104,6 +105,7 @@ fn of_all_ballots(verified: &ballot_certificate::Verified) -> (String, Json) {
     let json = json!({
         "verdict": "proved", "protocol": question.subject.protocol, "question": question,
         "requirements": requirements, "bounds": bounds, "assumes": assumes,
+        "sizes": sizes.map(|sizes| sizes.to_string()),
         "work": {
             "states": states, "real_ballots": real.ballots, "real_states": real.states,
             "real_search_is_complete": real.is_complete,
@@ -113,6 +115,11 @@ fn of_all_ballots(verified: &ballot_certificate::Verified) -> (String, Json) {
     let up_to =
         if bounds.is_empty() { String::new() } else { format!(", up to {}", bounds.join(", ")) };
     let given = String::from_iter(assumes.iter().map(|rule| format!(", if {rule}")));
+    if let Some(sizes) = sizes {
+        let checked = plural((*states).into(), "step");
+        let claim = format!("{names} for {sizes} and all {ballots}{given} ({question})");
+        return (format!("{claim}; checked {checked}"), json);
+    }
     let claim = format!("{names} for all {ballots}{up_to}{given} ({question}); checked {checked}");
 
     let compared = match (real.states, real.ballots) {

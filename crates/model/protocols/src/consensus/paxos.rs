@@ -10,6 +10,7 @@
 //! must propose the value with the highest reported ballot, which is the chosen one.
 //!
 //! A process is a proposer and an acceptor, which share no state. The proposer is also a learner.
+//! Neither sees the name of a process or the size of the group, so one proof covers all sizes.
 //! Acceptors report their votes to the monitors, because a value can be chosen although no process
 //! knows it.
 //!
@@ -18,21 +19,20 @@
 //! the proposer then gives up every smaller ballot. A process without a proposal asks for the
 //! decision, and then runs a ballot to complete the ballots of others.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Ballot, Bound, Claim, Composition, Context, Cost, Data, DefaultSearch, Description, Domain,
-    Epoch, Faults, Figure, Group, Lemma, Links, Mutation, Parameter, Part, Process, ProcessSet,
-    ProofBounds, Protocol, Setup, Snapshot, Stable, Timing, Value, WeakerAssumption, mutants,
-    rules,
+    Ballot, Bound, Claim, Composition, Cost, Data, DefaultSearch, Description, Epoch, Faults,
+    Figure, Group, Lemma, Links, Parameter, ProofBounds, Setup, Snapshot, Stable, Timing, Value,
+    WeakerAssumption, mutants, rules,
 };
 use quorate_problems::{ConsensusByVotes, VoteOrDecision};
-use quorate_threshold::{QuorumSize, quorum_size};
+use quorate_threshold::Threshold;
+use quorate_threshold::voting::{NoVoters, Voting, VotingContext, VotingHandlers, VotingPart};
 
 use crate::quorum::majority;
-use alloc::vec::Vec;
 
 rules! {
     PREPARE = "1a": "choose a ballot that was never used, store it, and send Prepare to all";
@@ -87,11 +87,14 @@ pub type Vote = (Ballot, Value);
 /// The immutable configuration of single-decree Paxos.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The values that may be proposed.
-    pub domain: Domain,
-    /// The process that proposes immediately. The others first wait for their retry timeout.
-    pub leader: Process,
-    /// True if every process proposes immediately, not only the leader.
+    /// The number of promises that a proposer needs.
+    pub promises: Threshold,
+    /// The number of votes that choose a value.
+    pub votes: Threshold,
+    /// The quorum of the mutant that takes half of the processes.
+    half: Threshold,
+    /// True if every process proposes immediately. Otherwise only the leader does, and the others
+    /// first wait for their retry timeout.
     pub all_at_once: bool,
     /// True if acceptors send phase 2b messages to all processes, not only to the proposer.
     pub all_learn: bool,
@@ -216,8 +219,6 @@ pub enum Phase {
     Idle,
     /// The proposer has sent Prepare (phase 1) and waits for a majority of promises.
     Preparing {
-        /// The acceptors that have promised the proposer's current ballot.
-        from: ProcessSet,
         /// Among the votes that acceptors reported in their promises, the one with the highest
         /// ballot.
         best: Option<Vote>,
@@ -226,8 +227,17 @@ pub enum Phase {
     Accepting,
 }
 
+/// The sets of acceptors that a proposer counts.
+#[derive(Clone, Copy, Data)]
+pub enum Tally {
+    /// The acceptors that have promised the proposer's current ballot.
+    Promises,
+    /// The acceptors whose votes (phase 2b messages) for a ballot and a value have arrived.
+    Votes(Ballot, Value),
+}
+
 /// A Paxos process, which is a proposer and an acceptor.
-pub type Paxos = Composition<Proposer, Acceptor>;
+pub type Paxos = Composition<Voting<Proposer>, Voting<Acceptor>>;
 
 /// The part of a Paxos process that runs ballots, and learns which value is chosen.
 #[derive(Clone, Data)]
@@ -235,8 +245,6 @@ pub struct Proposer {
     phase: Phase,
     /// The current or most recent ballot of this proposer, or a larger one that it has heard of.
     ballot: Ballot,
-    /// For each ballot and value, the acceptors whose votes (phase 2b messages) have arrived.
-    votes: BTreeMap<Vote, ProcessSet>,
     /// True if this process is to ask for the decision at its next timeout, provided that it has no
     /// proposal. Such a process alternates between asking and running a ballot, and asks first.
     tried: bool,
@@ -247,22 +255,22 @@ pub struct Proposer {
 #[derive(Clone, Data)]
 pub struct Acceptor;
 
-type Cx<'a> = Context<'a, Proposer>;
+type Cx<'a> = VotingContext<'a, Proposer>;
 
-/// Returns the quorum size: a majority, so that any two quorums intersect.
-fn quorum(cx: &Cx<'_>) -> usize {
-    let (mutation, size) = MUTANT_QUORUM;
-    if cx.has_mutation(mutation) { quorum_size(size, cx.group) } else { majority(cx.group) }
+/// Returns the sizes of the quorums for promises and for votes. Any two must intersect.
+fn quorums<'a>(cx: &Cx<'a>) -> (&'a Threshold, &'a Threshold) {
+    let config = cx.config;
+    if cx.has_mutation(HALF_QUORUM) {
+        return (&config.half, &config.half);
+    }
+    (&config.promises, &config.votes)
 }
 
-/// The mutant that changes the size of a quorum, with that size.
-pub(crate) const MUTANT_QUORUM: (Mutation, QuorumSize) = (HALF_QUORUM, |n, _| (n / 2).max(1));
-
 impl Acceptor {
-    fn on_prepare(from: Process, ballot: Ballot, cx: &mut Context<'_, Self>) {
+    fn on_prepare(ballot: Ballot, cx: &mut VotingContext<'_, Self>) {
         let AcceptorDisk { promised, mut accepted } = *cx.stable();
         if ballot < promised {
-            return Self::reject(from, ballot, cx);
+            return Self::reject(ballot, cx);
         }
         cx.cite(PROMISE);
         if ballot > promised {
@@ -274,13 +282,13 @@ impl Acceptor {
         if cx.has_mutation(HIDES_VOTE) {
             accepted = None;
         }
-        cx.send(from, Message::Promise(ballot, accepted));
+        cx.reply(Message::Promise(ballot, accepted));
     }
 
-    fn on_accept(from: Process, (ballot, value): Vote, cx: &mut Context<'_, Self>) {
+    fn on_accept((ballot, value): Vote, cx: &mut VotingContext<'_, Self>) {
         let promised = cx.stable().promised;
         if ballot < promised && !cx.has_mutation(HEEDS_SMALLER) {
-            return Self::reject(from, ballot, cx);
+            return Self::reject(ballot, cx);
         }
         cx.cite(ACCEPTED);
         let is_new = cx.stable().accepted != Some((ballot, value));
@@ -295,28 +303,29 @@ impl Acceptor {
             cx.persist(AcceptorRecord::Promised(promised));
         }
         let message = Message::Accepted(ballot, value);
-        if cx.config.all_learn { cx.broadcast(message) } else { cx.send(from, message) }
+        if cx.config.all_learn { cx.broadcast(message) } else { cx.reply(message) }
     }
 
-    fn reject(proposer: Process, ballot: Ballot, cx: &mut Context<'_, Self>) {
+    fn reject(ballot: Ballot, cx: &mut VotingContext<'_, Self>) {
         if cx.has_mutation(NEVER_REJECTS) {
             return;
         }
         cx.cite(REFUSE);
-        cx.send(proposer, Message::Nack(ballot, cx.stable().promised));
+        cx.reply(Message::Nack(ballot, cx.stable().promised));
     }
 }
 
-impl Protocol for Acceptor {
+impl VotingHandlers for Acceptor {
     type Problem = ConsensusByVotes;
     type Config = Config;
     type Message = Message;
     type Timer = Retry;
     type Stable = AcceptorDisk;
+    type Tally = NoVoters;
 
     const ROUND_INVARIANT: bool = true;
 
-    fn start(cx: &mut Context<'_, Self>) -> Self {
+    fn start(cx: &mut VotingContext<'_, Self>) -> Self {
         if cx.has_mutation(NO_PROMISE) {
             let voted = cx.stable().accepted.map(|(ballot, _)| ballot);
             cx.persist(AcceptorRecord::Promised(voted.unwrap_or_default()));
@@ -325,18 +334,16 @@ impl Protocol for Acceptor {
         Self
     }
 
-    fn on_input(&mut self, _: Value, _: &mut Context<'_, Self>) {}
-
-    fn on_message(&mut self, from: Process, message: Message, cx: &mut Context<'_, Self>) {
+    fn on_message(&mut self, message: Message, cx: &mut VotingContext<'_, Self>) {
         match message {
-            Message::Prepare(ballot) => Self::on_prepare(from, ballot, cx),
-            Message::Accept(ballot, value) => Self::on_accept(from, (ballot, value), cx),
+            Message::Prepare(ballot) => Self::on_prepare(ballot, cx),
+            Message::Accept(ballot, value) => Self::on_accept((ballot, value), cx),
             _ => {}
         }
     }
 }
 
-impl Part<Proposer> for Acceptor {
+impl VotingPart<Voting<Proposer>> for Acceptor {
     fn receives(message: &Message) -> bool {
         matches!(message, Message::Prepare(_) | Message::Accept(..))
     }
@@ -382,77 +389,85 @@ impl Proposer {
             false => cx.ballot_above(self.ballot),
         };
         cx.persist(ProposerRecord::Highest(self.ballot));
-        self.forget_votes(cx);
-        self.phase = Phase::Preparing { from: ProcessSet::new(), best: None };
+        Self::forget_voters(cx);
+        self.phase = Phase::Preparing { best: None };
         cx.broadcast(Message::Prepare(self.ballot));
         self.retry_later(cx);
     }
 
-    /// Drops the votes of older ballots. Phase 1 of a new ballot discovers any chosen value.
-    fn forget_votes(&mut self, cx: &Cx<'_>) {
-        if !cx.config.all_learn && !cx.has_mutation(MIXED_BALLOTS) {
-            self.votes.clear();
+    /// Drops the promises and votes of older ballots. Phase 1 of a new ballot discovers any chosen
+    /// value.
+    fn forget_voters(cx: &mut Cx<'_>) {
+        if cx.config.all_learn || cx.has_mutation(MIXED_BALLOTS) {
+            cx.voters(Tally::Promises).clear();
+        } else {
+            cx.clear_all_voters();
         }
     }
 
     /// Sets the retry timer with a random backoff, so that duelling proposers eventually separate.
     fn retry_later(&mut self, cx: &mut Cx<'_>) {
-        cx.set_timer_between(Retry, 1..=2 * u64::from(cx.group.n), cx.config.retry_timeout_ticks);
+        cx.set_timer_with_backoff(Retry, cx.config.retry_timeout_ticks);
     }
 
-    fn on_promise(&mut self, sender: Process, ballot: Ballot, vote: Option<Vote>, cx: &mut Cx<'_>) {
-        let Phase::Preparing { from, best } = &mut self.phase else { return };
-        if self.ballot != ballot || !from.insert(sender) {
+    fn on_promise(&mut self, ballot: Ballot, vote: Option<Vote>, cx: &mut Cx<'_>) {
+        let Phase::Preparing { best } = &mut self.phase else { return };
+        if self.ballot != ballot || !cx.voters(Tally::Promises).add_sender() {
             return;
         }
         *best = match cx.has_mutation(LOWEST) {
             true => (*best).into_iter().chain(vote).min(),
             false => (*best).max(vote),
         };
-        cx.draw("tally", || {
-            Figure::voters(format!("promises for {ballot}"), from.iter(), quorum(cx))
-        });
-        if from.len() < quorum(cx) {
+
+        let (quorum, _) = quorums(cx);
+        let mut promised = cx.voters(Tally::Promises);
+        promised.draw(quorum, || format!("promises for {ballot}"));
+        if !promised.has_reached(quorum) {
             return;
         }
+
         let (reported, own) = (best.map(|(_, value)| value), cx.stable().proposal);
         let chosen = if cx.has_mutation(OWN_VALUE) { own.or(reported) } else { reported.or(own) };
-        // No vote was reported and this process has no input, so there is nothing to propose.
-        let Some(value) = chosen else { return self.phase = Phase::Idle };
+        let Some(value) = chosen else {
+            // No vote was reported and this process has no input, so there is nothing to propose.
+            self.phase = Phase::Idle;
+            return cx.voters(Tally::Promises).clear();
+        };
+
         cx.cite(ACCEPT);
         if !cx.has_mutation(LATE_PROMISE) {
             self.phase = Phase::Accepting;
+            cx.voters(Tally::Promises).clear();
         }
         cx.broadcast(Message::Accept(ballot, value));
     }
 
-    fn on_accepted(&mut self, sender: Process, (ballot, value): Vote, cx: &mut Cx<'_>) {
+    fn on_accepted(&mut self, (ballot, value): Vote, cx: &mut Cx<'_>) {
         let is_mixed = cx.has_mutation(MIXED_BALLOTS);
         let is_awaited = ballot == self.ballot || cx.config.all_learn || is_mixed;
         if self.decided.is_some() || !is_awaited {
             return;
         }
         let counted = if is_mixed { Ballot::default() } else { ballot };
-        let voted = self.votes.entry((counted, value)).or_default();
-        voted.insert(sender);
-        cx.draw("tally", || {
-            Figure::voters(format!("{ballot} accepted by"), voted.iter(), quorum(cx))
-        });
-        if voted.len() < quorum(cx) {
+        let (_, quorum) = quorums(cx);
+        let mut voted = cx.voters(Tally::Votes(counted, value));
+        voted.add_sender();
+        voted.draw(quorum, || format!("{ballot} accepted by"));
+        if !voted.has_reached(quorum) {
             return;
         }
+
         cx.cite(CHOSEN);
         if !cx.config.all_learn {
-            for other in cx.group.others(cx.me) {
-                cx.send(other, Message::Decided(value));
-            }
+            cx.send_to_others(Message::Decided(value));
         }
         self.decide(value, cx);
     }
 
     fn decide(&mut self, value: Value, cx: &mut Cx<'_>) {
         self.phase = Phase::Idle;
-        self.votes.clear();
+        cx.clear_all_voters();
         self.decided = Some(value);
         cx.persist(ProposerRecord::Chosen(value));
         cx.cancel_timer(Retry);
@@ -465,25 +480,22 @@ impl Proposer {
         }
         self.ballot = promised;
         cx.persist(ProposerRecord::Highest(promised));
-        self.forget_votes(cx);
+        Self::forget_voters(cx);
         if core::mem::replace(&mut self.phase, Phase::Idle) != Phase::Idle {
             self.retry_later(cx);
         }
     }
 }
 
-impl Protocol for Proposer {
+impl VotingHandlers for Proposer {
     type Problem = ConsensusByVotes;
     type Config = Config;
     type Message = Message;
     type Timer = Retry;
     type Stable = ProposerDisk;
+    type Tally = Tally;
 
     const ROUND_INVARIANT: bool = true;
-
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
 
     fn ballot(&self) -> Ballot {
         self.ballot
@@ -493,7 +505,7 @@ impl Protocol for Proposer {
         let ProposerDisk { highest, chosen: decided, .. } = *cx.stable();
         let ballot = if cx.has_mutation(REUSES_BALLOT) { Ballot::default() } else { highest };
         let mut new =
-            Self { phase: Phase::Idle, ballot, votes: BTreeMap::new(), tried: true, decided };
+            Self { phase: Phase::Idle, ballot, tried: true, decided };
         match decided {
             // The crash may have come between the record and the output.
             Some(value) => cx.output(VoteOrDecision::Decision(value)),
@@ -507,17 +519,17 @@ impl Protocol for Proposer {
             return;
         }
         cx.persist(ProposerRecord::Proposal(input));
-        let first = cx.config.all_at_once || cx.config.leader == cx.me;
+        let first = cx.config.all_at_once || cx.is_special();
         if first && self.decided.is_none() {
             self.prepare(cx);
         }
     }
 
-    fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
+    fn on_message(&mut self, message: Message, cx: &mut Cx<'_>) {
         match message {
             Message::Prepare(_) | Message::Accept(..) => {}
-            Message::Promise(ballot, vote) => self.on_promise(from, ballot, vote, cx),
-            Message::Accepted(ballot, value) => self.on_accepted(from, (ballot, value), cx),
+            Message::Promise(ballot, vote) => self.on_promise(ballot, vote, cx),
+            Message::Accepted(ballot, value) => self.on_accepted((ballot, value), cx),
             Message::Nack(_, promised) => self.on_nack(promised, cx),
             Message::Decided(value) => {
                 if self.decided.is_none() {
@@ -528,7 +540,7 @@ impl Protocol for Proposer {
             Message::Ask => {
                 if let Some(value) = self.decided {
                     cx.cite(ANSWER);
-                    cx.send(from, Message::Decided(value));
+                    cx.reply(Message::Decided(value));
                 }
             }
         }
@@ -542,9 +554,7 @@ impl Protocol for Proposer {
         self.tried = !asks;
         if asks {
             cx.cite(ASK);
-            for other in cx.group.others(cx.me) {
-                cx.send(other, Message::Ask);
-            }
+            cx.send_to_others(Message::Ask);
             self.retry_later(cx);
         } else if cx.has_mutation(NEVER_RETRIES) {
             self.retry_later(cx);
@@ -566,7 +576,10 @@ impl Protocol for Proposer {
                 coordinator\" means no fixed one: a leader is needed only for termination.\n\n\
                 Accepting a ballot raises the promise. In the literal reading of the 2001 paper it \
                 does not, and agreement fails with three ballots.\n\n\
-                --set patience=TICKS sets how long a proposer waits before it retries.",
+                --set patience=TICKS sets how long a proposer waits before it retries. \
+                --set quorum=FORMULA replaces the majority n/2+1. --set promises=FORMULA and --set \
+                votes=FORMULA replace it in one phase: only a quorum of promises and one of votes \
+                must intersect (Howard, Malkhi, Spiegelman 2016, Flexible Paxos).",
             fields: &["promised", "accepted"],
             timing: Timing::Partial,
             links: Links::Lossy,
@@ -598,11 +611,16 @@ impl Protocol for Proposer {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.check_known_with(&[START, LEARN], &["patience"])?;
+        setup.check_known_with(&[START, LEARN], &["patience", "quorum", "promises", "votes"])?;
         let default_timeout = 6 * setup.delay_ticks;
+        let threshold = |key| match setup.text(key).or(setup.text("quorum")) {
+            Some(formula) => formula.parse(),
+            None => Ok(Threshold::majority()),
+        };
         Ok(Config {
-            domain: setup.domain,
-            leader: setup.special,
+            promises: threshold("promises")?,
+            votes: threshold("votes")?,
+            half: "n/2".parse()?,
             all_at_once: setup.choice(&START)? == "all",
             all_learn: setup.choice(&LEARN)? == "all",
             retry_timeout_ticks: setup.number("patience", default_timeout, 1, 1 << 40)?,
@@ -616,9 +634,9 @@ impl Protocol for Proposer {
         60 * config.retry_timeout_ticks * (1 + 2 * u64::from(group.n))
     }
 
-    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let leads = inputs.get(config.leader.index()).is_some_and(Option::is_some);
-        if config.all_at_once || !leads {
+    fn cost(group: Group, config: &Config, input_of_leader: Option<Value>) -> Option<Cost> {
+        let has_majorities = [&config.promises, &config.votes] == [&Threshold::majority(); 2];
+        if config.all_at_once || input_of_leader.is_none() || !has_majorities {
             return None;
         }
         let n = u64::from(group.n);

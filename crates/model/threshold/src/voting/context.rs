@@ -21,7 +21,8 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
     type Problem: ConsensusProblem;
     /// The messages that processes exchange.
     type Message: Message;
-    /// The configuration, which is the same for all sizes.
+    /// The configuration, which is the same for all sizes. Any type but [`Setup`] needs
+    /// [`VotingHandlers::configure`].
     type Config: Data;
     /// The timer identifier; `()` if there is at most one timer.
     type Timer: Data + Ord + Reflect + Renamed;
@@ -47,13 +48,17 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
     fn on_timer(&mut self, timer: Self::Timer, cx: &mut VotingContext<'_, Self>) {}
 
     /// Returns the protocol's name, source, system model, claims and rules.
-    fn describe() -> Description;
+    fn describe() -> Description {
+        Description::of::<Self>()
+    }
 
     /// Builds the configuration. The setup always has one process, whatever the real group is.
     ///
     /// # Errors
     /// A sentence that says which setting is invalid and what would be valid.
-    fn configure(setup: &Setup) -> Result<Self::Config, String>;
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        setup.standard(Self::describe().parameters)
+    }
 
     /// Returns the current ballot, for search bounds and diagrams.
     fn ballot(&self) -> Ballot {

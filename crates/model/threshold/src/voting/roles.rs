@@ -11,7 +11,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::engine::{ballots_in, run_with_opaque_ballots};
+use quorate_kernel::engine::{ballots_in, has_other_ballots, run_with_opaque_ballots};
 use quorate_kernel::{
     Composition, Domain, Fields, Message, Mutation, Part, Protocol, Renamed, Setup, Style, Term,
     Value, humanise,
@@ -57,6 +57,9 @@ impl AnonymousCode {
                 return Err("this mutant drops whole steps, which the proof cannot do".into());
             }
             let config = P::configure(setup)?;
+            if has_other_ballots(&config, &[]) {
+                return Err("its configuration has a ballot, which handlers could compare with".into());
+            }
             let roles = P::roles(&config, mutation);
             Ok(Box::new(RustMachine::new(roles, P::domain(&config), catch)?))
         };

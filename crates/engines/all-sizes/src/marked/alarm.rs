@@ -1,0 +1,32 @@
+//! What the proof cannot rule out. An alarm is no run, and may be false.
+
+use quorate_threshold::voting::machine::Pattern;
+
+use super::rules::{StateId, ThresholdId};
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Alarm {
+    /// A handler may fail, with this text.
+    Fails(String),
+    /// A process may decide although no set of voters has reached a threshold in a ballot.
+    DecidesWithoutQuorum,
+    /// A quorum that this message completes may have been counted for different messages.
+    MixedQuorum(Pattern),
+    /// After a quorum of this threshold, these two values may both be decided or chosen.
+    TwoValues(ThresholdId, [u8; 2]),
+    /// This value may be decided although nobody has proposed it.
+    NotProposed(u8),
+
+    /// A step on this message draws a ballot.
+    DrawsOnMessage(Pattern),
+    /// This message may cause itself again and again.
+    EndlessMessages(Pattern),
+    /// In this state, a process may draw a ballot that is not above its earlier ones.
+    RepeatsBallot(StateId),
+    /// A process waits in this state, and has no timer.
+    HasNoTimer(StateId),
+    /// The leader of a calm ballot may end in this state, without a decision.
+    BallotFails(StateId),
+    /// The timers may lead from this state back to it, without a new ballot.
+    NeverTries(StateId),
+}

@@ -1,0 +1,277 @@
+//! Runs the steps of the proof in their order, and collects the certificate.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use quorate_kernel::Group;
+use quorate_threshold::ThresholdFact;
+use quorate_threshold::theorem::Theorem;
+use quorate_threshold::voting::machine::Machine;
+use rustc_hash::FxHashMap;
+
+use super::agreement::{self, Agreement};
+use super::alarm::Alarm;
+use super::arithmetic::{self, Facts};
+use super::certificate::{
+    AGREEMENT, BALLOT_NAMES, Certificate, NO_FAILURE, ONE_VALUE_CHOSEN, Part, TERMINATION, VALIDITY,
+};
+use super::effort::{Effort, Interruption, Result};
+use super::handlers::Handlers;
+use super::rules::{NOWHERE, Rules, Stimulus};
+use super::words::Writer;
+use super::worlds::Worlds;
+use super::{lists, termination};
+
+/// The work for a second attempt with undivided processes: some ten seconds.
+const WHOLE_WORK: u64 = 15_000_000;
+
+/// Returns true if the method can prove a requirement of consensus with this name.
+pub fn is_covered(requirement: &str) -> bool {
+    [&AGREEMENT[..], &VALIDITY, &NO_FAILURE, &[ONE_VALUE_CHOSEN, TERMINATION]]
+        .iter()
+        .any(|names| names.contains(&requirement))
+}
+
+/// Why there is no attempt at a proof.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Obstacle {
+    /// The prover was told to stop.
+    Budget,
+    /// The method does not apply to the handlers. The clause says why, and what to write instead.
+    Refused(String),
+}
+
+impl From<Interruption> for Obstacle {
+    fn from(interruption: Interruption) -> Self {
+        match interruption {
+            Interruption::Budget => Self::Budget,
+            Interruption::Refused(why) => Self::Refused(why),
+            Interruption::NewParts => unreachable!("the lists begin again with new parts"),
+        }
+    }
+}
+
+/// The result of an attempt at a proof.
+#[derive(Clone, Debug)]
+pub struct Proof {
+    /// The certificate of the requirements that are proved, which may be none.
+    pub certificate: Certificate,
+    /// Each other requirement, with a clause that says what the proof cannot rule out.
+    pub unproved: Vec<(String, String)>,
+    /// The proof in a few sentences.
+    pub sentences: Vec<String>,
+    /// The number of states of parts that are listed.
+    pub states: usize,
+}
+
+/// The alarms for some rules and some facts about thresholds.
+struct Outcome {
+    agreement: Agreement,
+    alarms: Vec<(String, Alarm)>,
+}
+
+/// Proves a theorem about the handlers of a machine.
+pub struct Prover<'a> {
+    handlers: Handlers<'a>,
+    effort: Effort<'a>,
+    theorem: Theorem,
+    /// The rules with which the fewest requirements were left unproved.
+    rules: Option<Rc<Rules>>,
+    /// The requirements that those rules leave unproved at a single size, by its facts.
+    unproved: FxHashMap<Facts, Vec<String>>,
+}
+
+impl std::fmt::Debug for Prover<'_> {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("Prover").field("theorem", &self.theorem).finish_non_exhaustive()
+    }
+}
+
+impl<'a> Prover<'a> {
+    /// Creates a prover. Work is counted in units of about a microsecond. `call_cost` is that of one
+    /// call of the machine, and `must_stop` gets all work so far.
+    ///
+    /// # Panics
+    /// If the theorem has a requirement that [is not covered](is_covered).
+    pub fn new(
+        machine: &'a mut dyn Machine,
+        call_cost: u64,
+        theorem: Theorem,
+        must_stop: &'a dyn Fn(u64) -> bool,
+    ) -> Self {
+        assert!(theorem.requirements.iter().all(|name| is_covered(name)));
+        Self {
+            handlers: Handlers::new(machine, call_cost, theorem.sizes),
+            effort: Effort::new(must_stop),
+            theorem,
+            rules: None,
+            unproved: FxHashMap::default(),
+        }
+    }
+
+    /// Proves as many requirements as it can, for all sizes of the theorem. `values` are the names
+    /// of the values.
+    ///
+    /// # Errors
+    /// If it is told to stop, or the handlers are not anonymous or keep too much.
+    pub fn prove(&mut self, values: &[String]) -> std::result::Result<Proof, Obstacle> {
+        let (mut rules, mut proof) = self.attempt(false, values)?;
+
+        // What a part reads of another is not related to its own state, which can cause an alarm.
+        if !proof.unproved.is_empty() && reads_other_parts(&rules) {
+            self.effort.limit.set(self.effort.done.get() + WHOLE_WORK);
+            let whole = self.attempt(true, values);
+            self.effort.limit.set(u64::MAX);
+
+            if let Ok(whole) = whole
+                && whole.1.unproved.len() <= proof.unproved.len()
+            {
+                (rules, proof) = whole;
+            }
+        }
+
+        self.rules = Some(Rc::new(rules));
+        Ok(proof)
+    }
+
+    /// Returns the requirements that are not proved for one group of the theorem's sizes. Those are
+    /// all, unless [`Prover::prove`] has had a result.
+    ///
+    /// # Errors
+    /// If it is told to stop.
+    pub fn unproved_in(&mut self, group: Group) -> std::result::Result<Vec<String>, Obstacle> {
+        let Some(rules) = self.rules.clone() else { return Ok(self.theorem.requirements.clone()) };
+
+        let facts = Facts::new(&rules.thresholds, |fact| arithmetic::holds_in(&fact, group));
+        if !self.unproved.contains_key(&facts) {
+            let alarms = self.outcome(&rules, &facts)?.alarms;
+            self.unproved.insert(facts.clone(), alarms.into_iter().map(|(name, _)| name).collect());
+        }
+        Ok(self.unproved[&facts].clone())
+    }
+
+    fn attempt(&mut self, is_whole: bool, values: &[String]) -> Result<(Rules, Proof)> {
+        let Theorem { sizes, has_restarts, .. } = self.theorem;
+        let rules = lists::rules(&mut self.handlers, &self.effort, has_restarts, is_whole)?;
+
+        let mut proved_facts = Vec::new();
+        let mut holds = |fact: ThresholdFact| {
+            let Some(certificate) = arithmetic::prove(&fact, sizes) else { return false };
+            proved_facts.push((fact, certificate));
+            true
+        };
+        for threshold in &rules.thresholds {
+            holds(ThresholdFact::IsPositive(threshold.clone()));
+        }
+        let facts = Facts::new(&rules.thresholds, holds);
+        let Outcome { agreement, alarms } = self.outcome(&rules, &facts)?;
+
+        let mut theorem = self.theorem.clone();
+        theorem.requirements.retain(|name| alarms.iter().all(|(unproved, _)| unproved != name));
+        let is_proved = |name: &str| theorem.requirements.iter().any(|proved| proved == name);
+
+        let mut writer = Writer { machine: self.handlers.machine, rules: &rules, values };
+        let mut sentences = Vec::new();
+        if let Some((case, world)) = &agreement.example
+            && AGREEMENT.into_iter().any(is_proved)
+        {
+            sentences = writer.invariant(case, world);
+        }
+        if is_proved(TERMINATION) {
+            sentences.push(
+                "In its turn, a process tries until it has a ballot above all others. If that \
+                 ballot ended without a decision, a process that is up would be missing from the \
+                 voters that were counted last. But each such process answers, and is counted."
+                    .into(),
+            );
+        }
+
+        let mut unproved = Vec::new();
+        for (name, alarm) in alarms {
+            unproved.push((name, writer.alarm(&alarm, &facts)));
+        }
+        let mut decisive = Vec::new();
+        for &(pattern, threshold) in &agreement.decisive {
+            decisive.push((writer.message(pattern), rules.thresholds[threshold].clone()));
+        }
+        let (parts, messages) = listed_texts(&mut writer)?;
+
+        let certificate = Certificate { theorem, parts, messages, decisive, facts: proved_facts };
+        let states = rules.states.len();
+        Ok((rules, Proof { certificate, unproved, sentences, states }))
+    }
+
+    fn outcome(&self, rules: &Rules, facts: &Facts) -> Result<Outcome> {
+        let worlds = Worlds::new(rules, &self.effort);
+        let agreement = agreement::prove(&worlds, facts)?;
+
+        // No rule follows a failure, so nothing is proved unless failures are ruled out.
+        let has_failures = rules.all().any(|rule| rule.failure.is_some());
+        let mut alarms = Vec::new();
+        for name in &self.theorem.requirements {
+            let alarm = if AGREEMENT.contains(&name.as_str()) {
+                agreement.alarm.clone()
+            } else if has_failures && agreement.alarm.is_some() {
+                agreement.alarm.clone()
+            } else if VALIDITY.contains(&name.as_str()) {
+                agreement::prove_validity(&worlds)?
+            } else if name == ONE_VALUE_CHOSEN {
+                match &agreement.open {
+                    Some(open) => agreement::prove_one_value_chosen(&worlds, open, facts)?,
+                    None => agreement.alarm.clone(),
+                }
+            } else if name == TERMINATION {
+                termination::prove(rules, facts, &self.effort)?
+            } else {
+                None
+            };
+            alarms.extend(alarm.map(|alarm| (name.clone(), alarm)));
+        }
+        Ok(Outcome { agreement, alarms })
+    }
+}
+
+/// Returns true if a step other than a boot depends on a variable of another part.
+fn reads_other_parts(rules: &Rules) -> bool {
+    let mut contents = BTreeMap::<usize, BTreeSet<_>>::new();
+    for rule in rules.all().filter(|rule| rule.stimulus != Stimulus::Boot) {
+        for (variable, pattern, ranks) in &rule.foreign {
+            if ranks.count() > 0 {
+                return true;
+            }
+            contents.entry(*variable).or_default().insert(*pattern);
+        }
+    }
+    contents.values().any(|patterns| patterns.len() > 1)
+}
+
+/// Returns the parts and the messages of a certificate.
+fn listed_texts(writer: &mut Writer<'_>) -> Result<(Vec<Part>, BTreeMap<String, Option<usize>>)> {
+    let rules = writer.rules;
+
+    // A certificate leaves out the part without variables.
+    let index_of = |part: usize| (part != NOWHERE).then(|| part.saturating_sub(1));
+    let mut parts = Vec::new();
+    for (part, variables) in rules.parts.iter().enumerate() {
+        if part != NOWHERE {
+            let names = variables.iter().map(|variable| rules.variables[*variable].name.clone());
+            parts.push(Part { variables: names.collect(), states: BTreeSet::new() });
+        }
+    }
+    for (id, state) in rules.states.iter().enumerate() {
+        if let Some(index) = index_of(state.part) {
+            parts[index].states.insert(writer.contents(id, &BALLOT_NAMES));
+        }
+    }
+
+    let mut messages = BTreeMap::new();
+    for &(pattern, _, home) in &rules.messages {
+        let text = writer.message(pattern);
+        if messages.insert(text.clone(), index_of(home)).is_some() {
+            return Err(Interruption::Refused(format!(
+                "two different messages are both written `{text}`; give them different labels"
+            )));
+        }
+    }
+    Ok((parts, messages))
+}

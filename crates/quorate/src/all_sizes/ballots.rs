@@ -1,0 +1,359 @@
+//! The proof for all sizes of a protocol with ballots, whose handlers are anonymous (decision 0079).
+//!
+//! A *size* is a number n of processes with a number f of faults. Handlers are *anonymous* if they
+//! see no name of a process, and neither n nor f. The prover reaches them through a *machine*. A
+//! failed proof is no violation, so the smallest sizes without a proof are then checked one by one.
+//! A size with neither a proof nor a counterexample is *open*.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_all_sizes::marked::certificate::{Certificate, TERMINATION};
+use quorate_all_sizes::marked::{self, Obstacle, Proof, Prover};
+use quorate_all_sizes::{FaultKind, Lemma, Sizes, Theorem};
+use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{Faults, Group, Links};
+use quorate_simulator::catch_panics;
+use quorate_threshold::voting::machine::Machine;
+use serde::Deserialize;
+
+use crate::all_sizes::question::{refuse_other_keys, sizes};
+use crate::all_sizes::{CheckOneSize, OneSize};
+use crate::ballot_certificate;
+use crate::error::{Result, refuse};
+use crate::evidence::{Evidence, Explored, Finding, OpenReason, Stop};
+use crate::experiment::{Experiment, Required};
+use crate::note::Note;
+use crate::question::{Max, Method, Question, Search};
+use crate::statistics::{AllSizes, Statistics};
+
+/// The prover's work for one command without `budget`: about a minute.
+const WORK_MAX: u64 = 60_000_000;
+
+/// The prover's work for one call of a handler in Rust.
+const CALL_WORK: u64 = 5;
+
+/// The largest n at which a counterexample is looked for.
+const N_MAX: u16 = 200;
+
+/// The largest group for which the proof for all ballots of one size is worth trying.
+const SMALL_N_MAX: u16 = 3;
+
+/// Without `budget`, so many sizes with more than two processes are checked.
+const CHECKS_MAX: usize = 2;
+
+/// The random runs for a larger group, and the time that it gets after them if there is no budget.
+const LARGE_RUNS: u64 = 2_000;
+const LARGE_TIME: Duration = Duration::from_secs(10);
+
+/// Returns the handlers of an experiment as a machine, or a clause that says why there is none.
+fn machine(experiment: &Experiment) -> std::result::Result<Box<dyn Machine>, String> {
+    let code = experiment.code.anonymous.as_ref().ok_or("its handlers are not anonymous")?;
+    (code.machine)(&experiment.setup(), experiment.mutation(), |work| catch_panics::contain(work))
+}
+
+/// Checks a certificate against the handlers of an experiment. Returns the number of its rules.
+fn verify(experiment: &Experiment, certificate: &Certificate) -> std::result::Result<usize, String> {
+    marked::verify(certificate, &mut *machine(experiment)?)
+}
+
+/// Checks the certificate of a file. Returns its theorem, and the number of its rules.
+pub(crate) fn verify_with_ballots(
+    experiment: &Experiment,
+    certificate: &serde_json::Value,
+) -> std::result::Result<(Theorem, usize), String> {
+    let certificate = Certificate::deserialize(certificate).map_err(|error| error.to_string())?;
+    let Theorem { requirements, faults, has_restarts, .. } = &certificate.theorem;
+    if requirements.is_empty() {
+        return Err("it claims no requirement".into());
+    }
+
+    // The question is shown beside the theorem, so it must not seem to claim more.
+    let asked = Attempt::new(experiment).map_err(|error| error.to_string())?.theorem;
+    if (asked.faults, asked.has_restarts) != (*faults, *has_restarts) {
+        return Err("its theorem has other faults than its question".into());
+    }
+
+    let rules = verify(experiment, &certificate)?;
+    Ok((certificate.theorem, rules))
+}
+
+/// A question about all sizes and all ballots.
+struct Attempt<'a> {
+    experiment: &'a Experiment,
+    required: Vec<Required>,
+    /// The theorem to prove, which has only the requirements that the method covers.
+    theorem: Theorem,
+}
+
+/// Returns the evidence of a proof of all that an experiment requires, if there is one.
+pub(crate) fn whole_proof(experiment: &Experiment) -> Result<Option<Evidence>> {
+    let evidence = Attempt::new(experiment)?.evidence(None)?;
+    let summary = evidence.statistics.all_sizes.as_ref();
+    let is_whole = summary.is_some_and(|it| it.proved.is_some() && it.uncovered.is_empty());
+    Ok(is_whole.then_some(evidence))
+}
+
+/// Tries the proof. Where it fails, `check` looks for a counterexample at single sizes.
+pub(super) fn prove(experiment: &Experiment, check: CheckOneSize) -> Result<Evidence> {
+    Attempt::new(experiment)?.evidence(Some(check))
+}
+
+impl<'a> Attempt<'a> {
+    /// States the theorem. An option that the proof would ignore is refused.
+    fn new(experiment: &'a Experiment) -> Result<Self> {
+        refuse_other_keys(experiment)?;
+        let Question { search, files, .. } = &experiment.question;
+        if search.weakest_bound || files.smtlib.is_some() || files.plot.is_some() {
+            refuse!(
+                "`weakest-bound`, `smtlib` and `plot` need a protocol without ballots: leave them \
+                 out, and give `n` and `f` for a size beyond the protocol's bound"
+            );
+        }
+        let faults = match experiment.faults {
+            Faults::None => FaultKind::None,
+            Faults::Crash => FaultKind::Crash,
+            _ => refuse!("faults" => "a proof for all sizes and ballots supports only crashes: \
+                check one size with `n` and `f`"),
+        };
+
+        let required = experiment.requirements()?.required;
+        let covered = required.iter().filter(|required| is_covered(required));
+        let theorem = Theorem {
+            requirements: covered.map(|required| required.name.into()).collect(),
+            sizes: sizes(experiment)?,
+            faults,
+            has_restarts: experiment.has_restarts(),
+            has_losses: experiment.model().is_some_and(|model| model.links == Links::Lossy),
+        };
+        Ok(Self { experiment, required, theorem })
+    }
+
+    fn evidence(&self, check: Option<CheckOneSize>) -> Result<Evidence> {
+        let experiment = self.experiment;
+        let must_stop = &|work: u64| {
+            if experiment.deadline().is_some() { experiment.is_time_up() } else { work > WORK_MAX }
+        };
+
+        let mut machine = machine(experiment);
+        let call_work = CALL_WORK * experiment.capabilities.handler_cost;
+        let mut prover = None;
+        let result = match &mut machine {
+            Ok(machine) => prover
+                .insert(Prover::new(&mut **machine, call_work, self.theorem.clone(), must_stop))
+                .prove(&experiment.names.values),
+            Err(why) => Err(Obstacle::Refused(why.clone())),
+        };
+
+        let mut evidence = match &result {
+            Ok(proof) => self.evidence_of(proof)?,
+            Err(Obstacle::Refused(why)) => self.without_proof(Some(why)),
+            Err(Obstacle::Budget) if experiment.is_time_up() => self.without_proof(None),
+            Err(Obstacle::Budget) => self.without_proof(Some(
+                "a process has too many states; drop what a finished phase no longer needs, or \
+                 give more time with --budget",
+            )),
+        };
+
+        let is_proved = result.is_ok_and(|proof| proof.unproved.is_empty());
+        if let Some(check) = check.filter(|_| !is_proved) {
+            self.add_smallest_violation(&mut evidence, prover.as_mut(), check)?;
+            evidence.stopped = experiment.is_time_up().then_some(Stop::TIME);
+        }
+        Ok(evidence)
+    }
+
+    /// Returns the evidence that the requirements in `proved` hold, and that the others are open.
+    /// One that the method does not cover is left out unless it is named, and the summary lists it.
+    fn findings(&self, proved: &[String], lemmas: Vec<Lemma>) -> Evidence {
+        let experiment = self.experiment;
+        let mut findings = Vec::new();
+        let mut uncovered = Vec::new();
+        for required in &self.required {
+            if !is_covered(required) {
+                uncovered.push(required.name);
+                if !experiment.question.subject.require.is_empty() {
+                    findings.push((*required, Finding::Open(OpenReason::BeyondMethod)));
+                }
+            } else if proved.iter().any(|name| name == required.name) {
+                // `new` has refused each option that the proof would ignore.
+                findings.push((*required, Finding::Holds(Arc::new(experiment.scope.clone()))));
+            } else {
+                findings.push((*required, Finding::Open(OpenReason::Unproved)));
+            }
+        }
+
+        // That no handler fails is no theorem by itself.
+        let sizes = self.theorem.sizes;
+        let is_whole =
+            *proved == self.theorem.requirements && proved.iter().any(|name| !is_no_panic(name));
+        let summary = AllSizes {
+            sizes,
+            proved: is_whole.then_some(sizes),
+            uncovered,
+            is_of_quorums: false,
+            is_of_ballots: true,
+            threshold: None,
+            lemmas,
+            queries: 0,
+            grid: Default::default(),
+        };
+        Evidence {
+            explored: Explored::Sizes(sizes),
+            findings,
+            statistics: Statistics { all_sizes: Some(summary), ..Statistics::default() },
+            ..Evidence::new(experiment)
+        }
+    }
+
+    fn without_proof(&self, why: Option<&str>) -> Evidence {
+        let mut evidence = self.findings(&[], Vec::new());
+        let note = |why: &str| Note::NoProofOfSizes { names: Vec::new(), why: why.into() };
+        evidence.notes.extend(why.map(note));
+        evidence.notes.extend(self.experiment.question.files.certificate.clone().map(Note::NoCertificate));
+        evidence
+    }
+
+    /// Lets the verifier check a proof, and writes its certificate if the question names a file.
+    fn evidence_of(&self, proof: &Proof) -> Result<Evidence> {
+        let experiment = self.experiment;
+        let proved = &proof.certificate.theorem.requirements;
+
+        let mut notes = Vec::new();
+        if !proved.is_empty() {
+            match verify(experiment, &proof.certificate) {
+                Ok(rules) => notes.push(Note::VerifiedRules { states: proof.states, rules }),
+                // Handlers that do not repeat themselves have that effect, and so has a defect.
+                Err(why) => {
+                    let why = format!("the verifier refuses the proof that was found: {why}");
+                    return Ok(self.without_proof(Some(&why)));
+                }
+            }
+        }
+        if proved.iter().any(|name| name == TERMINATION) {
+            notes.push(Note::TurnsOfAllSizes);
+        }
+
+        for (name, why) in proof.unproved.iter().filter(|(name, _)| !is_no_panic(name)) {
+            match notes.last_mut() {
+                Some(Note::NoProofOfSizes { names, why: same }) if same == why => {
+                    names.push(name.clone());
+                }
+                _ => notes.push(Note::NoProofOfSizes { names: vec![name.clone()], why: why.clone() }),
+            }
+        }
+
+        if let Some(path) = &experiment.question.files.certificate {
+            notes.push(if proof.unproved.is_empty() {
+                let certificate = serde_json::to_value(&proof.certificate);
+                let certificate = certificate.expect("the keys of a certificate are strings");
+                ballot_certificate::write_for_all_sizes(experiment, certificate, path)?
+            } else {
+                Note::NoCertificate(path.clone())
+            });
+        }
+
+        let lemmas = proof.sentences.iter().cloned().map(Lemma::plain).collect();
+        Ok(Evidence { notes, ..self.findings(proved, lemmas) })
+    }
+
+    /// Checks the sizes without a proof, from the smallest on, until one has a counterexample.
+    fn add_smallest_violation(
+        &self,
+        evidence: &mut Evidence,
+        mut prover: Option<&mut Prover<'_>>,
+        check: CheckOneSize,
+    ) -> Result<()> {
+        let (experiment, sizes) = (self.experiment, self.theorem.sizes);
+        let [least, most] = sizes.n.unwrap_or([1, N_MAX]);
+        let mut first_unproved_n = None;
+        let mut open = Vec::new();
+        let mut checks = 0;
+        let mut violations = Vec::new();
+
+        // More faults make a counterexample likelier, so for each n the largest f comes first.
+        let groups = (least..=most).flat_map(|n| (0..n).rev().map(move |f| Group { n, f }));
+        for group in groups.filter(|group| sizes.contains(group.n, group.f)) {
+            let unproved = prover.as_mut().and_then(|prover| prover.unproved_in(group).ok());
+            let unproved = unproved.unwrap_or_else(|| self.theorem.requirements.clone());
+            if unproved.is_empty() {
+                continue;
+            }
+            first_unproved_n.get_or_insert(group.n);
+
+            let has_budget = experiment.deadline().is_some();
+            if experiment.is_time_up() || (!has_budget && checks == CHECKS_MAX) {
+                break;
+            }
+            checks += usize::from(group.n > 2);
+
+            let found = self.check_group(group, &unproved, check)?;
+            if !found.violations.is_empty() {
+                violations = found.violations;
+                break;
+            }
+            if !found.is_proved {
+                open.push(group);
+            }
+        }
+
+        // A range of sizes is reported only if the one proof covers it.
+        let last_proved_n = first_unproved_n.unwrap_or(most + 1) - 1;
+        let fewest_faults = sizes.f.map_or(0, |[fewest, _]| fewest);
+        let has_range = sizes.n.is_none() && (1..=last_proved_n).any(|n| sizes.contains(n, fewest_faults));
+        let is_verified = evidence.notes.iter().any(|note| matches!(note, Note::VerifiedRules { .. }));
+        let proved = (has_range && is_verified).then_some(Sizes { n: Some([1, last_proved_n]), ..sizes });
+        if let Some(summary) = &mut evidence.statistics.all_sizes {
+            summary.proved = proved;
+        }
+
+        if !open.is_empty() {
+            evidence.notes.push(Note::OpenSizes(open));
+        } else if !violations.is_empty() && sizes.n.is_none() {
+            evidence.notes.push(Note::SmallestSize(proved));
+        }
+        if violations.is_empty() {
+            evidence.notes.push(Note::Incomplete);
+        } else {
+            // A counterexample says more than the proof's reasons.
+            evidence.notes.retain(|note| {
+                !matches!(note, Note::NoProofOfSizes { .. } | Note::VerifiedRules { .. } | Note::TurnsOfAllSizes)
+            });
+        }
+
+        let violated = violations.into_iter().map(|(required, found)| (required, Finding::Violated(found)));
+        evidence.findings.splice(..0, violated);
+        Ok(())
+    }
+
+    /// Checks some requirements in one group.
+    fn check_group(&self, group: Group, names: &[String], check: CheckOneSize) -> Result<OneSize> {
+        let experiment = self.experiment;
+        let given = &experiment.question;
+        let mut question =
+            Question { search: Search::default(), budget: given.budget.clone(), ..given.bare() }
+                .group(group);
+        question.subject.require = names.iter().filter(|name| !is_no_panic(name)).cloned().collect();
+
+        if group.n <= SMALL_N_MAX {
+            return check(&experiment.with(question.rounds(Max::Any))?);
+        }
+
+        // Only a check takes a limit on memory.
+        let mut sweep = question.clone().method(Method::Sweep).runs(LARGE_RUNS);
+        sweep.budget.memory = None;
+        let swept = check(&experiment.with(sweep)?)?;
+        if !swept.violations.is_empty() {
+            return Ok(swept);
+        }
+
+        question.budget.budget.get_or_insert(experiment.resources.elapsed() + LARGE_TIME);
+        question.search.guided = Some(100);
+        check(&experiment.with(question)?)
+    }
+}
+
+/// Returns true if the method can prove a requirement. One of a user may have any name.
+fn is_covered(required: &Required) -> bool {
+    marked::is_covered(required.name) && (!required.is_own || is_no_panic(required.name))
+}

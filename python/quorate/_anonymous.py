@@ -1,0 +1,448 @@
+"""Runs the handlers of a class for the proof for all sizes and ballots (decision 0079).
+
+`Machine` is the trait of that name in `machine.rs`, with all data as JSON. A step runs on an
+instance of a subclass, which asks the prover for each attribute when it is first read. It gets
+stand-ins for names, sizes and sets (`_stand_ins.py`), so a class needs no change for this proof.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import contextlib
+import dis
+import itertools
+import json
+import linecache
+import sys
+import traceback
+import types
+from collections.abc import Iterable, Iterator
+from typing import Any, NoReturn
+
+from ._api import TIMER_MS_MAX, Protocol, given, with_ints
+from ._ballots import Ballot, hiding_numbers
+from ._declaration import Declaration
+from ._errors import Cancelled, Place, ProtocolError, caller
+from ._patterns import UNSET, Datum, Patterns, ballot_of, number_of
+from ._problems import as_value
+from ._stand_ins import (
+    EACH,
+    ME,
+    SENDER,
+    Dialogue,
+    Interrupted,
+    Number,
+    Voters,
+    dialogue,
+    length,
+)
+from ._values import Value
+
+
+def machine(subject: Declaration, values: int, settings: dict[str, Any]) -> Machine | str:
+    """Returns the machine of a class, or a clause that says why it can have none."""
+    if subject.has_tasks or subject.members.actions:
+        return "it has actions or handlers that wait; write it with on_message and on_timer"
+    if not subject.members.has_inputs:
+        return "it has no on_input"
+    if not subject.variables or subject.inspection.needs_exact_types:
+        return "it inspects itself or its data, as with vars(self) or type(x); use plain attributes"
+
+    for function in subject.inspection.functions:
+        line = _line_of_identity_test(function.__code__)
+        if line:
+            return f"line {line} compares two variables with `is`; write =="
+
+    try:
+        return Machine(subject, values, settings)
+    except Interrupted:
+        return str((dialogue().interruption or {})["Refuses"])
+
+
+def _line_of_identity_test(code: types.CodeType) -> int | None:
+    """Returns a line that may compare two names of processes by `is`, which no stand-in notices."""
+    line = code.co_firstlineno
+    has_constant = False
+    for instruction in dis.get_instructions(code):
+        line = (instruction.positions and instruction.positions.lineno) or line
+        if instruction.opname == "IS_OP" and not has_constant:
+            return line
+
+        # The right operand may be a constant, a global, or a member of a global such as an enum.
+        if instruction.opname != "LOAD_ATTR":
+            has_constant = instruction.opname in ("LOAD_CONST", "LOAD_GLOBAL")
+
+    inner = (constant for constant in code.co_consts if isinstance(constant, types.CodeType))
+    return next(filter(None, map(_line_of_identity_test, inner)), None)
+
+
+def _only_sends(frame: types.FrameType) -> bool:
+    """Returns true if a frame begins a loop over processes that sends each the same messages."""
+    try:
+        tree = ast.parse("".join(linecache.getlines(frame.f_code.co_filename)))
+    except SyntaxError:
+        return False
+
+    for loop in ast.walk(tree):
+        if isinstance(loop, ast.For) and loop.iter.lineno == frame.f_lineno:
+            is_plain = ast.unparse(loop.iter) in ("self.others", "range(self.n)") and not loop.orelse
+            return is_plain and all(_is_send(line, ast.unparse(loop.target)) for line in loop.body)
+    return False
+
+
+def _is_send(statement: ast.stmt, receiver: str) -> bool:
+    """Returns true for `self.send(receiver, message)`, if the message calls only classes."""
+    match statement:
+        case ast.Expr(ast.Call(function, [ast.Name(to), message], [])):
+            if ast.unparse(function) != "self.send" or to != receiver:
+                return False
+        case _:
+            return False
+
+    for node in ast.walk(message):
+        if isinstance(node, ast.NamedExpr | ast.comprehension | ast.Lambda):
+            return False
+        if isinstance(node, ast.Call) and not ast.unparse(node.func)[:1].isupper():
+            return False
+    return True
+
+
+class _Step:
+    """One execution of a handler. It takes the place of the `Step` of `_api.py`."""
+
+    def __init__(self, machine: Machine, answers: list[Any], is_boot: bool) -> None:
+        self.machine = machine
+        self.dialogue = Dialogue(answers)
+        self.is_boot = is_boot
+        #: A parameter finds its value here.
+        self.group = machine.group
+
+        #: The attributes that the step has read or set, and the data that it was given for them.
+        self.attributes: dict[str, Any] = {}
+        self.given: dict[str, Datum] = {}
+        #: The line that has last set each attribute, or else first read it.
+        self.places: dict[str, Place | None] = {}
+
+        self.timers: dict[int, Datum] = {}
+        self.sends: list[tuple[str, Datum]] = []
+        self.decisions: list[int] = []
+        #: The audience of the loop over processes that is running.
+        self.audience_of_each: str | None = None
+
+    def __getattr__(self, _: str) -> NoReturn:
+        """Refuses the methods of `Protocol` that `_Anonymous` does not replace."""
+        self.dialogue.refuse(
+            "calls a method that this proof does not support. It needs ballots from ballot_above, "
+            "and has no epochs, signatures or common coins"
+        )
+
+    def read(self, name: str) -> Any:
+        """Returns an attribute, or `UNSET`."""
+        if name not in self.attributes:
+            index = self.machine.index_of[name]
+            if self.is_boot and self.machine.declared[index]["kind"] != "Durable":
+                return UNSET
+            self.given[name] = self.dialogue.ask({"Variable": index})
+            self.attributes[name] = self.machine.patterns.data(self.given[name])
+            self.places[name] = caller()
+        return self.attributes[name]
+
+    def write(self, name: str, content: Any) -> None:
+        """Sets an attribute."""
+        self.dialogue.check_outside_loop()
+        self.attributes[name] = content
+        self.places[name] = caller()
+
+    def each(self, audience: str, frame: types.FrameType) -> Iterator[Number]:
+        """Returns the iterator of a loop over processes, whose one round stands for all."""
+        place = frame.f_code.co_filename, frame.f_lineno
+        if place not in self.machine.plain_loops and not _only_sends(frame):
+            self.dialogue.refuse("does more with all processes than send; write self.broadcast")
+        self.machine.plain_loops.add(place)
+        self.dialogue.check_outside_loop()
+
+        def one_round() -> Iterator[Number]:
+            self.audience_of_each, self.dialogue.is_in_loop = audience, True
+            yield Number({EACH: 1})
+            self.audience_of_each, self.dialogue.is_in_loop = None, False
+
+        return one_round()
+
+    def set_timer(self, name: Any, is_running: bool) -> None:
+        """Starts or stops a timer, which becomes a variable if it is none yet."""
+        self.dialogue.check_outside_loop()
+        machine = self.machine
+        running = machine.patterns.datum(with_ints(name), "the name of a timer")
+        if running["ballots"]:
+            self.dialogue.refuse("has a ballot in the name of a timer; use one name, and set it again")
+
+        index = machine.timer_variable(running["pattern"])
+        self.timers[index] = running if is_running else machine.unset
+
+    def effects(self) -> dict[str, Any]:
+        """Returns what the step has done, once its handler has returned."""
+        writes = list(self.timers.items())
+        seen: dict[int, Any] = {}
+        for name, content in self.attributes.items():
+            datum = self.machine.patterns.datum(content, f"self.{name}", self.places[name], seen)
+            if datum != self.given.get(name):
+                writes.append((self.machine.index_of[name], datum))
+
+        # All durable attributes of a step are stored together, so there are no partial writes.
+        return {
+            "writes": writes,
+            "partial_writes": [],
+            "sends": self.sends,
+            "decisions": self.decisions,
+            "votes": [],
+        }
+
+
+def _step(process: Any) -> _Step:
+    step: _Step = object.__getattribute__(process, "_quorate")
+    return step
+
+
+def _check_duration(ms: Any) -> None:
+    """Fails as a run would if a duration is invalid. Durations have no other effect here."""
+    if type(ms) is Number:
+        if ms.may_be_negative():
+            dialogue().refuse("sets a timer to a duration that may be negative in some group")
+    elif not 0 <= ms <= TIMER_MS_MAX:
+        raise ValueError(f"a timer runs between 0 ms and a day, not {ms} ms")
+
+
+class _Anonymous(Protocol):
+    """Replaces the methods of `Protocol`. It comes after the user's classes, which may wrap them."""
+
+    __slots__ = ()
+
+    @given
+    def me(self) -> Any:
+        return Number({ME: 1})
+
+    @given
+    def n(self) -> Any:
+        return Number({"n": 1})
+
+    @given
+    def f(self) -> Any:
+        return Number({"f": 1})
+
+    @given
+    def others(self) -> Any:
+        frame: Any = sys._getframe(1)
+        while frame.f_code.co_filename == __file__:
+            frame = frame.f_back
+        return _step(self).each("Others", frame)
+
+    def send(self, to: Any, message: Any) -> None:
+        step = _step(self)
+        audiences = {SENDER: "Sender", ME: "Itself", EACH: step.audience_of_each}
+        if step.audience_of_each:
+            audiences = {EACH: step.audience_of_each}
+
+        for name, audience in audiences.items():
+            if type(to) is Number and to.is_only(name) and audience:
+                step.sends.append((audience, step.machine.patterns.datum(message, "a message")))
+                return
+        step.dialogue.refuse("sends to a certain process; reply to the sender, or broadcast")
+
+    def broadcast(self, message: Any) -> None:
+        step = _step(self)
+        step.dialogue.check_outside_loop()
+        step.sends.append(("All", step.machine.patterns.datum(message, "a message")))
+
+    def set_timer(self, name: Any, ms: Any) -> None:
+        _check_duration(ms)
+        _step(self).set_timer(name, True)
+
+    def set_timer_between(self, name: Any, min_ms: Any, max_ms: Any) -> None:
+        if not (isinstance(min_ms, int) and isinstance(max_ms, int)):
+            raise ValueError("a timer runs for whole ms")
+        for ms in min_ms, max_ms, max_ms - min_ms:
+            _check_duration(ms)
+        _step(self).set_timer(name, True)
+
+    def cancel_timer(self, name: Any) -> None:
+        _step(self).set_timer(name, False)
+
+    def ballot_above(self, ballot: Ballot) -> Ballot:
+        step = _step(self)
+        step.dialogue.check_outside_loop()
+        if not isinstance(ballot, Ballot):
+            step.dialogue.refuse("gives ballot_above no q.Ballot; the smallest is q.Ballot()")
+        return ballot_of(step.dialogue.ask({"BallotAbove": number_of(ballot)}))
+
+    def choose(self, options: Iterable[Any]) -> Any:
+        listed = list(itertools.islice(options, 1001))
+        if not listed:
+            raise ValueError("there is no option to choose")
+        if len(listed) > 1000:
+            dialogue().refuse("chooses among over 1,000 options; for a delay use set_timer_between")
+        return listed[dialogue().choose(len(listed))]
+
+    any_of = choose
+
+    def decide(self, value: Any) -> None:
+        step = _step(self)
+        step.dialogue.check_outside_loop()
+        decided = as_value(value)
+        if decided is None or decided >= step.machine.values:
+            raise ValueError(f"{decided} is decided, which cannot be proposed")
+        step.decisions.append(int(decided))
+
+
+def _lazy_subclass(cls: type, names: Iterable[str]) -> type:
+    """Returns the subclass whose instances keep these attributes in their step."""
+    names = frozenset(names)
+
+    def get(process: Any, name: str) -> Any:
+        content = _step(process).read(name) if name in names else UNSET
+        return object.__getattribute__(process, name) if content is UNSET else content
+
+    def assign(process: Any, name: str, content: Any) -> None:
+        if name in names:
+            _step(process).write(name, content)
+        elif isinstance(getattr(cls, name, None), property):
+            object.__setattr__(process, name, content)
+        else:
+            dialogue().refuse(f"sets self.{name} in a way that cannot be followed; assign it")
+
+    def delete(process: Any, name: str) -> None:
+        if name not in names or _step(process).read(name) is UNSET:
+            raise AttributeError(name)
+        _step(process).write(name, UNSET)
+
+    members = {"__getattribute__": get, "__setattr__": assign, "__delattr__": delete}
+    return type(cls.__name__, (cls, _Anonymous), {**members, "__slots__": ()})
+
+
+class Machine:
+    """The handlers of one anonymous process. `anonymous.rs` calls the public methods."""
+
+    def __init__(self, subject: Declaration, values: int, settings: dict[str, Any]) -> None:
+        self._subject = subject
+        self.values = values
+        constants = {id(subject.constants[name]): value for name, value in settings.items()}
+        self.group = types.SimpleNamespace(constants=constants)
+        self.patterns = Patterns()
+        #: The loops over processes that are known to do nothing but send.
+        self.plain_loops: set[Place] = set()
+
+        # Freezing may refuse a first value, for which it needs a dialogue.
+        Dialogue([])
+        self.unset = self.patterns.datum(UNSET, "nothing")
+        #: Each variable as `machine.rs` has it, and the index of each attribute among those.
+        self.declared: list[dict[str, Any]] = []
+        self.index_of: dict[str, int] = {}
+        #: The pattern of the name of each timer, by its index.
+        self._timers: dict[int, int] = {}
+
+        first_values = subject.members.first_values
+        for name in subject.variables:
+            if isinstance(getattr(subject.cls, name, None), property):
+                continue
+            kind, first = "Volatile", self.unset
+            if name in first_values:
+                thawed = subject.codec.thaw(first_values[name])
+                kind, first = "Durable", self.patterns.datum(thawed, f"self.{name}", None, {})
+            self.index_of[name] = len(self.declared)
+            self.declared.append({"name": name, "kind": kind, "initial": first["pattern"]})
+
+        self._class = _lazy_subclass(subject.cls, self.index_of)
+        by_address = {id(it.__globals__): it.__globals__ for it in subject.inspection.functions}
+        self._modules = list(by_address.values())
+
+    def timer_variable(self, pattern: int) -> int:
+        """Returns the index of the timer whose name has this pattern."""
+        for index, known in self._timers.items():
+            if known == pattern:
+                return index
+
+        name = f"timer {self.patterns.text(pattern, [])}"
+        self._timers[len(self.declared)] = pattern
+        self.declared.append({"name": name, "kind": "Timer", "initial": self.unset["pattern"]})
+        return len(self.declared) - 1
+
+    def variables(self, _: str) -> str:
+        """Returns the variables that are known so far."""
+        return json.dumps(self.declared)
+
+    def describe(self, request: str) -> str:
+        """Returns the text of a pattern, with the given names for its ballots."""
+        return self.patterns.text(*json.loads(request))
+
+    def run(self, request: str) -> str:
+        """Runs the handler of an event with the given answers, and returns its reply."""
+        event, answers = json.loads(request)
+        step = _Step(self, answers, event == "Boot")
+        process: Any = object.__new__(self._class)
+        object.__setattr__(process, "_quorate", step)
+
+        reply: dict[str, Any] = {}
+        try:
+            with hiding_numbers(), self._with_stand_ins(step):
+                self._call_handler(process, event)
+            reply = {"Done": step.effects()}
+        except Interrupted:
+            pass
+        except (Cancelled, KeyboardInterrupt):
+            raise
+        except ProtocolError as error:
+            reply = {"Refuses": str(error).partition("\n")[0].rstrip(".")}
+        except BaseException as error:
+            reply = {"Fails": self._describe_failure(error)}
+
+        # The handler may have caught the interruption, and what it has done since then is void.
+        self._subject.inspection.check_shared("a handler")
+        return json.dumps(step.dialogue.interruption or reply)
+
+    def _call_handler(self, process: Any, event: Any) -> None:
+        # A handler is looked up in the class, because an attribute may have its name.
+        cls: Any = self._class
+        members = self._subject.members
+        match event:
+            case "Boot":
+                for name, content in members.defaults.items():
+                    setattr(process, name, content)
+                cls.__init__(process)
+                cls.start(process)
+            case {"Input": value}:
+                cls.on_input(process, *[Value(value)][: members.takes_value])
+            case {"Timer": index}:
+                name = {"pattern": self._timers[index], "ballots": [], "voters": []}
+                cls.on_timer(process, self.patterns.data(name))
+            case {"Message": message}:
+                cls.on_message(process, Number({SENDER: 1}), self.patterns.data(message))
+
+    @contextlib.contextmanager
+    def _with_stand_ins(self, step: _Step) -> Iterator[None]:
+        """Replaces `set`, `len` and `range` in the user's modules, for the time of one handler.
+
+        Code that reaches the real ones is refused as soon as it gives them a stand-in.
+        """
+
+        def numbers(*bounds: Any) -> Any:
+            if len(bounds) == 1 and type(bounds[0]) is Number and bounds[0].is_only("n"):
+                return step.each("All", sys._getframe(1))
+            return builtins.range(*bounds)
+
+        replaced = []
+        for module in self._modules:
+            for name, stand_in in ("set", Voters), ("len", length), ("range", numbers):
+                if name not in module:
+                    module[name] = stand_in
+                    replaced.append((module, name))
+        try:
+            yield
+        finally:
+            for module, name in replaced:
+                del module[name]
+
+    def _describe_failure(self, error: BaseException) -> str:
+        """Returns the type of an exception and its line. Its text may need a stand-in's value."""
+        frames = traceback.extract_tb(error.__traceback__)
+        own = [frame for frame in frames if self._subject.inspection.is_own(frame.filename)]
+        return type(error).__name__ + (f" in line {own[-1].lineno}" if own else "")

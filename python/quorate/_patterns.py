@@ -1,0 +1,249 @@
+"""Translates between a class's data and the patterns of the proof for all sizes and ballots.
+
+A *shape* is an immutable copy of some data, in which each ballot is replaced by its rank, and each
+set of senders by a placeholder. A *pattern* is the number of a shape. A *datum* is a pattern with
+the prover's numbers for those ballots and sets, as `machine.rs` defines it.
+"""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import enum
+import sys
+from collections.abc import Iterator
+from fractions import Fraction
+from typing import Any
+
+from ._ballots import HIDDEN, Ballot, ballot_with_key
+from ._errors import Place, is_library
+from ._stand_ins import COUNT, EACH, ME, SENDER, Number, Voters, dialogue
+from ._values import Process, Value
+
+#: The content of an attribute that does not exist, and of a timer that does not run.
+UNSET: Any = enum.Enum("Unset", "UNSET").UNSET
+
+_ATOMS = (type(None), bool, int, float, str, bytes, Fraction, Value, Process)
+
+#: The factories of a `defaultdict` that make plain data.
+_FACTORIES = (None, set, Voters, int, list, dict, tuple, bool, Ballot)
+
+#: The deepest nesting of data. Anything deeper grows with each step.
+DEPTH_MAX = 12
+
+Shape = tuple[Any, ...]
+Datum = dict[str, Any]
+
+
+def ballot_of(number: int) -> Ballot:
+    """Returns the ballot with a number of the prover. It is 0 for the default ballot."""
+    return ballot_with_key(number << 16)
+
+
+def number_of(ballot: Ballot) -> int:
+    """Returns the prover's number of a ballot."""
+    return ballot._quorate_key >> 16
+
+
+class _Freezer:
+    """Makes the shape of one attribute or message."""
+
+    def __init__(self, what: str, place: Place | None, seen: dict[int, Any] | None) -> None:
+        self._what = what
+        self._place = place
+        #: The mutable objects in the state so far. It is `None` for a message, which is copied.
+        self._seen = seen
+        self.ballots: set[int] = set()
+        self.registers: list[int] = []
+
+    def _refuse(self, why: str) -> Any:
+        dialogue().refuse(f"has {why}".format(self._what), self._place)
+
+    def _note_mutable(self, thing: Any) -> None:
+        if self._seen is None:
+            return
+        if id(thing) in self._seen:
+            self._refuse("an object in {} that is also in another place; give each its own")
+        self._seen[id(thing)] = thing
+
+    def shape(self, thing: Any, depth: int = 0) -> Shape:
+        """Returns the shape, in which ballots still have the prover's numbers."""
+        kind = type(thing)
+        if depth > DEPTH_MAX:
+            self._refuse("data in {} that is nested ever deeper")
+
+        if kind is Number:
+            return self._number(thing)
+        if kind is Voters or kind is set:
+            return self._set(thing)
+        if kind is Ballot:
+            self.ballots.update([number_of(thing)] if thing else [])
+            return "ballot", number_of(thing)
+        if kind is str and HIDDEN in thing:
+            self._refuse("the text of a ballot in {}; keep the ballot itself")
+        if kind in _ATOMS or isinstance(thing, enum.Enum):
+            return "atom", kind, thing
+
+        def shapes(parts: Any) -> Shape:
+            return tuple(self.shape(part, depth + 1) for part in parts)
+
+        if kind is tuple or (isinstance(thing, tuple) and not hasattr(thing, "__dict__")):
+            return "tuple", kind, shapes(thing)
+        if kind is list:
+            self._note_mutable(thing)
+            return "list", kind, shapes(thing)
+        if kind is dict or kind is collections.defaultdict:
+            self._note_mutable(thing)
+            factory = getattr(thing, "default_factory", None)
+            if factory not in _FACTORIES:
+                self._refuse("a defaultdict in {} whose factory is no type; use setdefault")
+            return "dict", (kind, Voters if factory is set else factory), shapes(thing.items())
+
+        is_frozen = dataclasses.is_dataclass(kind) and vars(kind)["__dataclass_params__"].frozen
+        if self._is_record(kind):
+            if not is_frozen:
+                self._note_mutable(thing)
+            names = sorted(_fields_of(thing))
+            return "record", (kind, tuple(names)), shapes(getattr(thing, name) for name in names)
+        return self._refuse(f"a {kind.__name__} in {{}}; use tuples, lists, dicts and dataclasses")
+
+    @staticmethod
+    def _is_record(kind: type) -> bool:
+        """Returns true for a class of the user that keeps all its data in attributes."""
+        for base in kind.__mro__[:-1]:
+            file = getattr(sys.modules.get(base.__module__), "__file__", None)
+            is_ours = base.__module__.startswith("quorate.") and base.__name__ == "Message"
+            if base.__module__ == "builtins" or (file and is_library(file) and not is_ours):
+                return False
+        return not hasattr(kind, "_quorate") and kind is not object
+
+    def _number(self, number: Number) -> Shape:
+        # A formula in n and f is the same everywhere, and the own name is the same in all steps.
+        if {SENDER, EACH} & number.terms.keys() or (ME in number.terms and self._seen is None):
+            self._refuse(
+                "the name of a process in {}; reply to the sender at once, and count senders in a "
+                "set"
+            )
+        if COUNT in number.terms:
+            self._refuse("the len of a set in {}; compare it with a threshold at once")
+        return "number", tuple(sorted(number.terms.items())), number.constant
+
+    def _set(self, members: Any) -> Shape:
+        self._note_mutable(members)
+        if not members:
+            return ("empty set",)
+        if type(members) is set:
+            self._refuse("a set of data in {}; only senders may be kept in a set")
+        if self._seen is None:
+            self._refuse("a set of senders in {}; send only that the quorum is complete")
+        self.registers.append(members.register)
+        return ("voters",)
+
+
+def _fields_of(record: Any) -> list[str]:
+    """Returns the names of the attributes that an object has."""
+    names = list(getattr(record, "__dict__", ()))
+    for base in type(record).__mro__:
+        slots = vars(base).get("__slots__", ())
+        slots = [slots] if isinstance(slots, str) else slots
+        names += [name for name in slots if not name.startswith("__") and hasattr(record, name)]
+    return names
+
+
+def _ranked(shape: Shape, ranks: dict[int, int]) -> Shape:
+    if shape[0] == "ballot":
+        return "ballot", ranks[shape[1]]
+    if shape[0] in ("tuple", "list", "dict", "record"):
+        return *shape[:2], tuple(_ranked(part, ranks) for part in shape[2])
+    return shape
+
+
+def _thawed(shape: Shape, ballots: list[int], registers: Iterator[int]) -> Any:
+    match shape:
+        case "atom", _, atom:
+            return atom
+        case "ballot", rank:
+            return ballot_of(ballots[rank])
+        case "number", terms, constant:
+            return Number(dict(terms), constant)
+        case ("empty set",):
+            return Voters()
+        case ("voters",):
+            voters = Voters()
+            voters.register = next(registers)
+            return voters
+
+    tag, kind, shapes = shape
+    parts = [_thawed(part, ballots, registers) for part in shapes]
+    if tag == "tuple":
+        return tuple.__new__(kind, parts)
+    if tag == "list":
+        return parts
+    if tag == "dict":
+        return dict(parts) if kind[0] is dict else collections.defaultdict(kind[1], parts)
+
+    record = object.__new__(kind[0])
+    for name, part in zip(kind[1], parts, strict=True):
+        object.__setattr__(record, name, part)
+    return record
+
+
+def _text(shape: Shape, names: list[str]) -> str:
+    match shape:
+        case "atom", _, atom:
+            return str(atom) if isinstance(atom, enum.Enum) else repr(atom)
+        case "ballot", rank:
+            return names[rank]
+        case "number", terms, constant:
+            return Number(dict(terms), constant).text()
+        case ("empty set",):
+            return "set()"
+        case ("voters",):
+            return "{...}"
+
+    tag, kind, shapes = shape
+    if tag == "dict":
+        pairs = (f"{_text(key, names)}: {_text(value, names)}" for _, _, (key, value) in shapes)
+        return f"{{{', '.join(pairs)}}}"
+
+    parts = [_text(part, names) for part in shapes]
+    if tag == "list":
+        return f"[{', '.join(parts)}]"
+    if tag == "record":
+        fields = (f"{name}={part}" for name, part in zip(kind[1], parts, strict=True))
+        return f"{kind[0].__name__}({', '.join(fields)})"
+    return f"{'' if kind is tuple else kind.__name__}({', '.join(parts)})"
+
+
+class Patterns:
+    """The shapes that have a number."""
+
+    def __init__(self) -> None:
+        self._shapes: list[Shape] = []
+        self._numbers: dict[Shape, int] = {}
+
+    def datum(
+        self, thing: Any, what: str, place: Place | None = None, seen: dict[int, Any] | None = None
+    ) -> Datum:
+        """Returns the datum of a message, or of an attribute if the objects `seen` are given.
+
+        If that is no plain data, it refuses the step. `what` then names it, as "self.best" does.
+        """
+        freezer = _Freezer(what, place, seen)
+        shape = freezer.shape(thing)
+        ballots = sorted(freezer.ballots)
+        shape = _ranked(shape, {number: rank for rank, number in enumerate([0, *ballots])})
+
+        if shape not in self._numbers:
+            self._numbers[shape] = len(self._shapes)
+            self._shapes.append(shape)
+        return {"pattern": self._numbers[shape], "ballots": ballots, "voters": freezer.registers}
+
+    def data(self, datum: Datum) -> Any:
+        """Returns new objects for a datum."""
+        shape = self._shapes[datum["pattern"]]
+        return _thawed(shape, [0, *datum["ballots"]], iter(datum["voters"]))
+
+    def text(self, pattern: int, names: list[str]) -> str:
+        """Returns a pattern as Python writes it, with these names for its ballots."""
+        return _text(self._shapes[pattern], ["none", *names])

@@ -1,0 +1,354 @@
+"""What a handler gets in place of names, sizes and sets of senders, in a proof for all sizes.
+
+That proof is sound only if a handler learns nothing about the group but whether a set of senders
+has reached a threshold (decision 0079). So `self.n`, `self.f`, `self.me` and `sender` are each a
+`Number`, which is a formula, and a set of senders is a `Voters`. Both ask the prover, through the
+`Dialogue` of the step. Any other use of them refuses the class, and names the line.
+"""
+
+from __future__ import annotations
+
+import builtins
+import math
+import os
+import threading
+from collections.abc import Iterator
+from fractions import Fraction
+from typing import Any, NoReturn
+
+from ._errors import Place, caller
+from ._values import Process
+
+#: The terms of a `Number` that are no formula in n and f.
+ME, SENDER, EACH, COUNT = "me", "sender", "each", "count"
+
+_USE_A_SET = (
+    "count the senders with voters = set(), voters.add(sender) and len(voters), and keep only the "
+    "highest reported vote beside them"
+)
+
+_thread = threading.local()
+
+
+class Interrupted(BaseException):
+    """Ends a step early. Its `Dialogue` has the reason, in case the handler catches this."""
+
+
+class Dialogue:
+    """The prover's answers for one step, and the first reason why the step cannot be completed."""
+
+    def __init__(self, answers: list[Any]) -> None:
+        self._answers = iter(answers)
+        #: The reply to the prover, if the step has been interrupted.
+        self.interruption: dict[str, Any] | None = None
+        #: Whether a loop over processes is running, whose body stands for any number of rounds.
+        self.is_in_loop = False
+        _thread.dialogue = self
+
+    def _interrupt(self, reply: dict[str, Any]) -> NoReturn:
+        if self.interruption is None:
+            self.interruption = reply
+        raise Interrupted
+
+    def ask(self, question: Any) -> Any:
+        """Returns the content of the next answer, or ends the step with this question."""
+        answer = next(self._answers, None)
+        if answer is None:
+            self._interrupt({"Asks": question})
+        return None if answer == "Done" else next(iter(answer.values()))
+
+    def choose(self, options: int) -> int:
+        """Returns any number below `options`."""
+        self.check_outside_loop()
+        return int(self.ask({"Choice": options}))
+
+    def refuse(self, why: str, place: Place | None = None) -> NoReturn:
+        """Ends the step, because the handler is not anonymous."""
+        place = place or caller()
+        if place:
+            why = f"{os.path.basename(place[0])}:{place[1]} {why}"
+        self._interrupt({"Refuses": why})
+
+    def check_outside_loop(self) -> None:
+        """Refuses an effect whose result would depend on the number of processes."""
+        if self.is_in_loop:
+            self.refuse("does more than send in a loop over processes; write self.broadcast")
+
+
+def dialogue() -> Dialogue:
+    """Returns the dialogue of the step that this thread runs."""
+    current: Dialogue = _thread.dialogue
+    return current
+
+
+def _text(terms: dict[str, int], constant: int) -> str:
+    """Writes a sum as a threshold, which has no leading minus."""
+    text = ""
+    for term, factor in sorted([*terms.items(), ("", constant)], key=lambda pair: pair[1] < 0):
+        if factor == 0:
+            continue
+        size = str(abs(factor))
+        if not term:
+            part = size
+        elif size == "1":
+            part = term
+        else:
+            part = f"{size}{term}" if term in ("n", "f") else f"{size}({term})"
+        text += ("+" if factor > 0 else "-") + part
+    return text[1:] if text.startswith("+") else "0" + text
+
+
+class Number:
+    """A sum of multiples of n, f, quotients of those, names of processes, and a count of voters."""
+
+    __slots__ = ("_counted", "constant", "terms")
+
+    def __init__(self, terms: dict[str, Any], constant: Any = 0, counted: Any = None) -> None:
+        self.terms = {term: Fraction(factor) for term, factor in terms.items() if factor}
+        self.constant = Fraction(constant)
+        #: The `Voters` whose size the term `COUNT` is, with its version at that time.
+        self._counted = counted
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        """Lets `isinstance` answer as it does in a run."""
+        if self.is_only(ME) or self.is_only(SENDER):
+            return Process
+        return int if self._scale() == 1 else float
+
+    def is_only(self, term: str) -> bool:
+        """Returns true if this is the one term, such as the name of the sender."""
+        return self.terms == {term: 1} and self.constant == 0
+
+    def may_be_negative(self) -> bool:
+        """Returns false if no part of the formula is negative."""
+        has_minus = any(factor < 0 or "-" in term for term, factor in self.terms.items())
+        return has_minus or self.constant < 0
+
+    def _scale(self) -> int:
+        factors = [self.constant, *self.terms.values()]
+        return math.lcm(*(factor.denominator for factor in factors))
+
+    def _plus(self, other: Any, sign: int) -> Any:
+        if type(other) is not Number:
+            if not isinstance(other, int | float | Fraction):
+                return NotImplemented
+            other = Number({}, other)
+        if self._counted and other._counted:
+            dialogue().refuse("combines the sizes of two sets; compare each with a threshold")
+
+        terms = dict(self.terms)
+        for term, factor in other.terms.items():
+            terms[term] = terms.get(term, 0) + sign * factor
+        constant = self.constant + sign * other.constant
+        return Number(terms, constant, self._counted or other._counted)
+
+    def __add__(self, other: Any) -> Any:
+        return self._plus(other, 1)
+
+    def __sub__(self, other: Any) -> Any:
+        return self._plus(other, -1)
+
+    def __rsub__(self, other: Any) -> Any:
+        return (-self)._plus(other, 1)
+
+    def __neg__(self) -> Any:
+        return self * -1
+
+    def __mul__(self, factor: Any) -> Any:
+        if type(factor) is Number or not isinstance(factor, int | float | Fraction):
+            self._refuse()
+        exact = Fraction(factor)
+        terms = {term: own * exact for term, own in self.terms.items()}
+        return Number(terms, self.constant * exact, self._counted)
+
+    __radd__ = __add__
+    __rmul__ = __mul__
+
+    def __truediv__(self, divisor: Any) -> Any:
+        if type(divisor) is not int:
+            self._refuse()
+        return self * Fraction(1, divisor)
+
+    def __floordiv__(self, divisor: Any) -> Any:
+        return math.floor(self / divisor)
+
+    def __floor__(self) -> Any:
+        scale = self._scale()
+        if scale == 1:
+            return self
+        if {ME, SENDER, EACH, COUNT} & self.terms.keys():
+            self._refuse()
+
+        whole = self * scale
+        terms = {term: int(factor) for term, factor in whole.terms.items()}
+        dividend = _text(terms, int(whole.constant))
+        return Number({f"{dividend if dividend.isalnum() else f'({dividend})'}/{scale}": 1})
+
+    def __ceil__(self) -> Any:
+        scale = self._scale()
+        return math.floor(self + Fraction(scale - 1, scale))
+
+    def _compare(self, other: Any, sign: int, relation: str) -> Any:
+        """Returns whether `sign * (self - other)` is ">", ">=" or "==" to zero."""
+        difference = self._plus(other, -1)
+        if difference is NotImplemented:
+            return NotImplemented
+
+        # A name can be any number, so each result is possible.
+        if {ME, SENDER} & {*self.terms, *difference.terms} and COUNT not in difference.terms:
+            return dialogue().choose(2) == 1
+        if COUNT not in difference.terms:
+            dialogue().refuse(f"compares n or f with a number that is no len of a set; {_USE_A_SET}")
+        if {ME, SENDER, EACH} & difference.terms.keys():
+            self._refuse()
+
+        # With whole numbers, x > 0 means x - 1 >= 0.
+        difference = difference * (sign * difference._scale()) - (relation == ">")
+        voters, version = difference._counted
+        if voters.version != version:
+            dialogue().refuse("uses the len that a set had before a change; take it afterwards")
+
+        factor = int(difference.terms[COUNT])
+        rest = Number({**difference.terms, COUNT: 0}, difference.constant)
+        if relation == "==":
+            if abs(factor) != 1:
+                self._refuse()
+            return voters.has("HasExactly", rest * -factor)
+        if factor > 0:
+            return voters.has("HasAtLeast", math.ceil(rest / -factor))
+        return not voters.has("HasAtLeast", math.floor(rest / -factor) + 1)
+
+    def __ge__(self, other: Any) -> Any:
+        return self._compare(other, 1, ">=")
+
+    def __gt__(self, other: Any) -> Any:
+        return self._compare(other, 1, ">")
+
+    def __le__(self, other: Any) -> Any:
+        return self._compare(other, -1, ">=")
+
+    def __lt__(self, other: Any) -> Any:
+        return self._compare(other, -1, ">")
+
+    def __eq__(self, other: object) -> Any:
+        return self._compare(other, 1, "==")
+
+    def __bool__(self) -> bool:
+        return not self == 0
+
+    def __deepcopy__(self, _: object = None) -> Number:
+        return self
+
+    __copy__ = __deepcopy__
+
+    def text(self) -> str:
+        """Returns the formula. If it has only n and f and is whole, that is a threshold."""
+        scale = self._scale()
+        whole = self * scale
+        terms = {term: int(factor) for term, factor in whole.terms.items()}
+        text = _text(terms, int(whole.constant))
+        return text if scale == 1 else f"({text})/{scale}.0"
+
+    def __hash__(self) -> NoReturn:
+        dialogue().refuse(f"uses a process as a key, or in a set literal; {_USE_A_SET}")
+
+    def _refuse(self, *_: object) -> NoReturn:
+        dialogue().refuse(
+            "needs the value of n, f, a name or a count. A handler may only reply to the sender, "
+            "broadcast, and compare the len of a set of senders with a linear formula in n and f"
+        )
+
+    __index__ = __int__ = __float__ = __abs__ = __round__ = __trunc__ = __pos__ = _refuse
+    __mod__ = __rmod__ = __divmod__ = __rdivmod__ = __pow__ = __rpow__ = __invert__ = _refuse
+    __rtruediv__ = __rfloordiv__ = __lshift__ = __rlshift__ = __rshift__ = __rrshift__ = _refuse
+    __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = _refuse
+    __repr__ = __format__ = __getattr__ = __reduce_ex__ = _refuse
+
+
+class _SetType(type):
+    def __instancecheck__(cls, thing: Any) -> bool:
+        return type(thing) is cls or isinstance(thing, builtins.set)
+
+
+class Voters(metaclass=_SetType):
+    """A set of senders. During a step this class also stands in for the name `set`."""
+
+    __slots__ = ("register", "version")
+
+    #: The prover's number for the set, or `None` if the set is empty.
+    register: int | None
+    #: The number of changes in this step.
+    version: int
+
+    def __new__(cls, *members: Any) -> Any:
+        if members:
+            return builtins.set(*members)
+        voters = object.__new__(cls)
+        voters.register = None
+        voters.version = 0
+        return voters
+
+    def __class_getitem__(cls, _: Any) -> type:
+        return cls
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return builtins.set
+
+    def _check_sender(self, member: Any) -> None:
+        dialogue().check_outside_loop()
+        if type(member) is Number and member.is_only(SENDER):
+            return
+        if type(member) is Number and member.is_only(ME):
+            dialogue().refuse(
+                "counts self.me in a set; use self.broadcast, which also reaches this process, and "
+                "count its reply like any other"
+            )
+        dialogue().refuse(f"has something other than the sender in a set; {_USE_A_SET}")
+
+    def add(self, member: Any) -> None:
+        """Adds the sender."""
+        self._check_sender(member)
+        if self.register is None:
+            self.register = dialogue().ask("NewVoters")
+        dialogue().ask({"AddSender": self.register})
+        self.version += 1
+
+    def clear(self) -> None:
+        """Empties the set."""
+        dialogue().check_outside_loop()
+        self.register = None
+        self.version += 1
+
+    def __contains__(self, member: Any) -> bool:
+        self._check_sender(member)
+        return self.register is not None and dialogue().ask({"HasSender": self.register})
+
+    def __bool__(self) -> bool:
+        return self.register is not None
+
+    def has(self, question: str, threshold: Number) -> bool:
+        """Asks the prover how the size of the set compares with a whole number."""
+        register = dialogue().ask("NewVoters") if self.register is None else self.register
+        return bool(dialogue().ask({question: [register, threshold.text()]}))
+
+    def _refuse(self, *_: object) -> NoReturn:
+        dialogue().refuse(
+            "looks into a set of senders, or copies it. A handler may only empty such a set, add "
+            "the sender, test for the sender, and compare its len with a formula in n and f"
+        )
+
+    def __iter__(self) -> Iterator[Any]:
+        self._refuse()
+
+    __len__ = __eq__ = __ne__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = _refuse
+    __or__ = __ror__ = __and__ = __rand__ = __sub__ = __rsub__ = __xor__ = __rxor__ = _refuse
+    __repr__ = __format__ = __getattr__ = __reduce_ex__ = _refuse
+
+
+def length(thing: Any) -> Any:
+    """Stands in for `len`."""
+    if type(thing) is Voters:
+        return Number({COUNT: 1}, 0, (thing, thing.version))
+    return len(thing)

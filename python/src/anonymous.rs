@@ -1,0 +1,74 @@
+//! Gives the prover for all sizes and ballots the `Machine` of `_anonymous.py`.
+//!
+//! Both sides write events, answers and replies as JSON.
+
+use std::sync::Arc;
+
+use pyo3::prelude::*;
+use quorate::internal::REPEAT_REQUESTS;
+use quorate::kernel::Setup;
+use quorate::threshold::voting::AnonymousCode;
+use quorate::threshold::voting::machine::{Answer, Event, Machine, Pattern, Reply, Variable};
+
+use crate::declaration::EACH;
+use crate::session::{Session, announced};
+
+const STOPPED: &str = "the question was stopped";
+
+struct PythonMachine {
+    session: Arc<Session>,
+    machine: Py<PyAny>,
+    value_count: u8,
+}
+
+impl PythonMachine {
+    /// Calls a method with one argument in JSON. Returns `None` if the question was stopped.
+    fn call(&self, method: &str, argument: &serde_json::Value) -> Option<String> {
+        announced("a handler", || {
+            self.session.call(|py| {
+                self.machine.bind(py).call_method1(method, (argument.to_string(),))?.extract()
+            })
+        })
+    }
+}
+
+impl Machine for PythonMachine {
+    fn variables(&mut self) -> Vec<Variable> {
+        let text = self.call("variables", &serde_json::Value::Null);
+        text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default()
+    }
+
+    fn value_count(&self) -> u8 {
+        self.value_count
+    }
+
+    fn run(&mut self, event: &Event, answers: &[Answer]) -> Reply {
+        let Some(text) = self.call("run", &serde_json::json!([event, answers])) else {
+            return Reply::Refuses(STOPPED.into());
+        };
+        // Only a threshold can be unreadable, if it is too long or has huge numbers.
+        serde_json::from_str(&text).unwrap_or_else(|error| Reply::Refuses(error.to_string()))
+    }
+
+    fn describe(&mut self, pattern: Pattern, ballots: &[&str]) -> String {
+        self.call("describe", &serde_json::json!([pattern, ballots])).unwrap_or_default()
+    }
+}
+
+/// Returns the code that gets a machine by calling `make` with the number of values and the
+/// settings. If the class can have none, `make` returns the reason.
+pub(crate) fn anonymous_code(session: Arc<Session>, make: Py<PyAny>) -> AnonymousCode {
+    let machine = move |setup: &Setup, _, _| -> Result<Box<dyn Machine>, String> {
+        let value_count = u8::try_from(setup.domain.size).map_err(|_| "it has too many values")?;
+        let mut settings = setup.settings.clone();
+        settings.retain(|(key, _)| key != EACH.key && key != REPEAT_REQUESTS);
+
+        let made = session.call(|py| {
+            let made = make.bind(py).call1((value_count, settings))?;
+            Ok(made.extract::<String>().map_or_else(|_| Ok(made.unbind()), Err))
+        });
+        let machine = made.ok_or(STOPPED)??;
+        Ok(Box::new(PythonMachine { session: Arc::clone(&session), machine, value_count }))
+    };
+    AnonymousCode { machine: Arc::new(machine), is_declared: false }
+}
