@@ -1,0 +1,83 @@
+//! Checks a proof by a marked quorum (decision 0079). It shares no logic with the prover.
+//!
+//! Only the facts about thresholds are taken from the certificate as true, once the solver's
+//! verifier has accepted them. The division into parts and the decisive rules are hints, which are
+//! sound whatever they are. The lists only bound the search.
+
+mod calm;
+mod closure;
+mod handlers;
+mod lists;
+mod rules;
+mod safety;
+mod step;
+mod termination;
+mod voters;
+
+use quorate_threshold::ThresholdFact;
+use quorate_threshold::theorem::FaultKind;
+use quorate_threshold::voting::machine::Machine;
+
+use super::certificate::{
+    AGREEMENT, Certificate, NO_FAILURE, ONE_VALUE_CHOSEN, TERMINATION, VALIDITY,
+};
+
+/// Checks that a certificate proves its theorem about the handlers of a machine. Returns the number
+/// of rules.
+///
+/// # Errors
+/// A sentence that says why the certificate is refused. No certificate causes a panic.
+pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<usize, String> {
+    let theorem = &certificate.theorem;
+    if theorem.faults == FaultKind::Byzantine {
+        return Err("a marked quorum proves nothing about Byzantine faults".into());
+    }
+
+    let others = [ONE_VALUE_CHOSEN, TERMINATION];
+    let known = [&AGREEMENT[..], &VALIDITY, &NO_FAILURE, &others].concat();
+    for name in &theorem.requirements {
+        if !known.contains(&name.as_str()) {
+            return Err(format!("{name} does not follow from a marked quorum"));
+        }
+    }
+    let claims = |names: &[&str]| theorem.requirements.iter().any(|name| names.contains(&&**name));
+
+    let facts = checked_facts(certificate)?;
+    let rules = lists::build(certificate, machine, facts)?;
+
+    // No rule follows a failure, so termination would hold vacuously after one.
+    let forbidden = safety::Forbidden {
+        disagreement: claims(&AGREEMENT),
+        failure: claims(&NO_FAILURE) || claims(&[TERMINATION]),
+    };
+    safety::check_decisions(&rules, forbidden)?;
+
+    if claims(&VALIDITY) {
+        safety::check_validity(&rules)?;
+    }
+    if claims(&[ONE_VALUE_CHOSEN]) {
+        safety::check_one_value_chosen(&rules)?;
+    }
+    if claims(&[TERMINATION]) {
+        termination::check(&rules)?;
+    }
+    Ok(rules.count)
+}
+
+/// Returns the facts of a certificate, if each is proved for the sizes of the theorem.
+fn checked_facts(certificate: &Certificate) -> Result<Vec<ThresholdFact>, String> {
+    let mut facts = Vec::new();
+    for (fact, proof) in &certificate.facts {
+        let proves_fact = proof.automaton == fact.automaton()
+            && proof.theorem.sizes == certificate.theorem.sizes
+            && proof.theorem.faults == FaultKind::Crash
+            && proof.theorem.requirements.iter().any(|name| name == ThresholdFact::REQUIREMENT);
+        if !proves_fact {
+            return Err(format!("the proof of {fact:?} is about something else"));
+        }
+
+        crate::verify(proof).map_err(|why| format!("the proof of {fact:?} is wrong: {why}"))?;
+        facts.push(fact.clone());
+    }
+    Ok(facts)
+}
