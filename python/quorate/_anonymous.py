@@ -62,10 +62,11 @@ def machine(subject: Declaration, values: int, settings: dict[str, Any]) -> Mach
 
 def _line_of_identity_test(code: types.CodeType) -> int | None:
     """Returns a line that may compare two names of processes by `is`, which no stand-in notices."""
+    line_starts = dict(dis.findlinestarts(code))
     line = code.co_firstlineno
     has_constant = False
     for instruction in dis.get_instructions(code):
-        line = (instruction.positions and instruction.positions.lineno) or line
+        line = line_starts.get(instruction.offset) or line
         if instruction.opname == "IS_OP" and not has_constant:
             return line
 
@@ -346,8 +347,7 @@ class Machine:
                 continue
             kind, first = "Volatile", self.unset
             if name in first_values:
-                thawed = subject.codec.thaw(first_values[name])
-                kind, first = "Durable", self.patterns.datum(thawed, f"self.{name}", None, {})
+                kind, first = "Durable", self.patterns.datum(first_values[name], f"self.{name}")
             self.index_of[name] = len(self.declared)
             self.declared.append({"name": name, "kind": kind, "initial": first["pattern"]})
 

@@ -236,7 +236,9 @@ fn verify_all_sizes(
         requirements: theorem.requirements,
         ballots: experiment.descriptor.ballots,
         bounds: Vec::new(),
-        assumes: Vec::from_iter(has_termination.then_some("processes take turns (for termination)")),
+        assumes: Vec::from_iter(
+            has_termination.then_some("processes take turns (for termination)"),
+        ),
         sizes: Some(theorem.sizes),
         states: rules as u64,
         real: RealBallotSearch::default(),

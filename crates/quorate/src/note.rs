@@ -433,10 +433,13 @@ pub enum Note {
         if names.is_empty() { String::new() } else { format!(" of {}", names.join(", ")) }
     )))]
     NoProofOfSizes { names: Vec<String>, why: String },
-    #[display("{}", with_first_line_wrapped(
-        "After any faults, a process with an input decides once the network has settled, at most f \
+    #[display(
+        "{}",
+        with_first_line_wrapped(
+            "After any faults, a process with an input decides once the network has settled, at most f \
         processes are down, and only its own timers fire, each after all messages have arrived."
-    ))]
+        )
+    )]
     TurnsOfAllSizes,
     #[display(
         "No bound on n such as n > 2f or n > 3f could be proved to suffice, so the protocol's \

@@ -53,7 +53,10 @@ fn machine(experiment: &Experiment) -> std::result::Result<Box<dyn Machine>, Str
 }
 
 /// Checks a certificate against the handlers of an experiment. Returns the number of its rules.
-fn verify(experiment: &Experiment, certificate: &Certificate) -> std::result::Result<usize, String> {
+fn verify(
+    experiment: &Experiment,
+    certificate: &Certificate,
+) -> std::result::Result<usize, String> {
     marked::verify(certificate, &mut *machine(experiment)?)
 }
 
@@ -210,7 +213,9 @@ impl<'a> Attempt<'a> {
         let mut evidence = self.findings(&[], Vec::new());
         let note = |why: &str| Note::NoProofOfSizes { names: Vec::new(), why: why.into() };
         evidence.notes.extend(why.map(note));
-        evidence.notes.extend(self.experiment.question.files.certificate.clone().map(Note::NoCertificate));
+        evidence
+            .notes
+            .extend(self.experiment.question.files.certificate.clone().map(Note::NoCertificate));
         evidence
     }
 
@@ -239,7 +244,9 @@ impl<'a> Attempt<'a> {
                 Some(Note::NoProofOfSizes { names, why: same }) if same == why => {
                     names.push(name.clone());
                 }
-                _ => notes.push(Note::NoProofOfSizes { names: vec![name.clone()], why: why.clone() }),
+                _ => {
+                    notes.push(Note::NoProofOfSizes { names: vec![name.clone()], why: why.clone() })
+                }
             }
         }
 
@@ -300,9 +307,12 @@ impl<'a> Attempt<'a> {
         // A range of sizes is reported only if the one proof covers it.
         let last_proved_n = first_unproved_n.unwrap_or(most + 1) - 1;
         let fewest_faults = sizes.f.map_or(0, |[fewest, _]| fewest);
-        let has_range = sizes.n.is_none() && (1..=last_proved_n).any(|n| sizes.contains(n, fewest_faults));
-        let is_verified = evidence.notes.iter().any(|note| matches!(note, Note::VerifiedRules { .. }));
-        let proved = (has_range && is_verified).then_some(Sizes { n: Some([1, last_proved_n]), ..sizes });
+        let has_range =
+            sizes.n.is_none() && (1..=last_proved_n).any(|n| sizes.contains(n, fewest_faults));
+        let is_verified =
+            evidence.notes.iter().any(|note| matches!(note, Note::VerifiedRules { .. }));
+        let proved =
+            (has_range && is_verified).then_some(Sizes { n: Some([1, last_proved_n]), ..sizes });
         if let Some(summary) = &mut evidence.statistics.all_sizes {
             summary.proved = proved;
         }
@@ -317,11 +327,17 @@ impl<'a> Attempt<'a> {
         } else {
             // A counterexample says more than the proof's reasons.
             evidence.notes.retain(|note| {
-                !matches!(note, Note::NoProofOfSizes { .. } | Note::VerifiedRules { .. } | Note::TurnsOfAllSizes)
+                !matches!(
+                    note,
+                    Note::NoProofOfSizes { .. }
+                        | Note::VerifiedRules { .. }
+                        | Note::TurnsOfAllSizes
+                )
             });
         }
 
-        let violated = violations.into_iter().map(|(required, found)| (required, Finding::Violated(found)));
+        let violated =
+            violations.into_iter().map(|(required, found)| (required, Finding::Violated(found)));
         evidence.findings.splice(..0, violated);
         Ok(())
     }
@@ -333,7 +349,8 @@ impl<'a> Attempt<'a> {
         let mut question =
             Question { search: Search::default(), budget: given.budget.clone(), ..given.bare() }
                 .group(group);
-        question.subject.require = names.iter().filter(|name| !is_no_panic(name)).cloned().collect();
+        question.subject.require =
+            names.iter().filter(|name| !is_no_panic(name)).cloned().collect();
 
         if group.n <= SMALL_N_MAX {
             return check(&experiment.with(question.rounds(Max::Any))?);

@@ -93,7 +93,12 @@ fn choose_decisive(worlds: &Worlds<'_>) -> Result<std::result::Result<Vec<Decisi
 }
 
 /// Returns cases of which one is true if so many processes send the evidence.
-fn cases(rules: &Rules, open: &World, evidence: LocatedSignal, threshold: ThresholdId) -> Vec<Case> {
+fn cases(
+    rules: &Rules,
+    open: &World,
+    evidence: LocatedSignal,
+    threshold: ThresholdId,
+) -> Vec<Case> {
     let duty_of_marked = duty(rules, open, evidence);
     let without_request = Case { evidence, threshold, duty_of_marked, duty_of_owner: None };
 
@@ -115,7 +120,8 @@ fn cases(rules: &Rules, open: &World, evidence: LocatedSignal, threshold: Thresh
 /// it must.
 fn duty(rules: &Rules, open: &World, signal: LocatedSignal) -> Option<Duty> {
     let senders = &open.origins[&signal].states;
-    let parts = BTreeSet::from_iter(senders.iter().map(|(_, (state, _))| rules.states[*state].part));
+    let parts =
+        BTreeSet::from_iter(senders.iter().map(|(_, (state, _))| rules.states[*state].part));
     let [part] = Vec::from_iter(parts)[..] else { return None };
 
     let mut possible_from = senders.clone();

@@ -81,9 +81,8 @@ pub(super) struct CalmBallots<'a> {
 }
 
 fn sends_of(rule: &Rule, position: u8) -> Sends {
-    let locate = |&(audience, pattern, ranks): &(_, _, Ranks)| {
-        (audience, (pattern, ranks.has_c(position)))
-    };
+    let locate =
+        |&(audience, pattern, ranks): &(_, _, Ranks)| (audience, (pattern, ranks.has_c(position)));
     rule.sends.iter().map(locate).collect()
 }
 
@@ -91,7 +90,8 @@ impl<'a> CalmBallots<'a> {
     pub(super) fn new(rules: &'a Rules, facts: &'a Facts, effort: &'a Effort<'a>) -> Self {
         let mut sets = Numbered::default();
         for part in 0..rules.parts.len() {
-            let is_of_part = |id: &StateId| rules.states[*id].is_up && rules.states[*id].part == part;
+            let is_of_part =
+                |id: &StateId| rules.states[*id].is_up && rules.states[*id].part == part;
             let states = (0..rules.states.len()).filter(is_of_part);
             let number = sets.number(states.map(|id| (id, false)).collect());
             assert_eq!(number, part, "each part boots, because no handler fails");
@@ -355,7 +355,9 @@ impl<'a> CalmBallots<'a> {
                 let part = self.rules.states[local.0].part;
                 let unlimited = possible.iter().filter(|(_, reaches)| **reaches || part != MAIN);
                 let mut arriving = Vec::from_iter(unlimited.map(|(message, _)| (*message, false)));
-                arriving.extend(broadcasts.iter().filter(|it| !taken.contains(*it)).map(|it| (*it, true)));
+                arriving.extend(
+                    broadcasts.iter().filter(|it| !taken.contains(*it)).map(|it| (*it, true)),
+                );
                 arriving.retain(|(message, _)| self.home(*message) == part);
 
                 for (message, is_broadcast) in arriving {

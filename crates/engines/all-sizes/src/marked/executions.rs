@@ -211,8 +211,10 @@ impl Runner<'_, '_> {
             }
 
             // A boot is run for each part, and keeps only the changes of that part.
-            let is_unchanged =
-                execution.foreign.iter().any(|(read, before)| read == variable && before == content);
+            let is_unchanged = execution
+                .foreign
+                .iter()
+                .any(|(read, before)| read == variable && before == content);
             if !is_boot && !is_unchanged {
                 self.require_home(execution, part)?;
             }

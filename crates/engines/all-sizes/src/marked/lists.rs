@@ -178,12 +178,16 @@ impl<'a, 'm> Lists<'a, 'm> {
 
     fn snapshot(&self, id: StateId) -> Snapshot {
         let state = &self.states[id];
-        let ballots = Vec::from_iter((1..=state.ballot_count).map(|rank| u64::from(rank) * SPACING));
+        let ballots =
+            Vec::from_iter((1..=state.ballot_count).map(|rank| u64::from(rank) * SPACING));
 
         let mut contents = Vec::new();
         for (&variable, content) in self.parts[state.part].iter().zip(&state.contents) {
             let Content { pattern, voters, .. } = content.clone();
-            contents.push((variable, Datum { pattern, ballots: content.ballots.select(&ballots), voters }));
+            contents.push((
+                variable,
+                Datum { pattern, ballots: content.ballots.select(&ballots), voters },
+            ));
         }
         let State { part, is_up, has_input, has_decided, .. } = *state;
         Snapshot { part, is_up, has_input, has_decided, contents }
@@ -295,7 +299,10 @@ impl<'a, 'm> Lists<'a, 'm> {
             Stimulus::Crash => {
                 let empty = begin(Event::Boot);
                 let blank = blank_rule(source, stimulus, &ballots, &empty);
-                return Ok(Entry { rules: self.crashes(&blank, before, &empty)?, read: Vec::new() });
+                return Ok(Entry {
+                    rules: self.crashes(&blank, before, &empty)?,
+                    read: Vec::new(),
+                });
             }
             Stimulus::Boot => firsts.push(begin(Event::Boot)),
             Stimulus::Input(value) => firsts.push(begin(Event::Input(value))),
@@ -383,7 +390,8 @@ impl<'a, 'm> Lists<'a, 'm> {
 
         // A vote counts once it is stored, so a step that is cut short may have cast its votes.
         if has_effects {
-            rule.votes.extend(effects.votes.iter().map(|&(ballot, value)| (value, ranks(&[ballot]))));
+            rule.votes
+                .extend(effects.votes.iter().map(|&(ballot, value)| (value, ranks(&[ballot]))));
         }
         if self.has_restarts {
             for writes in &effects.partial_writes {
@@ -420,7 +428,8 @@ impl<'a, 'm> Lists<'a, 'm> {
             of_state.push(by_stimulus);
         }
 
-        let with_home = |&(pattern, count): &(Pattern, u8)| (pattern, count, self.division.home(pattern));
+        let with_home =
+            |&(pattern, count): &(Pattern, u8)| (pattern, count, self.division.home(pattern));
         Rules {
             variables: self.division.variables.clone(),
             messages: self.messages.all.iter().map(with_home).collect(),

@@ -6,6 +6,8 @@
 //!    and unmarked processes can then do.
 //! 3. `termination.rs` shows that a leader comes to a ballot above all others, and `calm_ballot.rs`
 //!    that this ballot decides.
+//!
+//! [`verify`] checks a certificate by running the handlers again, with code of its own.
 
 mod agreement;
 mod alarm;
@@ -20,7 +22,9 @@ mod lists;
 mod prover;
 mod rules;
 mod termination;
+mod verify;
 mod words;
 mod worlds;
 
 pub use self::prover::{Obstacle, Proof, Prover, is_covered};
+pub use self::verify::verify;

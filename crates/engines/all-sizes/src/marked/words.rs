@@ -152,7 +152,9 @@ impl Writer<'_> {
                     self.state(state, &BALLOT_NAMES)
                 );
                 let used = |id: &usize| self.rules.all().any(|rule| rule.tests(*id));
-                if let Some(id) = (0..thresholds.len()).filter(used).find(|id| !facts.is_available(*id)) {
+                if let Some(id) =
+                    (0..thresholds.len()).filter(used).find(|id| !facts.is_available(*id))
+                {
                     text += &format!("; n - f processes may be fewer than {}", thresholds[id]);
                 }
                 text

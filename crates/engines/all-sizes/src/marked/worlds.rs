@@ -9,7 +9,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::arithmetic::Facts;
 use super::effort::{Effort, Result};
-use super::rules::{Counting, Numbered, Ranks, Rule, Rules, Signal, StateId, Stimulus, ThresholdId};
+use super::rules::{
+    Counting, Numbered, Ranks, Rule, Rules, Signal, StateId, Stimulus, ThresholdId,
+};
 
 /// A signal, with the position of c among its ballots.
 pub(super) type LocatedSignal = (Signal, u8);
@@ -237,7 +239,8 @@ impl<'a, 'w> Closure<'a, 'w> {
         let duties = self.duties(node.kind, node.state.0);
         duties.iter().zip(node.is_done).all(|(duty, is_done)| {
             is_done
-                || duty.is_none_or(|it| it.possible_from.contains(&(node.kind.is_owner, node.state)))
+                || duty
+                    .is_none_or(|it| it.possible_from.contains(&(node.kind.is_owner, node.state)))
         })
     }
 
@@ -299,7 +302,8 @@ impl<'a, 'w> Closure<'a, 'w> {
         let Instance { node, rule, position, is_sender_marked } = instance;
         let kind = self.world.nodes[node].kind;
 
-        let received = rule.message().map(|it| (Signal::Message(it), rule.of_message.position(position)));
+        let received =
+            rule.message().map(|it| (Signal::Message(it), rule.of_message.position(position)));
         let sent = received.map(|message| Premise::Sent(message, is_sender_marked));
         let read = rule.foreign.iter().map(|&(variable, pattern, ranks)| {
             Premise::Holds(kind, variable, pattern, ranks.position(position))
@@ -387,7 +391,8 @@ impl<'a, 'w> Closure<'a, 'w> {
                         return None;
                     }
 
-                    if let (Members::CountedFor(evidence), Some(pattern)) = (members, rule.message())
+                    if let (Members::CountedFor(evidence), Some(pattern)) =
+                        (members, rule.message())
                         && self.decisive.contains(&(pattern, threshold))
                     {
                         quorum.get_or_insert((evidence, threshold));

@@ -504,8 +504,7 @@ impl VotingHandlers for Proposer {
     fn start(cx: &mut Cx<'_>) -> Self {
         let ProposerDisk { highest, chosen: decided, .. } = *cx.stable();
         let ballot = if cx.has_mutation(REUSES_BALLOT) { Ballot::default() } else { highest };
-        let mut new =
-            Self { phase: Phase::Idle, ballot, tried: true, decided };
+        let mut new = Self { phase: Phase::Idle, ballot, tried: true, decided };
         match decided {
             // The crash may have come between the record and the output.
             Some(value) => cx.output(VoteOrDecision::Decision(value)),

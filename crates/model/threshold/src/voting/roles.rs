@@ -58,7 +58,9 @@ impl AnonymousCode {
             }
             let config = P::configure(setup)?;
             if has_other_ballots(&config, &[]) {
-                return Err("its configuration has a ballot, which handlers could compare with".into());
+                return Err(
+                    "its configuration has a ballot, which handlers could compare with".into()
+                );
             }
             let roles = P::roles(&config, mutation);
             Ok(Box::new(RustMachine::new(roles, P::domain(&config), catch)?))
