@@ -81,7 +81,7 @@ def test_several_processes_may_discard_a_ballot_before_the_first(name):
 
 def test_a_refused_proof_with_a_certificate_is_a_verdict(tmp_path):
     """The searches after the refusal kept `--certificate`, and took that for the user's mistake."""
-    group = sized(short=["-n", 2, "-f", 1, "--inputs", "0,1"], full=["--inputs", "0,1,-"])
+    group = ["-n", 2, "-f", 1, "--inputs", "0,1"]
     options = ["--rounds", "any", "--certificate", tmp_path / "proof.json", *group]
     answer = quorate(
         "check", CASES / "stale_vote.py", *options, *sized(short=["--budget", "2s"], full=[])

@@ -111,9 +111,12 @@ pub mod prelude {
     };
 
     pub use quorate_threshold::automaton::{Recipients, Schedule};
+    pub use quorate_threshold::voting::{
+        NoVoters, Voting, VotingContext, VotingHandlers, VotingPart,
+    };
     pub use quorate_threshold::{
         Asynchronous, AsynchronousRounds, Count, EventContext, OneShot, OneShotHandlers, RoundView,
-        Scope, Synchronous, ThresholdHandlers, ThresholdRounds,
+        Scope, Synchronous, Threshold, ThresholdHandlers, ThresholdRounds,
     };
 
     pub use crate::question::Max;

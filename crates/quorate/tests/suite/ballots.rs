@@ -205,9 +205,8 @@ fn questions_that_have_no_such_proof_are_refused() {
     assert!(quorate::check(quorate_built_in::catalogue(), &paxos.max_entries(2)).is_err());
 }
 
-/// Asks about each mutant of a protocol. All get a run, except the `harmless` ones, and those that
-/// are too `deep` for the searches after a refused proof.
-fn check_mutants(name: &str, harmless: &[&str], deep: &[&str]) -> Result<()> {
+/// Asks about each mutant of a protocol. All get a run, except the `harmless` ones.
+fn check_mutants(name: &str, harmless: &[&str]) -> Result<()> {
     let all = &quorate_built_in::catalogue()
         .find(name)
         .expect("it is in the catalogue")
@@ -215,16 +214,18 @@ fn check_mutants(name: &str, harmless: &[&str], deep: &[&str]) -> Result<()> {
         .mutants;
     for mutant in all.iter().take(quorate_seeds::size(1, usize::MAX)) {
         let verdict = check(&format!("{name} --mutant {}", mutant.id))?;
-        let wanted =
-            if deep.contains(&mutant.id) { Outcome::Inconclusive } else { Outcome::Violated };
-        assert_eq!(verdict.outcome != wanted, harmless.contains(&mutant.id), "{verdict}");
+        assert_eq!(
+            verdict.outcome != Outcome::Violated,
+            harmless.contains(&mutant.id),
+            "{verdict}"
+        );
     }
     Ok(())
 }
 
 #[test]
 fn mutants_of_paxos_are_proved_only_if_they_merely_delay() -> Result<()> {
-    check_mutants("paxos", &["never-rejects", "never-retries"], &["mixed-ballots"])
+    check_mutants("paxos", &["never-rejects", "never-retries"])
 }
 
 /// If only the proposer counts the votes, the shortest known run with this error has five ballots.
@@ -238,5 +239,5 @@ fn mixed_ballots_get_a_run_if_all_learn() -> Result<()> {
 
 #[test]
 fn mutants_of_chandra_toueg_are_proved_only_if_they_merely_block() -> Result<()> {
-    check_mutants("chandra-toueg", &["waits-for-acks", "keeps-it-to-itself"], &[])
+    check_mutants("chandra-toueg", &["waits-for-acks", "keeps-it-to-itself"])
 }

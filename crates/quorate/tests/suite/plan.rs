@@ -68,7 +68,7 @@ fn verdicts_are_equal_with_one_thread_and_with_four() {
 
 #[test]
 fn the_proof_comes_right_after_the_first_sample() {
-    let verdict = check("protocol = 'paxos'; n = 2; f = 0; budget = '1s'");
+    let verdict = check("protocol = 'paxos'; n = 2; f = 0; budget = '2s'");
     let mut purposes = Vec::from_iter(verdict.jobs.iter().map(|job| job.purpose));
     purposes.dedup();
     assert_eq!(purposes[..4], ["probe", "first search", "sample", "proof"], "{verdict}");

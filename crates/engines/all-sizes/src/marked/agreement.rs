@@ -3,6 +3,8 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
+use rustc_hash::FxHashSet;
+
 use super::alarm::Alarm;
 use super::arithmetic::Facts;
 use super::effort::Result;
@@ -28,16 +30,23 @@ pub(super) fn prove(worlds: &Worlds<'_>, facts: &Facts) -> Result<Agreement> {
     }
 
     let open = worlds.of(Runs::Open, &result.decisive)?;
-    'quorums: for quorum in &open.quorums {
-        let (evidence, threshold) = match *quorum {
-            Ok(quorum) => quorum,
+    let mut evidence = Vec::new();
+    for (&(located, _), order) in &open.signals {
+        if order.is_eq() && result.decisive.iter().any(|it| Signal::Message(it.0) == located.0) {
+            evidence.push(located);
+        }
+    }
+
+    'quorums: for quorum in open.quorums.iter().rev() {
+        let threshold = match *quorum {
+            Ok(threshold) => threshold,
             Err(pattern) => {
                 result.alarm = Some(Alarm::MixedQuorum(pattern));
                 break;
             }
         };
 
-        for case in cases(worlds.rules, &open, evidence, threshold) {
+        for case in cases(worlds.rules, &open, &evidence, threshold) {
             let world = worlds.of(Runs::Of(&case, facts), &result.decisive)?;
             if let [first, second, ..] = Vec::from_iter(world.decisions.iter().copied())[..] {
                 result.alarm = Some(Alarm::TwoValues(threshold, [first, second]));
@@ -92,23 +101,24 @@ fn choose_decisive(worlds: &Worlds<'_>) -> Result<std::result::Result<Vec<Decisi
     Ok(Ok(decisive))
 }
 
-/// Returns cases of which one is true if so many processes send the evidence.
+/// Returns cases of which one is true if so many processes each send some of the evidence.
 fn cases(
     rules: &Rules,
     open: &World,
-    evidence: LocatedSignal,
+    evidence: &[LocatedSignal],
     threshold: ThresholdId,
 ) -> Vec<Case> {
     let duty_of_marked = duty(rules, open, evidence);
-    let without_request = Case { evidence, threshold, duty_of_marked, duty_of_owner: None };
+    let without_request =
+        Case { evidence: evidence.into(), threshold, duty_of_marked, duty_of_owner: None };
 
     let mut cases = Vec::new();
-    for cause in &open.origins[&evidence].causes {
+    for cause in BTreeSet::from_iter(evidence.iter().flat_map(|sent| &open.origins[sent].causes)) {
         let is_only_of_owner = |request: &LocatedSignal| {
             open.origins[request].states.iter().all(|(is_owner, _)| *is_owner)
         };
         let request = cause.filter(is_only_of_owner);
-        let Some(duty_of_owner) = request.and_then(|request| duty(rules, open, request)) else {
+        let Some(duty_of_owner) = request.and_then(|request| duty(rules, open, &[request])) else {
             return vec![without_request];
         };
         cases.push(Case { duty_of_owner: Some(duty_of_owner), ..without_request.clone() });
@@ -116,10 +126,11 @@ fn cases(
     cases
 }
 
-/// Returns the duty to send a signal, unless several parts send it. No part could then know whether
-/// it must.
-fn duty(rules: &Rules, open: &World, signal: LocatedSignal) -> Option<Duty> {
-    let senders = &open.origins[&signal].states;
+/// Returns the duty to send one of some signals, unless several parts send them. No part could then
+/// know whether it must.
+fn duty(rules: &Rules, open: &World, signals: &[LocatedSignal]) -> Option<Duty> {
+    let senders = signals.iter().flat_map(|signal| &open.origins[signal].states);
+    let senders = FxHashSet::from_iter(senders.copied());
     let parts =
         BTreeSet::from_iter(senders.iter().map(|(_, (state, _))| rules.states[*state].part));
     let [part] = Vec::from_iter(parts)[..] else { return None };
@@ -133,7 +144,7 @@ fn duty(rules: &Rules, open: &World, signal: LocatedSignal) -> Option<Duty> {
             }
         }
     }
-    Some(Duty { signal, part, possible_from })
+    Some(Duty { signals: signals.into(), part, possible_from })
 }
 
 /// Proves that once a majority has voted for a value in c, no vote in c or above is for another.
@@ -145,7 +156,7 @@ pub(super) fn prove_one_value_chosen(
     for (&(evidence, _), order) in &open.signals {
         let (Signal::Vote(chosen), Ordering::Equal) = (evidence.0, order) else { continue };
 
-        for case in cases(worlds.rules, open, evidence, Rules::MAJORITY) {
+        for case in cases(worlds.rules, open, &[evidence], Rules::MAJORITY) {
             let world = worlds.of(Runs::Of(&case, facts), &[])?;
             for (&((signal, _), _), order) in &world.signals {
                 if let Signal::Vote(value) = signal

@@ -10,7 +10,7 @@ pub(super) enum Alarm {
     Fails(String),
     /// A process may decide although no set of voters has reached a threshold in a ballot.
     DecidesWithoutQuorum,
-    /// A quorum that this message completes may have been counted for different messages.
+    /// A quorum that this message completes may have been counted in another ballot or phase.
     MixedQuorum(Pattern),
     /// After a quorum of this threshold, these two values may both be decided or chosen.
     TwoValues(ThresholdId, [u8; 2]),

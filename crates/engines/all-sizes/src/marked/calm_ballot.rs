@@ -22,6 +22,10 @@ type Message = (Pattern, bool);
 
 type Sends = Vec<(Audience, Message)>;
 
+/// Each thing that a part of the witness can send on a message, with the number of the set of its
+/// states after that.
+type Reactions = Rc<[(Sends, usize)]>;
+
 /// What the leader's main part has sent, each with whether it is a broadcast that was made once.
 type Sent = BTreeMap<Message, bool>;
 
@@ -73,8 +77,7 @@ pub(super) struct CalmBallots<'a> {
 
     /// The sets of states of a part. The first have all states without c, in the order of the parts.
     sets: Numbered<BTreeSet<Local>>,
-    /// For a set and a message: each thing that can be sent, with the set after that.
-    reactions: FxHashMap<(usize, Message), Rc<[(Sends, usize)]>>,
+    reactions: FxHashMap<(usize, Message), Reactions>,
     possible: FxHashMap<Sent, Rc<Possible>>,
     /// The scenes from which every end has a decision.
     decided: FxHashSet<Scene>,
@@ -268,7 +271,7 @@ impl<'a> CalmBallots<'a> {
         Ok(())
     }
 
-    fn reactions(&mut self, set: usize, message: Message) -> Result<Rc<[(Sends, usize)]>> {
+    fn reactions(&mut self, set: usize, message: Message) -> Result<Reactions> {
         if let Some(known) = self.reactions.get(&(set, message)) {
             return Ok(Rc::clone(known));
         }

@@ -28,6 +28,9 @@ pub const NO_FAILURE: [&str; 2] = ["no-panic", "no-exception"];
 /// The requirement that a process with an input decides in its turn.
 pub const TERMINATION: &str = "termination";
 
+/// The index of the home of each message, by its text.
+pub type Homes = BTreeMap<String, Option<usize>>;
+
 /// A theorem about the handlers of a machine, with all that its proof had to search for.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -37,9 +40,9 @@ pub struct Certificate {
     /// The parts, of which the first is the main part. A variable that no part names belongs to the
     /// main part.
     pub parts: Vec<Part>,
-    /// The text of each message that can be sent, with the index of its home. Messages with equal
-    /// texts have the same home. A message whose steps change no variable may have none.
-    pub messages: BTreeMap<String, Option<usize>>,
+    /// The text of each message that can be sent, with the index of its home. A message whose steps
+    /// change no variable may have none.
+    pub messages: Homes,
     /// The text of the message, and the threshold, of the decisive rules.
     pub decisive: Vec<(String, Threshold)>,
     /// The facts about thresholds that the proof uses, each with the solver's certificate for its

@@ -13,7 +13,8 @@ use super::agreement::{self, Agreement};
 use super::alarm::Alarm;
 use super::arithmetic::{self, Facts};
 use super::certificate::{
-    AGREEMENT, BALLOT_NAMES, Certificate, NO_FAILURE, ONE_VALUE_CHOSEN, Part, TERMINATION, VALIDITY,
+    AGREEMENT, BALLOT_NAMES, Certificate, Homes, NO_FAILURE, ONE_VALUE_CHOSEN, Part, TERMINATION,
+    VALIDITY,
 };
 use super::effort::{Effort, Interruption, Result};
 use super::handlers::Handlers;
@@ -206,12 +207,10 @@ impl<'a> Prover<'a> {
         let agreement = agreement::prove(&worlds, facts)?;
 
         // No rule follows a failure, so nothing is proved unless failures are ruled out.
-        let has_failures = rules.all().any(|rule| rule.failure.is_some());
+        let may_fail = agreement.alarm.is_some() && rules.all().any(|rule| rule.failure.is_some());
         let mut alarms = Vec::new();
         for name in &self.theorem.requirements {
-            let alarm = if AGREEMENT.contains(&name.as_str()) {
-                agreement.alarm.clone()
-            } else if has_failures && agreement.alarm.is_some() {
+            let alarm = if AGREEMENT.contains(&name.as_str()) || may_fail {
                 agreement.alarm.clone()
             } else if VALIDITY.contains(&name.as_str()) {
                 agreement::prove_validity(&worlds)?
@@ -246,7 +245,7 @@ fn reads_other_parts(rules: &Rules) -> bool {
 }
 
 /// Returns the parts and the messages of a certificate.
-fn listed_texts(writer: &mut Writer<'_>) -> Result<(Vec<Part>, BTreeMap<String, Option<usize>>)> {
+fn listed_texts(writer: &mut Writer<'_>) -> Result<(Vec<Part>, Homes)> {
     let rules = writer.rules;
 
     // A certificate leaves out the part without variables.

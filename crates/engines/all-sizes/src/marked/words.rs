@@ -107,7 +107,7 @@ impl Writer<'_> {
                 ballot has reached a threshold; the proof needs ballots from ballot_above"
                 .into(),
             Alarm::MixedQuorum(pattern) => format!(
-                "the voters that `{}` makes a quorum may have been counted for different messages; \
+                "the voters that `{}` makes a quorum may have been counted in another ballot or phase; \
                  use an empty set for each ballot and phase",
                 self.message(pattern)
             ),
@@ -169,11 +169,13 @@ impl Writer<'_> {
     /// Returns the invariant that the world of a case is, in a few sentences.
     pub(super) fn invariant(&mut self, case: &Case, world: &World) -> Vec<String> {
         let threshold = &self.rules.thresholds[case.threshold];
-        let evidence = self.signal(case.evidence);
+        let is_sent = |signal: &&LocatedSignal| world.signals.contains_key(&(**signal, true));
+        let sent = case.evidence.iter().filter(is_sent);
+        let evidence = list(&sent.map(|signal| self.signal(*signal)).collect());
         let mut sentences = vec![format!(
             "Before any decision, a process counts a quorum of {threshold} in some ballot. Let c be \
              the lowest such ballot, and mark the members of that quorum. Say that they have sent \
-             `{evidence}`; the other cases are alike. Ballots are named in their order: a < b < c \
+             {evidence}; the other cases are alike. Ballots are named in their order: a < b < c \
              < d < e."
         )];
 

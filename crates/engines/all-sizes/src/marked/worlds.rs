@@ -30,21 +30,21 @@ pub(super) struct Kind {
     pub(super) is_marked: bool,
 }
 
-/// A signal that some processes send at some time in the run.
+/// Some signals, of which certain processes send one at some time in the run.
 #[derive(Clone, Debug)]
 pub(super) struct Duty {
-    pub(super) signal: LocatedSignal,
-    /// The part that has all steps which send it.
+    pub(super) signals: Vec<LocatedSignal>,
+    /// The part that has all steps which send one.
     pub(super) part: usize,
-    /// The states from which it can still be sent, each with whether it is one of the owner.
+    /// The states from which one can still be sent, each with whether it is one of the owner.
     pub(super) possible_from: FxHashSet<(bool, LocatedState)>,
 }
 
 /// What is assumed of the first quorum.
 #[derive(Clone, Debug)]
 pub(super) struct Case {
-    /// What each marked process sends.
-    pub(super) evidence: LocatedSignal,
+    /// Each marked process sends one of these.
+    pub(super) evidence: Vec<LocatedSignal>,
     /// The number of marked processes is at least this.
     pub(super) threshold: ThresholdId,
     pub(super) duty_of_marked: Option<Duty>,
@@ -68,8 +68,9 @@ pub(super) enum Runs<'a> {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Members {
     Nobody,
-    /// In the open world: each was counted for this message, whose highest ballot is c.
-    CountedFor(LocatedSignal),
+    /// In the open world: each was counted for evidence, which is a message of a decisive rule
+    /// whose highest ballot is c.
+    WithEvidence,
     /// In the world of a case: one of them is marked.
     SomeMarked,
     /// There are members, and neither of the above is true.
@@ -125,9 +126,9 @@ pub(super) struct World {
     pub(super) origins: BTreeMap<LocatedSignal, Origins>,
     /// The sources of the steps into each state, of the owner or of another process.
     pub(super) predecessors: FxHashMap<(bool, LocatedState), FxHashSet<LocatedState>>,
-    /// For each decisive step in ballot c, its evidence and its threshold. If it has no evidence,
+    /// For each decisive step in ballot c, its threshold. If some of its voters have no evidence,
     /// the entry is the pattern of its message.
-    pub(super) quorums: BTreeSet<std::result::Result<(LocatedSignal, ThresholdId), Pattern>>,
+    pub(super) quorums: BTreeSet<std::result::Result<ThresholdId, Pattern>>,
 }
 
 /// Returns true if a rule is decisive.
@@ -313,7 +314,7 @@ impl<'a, 'w> Closure<'a, 'w> {
             return;
         }
 
-        let Some(registers) = self.count(instance, received) else { return };
+        let Some(registers) = self.count(instance) else { return };
         if let Some(failure) = &rule.failure {
             self.world.failure.get_or_insert_with(|| failure.clone());
             return;
@@ -322,7 +323,8 @@ impl<'a, 'w> Closure<'a, 'w> {
         let locate = |(signal, ranks): (Signal, Ranks)| (signal, ranks.position(position));
         let Node { state: source, mut is_done, .. } = self.world.nodes[node];
         for (duty, is_done) in self.duties(kind, rule.source).iter().zip(&mut is_done) {
-            *is_done |= duty.is_some_and(|duty| rule.signals().any(|it| locate(it) == duty.signal));
+            *is_done |= duty
+                .is_some_and(|duty| rule.signals().any(|it| duty.signals.contains(&locate(it))));
         }
         let state = (rule.target, rule.of_target.position(position));
         let members = rule.kept.iter().map(|register| registers[usize::from(*register)]).collect();
@@ -354,10 +356,11 @@ impl<'a, 'w> Closure<'a, 'w> {
     fn count(
         &mut self,
         Instance { node, rule, position, is_sender_marked }: Instance<'a>,
-        received: Option<LocatedSignal>,
     ) -> Option<Vec<Members>> {
         let is_in_c = rule.of_message.compare_highest(position).is_eq();
         let is_open = matches!(self.runs, Runs::Open);
+        let is_evidence =
+            is_open && is_in_c && self.decisive.iter().any(|it| Some(it.0) == rule.message());
         let mut registers = self.world.nodes[node].members.clone();
         let mut quorum = None;
 
@@ -372,11 +375,10 @@ impl<'a, 'w> Closure<'a, 'w> {
                 }
                 Counting::Adds(register) => {
                     let members = &mut registers[usize::from(register)];
-                    let alike = received.filter(|_| is_open && is_in_c).map(Members::CountedFor);
                     if is_sender_marked || *members == Members::SomeMarked {
                         *members = Members::SomeMarked;
-                    } else if *members == Members::Nobody || Some(*members) == alike {
-                        *members = alike.unwrap_or(Members::Others);
+                    } else if is_evidence && *members != Members::Others {
+                        *members = Members::WithEvidence;
                     } else {
                         *members = Members::Others;
                     }
@@ -391,11 +393,10 @@ impl<'a, 'w> Closure<'a, 'w> {
                         return None;
                     }
 
-                    if let (Members::CountedFor(evidence), Some(pattern)) =
-                        (members, rule.message())
+                    if let (Members::WithEvidence, Some(pattern)) = (members, rule.message())
                         && self.decisive.contains(&(pattern, threshold))
                     {
-                        quorum.get_or_insert((evidence, threshold));
+                        quorum.get_or_insert(threshold);
                     }
                 }
             }

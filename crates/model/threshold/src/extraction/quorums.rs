@@ -66,6 +66,8 @@ impl ThresholdFact {
         };
         let body = Body::Quorums(Tree::Leaf(size.linear()));
         let quotients = oracle.quotients();
-        Automaton { problem: "quorums".into(), values: Vec::new(), quotients, body }
+
+        // A well-formed automaton has a value, although quorums need none.
+        Automaton { problem: "quorums".into(), values: Vec::from(["0".into()]), quotients, body }
     }
 }

@@ -348,8 +348,11 @@ impl Builder<'_> {
         }
         for writes in &effects.partial_writes {
             let contents = self.written(step, path, writes)?;
-            let outcome = Outcome { votes: &votes, ..self.crashed(&step.state, contents) };
-            self.add_rule(id, Some(start), path, outcome)?;
+            for has_input in BTreeSet::from([false, step.state.has_input]) {
+                let flags = State { has_input, ..flags_of(&step.state) };
+                let outcome = Outcome { votes: &votes, ..self.crashed(&flags, contents.clone()) };
+                self.add_rule(id, Some(start), path, outcome)?;
+            }
         }
         Ok(1 + effects.partial_writes.len())
     }

@@ -45,12 +45,9 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     let facts = checked_facts(certificate)?;
     let rules = lists::build(certificate, machine, facts)?;
 
-    // No rule follows a failure, so termination would hold vacuously after one.
-    let forbidden = safety::Forbidden {
-        disagreement: claims(&AGREEMENT),
-        failure: claims(&NO_FAILURE) || claims(&[TERMINATION]),
-    };
-    safety::check_decisions(&rules, forbidden)?;
+    // No rule follows a failure, so any requirement would hold vacuously after one.
+    let forbidden = safety::Forbidden { disagreement: claims(&AGREEMENT), failure: true };
+    safety::check_decisions(&rules, &certificate.decisive, forbidden)?;
 
     if claims(&VALIDITY) {
         safety::check_validity(&rules)?;

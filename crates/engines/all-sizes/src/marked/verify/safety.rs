@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use quorate_threshold::Threshold;
+use quorate_threshold::voting::machine::Pattern;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::closure::{Kind, Node, explore};
@@ -23,19 +24,28 @@ pub(super) struct Forbidden {
 
 /// Something that a process is known to do at some time in the run.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Deed {
+enum Deed<'a> {
     Send(Located),
+    /// It sends a message of one of these patterns, whose highest ballot is c.
+    SendEvidence(&'a BTreeSet<Pattern>),
     /// It reports a vote for this value in c.
     Vote(u8),
 }
 
-impl Deed {
+impl Deed<'_> {
     fn is_done_by(self, step: &Move) -> bool {
         match self {
             Self::Send(message) => step.sends.iter().any(|(_, sent)| *sent == message),
+            Self::SendEvidence(patterns) => {
+                step.sends.iter().any(|(_, sent)| is_evidence(*sent, patterns))
+            }
             Self::Vote(value) => step.votes.contains(&(Ordering::Equal, value)),
         }
     }
+}
+
+fn is_evidence(message: Located, patterns: &BTreeSet<Pattern>) -> bool {
+    message.highest().is_eq() && patterns.contains(&message.id)
 }
 
 /// For which message the members of a set of voters were counted.
@@ -43,25 +53,25 @@ impl Deed {
 enum Counted {
     #[default]
     Nobody,
-    /// All were counted for this message, whose highest ballot is c.
-    For(Located),
+    /// All were counted for evidence.
+    ForEvidence,
     Otherwise,
 }
 
 /// The closure of step 2.
 struct OpenWorld<'a> {
     rules: &'a Rules,
-    /// False if no step counts as decisive.
-    has_decisive_steps: bool,
+    /// The patterns of the decisive rules, or `None` if no step counts as decisive.
+    patterns: Option<&'a BTreeSet<Pattern>>,
     /// Each move that can happen, with whether the owner makes it and the state before it.
     moves: Vec<(bool, Located, &'a Move)>,
-    /// The message and the threshold of each decisive step in c.
-    evidence: BTreeSet<(Located, usize)>,
+    /// The threshold of each decisive step in c.
+    thresholds: BTreeSet<usize>,
 }
 
 /// A deed, with the states from which a process can still do it.
-struct Duty {
-    deed: Deed,
+struct Duty<'a> {
+    deed: Deed<'a>,
     part: usize,
     /// Each of those states, with whether it is the owner's.
     hopeful: FxHashSet<(bool, Located)>,
@@ -75,8 +85,12 @@ struct Marks {
     is_done: [bool; 2],
 }
 
-/// Checks agreement, or that no handler fails, or both.
-pub(super) fn check_decisions(rules: &Rules, mut forbidden: Forbidden) -> Result<(), String> {
+/// Checks agreement, or that no handler fails, or both. `decisive` is that of the certificate.
+pub(super) fn check_decisions(
+    rules: &Rules,
+    decisive: &[(String, Threshold)],
+    mut forbidden: Forbidden,
+) -> Result<(), String> {
     forbidden.failure &= rules.all_moves().any(|(_, step)| step.ending == Ending::Failure);
     if !forbidden.disagreement && !forbidden.failure {
         return Ok(());
@@ -97,20 +111,27 @@ pub(super) fn check_decisions(rules: &Rules, mut forbidden: Forbidden) -> Result
     })?;
 
     // Steps 2 to 6.
-    let open = OpenWorld::new(rules, true)?;
-    for &(message, threshold) in &open.evidence {
-        let text = &rules.messages[&message.id].text;
+    let mut patterns = BTreeSet::new();
+    for (pattern, message) in &rules.messages {
+        if decisive.iter().any(|(text, _)| *text == message.text) {
+            patterns.insert(*pattern);
+        }
+    }
+    let evidence = Deed::SendEvidence(&patterns);
+
+    let open = OpenWorld::new(rules, Some(&patterns))?;
+    for &threshold in &open.thresholds {
         let quorum = &rules.arithmetic.thresholds[threshold];
 
-        for request in open.requests(Deed::Send(message)) {
+        for request in open.requests(evidence) {
             let mut decided = BTreeSet::new();
-            open.explore_case(Deed::Send(message), quorum, request, |step| {
+            open.explore_case(evidence, quorum, request, |step| {
                 decided.extend(step.decisions.iter().copied());
                 if forbidden.disagreement && decided.len() > 1 {
-                    return Err(format!("two values can be decided if {quorum} send {text}"));
+                    return Err(format!("two values can be decided after a quorum of {quorum}"));
                 }
                 if forbidden.failure && step.ending == Ending::Failure {
-                    return Err(format!("a handler can fail if {quorum} send {text}"));
+                    return Err(format!("a handler can fail after a quorum of {quorum}"));
                 }
                 Ok(())
             })?;
@@ -141,7 +162,7 @@ pub(super) fn check_one_value_chosen(rules: &Rules) -> Result<(), String> {
         return Err("a vote can be reported for the default ballot".into());
     }
 
-    let open = OpenWorld::new(rules, false)?;
+    let open = OpenWorld::new(rules, None)?;
     let votes = open.moves.iter().flat_map(|(_, _, step)| &step.votes);
     let values: BTreeSet<u8> = votes.filter(|vote| vote.0.is_eq()).map(|vote| vote.1).collect();
 
@@ -165,9 +186,8 @@ fn decisive_ballot(rules: &Rules, step: &Move) -> Option<Ordering> {
 }
 
 impl<'a> OpenWorld<'a> {
-    fn new(rules: &'a Rules, has_decisive_steps: bool) -> Result<Self, String> {
-        let mut world =
-            Self { rules, has_decisive_steps, moves: Vec::new(), evidence: BTreeSet::new() };
+    fn new(rules: &'a Rules, patterns: Option<&'a BTreeSet<Pattern>>) -> Result<Self, String> {
+        let mut world = Self { rules, patterns, moves: Vec::new(), thresholds: BTreeSet::new() };
         explore(rules, &[OWNER, NOT_OWNER], |node, step, _| world.visit(node, step))?;
         Ok(world)
     }
@@ -178,10 +198,10 @@ impl<'a> OpenWorld<'a> {
         node: &Node<Vec<Counted>>,
         step: &'a Move,
     ) -> Result<Option<Vec<Counted>>, String> {
-        if !self.has_decisive_steps {
+        let Some(patterns) = self.patterns else {
             self.moves.push((node.kind.is_owner, node.state, step));
             return Ok(Some(Vec::new()));
-        }
+        };
 
         // The run has no decisive step below c, by the choice of c.
         let ballot = decisive_ballot(self.rules, step);
@@ -191,17 +211,16 @@ impl<'a> OpenWorld<'a> {
 
         let log = &self.rules.logs[step.log];
         let mut sets = log.tags_during(&node.record);
-        let mut evidence = None;
+        let mut reached = None;
         for &(set, used) in &log.uses {
             match (used, sets[set]) {
                 (Use::Adds, before) => {
-                    let message = step.message().filter(|message| message.highest().is_eq());
-                    let counted = message.map_or(Counted::Otherwise, Counted::For);
-                    let is_uniform = before == Counted::Nobody || before == counted;
-                    sets[set] = if is_uniform { counted } else { Counted::Otherwise };
+                    let is_uniform = before != Counted::Otherwise
+                        && step.message().is_some_and(|message| is_evidence(message, patterns));
+                    sets[set] = if is_uniform { Counted::ForEvidence } else { Counted::Otherwise };
                 }
-                (Use::Reaches { threshold, is_decisive: true }, Counted::For(message)) => {
-                    evidence.get_or_insert((message, threshold));
+                (Use::Reaches { threshold, is_decisive: true }, Counted::ForEvidence) => {
+                    reached.get_or_insert(threshold);
                 }
                 _ => {}
             }
@@ -209,21 +228,20 @@ impl<'a> OpenWorld<'a> {
 
         // An empty set is no evidence, because step 3 needs at least one marked process.
         if ballot == Some(Ordering::Equal) {
-            let why = "a decisive step tests voters that were not counted for one message of its \
-                       ballot";
-            self.evidence.insert(evidence.ok_or(why)?);
+            let why = "a decisive step tests voters that were not all counted for evidence";
+            self.thresholds.insert(reached.ok_or(why)?);
         }
         self.moves.push((node.kind.is_owner, node.state, step));
         Ok(Some(log.tags_after(&sets)))
     }
 
     /// Returns the moves that do a deed.
-    fn doing(&self, deed: Deed) -> impl Iterator<Item = &(bool, Located, &'a Move)> {
+    fn doing(&self, deed: Deed<'a>) -> impl Iterator<Item = &(bool, Located, &'a Move)> {
         self.moves.iter().filter(move |(_, _, step)| deed.is_done_by(step))
     }
 
     /// Step 3. Returns the request of each case of this evidence.
-    fn requests(&self, evidence: Deed) -> BTreeSet<Option<Located>> {
+    fn requests(&self, evidence: Deed<'a>) -> BTreeSet<Option<Located>> {
         let causes: BTreeSet<_> = self.doing(evidence).map(|(_, _, step)| step.message()).collect();
         for cause in &causes {
             let is_request = cause.is_some_and(|message| {
@@ -237,7 +255,7 @@ impl<'a> OpenWorld<'a> {
     }
 
     /// Step 4. Returns the duty to do a deed, if all moves that do it lie in one part.
-    fn duty(&self, deed: Deed) -> Option<Duty> {
+    fn duty(&self, deed: Deed<'a>) -> Option<Duty<'a>> {
         let mut open: Vec<_> =
             self.doing(deed).map(|&(is_owner, from, _)| (is_owner, from)).collect();
         let part = self.rules.state(open.first()?.1).part;
@@ -261,7 +279,7 @@ impl<'a> OpenWorld<'a> {
     /// Step 5. Calls `check` for each move in the world of a case.
     fn explore_case(
         &self,
-        evidence: Deed,
+        evidence: Deed<'a>,
         quorum: &Threshold,
         request: Option<Located>,
         mut check: impl FnMut(&Move) -> Result<(), String>,
@@ -281,14 +299,14 @@ impl<'a> OpenWorld<'a> {
         for (is_owner, is_marked) in [(false, false), (false, true), (true, false), (true, true)] {
             let kind = Kind { is_owner, is_marked };
             let can_do =
-                |duty: &Duty| duty.hopeful.contains(&(is_owner, Rules::first_state(duty.part)));
+                |duty: &Duty<'_>| duty.hopeful.contains(&(is_owner, Rules::first_state(duty.part)));
             if duties_of(kind).into_iter().flatten().all(can_do) {
                 kinds.push(kind);
             }
         }
 
         explore(rules, &kinds, |node: &Node<Marks>, step, is_sender_marked| {
-            if self.has_decisive_steps && decisive_ballot(rules, step) == Some(Ordering::Less) {
+            if self.patterns.is_some() && decisive_ballot(rules, step) == Some(Ordering::Less) {
                 return Ok(None);
             }
 
