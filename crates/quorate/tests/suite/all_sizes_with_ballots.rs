@@ -45,7 +45,7 @@ fn flexible_quorums_are_proved() -> Result<()> {
 #[test]
 fn a_quorum_that_is_a_majority_up_to_five_is_violated_at_six() -> Result<()> {
     let question = paxos().all_sizes().set("quorum", "(4n+11)/9");
-    let verdict = check(&question.require(["uniform-agreement"]))?;
+    let verdict = check(&question.require("uniform-agreement"))?;
     verdict.assert_violated("uniform-agreement");
     assert!(verdict.headline().contains("n = 6"), "{verdict}");
     assert!(in_one_line(&verdict).contains("it is proved for n = 1 to 5"), "{verdict}");
@@ -194,7 +194,7 @@ impl VotingHandlers for Synod {
 }
 
 fn check_synod(question: Question) -> Result<Verdict> {
-    let question = question.all_sizes().values(2).require(["uniform-agreement", "termination"]);
+    let question = question.all_sizes().require("uniform-agreement").require("termination");
     protocol::<Voting<Synod>>().with_voters().check(&question)
 }
 
@@ -212,7 +212,7 @@ fn handlers_that_know_more_than_the_order_of_ballots_are_refused() -> Result<()>
         ("constant-ballot", "its configuration has a ballot"),
         ("prints-ballot", "prints or encodes"),
     ] {
-        let verdict = check_synod(Question::default().n(1).set("bug", bug))?;
+        let verdict = check_synod(Question::default().group(Group { n: 1, f: 0 }).set("bug", bug))?;
         assert_eq!(verdict.outcome, Outcome::Inconclusive, "{verdict}");
         assert!(in_one_line(&verdict).contains(reason), "{verdict}");
     }
@@ -225,7 +225,7 @@ fn verify_changed(changes: &[&dyn Fn(&mut Json)]) -> Result<Vec<Result<Vec<Strin
     let path = folder.path().join("proof.json");
     let mut question = paxos().all_sizes();
     question.files.certificate = Some(path.clone());
-    check(&question)?;
+    assert_eq!(check(&question)?.outcome, Outcome::Proved);
     let text = std::fs::read_to_string(&path).expect("the certificate is written");
 
     let mut results = Vec::new();
