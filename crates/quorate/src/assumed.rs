@@ -55,11 +55,20 @@ pub enum Assumed {
     /// The network settles, and then each process that has not decided gets a time in which only
     /// its timers fire, and only when no message is in flight.
     Turns,
+    /// A correct process is in the end not suspected in the rounds that it leads, and a message
+    /// waits until its receiver is in its round.
+    StrongDetector,
     /// What the services of a design guarantee, in their own words.
     Guarantee(String),
 }
 
 impl Assumed {
+    /// Returns true for the condition of a theorem on termination. Without one, no protocol
+    /// terminates in every run (Fischer, Lynch, Paterson 1985).
+    pub fn is_condition_of_termination(&self) -> bool {
+        matches!(self, Self::Turns | Self::StrongDetector)
+    }
+
     /// Returns the name of the assumption in JSON, such as `exact-clocks`.
     pub fn name(&self) -> &'static str {
         match self {
@@ -86,6 +95,7 @@ impl Assumed {
             Self::DeclaredFairness => "declared-fairness",
             Self::FairLoss => "fair-loss",
             Self::Turns => "turns",
+            Self::StrongDetector => "strong-detector",
             Self::Guarantee(_) => "guarantee",
         }
     }
@@ -133,6 +143,10 @@ impl Display for Assumed {
             Self::Turns => out.write_str(
                 "the network settles, one process at a time keeps trying, and its timers wait for \
                  all answers (else: quorate run paxos-duel)",
+            ),
+            Self::StrongDetector => out.write_str(
+                "in the end some correct process is no longer suspected, and a message waits until \
+                 its receiver is in its round",
             ),
             Self::Guarantee(text) => out.write_str(text),
         }

@@ -4,7 +4,9 @@
 //! state that breaks a condition of the proof. Each piece of advice here is followed by a test, and
 //! leads to a proof there.
 
-use quorate_checker::network::{Obstacle, Reason, Stall, StallKind, TerminationObstacle, Unserved};
+use quorate_checker::network::{
+    Obstacle, Reason, RoundFault, RoundFaultKind, Stall, StallKind, TerminationObstacle, Unserved,
+};
 use quorate_kernel::substitute_names;
 use quorate_simulator::semantics::Names;
 use quorate_trace::text::{hanging, wrapped};
@@ -230,7 +232,41 @@ pub(crate) fn describe_termination_obstacle(
             "{}. This is a bug in Quorate. Please report it with the protocol",
             of_step(Reason::LacksState)
         ),
+        TerminationObstacle::NoRotation => "its leaders do not rotate over reliable links".into(),
+        TerminationObstacle::InRound(fault) => describe_round_fault(names, fault),
     }
+}
+
+fn describe_round_fault(names: &Names, fault: &RoundFault) -> String {
+    let deed = match &fault.kind {
+        RoundFaultKind::Blocks(up) => &format!(
+            "may wait in a round for ever, if the correct processes are {}",
+            names.list(up.iter().copied())
+        ),
+        RoundFaultKind::NeverEnds => "is in a round whose steps may never end",
+        RoundFaultKind::LeadsInVain => "may lead a round without a decision, and not be suspected",
+        RoundFaultKind::SkipsRound => "does not go from its highest epoch to the next one",
+        RoundFaultKind::Chooses => "makes a random choice, or asks who leads another round",
+        RoundFaultKind::SendsWithoutRound => "sends a message that lacks its current round",
+        RoundFaultKind::HeedsLateMessage => "reacts to a message of an earlier round",
+        RoundFaultKind::KeepsDecision => {
+            "decides, and does not just tell all others by messages without a round"
+        }
+        RoundFaultKind::IgnoresDecision => "is told of a decision, and does not decide",
+        RoundFaultKind::GoesOn => "sends a message or begins a round after it has decided",
+        RoundFaultKind::NamesTimerByRound => "has a timer with a round in its name",
+        RoundFaultKind::Panics => "fails in a handler",
+    };
+
+    let named = |text: &str| substitute_names(text, &|value| names.of(value));
+    let mut rows = vec![hanging("  state     ", &named(&fault.state))];
+    rows.extend(fault.message.iter().map(|message| hanging("  message   ", &named(message))));
+    format!(
+        "{} {deed}.\n{}\nThe proof for rotating leaders does not allow that, although no real run \
+         need have it",
+        names.process(fault.process),
+        rows.join("\n")
+    )
 }
 
 fn describe_stall(names: &Names, Stall { kind, leader, up, state }: &Stall) -> String {

@@ -394,6 +394,8 @@ pub enum Note {
     NoWiderProof(String),
     #[display("{}", with_first_line_wrapped(&turns(ballots, *ballots_max)))]
     Turns { ballots: &'static str, ballots_max: Option<u8> },
+    #[display("{}", with_first_line_wrapped(&rotation(first_leader)))]
+    Rotation { first_leader: String },
     #[display("Not checked, because no proof for all {_0} covers it: {}.", _1.join(", "))]
     BeyondBallots(&'static str, Vec<&'static str>),
     #[display(
@@ -780,6 +782,16 @@ fn turns(ballots: &str, ballots_max: Option<u8>) -> String {
         "After any faults, a process with an input decides{bound} once the network has settled, at \
          most f processes are down, and only its own timers fire, each after all messages have \
          arrived. A process without an input does so once another has decided."
+    )
+}
+
+fn rotation(first_leader: &str) -> String {
+    format!(
+        "The processes lead the rounds in turn, beginning with {first_leader}. A timeout counts as \
+         a suspicion of the leader, unless its process then decides or begins the next round. \
+         Every correct process decides, however long messages take and whoever is wrongly \
+         suspected, if one correct leader is in the end no longer suspected. Such a failure \
+         detector is called eventually strong."
     )
 }
 

@@ -160,7 +160,7 @@ impl ShortVerdict<'_> {
                 Topic::Assumptions => {
                     // A check that was cut short may not have found out that its proof needs one.
                     let is_tested = verdict.cut_short.is_none();
-                    let rank = if extent.assumes.contains(&Assumed::Turns) {
+                    let rank = if extent.assumes.iter().any(Assumed::is_condition_of_termination) {
                         Rank::Limit
                     } else if is_tested {
                         Rank::Assumption

@@ -76,7 +76,7 @@ impl NetworkRunner<'_> {
         let events = self.work_of_cross_check(options, found).count_of(self.event_work());
         // A saturated search speaks only of the requirements that it has shown to hold.
         let mut judged = found.saturation.map_or(u64::MAX, |stats| stats.holding);
-        // It proves liveness only if processes take turns, which they do not in a random run.
+        // It proves liveness only on a condition, such as turns, that a random run need not meet.
         for (index, required) in self.required.iter().enumerate() {
             if found.saturation.is_some() && required.class.is_liveness() {
                 judged &= !(1 << index);

@@ -76,6 +76,9 @@ pub(crate) enum Engine {
     /// The checker searches the turn of each process for a decision, from every state.
     #[display("search of turns")]
     Termination,
+    /// The checker searches each round of a rotating leader, from every state.
+    #[display("search of each round")]
+    Rotation,
     /// The fuzzer searches by one of its methods.
     #[display("{_0}")]
     Guided(GuidedSearch),
@@ -146,6 +149,7 @@ impl<'e> Worker<'e> {
             Engine::Saturate(saturation) => network()?.saturate(*saturation, *work),
             Engine::Ballots => network()?.search_ballots(*work),
             Engine::Termination => network()?.prove_termination(*work),
+            Engine::Rotation => network()?.prove_rotation(*work),
             Engine::Guided(search) => guided::search(
                 self.shared_runner()?,
                 search,

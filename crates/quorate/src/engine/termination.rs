@@ -1,7 +1,8 @@
 //! Proves that consensus terminates, for any number of ballots (decision 0078).
 //!
 //! The theorem has a condition. The network *settles*, and then each process that has not decided
-//! gets a *turn*, in which only its timers fire, and only when no message is in flight.
+//! gets a *turn*, in which only its timers fire, and only when no message is in flight. If
+//! leaders rotate, there is another theorem, with an eventually strong detector (decision 0080).
 //!
 //! Terms:
 //!
@@ -14,8 +15,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use quorate_checker::network::{
-    MessagePassingRun, NetworkSearchResult, RunEvent, RunStep, Termination, TerminationOptions,
-    find_stalls, prove_termination,
+    MessagePassingRun, NetworkSearchResult, RunEvent, RunStep, Termination, TerminationObstacle,
+    TerminationOptions, find_stalls, prove_rotation, prove_termination,
 };
 use quorate_kernel::{Faults, Problem, Process, Timing};
 use quorate_problems::Consensus;
@@ -104,7 +105,7 @@ impl NetworkRunner<'_> {
                 Some(Termination::Refused(obstacle)) => {
                     describe_termination_obstacle(&experiment.names, obstacle)
                 }
-                None => TOO_MANY_STATES.into(),
+                Some(Termination::ProvedByRotation) | None => TOO_MANY_STATES.into(),
             };
 
         let mut evidence = self.find_stall(RUNS_WORK)?.after(work);
@@ -114,12 +115,48 @@ impl NetworkRunner<'_> {
         Ok(evidence)
     }
 
+    /// Tries the proof for a rotating leader. Without a proof, the evidence has a note if the
+    /// protocol has such a leader, and is empty otherwise.
+    pub(super) fn prove_rotation(&self, work: Option<Work>) -> Result<Evidence> {
+        let experiment = self.experiment;
+        let started = Instant::now();
+        let options = self.ballot_options(work)?;
+        let termination = self.termination_options();
+        let result = searching(experiment, |progress| {
+            prove_rotation(&self.instance.as_dyn(), &options, termination, progress)
+        });
+        let mut evidence = Evidence { work: work_of(&result), ..Evidence::new(experiment) };
+
+        let ballots = experiment.descriptor.ballots;
+        let found = result.findings.ballots.as_ref().and_then(|found| found.termination.as_ref());
+        let why = match found {
+            Some(Termination::ProvedByRotation) => {
+                let mut proof =
+                    self.evidence_of_search(Search::OPTIONAL, true, &options, result, started)?;
+                let first_leader = experiment.names.process(termination.first_leader).to_string();
+
+                // A random run need not meet the condition, so it cannot confirm the theorem.
+                proof.notes.retain(|note| !matches!(note, Note::SimulatorAgrees(_)));
+                proof.notes.push(Note::Rotation { first_leader });
+                return Ok(Evidence { work: evidence.work, ..proof });
+            }
+            Some(Termination::Refused(TerminationObstacle::NoRotation)) => return Ok(evidence),
+            Some(Termination::Refused(obstacle)) => {
+                describe_termination_obstacle(&experiment.names, obstacle)
+            }
+            Some(Termination::Proved { .. }) | None => TOO_MANY_STATES.into(),
+        };
+        evidence.notes.push(Note::NoProofOfRequirement { ballots, name: TERMINATION, why });
+        Ok(evidence)
+    }
+
     fn termination_options(&self) -> TerminationOptions {
         let requirement = self.required.iter().position(|required| required.name == TERMINATION);
         TerminationOptions {
             requirement: requirement.expect("the plan asks only if termination is required"),
             has_gst: self.experiment.timing() == Timing::Partial,
             seed: self.experiment.seed(),
+            first_leader: self.experiment.distinguished,
         }
     }
 

@@ -38,7 +38,7 @@ use crate::evidence::{Evidence, Finding};
 use crate::experiment::Experiment;
 use crate::judge::{exceeds_limits, is_settled};
 use crate::note::Note;
-use crate::question::Max;
+use crate::question::{Max, Question};
 use crate::scope::{Limit, Limits};
 use crate::task::Task;
 use crate::work::Work;
@@ -120,7 +120,10 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<End
 
     let has_no_panic =
         no_panic.is_some_and(|name| is_settled(asked, &scheduler.ledger.evidence, name));
-    if needs_no_panic && !has_no_panic {
+
+    // The proof for a rotating leader has shown by itself that none of its runs has a panic.
+    let rotates = termination.notes.iter().any(|note| matches!(note, Note::Rotation { .. }));
+    if needs_no_panic && !has_no_panic && !rotates {
         let why = "a handler may fail, and nothing is known of the runs after that";
         scheduler.accept(no_proof_of_termination(asked, why));
     } else {
@@ -148,13 +151,28 @@ fn attempt_termination(scheduler: &mut Scheduler, asked: &Experiment) -> Result<
 
     let mut question = asked.question.clone();
     question.subject.require = vec![TERMINATION.into()];
-    let experiment = asked.restricted(question, &without_bounds(asked))?;
+    let experiment = asked.restricted(question.clone(), &without_bounds(asked))?;
     let work = Some(work_of_proof(asked));
     let evidence = scheduler.attempt("termination", &experiment, Engine::Termination, work)?;
     if evidence.counterexamples().any(|(_, found)| exceeds_limits(asked, found)) {
         return Ok(no_proof_of_termination(asked, BEYOND_BOUNDS));
     }
-    Ok(evidence)
+    if evidence.finding(TERMINATION).is_some() || asked.has_restarts() {
+        return Ok(evidence);
+    }
+
+    // The turn of one process is not enough if all must go through every round.
+    set_for_ballots(asked, &mut question);
+    let experiment = asked.restricted(question, &without_bounds(asked))?;
+    let rotation = scheduler.attempt("termination", &experiment, Engine::Rotation, work)?;
+    Ok(if rotation.notes.is_empty() { evidence } else { rotation })
+}
+
+/// Adds the settings that the protocol declares for a proof, unless the question has its own.
+fn set_for_ballots(asked: &Experiment, question: &mut Question) {
+    for (key, value) in asked.descriptor.ballot_settings {
+        question.subject.set.entry((*key).into()).or_insert((*value).into());
+    }
 }
 
 /// Does the work of [`prove`] for all requirements but termination.
@@ -312,9 +330,7 @@ fn end_without_result(
 fn experiments(asked: &Experiment) -> Result<Vec<Experiment>> {
     let runner = NetworkRunner::new(asked)?;
     let mut question = asked.question.clone();
-    for (key, value) in asked.descriptor.ballot_settings {
-        question.subject.set.entry((*key).into()).or_insert((*value).into());
-    }
+    set_for_ballots(asked, &mut question);
 
     // The proof forgets what happened in a ballot at its end, so it cannot count votes. Their
     // outputs would also tie a proposer to the acceptor beside it, which the proof must keep apart.

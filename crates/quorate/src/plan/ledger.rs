@@ -148,7 +148,11 @@ fn outcome_of(job: &Job, evidence: &Evidence) -> JobOutcome {
     // An optional search that has run out of work has no findings, and does not count as stopped.
     let is_search = matches!(
         job.engine,
-        Engine::Search(_) | Engine::Saturate(_) | Engine::Ballots | Engine::Termination
+        Engine::Search(_)
+            | Engine::Saturate(_)
+            | Engine::Ballots
+            | Engine::Termination
+            | Engine::Rotation
     );
     match evidence.stopped {
         Some(Stop::Engine(_)) => JobOutcome::Stopped,

@@ -28,6 +28,7 @@
 use std::fmt::{self, Display};
 
 use quorate_catalogue::coverage::Covered;
+use quorate_checker::network::Termination;
 use quorate_kernel::any::{Modality, is_no_panic};
 use quorate_kernel::{Assumption, Faults, Inputs, Links, Process, Timing};
 use quorate_trace::Outcome;
@@ -281,6 +282,9 @@ impl Extent {
         if self.assumes.contains(&Assumed::Turns) {
             needed.push("processes take turns");
         }
+        if self.assumes.contains(&Assumed::StrongDetector) {
+            needed.extend(["a leader stays trusted", "early messages wait"]);
+        }
         needed
     }
 
@@ -364,8 +368,10 @@ impl Extent {
             if !proof.required.class.is_liveness() {
                 continue;
             }
-            if proof.evidence.ballots().is_some() {
-                assumptions.insert(0, Assumed::Turns);
+            if let Some(found) = proof.evidence.ballots() {
+                let rotates = found.termination == Some(Termination::ProvedByRotation);
+                assumptions
+                    .insert(0, if rotates { Assumed::StrongDetector } else { Assumed::Turns });
                 continue;
             }
             assumptions.push(match proof.covered.infinite_runs.fairness {

@@ -143,7 +143,8 @@ impl Report {
 
         // The rules that a proof is known to need come first.
         let needed = only_if.iter().map(|condition| (Assumed::Rule(condition.assumption), true));
-        let others = assumes.iter().map(|assumed| (assumed.clone(), *assumed == Assumed::Turns));
+        let others =
+            assumes.iter().map(|assumed| (assumed.clone(), assumed.is_condition_of_termination()));
         let assumptions = Vec::from_iter(needed.chain(others));
         let gaps = Vec::from_iter(bounds.iter().chain(restrictions));
 

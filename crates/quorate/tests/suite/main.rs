@@ -15,6 +15,7 @@ mod global_state_invariants;
 mod library_api;
 mod own_problems;
 mod plan;
+mod rotation;
 mod saturation;
 mod termination;
 mod unfinished;

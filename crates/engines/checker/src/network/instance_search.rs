@@ -316,6 +316,23 @@ pub fn prove_termination(
     })
 }
 
+/// Proves that consensus with a rotating leader terminates, if some correct leader is in the end
+/// not suspected, and messages wait for their round.
+///
+/// # Panics
+/// As [`saturate_ballots`] does.
+pub fn prove_rotation(
+    instance: &TypeErasedInstance<'_>,
+    options: &NetworkSearchOptions,
+    termination: TerminationOptions,
+    progress: &SearchProgress,
+) -> NetworkSearchResult {
+    assert_has_plain_faults(options);
+    search_with(instance, options, |question| {
+        layers::termination::prove_by_rotation(question, termination, progress)
+    })
+}
+
 /// Looks for runs in which a correct process never decides, although it has turns of its own. They
 /// ignore the durations of timers, and the bound on timeouts.
 ///

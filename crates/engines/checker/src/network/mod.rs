@@ -45,12 +45,13 @@ pub use self::question::scope::{
 };
 pub use self::question::symmetry::SymmetryClasses;
 pub use self::question::termination::{
-    Stall, StallKind, Termination, TerminationObstacle, TerminationOptions,
+    RoundFault, RoundFaultKind, Stall, StallKind, Termination, TerminationObstacle,
+    TerminationOptions,
 };
 pub use self::saturation::layers::BallotOptions;
 pub use self::saturation::layers::verify::{RealBallotSearch, Rejection, VerifiedBallots};
 pub use instance_search::{
     DEFAULT_TIMEOUTS, NetworkSearchOptions, NetworkSearchResult, ReplayableBivalentRun, all_inputs,
-    decision_probabilities, find_bivalent_plan, find_stalls, prove_termination, saturate_ballots,
-    saturate_instance, search_instance, verify_ballots,
+    decision_probabilities, find_bivalent_plan, find_stalls, prove_rotation, prove_termination,
+    saturate_ballots, saturate_instance, search_instance, verify_ballots,
 };

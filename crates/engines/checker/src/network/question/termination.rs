@@ -13,6 +13,8 @@ pub struct TerminationOptions {
     pub has_gst: bool,
     /// The seed of the random runs.
     pub seed: u64,
+    /// The process that leads round 1, if leaders rotate.
+    pub first_leader: Process,
 }
 
 /// How a proof of termination has ended.
@@ -23,6 +25,9 @@ pub enum Termination {
         /// The most ballots that it opens in that turn, if a bound has been proved.
         ballots_max: Option<u8>,
     },
+    /// Each correct process decides, if messages wait for their round, and some correct leader is
+    /// in the end not suspected.
+    ProvedByRotation,
     /// There is no proof, for this reason.
     Refused(TerminationObstacle),
 }
@@ -57,6 +62,52 @@ pub enum TerminationObstacle {
     HasActions,
     /// A random run has a state that the proof lacks.
     LacksState,
+    /// No handler asks for the leader of a round, or the model has losses or restarts.
+    NoRotation,
+    /// A process breaks a condition of the proof for rotating leaders.
+    InRound(RoundFault),
+}
+
+/// A state that keeps the proof for rotating leaders from going on. No real run need have it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RoundFault {
+    /// What the process does.
+    pub kind: RoundFaultKind,
+    /// The process.
+    pub process: Process,
+    /// Its variables.
+    pub state: String,
+    /// The message that it gets, if that is its step.
+    pub message: Option<String>,
+}
+
+/// What a process does that the proof for rotating leaders does not allow.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum RoundFaultKind {
+    /// It stays in its round for ever, if just these processes are correct.
+    Blocks(Vec<Process>),
+    /// Its round can have steps without end.
+    NeverEnds,
+    /// It leads a round without a decision, although it is correct and not suspected.
+    LeadsInVain,
+    /// Its highest ballot changes, and not to the next epoch.
+    SkipsRound,
+    /// Its step has several results.
+    Chooses,
+    /// It sends a message that is not of its round, and does not decide.
+    SendsWithoutRound,
+    /// A message of an earlier round has an effect on it.
+    HeedsLateMessage,
+    /// It decides, and does not send just messages without a ballot, to all others.
+    KeepsDecision,
+    /// It gets such a message, and does not decide.
+    IgnoresDecision,
+    /// It sends a message or opens a round after it has decided.
+    GoesOn,
+    /// The name of one of its timers has a ballot.
+    NamesTimerByRound,
+    /// Its handler fails.
+    Panics,
 }
 
 /// A turn in which a process may not decide. No real run need have it.

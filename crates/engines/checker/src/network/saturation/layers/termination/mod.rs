@@ -13,12 +13,14 @@
 //!    never ends has a point from which all new ballots are above all others, if there are any.
 //! 3. `turn.rs` shows that every turn from such a point leads to a decision.
 //!
-//! `lasso.rs` looks for a real run in which some process never decides.
+//! `lasso.rs` looks for a real run in which some process never decides. `rotation` proves
+//! another theorem, for protocols whose leaders change from round to round.
 
 mod lasso;
 mod lists;
 mod parts;
 mod progress;
+mod rotation;
 mod rules;
 mod turn;
 
@@ -124,6 +126,39 @@ pub(crate) fn prove(
     }
 
     stats.work = lists.parts.system.graph.work.done;
+    let ballots = BallotFindings { termination, queues_self_messages: true, ..Default::default() };
+    SearchFindings { saturation: Some(stats), ballots: Some(ballots), ..findings }
+}
+
+/// Returns a proof of termination for a leader that rotates, or the reason why there is none.
+pub(crate) fn prove_by_rotation(
+    asked: &Question<'_>,
+    options: TerminationOptions,
+    progress: &SearchProgress,
+) -> SearchFindings {
+    // A message to oneself that travels like any other may still arrive at once.
+    let question = generalised(asked, false, true);
+    let system = System::in_current_ballot(blueprint(&question), Work::new(asked, progress));
+    system.graph.interner.annotations.set_hypothetical(false);
+    let attempt = rotation::prove(system, options.first_leader, lasting_crashes(&question));
+
+    let mut findings = SearchFindings::default();
+    let mut stats = SaturationStats { work: attempt.work, ..Default::default() };
+    let mut termination = None;
+    match attempt.states {
+        // No step of the proof panics. But it has no early message, so that proves nothing else.
+        Ok(states) => {
+            stats.holding = 1 << options.requirement;
+            findings.tested = stats.holding;
+            findings.explored.states = states as u64;
+            findings.fired_rules = attempt.fired_rules;
+            termination = Some(Termination::ProvedByRotation);
+        }
+        Err(Failure::Obstacle(obstacle)) => termination = Some(Termination::Refused(obstacle)),
+        Err(Failure::Stopped(reason)) => findings.stopped = Some(reason),
+        Err(Failure::NewParts | Failure::TouchesMore) => unreachable!("its processes are whole"),
+    }
+
     let ballots = BallotFindings { termination, queues_self_messages: true, ..Default::default() };
     SearchFindings { saturation: Some(stats), ballots: Some(ballots), ..findings }
 }
