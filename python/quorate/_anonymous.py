@@ -87,7 +87,9 @@ def _only_sends(frame: types.FrameType) -> bool:
 
     for loop in ast.walk(tree):
         if isinstance(loop, ast.For) and loop.iter.lineno == frame.f_lineno:
-            is_plain = ast.unparse(loop.iter) in ("self.others", "range(self.n)") and not loop.orelse
+            is_plain = (
+                ast.unparse(loop.iter) in ("self.others", "range(self.n)") and not loop.orelse
+            )
             return is_plain and all(_is_send(line, ast.unparse(loop.target)) for line in loop.body)
     return False
 
@@ -176,7 +178,9 @@ class _Step:
         machine = self.machine
         running = machine.patterns.datum(with_ints(name), "the name of a timer")
         if running["ballots"]:
-            self.dialogue.refuse("has a ballot in the name of a timer; use one name, and set it again")
+            self.dialogue.refuse(
+                "has a ballot in the name of a timer; use one name, and set it again"
+            )
 
         index = machine.timer_variable(running["pattern"])
         self.timers[index] = running if is_running else machine.unset

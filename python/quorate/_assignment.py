@@ -117,8 +117,13 @@ class Assignment:
         model = {key: self.overrides[key] for key in keys if self.overrides[key]}
         options = {**model, "require": self.overrides["promises"], **options}
 
+        # A proof for all sizes covers every timing and every order of messages.
+        if options.get("all-sizes"):
+            options = {key: options[key] for key in options if key not in ("timing", "fifo")}
+
         # This is the strictest bound n > kf that the test's size meets. A class can state 1 to 99.
-        k = (options["n"] - 1) // max(options["f"], 1)
+        size = options if "n" in options else self.tests[0].options
+        k = (size["n"] - 1) // max(size["f"], 1)
         k = min(max(k, 1), 99)
         return {**self.overrides, "promises": options["require"], "bound": f"n > {k}f"}, options
 
@@ -135,9 +140,11 @@ def _read_test(table: Any, where: str) -> Test:
 
     name = options.pop("name", None)
     points = options.pop("points", None)
-    if not isinstance(name, str) or not _is_number(points) or not {"n", "f"} <= options.keys():
+    size = {"n", "f"} & options.keys()
+    has_size = len(size) == 2 or (options.get("all-sizes") is True and not size)
+    if not isinstance(name, str) or not _is_number(points) or not has_size:
         raise FileError(f"{where} needs a name, points, n and f")
-    if type(options["n"]) is not int or type(options["f"]) is not int:
+    if any(type(options[key]) is not int for key in size):
         raise FileError(f"{where}: n and f are whole numbers")
 
     command = options.pop("command", "check")
@@ -156,6 +163,8 @@ def _read_test(table: Any, where: str) -> Test:
     for limit in (max_rounds, max_messages):
         if limit is not None and not _is_number(limit):
             raise FileError(f"{where}: max-rounds and max-messages are numbers")
+        if limit is not None and not size:
+            raise FileError(f"{where}: max-rounds and max-messages need n and f")
 
     is_randomised = options.pop("randomised", False)
     if is_randomised is not False and (is_randomised, command) != (True, "sweep"):
@@ -219,6 +228,8 @@ def read_assignment(path: str | os.PathLike[str]) -> Assignment:
     ]
     if not tests or len({test.name for test in tests}) < len(tests):
         raise FileError(f"{path} needs at least one [[test]], and a different name for each")
+    if "n" not in tests[0].options:
+        raise FileError(f"{path}: the first test needs n and f, from which the bound on n follows")
 
     problem = "unspecified" if has_properties else table["problem"]
     in_rounds = table["model"] == "rounds"

@@ -199,7 +199,9 @@ class Number:
         if {ME, SENDER} & {*self.terms, *difference.terms} and COUNT not in difference.terms:
             return dialogue().choose(2) == 1
         if COUNT not in difference.terms:
-            dialogue().refuse(f"compares n or f with a number that is no len of a set; {_USE_A_SET}")
+            dialogue().refuse(
+                f"compares n or f with a number that is no len of a set; {_USE_A_SET}"
+            )
         if {ME, SENDER, EACH} & difference.terms.keys():
             self._refuse()
 

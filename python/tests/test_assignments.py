@@ -44,6 +44,7 @@ SLOW_WRONG = [
     "paxos/wrong/keeps-promises",
     "paxos/wrong/one-ballot-variable",
     "paxos/wrong/stale-ack",
+    "paxos-for-all-sizes/wrong/a-third",
     "raft-election/wrong/counts-copies",
     "raft-election/wrong/deposed-by-heartbeat",
     "raft-election/wrong/deposed-by-refusal",

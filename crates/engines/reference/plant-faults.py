@@ -4,8 +4,9 @@
 Run it from the repository root. All faults go into one build, each behind a switch that the
 environment variable FAULT enables (mutant schemata: Untch, Offutt, Harrold 1993). The build stays in
 the target folder. The faults of `engines` are in the checker and the simulator, those of `ballots`
-in the proof for all ballots, those of `histories` in the history checker, those of `verdicts` in
-`plan` and `judge`, and those of `store` in the store.
+in the proof for all ballots, those of `marks` in the proof for all sizes and ballots, those of
+`histories` in the history checker, those of `verdicts` in `plan` and `judge`, and those of `store`
+in the store.
 The output says for each fault which test notices it first, and whether the fast tier has that test.
 """
 
@@ -331,6 +332,68 @@ VERDICT_FAULTS = [
      "report.cut_short = cut_short(evidence).filter(|_| !ON);"),
 ]
 
+MARKED = "crates/engines/all-sizes/src/marked/"
+
+MARK_FAULTS = [
+    ("any two quorums intersect", MARKED + "worlds.rs",
+     "facts.intersect(case.threshold, threshold)",
+     "(ON || facts.intersect(case.threshold, threshold))"),
+    ("no decision comes after the first", MARKED + "worlds.rs",
+     "rule.of_message.compare_highest(position).is_ge()",
+     "(rule.of_message.compare_highest(position).is_ge() && !(ON && rule.of_message.compare_highest(position).is_gt()))"),
+    ("a duty that is done must still be possible", MARKED + "worlds.rs",
+     "duties.iter().zip(node.is_done).all(",
+     "duties.iter().zip(node.is_done.map(|is_done| is_done && !ON)).all("),
+    ("no process restarts", MARKED + "lists.rs",
+     "stimuli.push(Stimulus::Crash);",
+     "if !ON { stimuli.push(Stimulus::Crash); }"),
+    ("a new ballot is above all that a step has", MARKED + "executions.rs",
+     "placements(&execution.ballots, 1, above)",
+     "placements(&execution.ballots, 1, if ON { execution.ballots.last().copied().unwrap_or(0) } else { above })"),
+    ("any value may be decided", MARKED + "agreement.rs",
+     "0..worlds.rules.value_count",
+     "u8::from(ON)..worlds.rules.value_count"),
+    ("a vote above the chosen ballot may be for any value", MARKED + "agreement.rs",
+     "&& order.is_ge()",
+     "&& order.is_ge() && !(ON && order.is_gt())"),
+    ("the processes that are up reach any threshold", MARKED + "calm_ballot.rs",
+     "self.facts.is_available(threshold)",
+     "(ON || self.facts.is_available(threshold))"),
+    ("a ballot without an answer has decided", MARKED + "calm_ballot.rs",
+     "scene.due.is_empty() && !scene.is_excused",
+     "!ON && scene.due.is_empty() && !scene.is_excused"),
+    ("a process needs no timer", MARKED + "termination.rs",
+     "state.waits() && !has_timer",
+     "!ON && state.waits() && !has_timer"),
+    ("a process may draw one ballot again", MARKED + "termination.rs",
+     "rule.draws() && rule.drawn.compare_highest(position).is_le()",
+     "!ON && rule.draws() && rule.drawn.compare_highest(position).is_le()"),
+    ("messages always end", MARKED + "termination.rs",
+     "if of_state[rule.source] == of_state[rule.target] {",
+     "if !ON && of_state[rule.source] == of_state[rule.target] {"),
+    ("the verifier lets any two quorums intersect", MARKED + "verify/safety.rs",
+     "=> intersects[threshold],",
+     "=> ON || intersects[threshold],"),
+    ("the verifier counts only decisions in the first ballot", MARKED + "verify/safety.rs",
+     "decisive_ballot(rules, step) == Some(Ordering::Less)",
+     "decisive_ballot(rules, step).is_some_and(|order| order.is_lt() || ON && order.is_gt())"),
+    ("the verifier forgets that a duty is done", MARKED + "verify/safety.rs",
+     "if !*is_done && !duty.hopeful",
+     "if (ON || !*is_done) && !duty.hopeful"),
+    ("the verifier restarts no process", MARKED + "verify/lists.rs",
+     "|| !state.is_up || is_homeless",
+     "|| !state.is_up || is_homeless || ON"),
+    ("the verifier lets the processes that are up reach any threshold", MARKED + "verify/calm.rs",
+     "if self.is_available[threshold]",
+     "if ON || self.is_available[threshold]"),
+    ("the verifier lets a process draw one ballot again", MARKED + "verify/termination.rs",
+     "if step.draw.is_some_and(Ordering::is_le)",
+     "if !ON && step.draw.is_some_and(Ordering::is_le)"),
+    ("the verifier lets timers fire for ever", MARKED + "verify/termination.rs",
+     "if step.trigger == Trigger::Timer",
+     "if !ON && step.trigger == Trigger::Timer"),
+]
+
 RUNTIME = "crates/store/runtime/src/"
 WAL = "crates/store/wal/src/"
 SERVER = "crates/store/server/src/"
@@ -379,6 +442,7 @@ SUITES = {
                      [[str(cases), "--first", str(first)] for first, cases in SEEDS]),
     "ballots": Suite(BALLOT_FAULTS, ["model/kernel"], ["quorate/suite"],
                      [[test] for test in sorted({fault[4] for fault in BALLOT_FAULTS})], [0]),
+    "marks": Suite(MARK_FAULTS, ["engines/all-sizes"], ["quorate/suite"], [["the_prover_and_the_verifier"]], [0]),
     "histories": Suite(HISTORY_FAULTS, ["judge/history"], ["history/reference"],
                        [["the_checker_agrees"], ["long_histories"], ["witnesses::"]]),
     "verdicts": Suite(VERDICT_FAULTS, ["quorate"], ["quorate/quorate", "quorate/suite", "quorate/differential"],

@@ -426,7 +426,7 @@ pub enum Note {
     #[display("A separate verifier has checked the {} of this proof.", count(*_0 as u64, "case"))]
     Verified(usize),
     #[display(
-        "The proof lists {} of the parts of one process. A separate verifier has checked their {}.",
+        "A separate verifier has checked the {} of this proof, and its {}.",
         count(*states as u64, "state"), count(*rules as u64, "step")
     )]
     VerifiedRules { states: usize, rules: usize },
@@ -590,6 +590,7 @@ impl Note {
             Self::FalseLemma(_) => "an unconfirmed lemma",
             Self::OtherSizeMayBreak(..) => "other sizes that may fail",
             Self::OnlyQuorums => "only the quorums proved",
+            Self::NoProofOfSizes { .. } => "why termination is not proved",
             Self::SaveFailed(..) | Self::NoCertificate(_) | Self::NoCertificateOfTermination => {
                 "a file not written"
             }

@@ -1,4 +1,5 @@
-//! The proof for all sizes of a protocol with ballots, whose handlers are anonymous (decision 0079).
+//! The proof for all sizes of a protocol with ballots, whose handlers are anonymous (decision
+//! 0079).
 //!
 //! A *size* is a number n of processes with a number f of faults. Handlers are *anonymous* if they
 //! see no name of a process, and neither n nor f. The prover reaches them through a *machine*. A
@@ -85,6 +86,9 @@ pub(crate) fn verify_with_ballots(
 struct Attempt<'a> {
     experiment: &'a Experiment,
     required: Vec<Required>,
+    /// Whether termination is tried although nobody requires it. It then counts only if it is
+    /// proved.
+    is_termination_optional: bool,
     /// The theorem to prove, which has only the requirements that the method covers.
     theorem: Theorem,
 }
@@ -120,7 +124,16 @@ impl<'a> Attempt<'a> {
                 check one size with `n` and `f`"),
         };
 
-        let required = experiment.requirements()?.required;
+        // A class in Python promises only safety unless it says more, but its author wants to know.
+        let mut required = experiment.requirements()?.required;
+        let is_termination_optional = experiment.question.subject.require.is_empty()
+            && required.iter().all(|required| required.name != TERMINATION);
+        if is_termination_optional {
+            let named = experiment.with(experiment.question.clone().require(TERMINATION))?;
+            let of_named = named.requirements()?.required.into_iter();
+            required.extend(of_named.filter(|required| required.name == TERMINATION));
+        }
+
         let covered = required.iter().filter(|required| is_covered(required));
         let theorem = Theorem {
             requirements: covered.map(|required| required.name.into()).collect(),
@@ -129,7 +142,18 @@ impl<'a> Attempt<'a> {
             has_restarts: experiment.has_restarts(),
             has_losses: experiment.model().is_some_and(|model| model.links == Links::Lossy),
         };
-        Ok(Self { experiment, required, theorem })
+        Ok(Self { experiment, required, is_termination_optional, theorem })
+    }
+
+    /// Returns false for a requirement without whose proof the question is answered all the same.
+    fn is_needed(&self, name: &str) -> bool {
+        name != TERMINATION || !self.is_termination_optional
+    }
+
+    /// Returns true if these are all the needed requirements that the method covers.
+    fn are_all(&self, proved: &[String]) -> bool {
+        let names = &self.theorem.requirements;
+        names.iter().all(|name| proved.contains(name) || !self.is_needed(name))
     }
 
     fn evidence(&self, check: Option<CheckOneSize>) -> Result<Evidence> {
@@ -158,7 +182,8 @@ impl<'a> Attempt<'a> {
             )),
         };
 
-        let is_proved = result.is_ok_and(|proof| proof.unproved.is_empty());
+        let is_proved =
+            result.is_ok_and(|proof| self.are_all(&proof.certificate.theorem.requirements));
         if let Some(check) = check.filter(|_| !is_proved) {
             self.add_smallest_violation(&mut evidence, prover.as_mut(), check)?;
             evidence.stopped = experiment.is_time_up().then_some(Stop::TIME);
@@ -181,15 +206,14 @@ impl<'a> Attempt<'a> {
             } else if proved.iter().any(|name| name == required.name) {
                 // `new` has refused each option that the proof would ignore.
                 findings.push((*required, Finding::Holds(Arc::new(experiment.scope.clone()))));
-            } else {
+            } else if self.is_needed(required.name) {
                 findings.push((*required, Finding::Open(OpenReason::Unproved)));
             }
         }
 
         // That no handler fails is no theorem by itself.
         let sizes = self.theorem.sizes;
-        let is_whole =
-            *proved == self.theorem.requirements && proved.iter().any(|name| !is_no_panic(name));
+        let is_whole = self.are_all(proved) && proved.iter().any(|name| !is_no_panic(name));
         let summary = AllSizes {
             sizes,
             proved: is_whole.then_some(sizes),
@@ -251,7 +275,7 @@ impl<'a> Attempt<'a> {
         }
 
         if let Some(path) = &experiment.question.files.certificate {
-            notes.push(if proof.unproved.is_empty() {
+            notes.push(if self.are_all(proved) {
                 let certificate = serde_json::to_value(&proof.certificate);
                 let certificate = certificate.expect("the keys of a certificate are strings");
                 ballot_certificate::write_for_all_sizes(experiment, certificate, path)?
@@ -282,7 +306,8 @@ impl<'a> Attempt<'a> {
         let groups = (least..=most).flat_map(|n| (0..n).rev().map(move |f| Group { n, f }));
         for group in groups.filter(|group| sizes.contains(group.n, group.f)) {
             let unproved = prover.as_mut().and_then(|prover| prover.unproved_in(group).ok());
-            let unproved = unproved.unwrap_or_else(|| self.theorem.requirements.clone());
+            let mut unproved = unproved.unwrap_or_else(|| self.theorem.requirements.clone());
+            unproved.retain(|name| self.is_needed(name));
             if unproved.is_empty() {
                 continue;
             }

@@ -87,8 +87,9 @@ pub(crate) fn gather(asked: &Experiment) -> Result<Ledger> {
     Ok(scheduler.ledger)
 }
 
-/// Tries the proof for all sizes and ballots, if the protocol was written for it and the check names
-/// no particular system. If that proves all requirements, nothing is left to search or to sample.
+/// Tries the proof for all sizes and ballots, if the protocol was written for it and the check
+/// names no particular system. If that proves all requirements, nothing is left to search or to
+/// sample.
 ///
 /// A question with a parameter or a mutant takes the usual course, because those may make proposers
 /// duel for ever, which the condition of this proof would hide.

@@ -2,9 +2,13 @@
 
 use quorate::Result;
 use quorate::ballot_certificate::CertificateFile;
-use quorate::kernel::Data;
+use quorate::kernel::{Data, Mutation};
 use quorate::prelude::*;
+use quorate::threshold::theorem::{FaultKind, Resilience, Sizes, Theorem};
+use quorate::threshold::voting::AnonymousCode;
+use quorate_all_sizes::marked::{self, Prover};
 use quorate_built_in::catalogue;
+use quorate_protocols::consensus::paxos::{MUTANTS, Paxos};
 use serde_json::{Value as Json, json};
 
 fn paxos() -> Question {
@@ -134,19 +138,22 @@ impl VotingHandlers for Synod {
     }
 
     fn start(cx: &mut VotingContext<'_, Self>) -> Self {
-        if cx.stable().wish.is_some() {
+        if cx.stable().wish.is_some() && cx.config.bug != "idle-after-restart" {
             cx.set_timer_with_backoff((), 50_000);
         }
         Self { best: None, is_preparing: false }
     }
 
     fn on_input(&mut self, input: Value, cx: &mut VotingContext<'_, Self>) {
+        let input = if cx.config.bug == "proposes-zero" { Value(0) } else { input };
         cx.persist(Disk { wish: Some(input), ..cx.stable().0.clone() });
         cx.set_timer_with_backoff((), 50_000);
     }
 
     fn on_timer(&mut self, (): (), cx: &mut VotingContext<'_, Self>) {
-        let mine = cx.ballot_above(cx.stable().mine);
+        let last =
+            if cx.config.bug == "same-ballot" { Ballot::default() } else { cx.stable().mine };
+        let mine = cx.ballot_above(last);
         cx.persist(Disk { mine, ..cx.stable().0.clone() });
         *self = Self { best: None, is_preparing: true };
         cx.clear_all_voters();
@@ -158,6 +165,12 @@ impl VotingHandlers for Synod {
         let disk = cx.stable().0.clone();
         let is_beyond_limit = |ballot| cx.config.limit.is_some_and(|limit| ballot > limit);
         match message {
+            SynodMessage::Prepare(ballot)
+                if cx.config.bug == "echoes" && ballot < disk.promised =>
+            {
+                cx.broadcast(SynodMessage::Prepare(ballot));
+            }
+            SynodMessage::Accept(..) if cx.config.bug == "ignores-accept" => {}
             SynodMessage::Prepare(ballot) if ballot >= disk.promised => {
                 let is_late = cx.config.bug == "prints-ballot" && ballot.to_string().len() > 4;
                 cx.reply(SynodMessage::Promise(ballot, disk.vote.filter(|_| !is_late)));
@@ -273,4 +286,67 @@ fn the_certificate_of_paxos_is_refused_for_each_wrong_mutant() -> Result<()> {
     let changes = Vec::from_iter(changes.iter().map(|change| change as &dyn Fn(&mut Json)));
     assert!(verify_changed(&changes)?.iter().all(Result::is_err));
     Ok(())
+}
+
+/// A wrong protocol: a mutant of Paxos or `synod`, its settings, and a requirement that it
+/// violates.
+type Wrong = (&'static str, &'static [(&'static str, &'static str)], &'static str);
+
+const WRONG: &[Wrong] = &[
+    ("synod", &[("bug", "proposes-zero")], "validity-proposed"),
+    ("half-quorum", &[], "agreement"),
+    ("never-retries", &[], "termination"),
+    ("synod", &[("bug", "idle-after-restart")], "termination"),
+    ("synod", &[("bug", "same-ballot")], "termination"),
+    ("synod", &[("bug", "echoes")], "termination"),
+    ("synod", &[("bug", "ignores-accept")], "termination"),
+    ("paxos", &[("quorum", "n")], "termination"),
+    ("paxos", &[("promises", "1"), ("votes", "n")], "one-value-chosen"),
+    ("ignores-report", &[], "agreement"),
+    ("lowest-ballot", &[], "agreement"),
+    ("promise-not-stored", &[], "agreement"),
+    ("vote-not-stored", &[], "agreement"),
+    ("late-promise", &[], "agreement"),
+    ("accept-raises-nothing", &[], "agreement"),
+    ("mixed-ballots", &[], "agreement"),
+    ("one-ballot", &[], "agreement"),
+    ("heeds-smaller", &[], "agreement"),
+    ("reuses-ballot", &[], "agreement"),
+    ("hides-vote", &[], "agreement"),
+];
+
+/// A check shows only what both have accepted, so a fault in one of them would go unnoticed there.
+/// Here the verifier gets the prover's lists, with a claim that the prover has not made.
+#[test]
+fn the_prover_and_the_verifier_each_reject_every_wrong_protocol() {
+    for &(name, settings, violated) in &WRONG[..quorate_seeds::size(2, WRONG.len())] {
+        let code = if name == "synod" {
+            AnonymousCode::of::<Voting<Synod>>()
+        } else {
+            AnonymousCode::of::<Paxos>()
+        };
+        let mutant = MUTANTS.iter().find(|mutant| mutant.id == name);
+        let mutation = mutant.map_or(Mutation::None, |mutant| mutant.mutation);
+        let mut setup = Setup::of(Group { n: 3, f: 1 }, Domain::BINARY);
+        setup.settings.extend(settings.iter().map(|(key, value)| ((*key).into(), (*value).into())));
+        let machine = || {
+            let made = (code.machine)(&setup, mutation, |work| quorate::contain(work));
+            made.expect("the handlers are anonymous")
+        };
+
+        let theorem = Theorem {
+            requirements: vec![violated.into()],
+            sizes: Sizes::within(Resilience { per_n: 1, per_f: 2, constant: 1 }),
+            faults: FaultKind::Crash,
+            has_restarts: true,
+            has_losses: true,
+        };
+        let proof = Prover::new(&mut *machine(), 1, theorem.clone(), &|_| false).prove(&[]);
+        let mut proof = proof.expect("the lists are finite");
+        assert_eq!(proof.unproved.len(), 1, "the prover accepts {name} {settings:?}");
+
+        proof.certificate.theorem = theorem;
+        let verified = marked::verify(&proof.certificate, &mut *machine());
+        assert!(verified.is_err(), "the verifier accepts {name} {settings:?}");
+    }
 }

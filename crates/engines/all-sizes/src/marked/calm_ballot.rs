@@ -75,7 +75,8 @@ pub(super) struct CalmBallots<'a> {
     facts: &'a Facts,
     effort: &'a Effort<'a>,
 
-    /// The sets of states of a part. The first have all states without c, in the order of the parts.
+    /// The sets of states of a part. The first have all states without c, in the order of the
+    /// parts.
     sets: Numbered<BTreeSet<Local>>,
     reactions: FxHashMap<(usize, Message), Reactions>,
     possible: FxHashMap<Sent, Rc<Possible>>,

@@ -89,8 +89,8 @@ impl std::fmt::Debug for Prover<'_> {
 }
 
 impl<'a> Prover<'a> {
-    /// Creates a prover. Work is counted in units of about a microsecond. `call_cost` is that of one
-    /// call of the machine, and `must_stop` gets all work so far.
+    /// Creates a prover. Work is counted in units of about a microsecond. `call_cost` is that of
+    /// one call of the machine, and `must_stop` gets all work so far.
     ///
     /// # Panics
     /// If the theorem has a requirement that [is not covered](is_covered).

@@ -117,7 +117,8 @@ pub(super) struct Origins {
 #[derive(Default, Debug)]
 pub(super) struct World {
     pub(super) nodes: Numbered<Node>,
-    /// Each signal, with whether its sender is marked, and with how its highest ballot compares to c.
+    /// Each signal, with whether its sender is marked, and with how its highest ballot compares to
+    /// c.
     pub(super) signals: BTreeMap<(LocatedSignal, bool), Ordering>,
     pub(super) decisions: BTreeSet<u8>,
     pub(super) failure: Option<String>,

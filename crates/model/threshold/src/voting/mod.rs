@@ -1,5 +1,5 @@
-//! Protocols with ballots whose handlers are *anonymous*: they see no name of a process, and neither
-//! n nor f. Such a protocol can be proved for all sizes and all ballots (decision 0079).
+//! Protocols with ballots whose handlers are *anonymous*: they see no name of a process, and
+//! neither n nor f. Such a protocol can be proved for all sizes and all ballots (decision 0079).
 //!
 //! Implement [`VotingHandlers`] for a state `H`, and [`Voting<H>`] is the protocol. Its handlers
 //! reply and broadcast, and count senders in [`Voters`]. A process may be a

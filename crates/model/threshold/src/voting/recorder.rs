@@ -19,7 +19,8 @@ const GUESSED_BALLOT: u64 = 1 << 20;
 
 /// The answers for one step, and the first reason why it cannot be completed.
 ///
-/// A handler cannot be stopped at a question. So it goes on with guesses, and its result is dropped.
+/// A handler cannot be stopped at a question. So it goes on with guesses, and its result is
+/// dropped.
 pub(super) struct Dialogue<'a> {
     answers: core::slice::Iter<'a, Answer>,
     pub(super) interruption: Option<Reply>,
