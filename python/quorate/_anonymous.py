@@ -10,22 +10,27 @@ from __future__ import annotations
 import ast
 import builtins
 import contextlib
+import dataclasses
 import dis
+import enum
+import inspect
 import itertools
 import json
 import linecache
+import operator
 import sys
 import traceback
 import types
 from collections.abc import Iterable, Iterator
 from typing import Any, NoReturn
 
-from ._api import TIMER_MS_MAX, Protocol, given, with_ints
+from ._api import TIMER_MS_MAX, Protocol, given
 from ._ballots import Ballot, hiding_numbers
 from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError, caller
 from ._patterns import UNSET, Datum, Patterns, ballot_of, number_of
 from ._problems import as_value
+from ._roles import Constant
 from ._stand_ins import (
     EACH,
     ME,
@@ -39,6 +44,12 @@ from ._stand_ins import (
 )
 from ._values import Value
 
+#: The nodes of an expression that changes nothing, unless it runs a function of the user.
+_PLAIN_NODES = (
+    *(ast.Name, ast.Constant, ast.Attribute, ast.Subscript, ast.Load, ast.keyword),
+    *(ast.Tuple, ast.List, ast.Dict),
+)
+
 
 def machine(subject: Declaration, values: int, settings: dict[str, Any]) -> Machine | str:
     """Returns the machine of a class, or a clause that says why it can have none."""
@@ -47,12 +58,17 @@ def machine(subject: Declaration, values: int, settings: dict[str, Any]) -> Mach
     if not subject.members.has_inputs:
         return "it has no on_input"
     if not subject.variables or subject.inspection.needs_exact_types:
-        return "it inspects itself or its data, as with vars(self) or type(x); use plain attributes"
+        return "it inspects itself or its data, as with type(x); use plain attributes"
+
+    for name in subject.variables:
+        member = inspect.getattr_static(subject.cls, name, None)
+        if hasattr(type(member), "__set__") and not isinstance(member, property | Constant):
+            return f"self.{name} is a descriptor, which may keep state out of sight; use a property"
 
     for function in subject.inspection.functions:
-        line = _line_of_identity_test(function.__code__)
+        line = _line_of_identity_test(function.__code__, function.__globals__)
         if line:
-            return f"line {line} compares two variables with `is`; write =="
+            return f"line {line} compares two objects by their identity; write =="
 
     try:
         return Machine(subject, values, settings)
@@ -60,22 +76,38 @@ def machine(subject: Declaration, values: int, settings: dict[str, Any]) -> Mach
         return str((dialogue().interruption or {})["Refuses"])
 
 
-def _line_of_identity_test(code: types.CodeType) -> int | None:
-    """Returns a line that may compare two names of processes by `is`, which no stand-in notices."""
+def _line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int | None:
+    """Returns a line that may test the identity of a name or a size, which no stand-in notices."""
     line_starts = dict(dis.findlinestarts(code))
     line = code.co_firstlineno
-    has_constant = False
+
+    # The object that was loaded last, if that is known. An `int` stands for an unknown one.
+    loaded: Any = 0
     for instruction in dis.get_instructions(code):
         line = line_starts.get(instruction.offset) or line
-        if instruction.opname == "IS_OP" and not has_constant:
+        operation, operand = instruction.opname, instruction.argval
+        if operation == "IS_OP" and type(loaded) is not bool and isinstance(loaded, int):
+            if not isinstance(loaded, enum.Enum):
+                return line
+
+        if operation == "LOAD_CONST":
+            loaded = operand
+        elif operation == "LOAD_GLOBAL":
+            loaded = module.get(operand, getattr(builtins, operand, 0))
+        elif operation in ("LOAD_ATTR", "LOAD_METHOD") and isinstance(
+            loaded, type | types.ModuleType
+        ):
+            loaded = getattr(loaded, operand, 0)
+        else:
+            loaded = 0
+        if any(loaded is function for function in (id, operator.is_, operator.is_not)):
             return line
 
-        # The right operand may be a constant, a global, or a member of a global such as an enum.
-        if instruction.opname != "LOAD_ATTR":
-            has_constant = instruction.opname in ("LOAD_CONST", "LOAD_GLOBAL")
-
-    inner = (constant for constant in code.co_consts if isinstance(constant, types.CodeType))
-    return next(filter(None, map(_line_of_identity_test, inner)), None)
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            if inner := _line_of_identity_test(constant, module):
+                return inner
+    return None
 
 
 def _only_sends(frame: types.FrameType) -> bool:
@@ -90,12 +122,14 @@ def _only_sends(frame: types.FrameType) -> bool:
             is_plain = (
                 ast.unparse(loop.iter) in ("self.others", "range(self.n)") and not loop.orelse
             )
-            return is_plain and all(_is_send(line, ast.unparse(loop.target)) for line in loop.body)
+            return is_plain and all(
+                _is_send(line, ast.unparse(loop.target), frame.f_globals) for line in loop.body
+            )
     return False
 
 
-def _is_send(statement: ast.stmt, receiver: str) -> bool:
-    """Returns true for `self.send(receiver, message)`, if the message calls only classes."""
+def _is_send(statement: ast.stmt, receiver: str, module: dict[str, Any]) -> bool:
+    """Returns true for `self.send(receiver, message)`, if the message only puts data together."""
     match statement:
         case ast.Expr(ast.Call(function, [ast.Name(to), message], [])):
             if ast.unparse(function) != "self.send" or to != receiver:
@@ -104,9 +138,11 @@ def _is_send(statement: ast.stmt, receiver: str) -> bool:
             return False
 
     for node in ast.walk(message):
-        if isinstance(node, ast.NamedExpr | ast.comprehension | ast.Lambda):
-            return False
-        if isinstance(node, ast.Call) and not ast.unparse(node.func)[:1].isupper():
+        if isinstance(node, ast.Call):
+            cls = module.get(ast.unparse(node.func))
+            if not dataclasses.is_dataclass(cls) and not hasattr(cls, "_fields"):
+                return False
+        elif not isinstance(node, _PLAIN_NODES):
             return False
     return True
 
@@ -118,8 +154,6 @@ class _Step:
         self.machine = machine
         self.dialogue = Dialogue(answers)
         self.is_boot = is_boot
-        #: A parameter finds its value here.
-        self.group = machine.group
 
         #: The attributes that the step has read or set, and the data that it was given for them.
         self.attributes: dict[str, Any] = {}
@@ -139,6 +173,12 @@ class _Step:
             "calls a method that this proof does not support. It needs ballots from ballot_above, "
             "and has no epochs, signatures or common coins"
         )
+
+    def read_size(self, what: str) -> Any:
+        """Returns what a parameter needs of the group."""
+        if what != "a parameter":
+            self.dialogue.refuse(f"needs {what}, which this proof does not have")
+        return self.machine.group
 
     def read(self, name: str) -> Any:
         """Returns an attribute, or `UNSET`."""
@@ -165,9 +205,17 @@ class _Step:
         self.machine.plain_loops.add(place)
         self.dialogue.check_outside_loop()
 
+        # A property, or a `send` of the user, could count the rounds.
+        def refuse_own_code(called: types.FrameType, event: str, _: Any) -> None:
+            if event == "call" and self.machine.is_own(called.f_code.co_filename):
+                why = "calls your own code in a loop over processes; write self.broadcast"
+                self.dialogue.refuse(why, place)
+
         def one_round() -> Iterator[Number]:
             self.audience_of_each, self.dialogue.is_in_loop = audience, True
+            sys.setprofile(refuse_own_code)
             yield Number({EACH: 1})
+            sys.setprofile(None)
             self.audience_of_each, self.dialogue.is_in_loop = None, False
 
         return one_round()
@@ -176,11 +224,9 @@ class _Step:
         """Starts or stops a timer, which becomes a variable if it is none yet."""
         self.dialogue.check_outside_loop()
         machine = self.machine
-        running = machine.patterns.datum(with_ints(name), "the name of a timer")
-        if running["ballots"]:
-            self.dialogue.refuse(
-                "has a ballot in the name of a timer; use one name, and set it again"
-            )
+        if not _is_plain_name(name):
+            self.dialogue.refuse("names a timer by data; use a few fixed words, such as 'retry'")
+        running = machine.patterns.datum(name, "the name of a timer")
 
         index = machine.timer_variable(running["pattern"])
         self.timers[index] = running if is_running else machine.unset
@@ -209,17 +255,25 @@ def _step(process: Any) -> _Step:
     return step
 
 
+def _is_plain_name(name: Any) -> bool:
+    """Returns true if a name of a timer is equal to another only if their patterns are."""
+    if type(name) is tuple:
+        return all(map(_is_plain_name, name))
+    is_plain_enum = isinstance(name, enum.Enum) and not isinstance(name, int | str)
+    return type(name) in (str, int, type(None)) or is_plain_enum
+
+
 def _check_duration(ms: Any) -> None:
     """Fails as a run would if a duration is invalid. Durations have no other effect here."""
     if type(ms) is Number:
-        if ms.may_be_negative():
-            dialogue().refuse("sets a timer to a duration that may be negative in some group")
+        if ms.may_be_negative() or ms.largest() > TIMER_MS_MAX:
+            dialogue().refuse("sets a timer to less than 0 ms or more than a day in some group")
     elif not 0 <= ms <= TIMER_MS_MAX:
         raise ValueError(f"a timer runs between 0 ms and a day, not {ms} ms")
 
 
 class _Anonymous(Protocol):
-    """Replaces the methods of `Protocol`. It comes after the user's classes, which may wrap them."""
+    """Replaces the methods of `Protocol`. It comes after the user's classes, which may wrap it."""
 
     __slots__ = ()
 
@@ -304,6 +358,8 @@ def _lazy_subclass(cls: type, names: Iterable[str]) -> type:
     names = frozenset(names)
 
     def get(process: Any, name: str) -> Any:
+        if name == "__dict__":
+            dialogue().refuse("uses vars(self) or a cached_property; use plain attributes")
         content = _step(process).read(name) if name in names else UNSET
         return object.__getattribute__(process, name) if content is UNSET else content
 
@@ -329,6 +385,7 @@ class Machine:
 
     def __init__(self, subject: Declaration, values: int, settings: dict[str, Any]) -> None:
         self._subject = subject
+        self.is_own = subject.inspection.is_own
         self.values = values
         constants = {id(subject.constants[name]): value for name, value in settings.items()}
         self.group = types.SimpleNamespace(constants=constants)
@@ -347,7 +404,7 @@ class Machine:
 
         first_values = subject.members.first_values
         for name in subject.variables:
-            if isinstance(getattr(subject.cls, name, None), property):
+            if isinstance(getattr(subject.cls, name, None), property | Constant):
                 continue
             kind, first = "Volatile", self.unset
             if name in first_values:
@@ -389,6 +446,8 @@ class Machine:
         try:
             with hiding_numbers(), self._with_stand_ins(step):
                 self._call_handler(process, event)
+            if object.__getattribute__(process, "__dict__"):
+                step.dialogue.refuse("a handler sets an attribute past its class; assign it")
             reply = {"Done": step.effects()}
         except Interrupted:
             pass
@@ -416,8 +475,8 @@ class Machine:
             case {"Input": value}:
                 cls.on_input(process, *[Value(value)][: members.takes_value])
             case {"Timer": index}:
-                name = {"pattern": self._timers[index], "ballots": [], "voters": []}
-                cls.on_timer(process, self.patterns.data(name))
+                timer = {"pattern": self._timers[index], "ballots": [], "voters": []}
+                cls.on_timer(process, self.patterns.data(timer))
             case {"Message": message}:
                 cls.on_message(process, Number({SENDER: 1}), self.patterns.data(message))
 
@@ -439,14 +498,16 @@ class Machine:
                 if name not in module:
                     module[name] = stand_in
                     replaced.append((module, name))
+        profiler = sys.getprofile()
         try:
             yield
         finally:
+            sys.setprofile(profiler)
             for module, name in replaced:
                 del module[name]
 
     def _describe_failure(self, error: BaseException) -> str:
         """Returns the type of an exception and its line. Its text may need a stand-in's value."""
         frames = traceback.extract_tb(error.__traceback__)
-        own = [frame for frame in frames if self._subject.inspection.is_own(frame.filename)]
+        own = [frame for frame in frames if self.is_own(frame.filename)]
         return type(error).__name__ + (f" in line {own[-1].lineno}" if own else "")

@@ -13,15 +13,20 @@ import enum
 import sys
 from collections.abc import Iterator
 from fractions import Fraction
-from typing import Any
+from typing import Any, NoReturn
 
 from ._ballots import HIDDEN, Ballot, ballot_with_key
 from ._errors import Place, is_library
 from ._stand_ins import COUNT, EACH, ME, SENDER, Number, Voters, dialogue
 from ._values import Process, Value
 
+
+class _Unset(enum.Enum):
+    UNSET = enum.auto()
+
+
 #: The content of an attribute that does not exist, and of a timer that does not run.
-UNSET: Any = enum.Enum("Unset", "UNSET").UNSET
+UNSET: Any = _Unset.UNSET
 
 _ATOMS = (type(None), bool, int, float, str, bytes, Fraction, Value, Process)
 
@@ -56,7 +61,7 @@ class _Freezer:
         self.ballots: set[int] = set()
         self.registers: list[int] = []
 
-    def _refuse(self, why: str) -> Any:
+    def _refuse(self, why: str) -> NoReturn:
         dialogue().refuse(f"has {why}".format(self._what), self._place)
 
     def _note_mutable(self, thing: Any) -> None:
@@ -76,6 +81,8 @@ class _Freezer:
             return self._number(thing)
         if kind is Voters or kind is set:
             return self._set(thing)
+        if kind is frozenset:
+            self._refuse("a frozenset in {}; count senders with voters = set() and voters.add")
         if kind is Ballot:
             self.ballots.update([number_of(thing)] if thing else [])
             return "ballot", number_of(thing)
@@ -105,7 +112,7 @@ class _Freezer:
                 self._note_mutable(thing)
             names = sorted(_fields_of(thing))
             return "record", (kind, tuple(names)), shapes(getattr(thing, name) for name in names)
-        return self._refuse(f"a {kind.__name__} in {{}}; use tuples, lists, dicts and dataclasses")
+        self._refuse(f"a {kind.__name__} in {{}}; use tuples, lists, dicts and dataclasses")
 
     @staticmethod
     def _is_record(kind: type) -> bool:
@@ -126,7 +133,7 @@ class _Freezer:
             )
         if COUNT in number.terms:
             self._refuse("the len of a set in {}; compare it with a threshold at once")
-        return "number", tuple(sorted(number.terms.items())), number.constant
+        return "number", tuple(sorted(number.terms.items())), number.constant, number.is_float
 
     def _set(self, members: Any) -> Shape:
         self._note_mutable(members)
@@ -164,8 +171,8 @@ def _thawed(shape: Shape, ballots: list[int], registers: Iterator[int]) -> Any:
             return atom
         case "ballot", rank:
             return ballot_of(ballots[rank])
-        case "number", terms, constant:
-            return Number(dict(terms), constant)
+        case "number", terms, constant, is_float:
+            return Number(dict(terms), constant, is_float)
         case ("empty set",):
             return Voters()
         case ("voters",):
@@ -194,8 +201,8 @@ def _text(shape: Shape, names: list[str]) -> str:
             return str(atom) if isinstance(atom, enum.Enum) else repr(atom)
         case "ballot", rank:
             return names[rank]
-        case "number", terms, constant:
-            return Number(dict(terms), constant).text()
+        case "number", terms, constant, is_float:
+            return Number(dict(terms), constant, is_float).text()
         case ("empty set",):
             return "set()"
         case ("voters",):

@@ -10,22 +10,32 @@ from __future__ import annotations
 
 import builtins
 import math
+import numbers
 import os
+import re
 import threading
 from collections.abc import Iterator
 from fractions import Fraction
 from typing import Any, NoReturn
 
 from ._errors import Place, caller
-from ._values import Process
+from ._values import Process, Value
 
 #: The terms of a `Number` that are no formula in n and f.
 ME, SENDER, EACH, COUNT = "me", "sender", "each", "count"
+
+#: The largest n, which a threshold is not limited to. It only bounds the durations of timers.
+N_MAX = 65_535
 
 _USE_A_SET = (
     "count the senders with voters = set(), voters.add(sender) and len(voters), and keep only the "
     "highest reported vote beside them"
 )
+
+_IS_ROUNDED = "computes with a rounded number; multiply first, and divide last, as in 2 * n // 3"
+
+#: The largest value of each quotient that is a term of some `Number`, by its text.
+_largest_quotients: dict[str, Fraction] = {}
 
 _thread = threading.local()
 
@@ -101,11 +111,15 @@ def _text(terms: dict[str, int], constant: int) -> str:
 class Number:
     """A sum of multiples of n, f, quotients of those, names of processes, and a count of voters."""
 
-    __slots__ = ("_counted", "constant", "terms")
+    __slots__ = ("_counted", "constant", "is_float", "terms")
 
-    def __init__(self, terms: dict[str, Any], constant: Any = 0, counted: Any = None) -> None:
+    def __init__(
+        self, terms: dict[str, Any], constant: Any = 0, is_float: bool = False, counted: Any = None
+    ) -> None:
         self.terms = {term: Fraction(factor) for term, factor in terms.items() if factor}
         self.constant = Fraction(constant)
+        #: Whether it is a `float` in a run, and not an `int`.
+        self.is_float = is_float
         #: The `Voters` whose size the term `COUNT` is, with its version at that time.
         self._counted = counted
 
@@ -114,7 +128,7 @@ class Number:
         """Lets `isinstance` answer as it does in a run."""
         if self.is_only(ME) or self.is_only(SENDER):
             return Process
-        return int if self._scale() == 1 else float
+        return float if self.is_float else int
 
     def is_only(self, term: str) -> bool:
         """Returns true if this is the one term, such as the name of the sender."""
@@ -125,23 +139,42 @@ class Number:
         has_minus = any(factor < 0 or "-" in term for term, factor in self.terms.items())
         return has_minus or self.constant < 0
 
+    def largest(self) -> Fraction:
+        """Returns the value in the largest group, unless the formula `may_be_negative`."""
+        values = (_largest_quotients.get(term, N_MAX) * it for term, it in self.terms.items())
+        return sum(values, self.constant)
+
+    def _is_rounded(self) -> bool:
+        """Returns true for a float such as n / 3, whose error may show once it is multiplied."""
+        return self._scale().bit_count() > 1
+
     def _scale(self) -> int:
         factors = [self.constant, *self.terms.values()]
         return math.lcm(*(factor.denominator for factor in factors))
 
     def _plus(self, other: Any, sign: int) -> Any:
-        if type(other) is not Number:
-            if not isinstance(other, int | float | Fraction):
-                return NotImplemented
-            other = Number({}, other)
+        if type(other) in (int, bool, float, Value) and math.isfinite(other):
+            other = Number({}, other, type(other) is float)
+        elif type(other) is not Number:
+            if isinstance(other, numbers.Number):
+                self._refuse()
+            return NotImplemented
+
         if self._counted and other._counted:
             dialogue().refuse("combines the sizes of two sets; compare each with a threshold")
+        if self._is_rounded() and other._is_rounded():
+            dialogue().refuse(_IS_ROUNDED)
 
         terms = dict(self.terms)
         for term, factor in other.terms.items():
             terms[term] = terms.get(term, 0) + sign * factor
         constant = self.constant + sign * other.constant
-        return Number(terms, constant, self._counted or other._counted)
+        is_float = self.is_float or other.is_float
+        return Number(terms, constant, is_float, self._counted or other._counted)
+
+    def _times(self, factor: Any, is_float: bool = False) -> Number:
+        terms = {term: own * factor for term, own in self.terms.items()}
+        return Number(terms, self.constant * factor, is_float, self._counted)
 
     def __add__(self, other: Any) -> Any:
         return self._plus(other, 1)
@@ -153,14 +186,14 @@ class Number:
         return (-self)._plus(other, 1)
 
     def __neg__(self) -> Any:
-        return self * -1
+        return self._times(-1, self.is_float)
 
     def __mul__(self, factor: Any) -> Any:
-        if type(factor) is Number or not isinstance(factor, int | float | Fraction):
+        if type(factor) not in (int, bool, float, Value) or not math.isfinite(factor):
             self._refuse()
-        exact = Fraction(factor)
-        terms = {term: own * exact for term, own in self.terms.items()}
-        return Number(terms, self.constant * exact, self._counted)
+        if self._is_rounded():
+            dialogue().refuse(_IS_ROUNDED)
+        return self._times(Fraction(factor), self.is_float or type(factor) is float)
 
     __radd__ = __add__
     __rmul__ = __mul__
@@ -168,26 +201,28 @@ class Number:
     def __truediv__(self, divisor: Any) -> Any:
         if type(divisor) is not int:
             self._refuse()
-        return self * Fraction(1, divisor)
+        if self._is_rounded():
+            dialogue().refuse(_IS_ROUNDED)
+        return self._times(Fraction(1, divisor), True)
 
     def __floordiv__(self, divisor: Any) -> Any:
-        return math.floor(self / divisor)
+        return math.floor(self / divisor)._times(1, self.is_float)
 
     def __floor__(self) -> Any:
         scale = self._scale()
         if scale == 1:
-            return self
+            return self._times(1)
         if {ME, SENDER, EACH, COUNT} & self.terms.keys():
             self._refuse()
 
-        whole = self * scale
-        terms = {term: int(factor) for term, factor in whole.terms.items()}
-        dividend = _text(terms, int(whole.constant))
-        return Number({f"{dividend if dividend.isalnum() else f'({dividend})'}/{scale}": 1})
+        dividend = self._times(scale).text()
+        quotient = f"{dividend if dividend.isalnum() else f'({dividend})'}/{scale}"
+        _largest_quotients[quotient] = self.largest()
+        return Number({quotient: 1})
 
     def __ceil__(self) -> Any:
         scale = self._scale()
-        return math.floor(self + Fraction(scale - 1, scale))
+        return math.floor(Number(self.terms, self.constant + Fraction(scale - 1, scale)))
 
     def _compare(self, other: Any, sign: int, relation: str) -> Any:
         """Returns whether `sign * (self - other)` is ">", ">=" or "==" to zero."""
@@ -206,7 +241,7 @@ class Number:
             self._refuse()
 
         # With whole numbers, x > 0 means x - 1 >= 0.
-        difference = difference * (sign * difference._scale()) - (relation == ">")
+        difference = difference._times(sign * difference._scale()) - (relation == ">")
         voters, version = difference._counted
         if voters.version != version:
             dialogue().refuse("uses the len that a set had before a change; take it afterwards")
@@ -247,7 +282,7 @@ class Number:
     def text(self) -> str:
         """Returns the formula. If it has only n and f and is whole, that is a threshold."""
         scale = self._scale()
-        whole = self * scale
+        whole = self._times(scale)
         terms = {term: int(factor) for term, factor in whole.terms.items()}
         text = _text(terms, int(whole.constant))
         return text if scale == 1 else f"({text})/{scale}.0"
@@ -332,8 +367,12 @@ class Voters(metaclass=_SetType):
 
     def has(self, question: str, threshold: Number) -> bool:
         """Asks the prover how the size of the set compares with a whole number."""
+        text = threshold.text()
+        if len(text) > 80 or re.search(r"\d{5}", text):
+            dialogue().refuse("has a threshold that is no short formula in small whole numbers")
+
         register = dialogue().ask("NewVoters") if self.register is None else self.register
-        return bool(dialogue().ask({question: [register, threshold.text()]}))
+        return bool(dialogue().ask({question: [register, text]}))
 
     def _refuse(self, *_: object) -> NoReturn:
         dialogue().refuse(
@@ -352,5 +391,5 @@ class Voters(metaclass=_SetType):
 def length(thing: Any) -> Any:
     """Stands in for `len`."""
     if type(thing) is Voters:
-        return Number({COUNT: 1}, 0, (thing, thing.version))
+        return Number({COUNT: 1}, counted=(thing, thing.version))
     return len(thing)

@@ -438,8 +438,9 @@ pub enum Note {
     #[display(
         "{}",
         with_first_line_wrapped(
-            "After any faults, a process with an input decides once the network has settled, at most f \
-        processes are down, and only its own timers fire, each after all messages have arrived."
+            "After any faults, a process with an input decides once the network has settled, at \
+        most f processes are down, and only its own timers fire, each after all messages have \
+        arrived."
         )
     )]
     TurnsOfAllSizes,

@@ -13,7 +13,7 @@ use quorate_all_sizes::marked::certificate::{Certificate, TERMINATION};
 use quorate_all_sizes::marked::{self, Obstacle, Proof, Prover};
 use quorate_all_sizes::{FaultKind, Lemma, Sizes, Theorem};
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{Faults, Group, Links};
+use quorate_kernel::{Faults, Group, Inputs, Links};
 use quorate_simulator::catch_panics;
 use quorate_threshold::voting::machine::Machine;
 use serde::Deserialize;
@@ -40,6 +40,9 @@ const N_MAX: u16 = 200;
 /// The largest group for which the proof for all ballots of one size is worth trying.
 const SMALL_N_MAX: u16 = 3;
 
+/// The largest group in which a run that violates termination is looked for.
+const TURNS_N_MAX: u16 = 7;
+
 /// Without `budget`, so many sizes with more than two processes are checked.
 const CHECKS_MAX: usize = 2;
 
@@ -49,6 +52,9 @@ const LARGE_TIME: Duration = Duration::from_secs(10);
 
 /// Returns the handlers of an experiment as a machine, or a clause that says why there is none.
 fn machine(experiment: &Experiment) -> std::result::Result<Box<dyn Machine>, String> {
+    if !experiment.descriptor.roles.is_empty() {
+        return Err("it has roles; let each process be a proposer and an acceptor".into());
+    }
     let code = experiment.code.anonymous.as_ref().ok_or("its handlers are not anonymous")?;
     (code.machine)(&experiment.setup(), experiment.mutation(), |work| catch_panics::contain(work))
 }
@@ -76,6 +82,10 @@ pub(crate) fn verify_with_ballots(
     let asked = Attempt::new(experiment).map_err(|error| error.to_string())?.theorem;
     if (asked.faults, asked.has_restarts) != (*faults, *has_restarts) {
         return Err("its theorem has other faults than its question".into());
+    }
+
+    if requirements.iter().any(|name| name == TERMINATION) && !have_all_inputs(experiment) {
+        return Err("it claims termination, although a process may get no input".into());
     }
 
     let rules = verify(experiment, &certificate)?;
@@ -127,6 +137,7 @@ impl<'a> Attempt<'a> {
         // A class in Python promises only safety unless it says more, but its author wants to know.
         let mut required = experiment.requirements()?.required;
         let is_termination_optional = experiment.question.subject.require.is_empty()
+            && have_all_inputs(experiment)
             && required.iter().all(|required| required.name != TERMINATION);
         if is_termination_optional {
             let named = experiment.with(experiment.question.clone().require(TERMINATION))?;
@@ -134,7 +145,7 @@ impl<'a> Attempt<'a> {
             required.extend(of_named.filter(|required| required.name == TERMINATION));
         }
 
-        let covered = required.iter().filter(|required| is_covered(required));
+        let covered = required.iter().filter(|required| is_covered(experiment, required));
         let theorem = Theorem {
             requirements: covered.map(|required| required.name.into()).collect(),
             sizes: sizes(experiment)?,
@@ -156,14 +167,21 @@ impl<'a> Attempt<'a> {
         names.iter().all(|name| proved.contains(name) || !self.is_needed(name))
     }
 
+    /// Returns true if the prover must stop after so much work. A budget replaces the limit.
+    fn must_stop(&self, work: u64) -> bool {
+        let experiment = self.experiment;
+        if experiment.deadline().is_some() { experiment.is_time_up() } else { work > WORK_MAX }
+    }
+
+    fn call_work(&self) -> u64 {
+        CALL_WORK * self.experiment.capabilities.handler_cost
+    }
+
     fn evidence(&self, check: Option<CheckOneSize>) -> Result<Evidence> {
         let experiment = self.experiment;
-        let must_stop = &|work: u64| {
-            if experiment.deadline().is_some() { experiment.is_time_up() } else { work > WORK_MAX }
-        };
-
+        let must_stop = &|work| self.must_stop(work);
         let mut machine = machine(experiment);
-        let call_work = CALL_WORK * experiment.capabilities.handler_cost;
+        let call_work = self.call_work();
         let mut prover = None;
         let result = match &mut machine {
             Ok(machine) => prover
@@ -198,7 +216,7 @@ impl<'a> Attempt<'a> {
         let mut findings = Vec::new();
         let mut uncovered = Vec::new();
         for required in &self.required {
-            if !is_covered(required) {
+            if !is_covered(experiment, required) {
                 uncovered.push(required.name);
                 if !experiment.question.subject.require.is_empty() {
                     findings.push((*required, Finding::Open(OpenReason::BeyondMethod)));
@@ -329,15 +347,10 @@ impl<'a> Attempt<'a> {
             }
         }
 
-        // A range of sizes is reported only if the one proof covers it.
-        let last_proved_n = first_unproved_n.unwrap_or(most + 1) - 1;
-        let fewest_faults = sizes.f.map_or(0, |[fewest, _]| fewest);
-        let has_range =
-            sizes.n.is_none() && (1..=last_proved_n).any(|n| sizes.contains(n, fewest_faults));
-        let is_verified =
-            evidence.notes.iter().any(|note| matches!(note, Note::VerifiedRules { .. }));
-        let proved =
-            (has_range && is_verified).then_some(Sizes { n: Some([1, last_proved_n]), ..sizes });
+        let mut proved = None;
+        if prover.is_some() && sizes.n.is_none() {
+            proved = self.proved_up_to(first_unproved_n.unwrap_or(most + 1) - 1);
+        }
         if let Some(summary) = &mut evidence.statistics.all_sizes {
             summary.proved = proved;
         }
@@ -367,6 +380,26 @@ impl<'a> Attempt<'a> {
         Ok(())
     }
 
+    /// Returns the sizes with at most so many processes, if the verifier accepts a proof for those.
+    fn proved_up_to(&self, last_n: u16) -> Option<Sizes> {
+        let sizes = Sizes { n: Some([1, last_n]), ..self.theorem.sizes };
+        let fewest_faults = sizes.f.map_or(0, |[fewest, _]| fewest);
+        if !(1..=last_n).any(|n| sizes.contains(n, fewest_faults)) {
+            return None;
+        }
+
+        let mut theorem = Theorem { sizes, ..self.theorem.clone() };
+        theorem.requirements.retain(|name| self.is_needed(name));
+        let must_stop = |work| self.must_stop(work);
+        let mut machine = machine(self.experiment).ok()?;
+        let proof =
+            Prover::new(&mut *machine, self.call_work(), theorem, &must_stop).prove(&[]).ok()?;
+
+        let is_proved =
+            proof.unproved.is_empty() && verify(self.experiment, &proof.certificate).is_ok();
+        is_proved.then_some(sizes)
+    }
+
     /// Checks some requirements in one group.
     fn check_group(&self, group: Group, names: &[String], check: CheckOneSize) -> Result<OneSize> {
         let experiment = self.experiment;
@@ -379,6 +412,16 @@ impl<'a> Attempt<'a> {
 
         if group.n <= SMALL_N_MAX {
             return check(&experiment.with(question.rounds(Max::Any))?);
+        }
+
+        // A random run of a large group may be cut off before all have decided, and would then seem
+        // to violate termination.
+        question.subject.require.retain(|name| name != TERMINATION);
+        if question.subject.require.is_empty() {
+            if group.n > TURNS_N_MAX {
+                return Ok(OneSize { violations: Vec::new(), is_proved: false });
+            }
+            return check(&experiment.with(question.require(TERMINATION).rounds(Max::Any))?);
         }
 
         // Only a check takes a limit on memory.
@@ -395,7 +438,16 @@ impl<'a> Attempt<'a> {
     }
 }
 
+/// Returns true if every process gets an input. Termination is proved only for those that do.
+fn have_all_inputs(experiment: &Experiment) -> bool {
+    let descriptor = &experiment.descriptor;
+    descriptor.inputs != Inputs::None && !descriptor.one_input && !descriptor.optional_requests
+}
+
 /// Returns true if the method can prove a requirement. One of a user may have any name.
-fn is_covered(required: &Required) -> bool {
+fn is_covered(experiment: &Experiment, required: &Required) -> bool {
+    if required.name == TERMINATION && !have_all_inputs(experiment) {
+        return false;
+    }
     marked::is_covered(required.name) && (!required.is_own || is_no_panic(required.name))
 }

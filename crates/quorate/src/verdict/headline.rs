@@ -284,7 +284,8 @@ impl Report {
         }
 
         let Some(proved) = proof.proved else {
-            if self.cut_short.is_some() {
+            let has_reason = |note: &Note| matches!(note, Note::NoProofOfSizes { .. });
+            if self.cut_short.is_some() && !self.notes.iter().any(has_reason) {
                 return ": the budget is spent".into();
             }
             let mut names = self.requirements.iter().map(|judgment| judgment.required.name);

@@ -68,7 +68,13 @@ fn verdicts_are_equal_with_one_thread_and_with_four() {
 
 #[test]
 fn the_proof_comes_right_after_the_first_sample() {
-    let verdict = check("protocol = 'paxos'; n = 2; f = 0; budget = '2s'");
+    // The budget only spares the later stages. On a busy machine it may end before the proof.
+    let mut verdicts = [1, 4, 60]
+        .into_iter()
+        .map(|seconds| check(&format!("protocol = 'paxos'; n = 2; f = 0; budget = '{seconds}s'")));
+    let verdict = verdicts.find(|verdict| verdict.jobs.iter().any(|job| job.purpose == "proof"));
+    let verdict = verdict.expect("the plan has a proof");
+
     let mut purposes = Vec::from_iter(verdict.jobs.iter().map(|job| job.purpose));
     purposes.dedup();
     assert_eq!(purposes[..4], ["probe", "first search", "sample", "proof"], "{verdict}");

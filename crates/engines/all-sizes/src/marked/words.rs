@@ -107,8 +107,8 @@ impl Writer<'_> {
                 ballot has reached a threshold; the proof needs ballots from ballot_above"
                 .into(),
             Alarm::MixedQuorum(pattern) => format!(
-                "the voters that `{}` makes a quorum may have been counted in another ballot or phase; \
-                 use an empty set for each ballot and phase",
+                "the voters that `{}` makes a quorum may have been counted in another ballot or \
+                 phase; use an empty set for each ballot and phase",
                 self.message(pattern)
             ),
             Alarm::TwoValues(threshold, [one, other]) => {
@@ -173,10 +173,10 @@ impl Writer<'_> {
         let sent = case.evidence.iter().filter(is_sent);
         let evidence = list(&sent.map(|signal| self.signal(*signal)).collect());
         let mut sentences = vec![format!(
-            "Before any decision, a process counts a quorum of {threshold} in some ballot. Let c be \
-             the lowest such ballot, and mark the members of that quorum. Say that they have sent \
-             {evidence}; the other cases are alike. Ballots are named in their order: a < b < c \
-             < d < e."
+            "Before any decision, a process counts a quorum of {threshold} in some ballot. Let c \
+             be the lowest such ballot, and mark the members of that quorum. Say that they have \
+             sent {evidence}; the other cases are alike. Ballots are named in their order: a < b < \
+             c < d < e."
         )];
 
         let mut of_marked = BTreeSet::new();

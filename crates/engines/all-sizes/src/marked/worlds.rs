@@ -135,8 +135,9 @@ pub(super) struct World {
 /// Returns true if a rule is decisive.
 pub(super) fn is_decisive(rule: &Rule, decisive: &[Decisive]) -> bool {
     let Some(pattern) = rule.message() else { return false };
-    rule.counting.iter().any(|counting| {
-        matches!(*counting, Counting::Tests(_, threshold, true) if decisive.contains(&(pattern, threshold)))
+    rule.counting.iter().any(|counting| match *counting {
+        Counting::Tests(_, threshold, true) => decisive.contains(&(pattern, threshold)),
+        _ => false,
     })
 }
 
