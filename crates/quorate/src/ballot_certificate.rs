@@ -9,15 +9,16 @@
 //! no budget, files or labels.
 
 use std::fmt::Display;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use quorate_catalogue::Catalogue;
 pub use quorate_checker::network::RealBallotSearch;
 use quorate_checker::network::{BallotCertificate, Rejection};
 use quorate_kernel::Assumption;
 use quorate_threshold::theorem::Sizes;
-use serde::{Deserialize, Serialize};
 
+pub use crate::ballot_file::CertificateFile;
+use crate::ballot_file::{SCHEMA, VERSION};
 use crate::engine::NetworkRunner;
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Stop};
@@ -27,29 +28,8 @@ use crate::phrase::assumed;
 use crate::question::{Method, Question};
 use crate::scope::Limit;
 
-const SCHEMA: &str = "quorate/ballots-certificate";
-const VERSION: u32 = 2;
-
 /// The largest size of a file that is read, in bytes.
 const BYTES_MAX: u64 = 1 << 30;
-
-/// A certificate, with the question that it answers.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct CertificateFile {
-    #[serde(skip)]
-    path: PathBuf,
-    schema: String,
-    version: u32,
-    /// The protocol, the group, the inputs and the model.
-    question: Question,
-    /// The certificate of a proof for one size.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    certificate: Option<BallotCertificate>,
-    /// Or else that of a proof for all sizes. Only a program with that prover knows its type.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    all_sizes: Option<serde_json::Value>,
-}
 
 /// A certificate that the verifier has accepted.
 #[derive(Clone, Debug)]
@@ -97,30 +77,7 @@ pub(crate) fn write(asked: &Experiment, evidence: &[Evidence]) -> Result<Option<
     file.save().map(Some)
 }
 
-/// Writes the certificate of a proof for all sizes, and returns the note that says so.
-#[cfg(feature = "all-sizes")]
-pub(crate) fn write_for_all_sizes(
-    asked: &Experiment,
-    certificate: serde_json::Value,
-    path: &Path,
-) -> Result<Note> {
-    let file = CertificateFile {
-        path: path.into(),
-        schema: SCHEMA.into(),
-        version: VERSION,
-        question: asked.question.bare(),
-        certificate: None,
-        all_sizes: Some(certificate),
-    };
-    file.save()
-}
-
 impl CertificateFile {
-    fn save(&self) -> Result<Note> {
-        let bytes = serde_json::to_vec(self).expect("the keys of a certificate are strings");
-        crate::all_sizes::write(&self.path, &bytes)
-    }
-
     /// Reads a file. Returns `None` if it is no certificate for any number of ballots, and an error
     /// if it is a damaged one.
     pub fn read(path: &Path) -> Option<Result<Self>> {

@@ -58,6 +58,7 @@ pub mod all_sizes;
 mod ask;
 mod assumed;
 pub mod ballot_certificate;
+mod ballot_file;
 mod ballot_refusals;
 #[cfg(feature = "hosts")]
 mod distributed_search;

@@ -20,7 +20,7 @@ use serde::Deserialize;
 
 use crate::all_sizes::question::{refuse_other_keys, sizes};
 use crate::all_sizes::{CheckOneSize, OneSize};
-use crate::ballot_certificate;
+use crate::ballot_file::CertificateFile;
 use crate::error::{Result, refuse};
 use crate::evidence::{Evidence, Explored, Finding, OpenReason, Stop};
 use crate::experiment::{Experiment, Required};
@@ -296,7 +296,8 @@ impl<'a> Attempt<'a> {
             notes.push(if self.are_all(proved) {
                 let certificate = serde_json::to_value(&proof.certificate);
                 let certificate = certificate.expect("the keys of a certificate are strings");
-                ballot_certificate::write_for_all_sizes(experiment, certificate, path)?
+                let question = experiment.question.bare();
+                CertificateFile::of_all_sizes(path.clone(), question, certificate).save()?
             } else {
                 Note::NoCertificate(path.clone())
             });

@@ -42,6 +42,7 @@ pub(crate) use self::without_prover::{note, prove, verify_with_ballots, whole_pr
 use crate::error::{Error, Result};
 use crate::evidence::Counterexample;
 use crate::experiment::{Experiment, Required};
+#[cfg(feature = "all-sizes")]
 use crate::note::Note;
 use crate::question::Question;
 pub use crate::statistics::{AllSizes, SizeStatus};
@@ -94,7 +95,8 @@ pub fn verify(catalogue: &Catalogue, path: &Path) -> Option<Result<Verified>> {
 }
 
 /// Writes a file, and returns the note that says so.
-pub(crate) fn write(path: &Path, bytes: &[u8]) -> Result<Note> {
+#[cfg(feature = "all-sizes")]
+fn write(path: &Path, bytes: &[u8]) -> Result<Note> {
     std::fs::write(path, bytes).map_err(Error::writing(path))?;
     Ok(Note::Wrote(path.into()))
 }

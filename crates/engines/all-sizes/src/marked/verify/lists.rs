@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_threshold::ThresholdFact;
-use quorate_threshold::voting::machine::{
-    Audience, Datum, Effects, Machine, Pattern, Reply, VariableKind,
-};
+use quorate_threshold::voting::machine::{Audience, Datum, Effects, Machine, Reply, VariableKind};
 use rustc_hash::FxHashMap;
 
+use super::builder::{Builder, Job, Shared, Start};
 use super::handlers::Handlers;
 use super::rules::{
     Arithmetic, Ending, Located, MAIN, MessageKind, Move, Rules, State, Trigger, initial_content,
@@ -20,30 +19,6 @@ use crate::marked::certificate::Certificate;
 /// number of patterns can have the same text.
 const STATES_MAX: usize = 500_000;
 const MESSAGES_MAX: usize = 10_000;
-
-/// An event, up to the ballots of its message.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Start {
-    Boot,
-    Input(u8),
-    Timer(usize),
-    Message(Pattern),
-}
-
-/// An event that has to be run on the state with this index.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Job {
-    state: usize,
-    pub(super) start: Start,
-}
-
-/// A variable that steps of other parts read.
-#[derive(Default)]
-struct Shared {
-    /// One content for each pattern. Only the number of its ballots matters.
-    contents: BTreeMap<Pattern, Datum>,
-    readers: BTreeSet<Job>,
-}
 
 /// The result of a step, with the ballots and the sets of its path.
 struct Outcome<'a> {
@@ -61,21 +36,6 @@ impl Outcome<'_> {
     fn silent(ending: Ending, flags: State, contents: BTreeMap<usize, Datum>) -> Self {
         Self { ending, flags, contents, sends: &[], decisions: &[], votes: &[] }
     }
-}
-
-/// The search for the rules.
-pub(super) struct Builder<'a> {
-    pub(super) certificate: &'a Certificate,
-    pub(super) handlers: Handlers<'a>,
-    pub(super) rules: Rules,
-    state_ids: FxHashMap<State, usize>,
-    log_ids: FxHashMap<VoterLog, usize>,
-    shared: BTreeMap<usize, Shared>,
-    new_jobs: Vec<Job>,
-    /// The jobs that have read a variable which has got a further content since.
-    stale_jobs: BTreeSet<Job>,
-    /// The number of rules that the last run of each job has found.
-    rule_counts: BTreeMap<Job, usize>,
 }
 
 /// Returns the rules of a machine, under the certificate's division into parts.

@@ -4,6 +4,7 @@
 //! verifier has accepted them. The division into parts and the decisive rules are hints, which are
 //! sound whatever they are. The lists only bound the search.
 
+mod builder;
 mod calm;
 mod closure;
 mod handlers;

@@ -11,7 +11,7 @@ use quorate_threshold::voting::machine::{
     Answer, Datum, Event, Question, Reply, VariableKind, Writes,
 };
 
-use super::lists::{Builder, Job, Start};
+use super::builder::{Builder, Job, Start};
 use super::rules::{MAIN, State, initial_content};
 use super::voters::{EQUAL, GREATER, LESS, Orders, Size, Use};
 
