@@ -42,6 +42,8 @@ pub use extraction::quorums::{QuorumSize, ThresholdFact, quorum_automaton, quoru
 pub use extraction::{Extract, Extraction, SymbolicCode, events::event_automaton};
 pub use formula::Threshold;
 pub use one_shot::{OneShot, OneShotHandlers, Timeout};
+/// A formula is evaluated for a group.
+pub use quorate_kernel::Group;
 pub use rounds::{AsynchronousRounds, RoundView, ThresholdRounds};
 pub use scope::Scope;
 pub use synchronous::Synchronous;

@@ -75,7 +75,11 @@ fn the_proof_comes_right_after_the_first_sample() {
     let verdict = verdicts.find(|verdict| verdict.jobs.iter().any(|job| job.purpose == "proof"));
     let verdict = verdict.expect("the plan has a proof");
 
-    let mut purposes = Vec::from_iter(verdict.jobs.iter().map(|job| job.purpose));
+    // With a larger budget, brief random runs of the other parameters follow the sample. No guided
+    // search by another method may delay the proof.
+    let mut jobs = verdict.jobs.clone();
+    jobs.retain(|job| job.purpose != "guided" || job.engine != "random runs");
+    let mut purposes = Vec::from_iter(jobs.iter().map(|job| job.purpose));
     purposes.dedup();
     assert_eq!(purposes[..4], ["probe", "first search", "sample", "proof"], "{verdict}");
 }

@@ -1,6 +1,6 @@
 //! Decides the facts about thresholds, for all sizes of a theorem or for one.
 
-use quorate_kernel::Group;
+use quorate_threshold::Group;
 use quorate_threshold::theorem::{FaultKind, Sizes, Theorem};
 use quorate_threshold::{Threshold, ThresholdFact};
 

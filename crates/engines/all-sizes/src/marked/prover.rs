@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use quorate_kernel::Group;
+use quorate_threshold::Group;
 use quorate_threshold::ThresholdFact;
 use quorate_threshold::theorem::Theorem;
 use quorate_threshold::voting::machine::Machine;
