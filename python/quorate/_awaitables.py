@@ -14,7 +14,7 @@ from __future__ import annotations
 import contextvars
 import dataclasses
 import inspect
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import Any, NoReturn
 
 from ._errors import Place, ProtocolError, caller
@@ -43,7 +43,7 @@ def _refuse(message: str) -> NoReturn:
 class Awaitable:
     """One thing to wait for. Nothing happens until it is awaited."""
 
-    #: One of "call", "gather", "quorum", "until", "sleep" and "pause".
+    #: One of "call", "gather", "quorum", "until", "sleep", "pause" and "coroutine".
     kind: str
     #: The receiver, the method and the arguments of each call.
     calls: tuple[tuple[Any, str, tuple[Any, ...]], ...] = ()
@@ -54,9 +54,15 @@ class Awaitable:
     ms: float | None = None
     #: The line of the user's code that has made it.
     place: Place | None = None
+    #: The call of an `async def` that runs under a timeout. It has not begun.
+    coroutine: Any = None
 
     def made(self) -> Awaitable:
         """Notes the line that has made this, and that it is yet to be awaited."""
+        # `finally` blocks also run when a coroutine is closed, which is outside of any step.
+        if running.get() is None:
+            discard(self)
+
         self.place = caller()
         _tasks("await").unawaited.append(self)
         return self
@@ -108,14 +114,16 @@ def _calls(function: str, given: Iterable[Any]) -> tuple[Any, ...]:
     for awaitable in given:
         is_call = isinstance(awaitable, Awaitable) and awaitable.kind == "call"
         if not is_call or awaitable.ms is not None:
-            _close(awaitable)
+            discard(awaitable)
             _refuse(f"q.{function} takes calls of services, such as self.store.get(key).")
         calls += awaitable.use().calls
     return tuple(calls)
 
 
-def _close(thing: Any) -> None:
-    """Closes a coroutine that is refused, so that Python does not also warn about it."""
+def discard(thing: Any) -> None:
+    """Closes a coroutine that will never run, so that Python does not also warn about it."""
+    if isinstance(thing, Awaitable):
+        thing = thing.coroutine
     if inspect.iscoroutine(thing):
         thing.close()
 
@@ -174,18 +182,26 @@ def sleep(ms: float = 0) -> Awaitable:
     return Awaitable("sleep", ms=ms).made()
 
 
-def timeout(awaited: Awaitable, ms: float) -> Awaitable:
+def timeout(awaited: Awaitable | Coroutine[Any, Any, Any], ms: float) -> Awaitable:
     """Waits for a call, a quorum or a condition, or raises `TimeoutError` after `ms` milliseconds.
 
     For example, `await q.timeout(self.store.put("k", 1), ms=50)`. The outcome of a call that has
     timed out is unknown: it may have been executed, it may be executed later, and on lossy links
-    it may never be. Raises `ProtocolError` for anything else, such as an `async def` of your own.
+    it may never be.
+
+    It also takes a call of your own `async def`, as in `await q.timeout(self.renew(), ms=100)`.
+    As with `asyncio.timeout`, one timer then runs over all waits inside. If it fires, the current
+    wait raises `asyncio.CancelledError`, which becomes `TimeoutError` when it leaves the function.
+
+    Raises `ProtocolError` for anything else, such as a `q.sleep`.
     """
-    is_supported = isinstance(awaited, Awaitable) and awaited.kind != "pause" and awaited.ms is None
-    if not is_supported:
-        _close(awaited)
-        takes = "q.timeout takes one call of a service, q.gather, q.quorum or q.until."
-        _refuse(f"{takes} In an async def of your own, give each call its timeout.")
+    if inspect.iscoroutine(awaited):
+        awaited = Awaitable("coroutine", coroutine=awaited).made()
+
+    if not isinstance(awaited, Awaitable) or awaited.kind == "pause" or awaited.ms is not None:
+        discard(awaited)
+        takes = "q.timeout takes one call of a service or of an async def"
+        _refuse(f"{takes}, q.gather, q.quorum or q.until. Put anything else into an async def.")
     return dataclasses.replace(awaited.use(), ms=ms).made()
 
 

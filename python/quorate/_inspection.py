@@ -14,6 +14,7 @@ and not that of Python or of installed libraries. This guards against accidents,
 
 from __future__ import annotations
 
+import asyncio
 import builtins
 import collections
 import copy
@@ -303,6 +304,10 @@ class Inspection:
 
     def _refuse_forbidden(self, thing: Any, use: Use) -> None:
         """Refuses a forbidden built-in function or module, and all that comes from one."""
+        # `q.timeout` raises this in the function that it cancels, so handlers may name it.
+        if thing is asyncio.CancelledError:
+            return
+
         # A `__hash__` method may call `hash`, as usual.
         for name, advice in _BUILTINS.items():
             if thing is getattr(builtins, name) and use.function != "__hash__":
@@ -356,7 +361,8 @@ class Inspection:
         loaded: Any = _UNKNOWN
         module: types.ModuleType | None = None
 
-        for instruction, place in instructions(function.__code__):
+        listed = list(instructions(function.__code__))
+        for index, (instruction, place) in enumerate(listed):
             operation = instruction.opname
             operand = instruction.argval
             is_outer = "DEREF" in operation and operand in function.__code__.co_freevars
@@ -378,7 +384,7 @@ class Inspection:
                 self._note_attribute(instruction, loaded, place)
                 if module:
                     thing = getattr(module, operand, None)
-            if thing is not None:
+            if thing is not None and not _only_names_cancellation(thing, listed[index + 1][0]):
                 kind = "outer variable" if is_outer else "global"
                 self._visit_use(thing, Use(name, f"the {kind} {operand}", place), module)
 
@@ -435,6 +441,12 @@ class Inspection:
             self._copies.append((live, dict(live), use._replace(name=thing.__name__)))
         if within is None or self._is_own_module(within.__name__):
             self._visit(thing, use)
+
+
+def _only_names_cancellation(thing: Any, following: dis.Instruction) -> bool:
+    """Returns true for the `asyncio` of `asyncio.CancelledError`, which is its one allowed use."""
+    is_attribute = following.opname in ("LOAD_ATTR", "LOAD_METHOD")
+    return thing is asyncio and is_attribute and following.argval == "CancelledError"
 
 
 def _refuse_instruction(

@@ -6,6 +6,9 @@ Terms:
 - A *task* is one execution of an `async def` handler, which may span many steps. It has a *stack*
   (`_continuations.py`), and a `Wait` that says which event lets it go on. Between two steps, both
   are attributes of the process. Their names are in parentheses, and no report shows them.
+- A *scope* is a `q.timeout` around an `async def`, from its beginning to its end. That function
+  runs on a further stack of the same task. Only the innermost stack runs, and each of the others
+  is suspended at its `await q.timeout(...)`.
 - A *call* of a service is a `Request` and a `Reply`, which are ordinary messages. So the network
   can delay, lose and duplicate them like any other.
 - A *request* in lower case is an `on_input`. A client may make it again after a crash.
@@ -20,12 +23,13 @@ from __future__ import annotations
 import contextlib
 import difflib
 import inspect
+from asyncio import CancelledError
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from . import _core, _references
 from ._api import READS_ME, WAITING, Protocol, Step
-from ._awaitables import Awaitable, running
+from ._awaitables import Awaitable, discard, running
 from ._continuations import Continuation, Frame, Programs
 from ._errors import Cancelled, Error, ProtocolError
 from ._objects import Record, Unfreezable
@@ -101,6 +105,18 @@ class Origin(NamedTuple):
     method: str
 
 
+class Scope(NamedTuple):
+    """A `q.timeout` around an `async def` that has begun and not ended."""
+
+    #: The name of its timer. Reports show it.
+    timer: str
+    #: Whether that timer has fired. The function may still wait, as in a `finally` block.
+    has_expired: bool = False
+    #: Whether a scope around it has expired since it began. A cancellation is then meant for that
+    #: one, and must not end here as a `TimeoutError`, which the code between might catch.
+    is_overruled: bool = False
+
+
 class Wait(NamedTuple):
     """What a task waits for. `protocol.rs` reads `calls`, `results` and `failed`."""
 
@@ -125,6 +141,8 @@ class Wait(NamedTuple):
     request: tuple[Any, ...] | None = None
     #: Whether a timer of no duration runs, by which it goes on under synchrony.
     is_due: bool = False
+    #: The scopes that the task is in, the outermost first.
+    scopes: tuple[Scope, ...] = ()
 
     def open_calls(self) -> dict[tuple[Any, Any], int]:
         """Returns the calls that have no reply yet, each with its index."""
@@ -160,6 +178,17 @@ class _Native:
 def _timer(name: str, kind: str) -> str:
     """Returns the name of the timer that ends a task's sleep or timeout. Reports show it."""
     return f"{name} wakes" if kind == "sleep" else f"{name} times out"
+
+
+def _scope_timer(name: str, function: str, depth: int) -> str:
+    """Returns the name of the timer of a scope. One function may be at several depths of a task."""
+    timer = f"{name} times out in {function}"
+    return timer if depth == 1 else f"{timer} at depth {depth}"
+
+
+def _stack_name(name: str, depth: int) -> str:
+    """Returns the name of the stack on which a task runs within so many scopes."""
+    return f"{name}/{depth}" if depth else name
 
 
 def _due_timer(name: str) -> str:
@@ -204,7 +233,7 @@ class Tasks:
         #: Whether the step is a reply for which nothing waits.
         self.has_ignored_reply = False
 
-        #: The stack of each task. A plain run has kept its coroutines from the step before.
+        #: The stacks, by `_stack_name`. A plain run has kept its coroutines from the step before.
         self._stacks: dict[str, Any] = self.step.coroutines
         if self._stacks is None:
             self._stacks = {}
@@ -232,6 +261,8 @@ class Tasks:
             raise
         finally:
             running.reset(token)
+            for forgotten in self.unawaited:
+                discard(forgotten)
 
         self._store(resumable)
 
@@ -355,6 +386,10 @@ class Tasks:
             if wait.has_timer and timer == _timer(name, wait.kind):
                 self._expire(name)
                 return True
+            for index, scope in enumerate(wait.scopes):
+                if timer == scope.timer:
+                    self._cancel(name, index)
+                    return True
         return False
 
     def _go_on(self, name: str) -> None:
@@ -408,7 +443,7 @@ class Tasks:
 
     def begin(self, name: str, coroutine: Any) -> None:
         """Runs a handler up to its first wait."""
-        self._run(self._add(name, coroutine), None, None)
+        self._run(self._add(name, coroutine), [], None, None)
 
     def spawn(self, coroutine: Any) -> None:
         """Adds a task that begins in a later step."""
@@ -427,12 +462,14 @@ class Tasks:
     def _add(self, handler: str, coroutine: Any) -> str:
         """Makes the stack of a task from a coroutine that has not begun. Returns its name."""
         name = self._free_name(handler)
-        if self.step.coroutines is None:
-            frame = self._programs.first_frame(coroutine)
-            self._stacks[name] = Continuation(self._programs, [frame])
-        else:
-            self._stacks[name] = _Native(coroutine)
+        self._stacks[name] = self._new_stack(coroutine)
         return name
+
+    def _new_stack(self, coroutine: Any) -> Continuation | _Native:
+        """Returns a stack that runs a coroutine which has not begun."""
+        if self.step.coroutines is None:
+            return Continuation(self._programs, [self._programs.first_frame(coroutine)])
+        return _Native(coroutine)
 
     def send_without_reply(self, call: tuple[Any, str, tuple[Any, ...]]) -> None:
         """Sends a call that has no number, so that the service sends no reply."""
@@ -509,6 +546,21 @@ class Tasks:
         self._timed_out = wait if self._is_retry else None
         self._resume(name, None, None if wait.kind == "sleep" else TimeoutError())
 
+    def _cancel(self, name: str, index: int) -> None:
+        """Resumes a task with `CancelledError`, because the timer of one of its scopes has fired.
+
+        The timers of the scopes within that one keep running until the exception leaves them. So
+        they can interrupt a `finally` block that waits, as they do in `asyncio`.
+        """
+        wait = self.waits[name]
+        assert not wait.scopes[index].has_expired, "the timer of a scope is set only once"
+        expired = wait.scopes[index]._replace(has_expired=True)
+        within = [scope._replace(is_overruled=True) for scope in wait.scopes[index + 1 :]]
+        self.waits[name] = wait._replace(scopes=(*wait.scopes[:index], expired, *within))
+
+        self._timed_out = wait if self._is_retry else None
+        self._resume(name, None, CancelledError())
+
     def _resume(self, name: str, value: Any, error: BaseException | None) -> None:
         """Ends the wait of a task. Its `await` raises `error` if there is one, or gives `value`."""
         wait = self.waits.pop(name)
@@ -521,7 +573,7 @@ class Tasks:
         self.origin = wait.origin
         self._request = wait.request
         if name in self._stacks:
-            self._run(name, value, error)
+            self._run(name, list(wait.scopes), value, error)
         else:
             # Only a plain `on_input` that is made again after a crash waits without a stack.
             assert wait.request is not None
@@ -533,32 +585,71 @@ class Tasks:
         if not self.step.group.has_duplicates:
             self._abandoned.update(wait.open_calls())
 
-    def _run(self, name: str, value: Any, error: BaseException | None) -> None:
+    def _run(self, name: str, scopes: list[Scope], value: Any, error: BaseException | None) -> None:
         """Runs a task until it ends, or until it comes to an `await` at which it must wait."""
-        stack = self._stacks[name]
+        # Timers are set only once the task waits, which is at the same instant. So a scope that
+        # ends at once has no effect, and an action that does nothing else still counts as disabled.
+        new_timers: dict[str, Awaitable] = {}
+
         while True:
+            stack_name = _stack_name(name, len(scopes))
+            stack = self._stacks[stack_name]
             try:
                 awaited = stack.send(value) if error is None else stack.throw(error)
-            except StopIteration as end:
-                del self._stacks[name]
-                self._finish(end.value, None)
-                return
-            except BaseException as raised:
-                del self._stacks[name]
-                self._finish(None, raised)
-                return
+            except (ProtocolError, Cancelled):
+                raise
+            except BaseException as end:
+                del self._stacks[stack_name]
+                value, error = (end.value, None) if isinstance(end, StopIteration) else (None, end)
+                if not scopes:
+                    self._finish(value, error)
+                    return
+                error = self._leave(scopes.pop(), error, new_timers)
+                continue
 
             self._use(awaited, stack)
-            wait = self._send_calls(name, awaited)
+            if awaited.kind == "coroutine":
+                depth = len(scopes) + 1
+                timer = _scope_timer(name, awaited.coroutine.__name__, depth)
+                scopes.append(Scope(timer))
+                new_timers[timer] = awaited
+                self._stacks[_stack_name(name, depth)] = self._new_stack(awaited.coroutine)
+                value = error = None
+                continue
+
+            wait = self._send_calls(name, awaited, tuple(scopes))
             if not self._is_over_at_once(awaited):
                 break
             self._abandon(wait)
             value = _result(wait)
             error = None
 
-        if awaited.ms is not None:
-            Protocol.set_timer(self.process, _timer(name, wait.kind), awaited.ms)
+        new_timers[_timer(name, wait.kind)] = awaited
+        for timer, timed in new_timers.items():
+            self._set_timer(timer, timed)
         self.waits[name] = wait
+
+    def _set_timer(self, timer: str, awaited: Awaitable) -> None:
+        """Sets the timer of a sleep, of a timeout or of a scope, if it has a duration."""
+        if awaited.ms is not None:
+            Protocol.set_timer(self.process, timer, awaited.ms)
+
+    def _leave(
+        self, scope: Scope, error: BaseException | None, new_timers: dict[str, Awaitable]
+    ) -> BaseException | None:
+        """Ends a scope whose function has returned or raised `error`.
+
+        Returns what its `q.timeout` raises. As in `asyncio`, a function that has been cancelled
+        may still return a result or raise another exception, and those pass.
+        """
+        if scope.timer in new_timers:
+            del new_timers[scope.timer]
+        elif not scope.has_expired:
+            Protocol.cancel_timer(self.process, scope.timer)
+
+        if isinstance(error, CancelledError) and scope.has_expired and not scope.is_overruled:
+            return TimeoutError()
+        return error
 
     def _use(self, awaited: Any, stack: Any) -> None:
         """Notes that something is awaited, and refuses it if no state could hold that wait."""
@@ -581,7 +672,8 @@ class Tasks:
 
     def _awaited(self, name: str) -> Any:
         """Makes the `q.until` of a task anew, since its condition is a function and not stored."""
-        awaited = self._stacks[name].awaited()
+        depth = len(self.waits[name].scopes)
+        awaited = self._stacks[_stack_name(name, depth)].awaited()
         # It is being awaited already, so it must not be reported as forgotten.
         self.unawaited.clear()
         return awaited
@@ -604,14 +696,14 @@ class Tasks:
             attributes = None
         return len(self.step.effects), len(self.step.draws), attributes
 
-    def _send_calls(self, name: str, awaited: Awaitable) -> Wait:
+    def _send_calls(self, name: str, awaited: Awaitable, scopes: tuple[Scope, ...]) -> Wait:
         """Numbers and sends the calls of an awaitable, if it has any. Returns the wait for it."""
         step = self.step
         has_timer = awaited.ms is not None
 
         # A copy of the calls is kept, so that a retry after the timeout can be recognised.
         repeatable = None
-        if has_timer and awaited.calls and step.group.merges_retries:
+        if (has_timer or scopes) and awaited.calls and step.group.merges_retries:
             repeatable = step.group.codec.thaw(step.freeze("call", awaited.calls, awaited.place))
 
         # If the first wait after a timeout makes the same calls, they keep their numbers. So a
@@ -638,6 +730,7 @@ class Tasks:
             has_timer=has_timer,
             repeatable=repeatable,
             request=self._request,
+            scopes=scopes,
         )
 
     def _new_number(self, task: str, to: Any, taken: list[tuple[Any, Any]]) -> Any:

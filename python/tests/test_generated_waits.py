@@ -1,12 +1,18 @@
 """Generated handlers with `await`, loops and exceptions, beside two references.
 
 One is the same program as explicit states and messages: its verdicts must be equal. The other is
-Python itself, whose coroutines repeat every run that is shown.
+Python itself, whose coroutines repeat every run that is shown, and whose `asyncio` says what a
+timeout around a method does.
 """
 
+import asyncio
 import random
+import selectors
+import sys
 import textwrap
+import types
 
+import pytest
 from conftest import seeds
 
 import quorate as q
@@ -249,6 +255,8 @@ STATEMENTS = [
     "try:\n    return {e} % 3\nfinally:\n{b}",
     "try:\n    await q.timeout(q.until(lambda: self.shown != x), ms=5)\nexcept TimeoutError:\n{b}",
     "try:\n    y = await q.timeout(self.store.add(x), ms=8)\nexcept TimeoutError:\n{b}",
+    "try:\n    y = await q.timeout(self.helper({e} % 3), ms=9)\nexcept TimeoutError:\n{b}",
+    "try:\n    y = await q.timeout(self.guarded(x), ms=12)\nexcept TimeoutError:\n{b}",
 ]
 
 RICH = """
@@ -266,6 +274,12 @@ class Client(q.Protocol, n=2, restarts=True):
         y = 1
 {helper}
         return y
+
+    async def guarded(self, x):
+        try:
+            return await q.timeout(self.helper(x), ms=14)
+        finally:
+            self.note(await self.helper(2))
 
     async def body(self, x, y):
 {body}
@@ -305,12 +319,17 @@ def draw_source(draw, depth, may_call_helper):
             return textwrap.indent(draw_source(draw, depth - 1, may_call_helper), "    ")
 
     forms = STATEMENTS if depth else [it for it in STATEMENTS if "{b}" not in it]
+    if not may_call_helper:
+        forms = [it for it in forms if "self.helper" not in it and "self.guarded" not in it]
     # Each depth has its own name for an exception, since Python deletes that name after `except`.
     fresh = Fresh(d=depth)
     return "\n".join(draw.choice(forms).format_map(fresh) for _ in range(draw.randint(1, 2)))
 
 
-def test_every_form_of_statement_runs_as_it_does_in_a_coroutine(write):
+@pytest.mark.parametrize(
+    "options", [{}, {"script": "crash p0@15ms\nrestart p0@17ms"}, {"duplicate": "30%"}]
+)
+def test_every_form_of_statement_runs_as_it_does_in_a_coroutine(write, options):
     """A run is shown only if plain coroutines take the same steps. Otherwise `run` raises."""
     events = 0
     for seed in (tried := seeds(short=12, full=150)):
@@ -318,8 +337,121 @@ def test_every_form_of_statement_runs_as_it_does_in_a_coroutine(write):
         helper, body = (draw_source(draw, depth, depth == 2) for depth in (1, 2))
         parts = {"helper": textwrap.indent(helper, " " * 8), "body": textwrap.indent(body, " " * 8)}
         cls = load(str(write(STORE + RICH.format(**parts), f"rich{seed}.py")), "Client")
-        for options in ({}, {"script": "crash p0@15ms\nrestart p0@17ms"}, {"duplicate": "30%"}):
-            verdict = q.run(cls, seed=seed, until="400ms", **options)
-            assert not verdict.violated, (seed, verdict)
-            events += len(verdict.events)
-    assert events > 40 * len(tried)
+        verdict = q.run(cls, seed=seed, until="400ms", **options)
+        assert not verdict.violated, (seed, verdict)
+        events += len(verdict.events)
+    assert events > 14 * len(tried)
+
+
+#: `{b}` is a block, `{m}` the call of a new method, `{t}` a duration and `{n}` a new number.
+TIMED = [
+    "self.log.append(await q.timeout({m}, {t}))",
+    "try:\n    await q.timeout({m}, {t})\nexcept TimeoutError:\n    self.log.append({n})",
+    "try:\n    await q.timeout({m}, {t})\nfinally:\n{b}",
+    "try:\n{b}\nfinally:\n{b}",
+    "try:\n{b}\nexcept Exception:\n{b}",
+    "try:\n{b}\nexcept asyncio.CancelledError:\n{b}",
+    "try:\n{b}\nexcept BaseException:\n{b}\n    raise",
+    "try:\n{b}\nexcept asyncio.CancelledError:\n    raise KeyError",
+]
+
+TIMED_CLIENT = """
+import asyncio
+
+class Client(q.Protocol, n=1, f=0):
+    timing, is_done = "synchronous", False
+
+    async def start(self):
+        self.log = []
+        try:
+            await q.timeout({call}, {ms})
+        except Exception as error:
+            self.log.append(repr(error))
+        self.is_done = True
+
+{methods}
+"""
+
+
+def draw_timed_client(draw):
+    """Returns the source of a class whose methods sleep, and call each other under timeouts."""
+    methods = []
+    # Each duration is used once, and has a low bit of its own. So no two timers are due at one
+    # instant, where their order would be open.
+    bits = [2**it for it in range(18)]
+
+    def duration():
+        return draw.randint(1, 9) * 2**18 + bits.pop()
+
+    def block(depth):
+        # The timeouts around this block and the blocks beside it need some of the bits.
+        if not depth or len(bits) < 10:
+            sleep = f"await q.sleep({duration()})\n" if len(bits) > 5 else ""
+            return f"{sleep}self.log.append({draw.randrange(1000)})"
+
+        class Fresh(dict):
+            def __missing__(self, key):
+                if key == "b":
+                    return textwrap.indent(block(draw.randrange(depth)), "    ")
+                if key == "m":
+                    return method(depth - 1)
+                return duration() if key == "t" else draw.randrange(1000)
+
+        return draw.choice(TIMED).format_map(Fresh())
+
+    def method(depth):
+        body = textwrap.indent(f"{block(depth)}\nreturn {depth}", "    ")
+        methods.append(f"async def method{len(methods)}(self):\n{body}")
+        return f"self.method{len(methods) - 1}()"
+
+    ms = duration()
+    call = method(4)
+    return TIMED_CLIENT.format(
+        call=call, ms=ms, methods=textwrap.indent("\n".join(methods), "    ")
+    )
+
+
+def log_in_asyncio(source):
+    """Runs a class of `draw_timed_client` in an event loop whose clock jumps to the next timer."""
+
+    class Jumping(selectors.DefaultSelector):
+        now = 0
+
+        def select(self, timeout):
+            self.now += timeout
+            return []
+
+    class Protocol:
+        def __init_subclass__(cls, **size):
+            pass
+
+    async def timeout(coroutine, duration):
+        async with asyncio.timeout(duration):
+            return await coroutine
+
+    names = {"q": types.SimpleNamespace(Protocol=Protocol, sleep=asyncio.sleep, timeout=timeout)}
+    exec(source, names)
+    client = names["Client"]()
+
+    selector = Jumping()
+    loop = asyncio.SelectorEventLoop(selector)
+    loop.time = lambda: selector.now
+    # The loop adds this to the time to find the timers that are due. Rounding must not lose it.
+    loop._clock_resolution = 0.5
+    loop.run_until_complete(client.start())
+    loop.close()
+    return client.log
+
+
+def test_timeouts_around_methods_cancel_as_they_do_in_asyncio(write):
+    # Earlier versions have no `asyncio.timeout`, or one that does not work in a `finally` block.
+    if sys.version_info < (3, 11, 3):
+        return
+
+    for seed in seeds(short=20, full=400):
+        source = draw_timed_client(random.Random(seed))
+        log = log_in_asyncio(source)
+        # The violation makes the run one that is shown, so real coroutines repeat it too.
+        source += f"    def invariant_other(self): return not self.is_done or self.log != {log}\n"
+        cls = load(str(write(source, f"timed{seed}.py")), "Client")
+        assert q.check(cls).violated == ["other"], (seed, source)
