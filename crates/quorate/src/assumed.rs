@@ -79,6 +79,7 @@ impl Assumed {
             Self::Rule(Assumption::Fifo) => "fifo",
             Self::Rule(Assumption::NoRestarts) => "no-restarts",
             Self::Rule(Assumption::NoPauses) => "no-pauses",
+            Self::Rule(Assumption::NoDrift) => "no-drift",
             Self::Rule(Assumption::NoRepeatedRequests) => "no-repeated-requests",
             Self::RoleNeverFails { .. } => "role-never-fails",
             Self::RoleNeverRestarts { .. } => "role-never-restarts",

@@ -231,6 +231,11 @@ pub(crate) enum OpenReason {
     )]
     Untimely,
     #[display(
+        "a violation was found if each comparison of clocks may drift on its own, but no real times \
+        were found for it, so it may not be a bug: try a smaller drift, or a larger margin"
+    )]
+    NoRealTimes,
+    #[display(
         "a violation was found, but only if a timer fires before a shorter one, which their \
         durations rule out: add --allow untimed to see that run"
     )]

@@ -53,6 +53,7 @@ pub(crate) fn assumed(assumption: Assumption) -> &'static str {
         Assumption::Fifo => "links keep the order",
         Assumption::NoRestarts => "no process restarts",
         Assumption::NoPauses => "no process pauses",
+        Assumption::NoDrift => "no clock drifts",
         Assumption::NoRepeatedRequests => "an unfinished request is not made again",
     }
 }

@@ -122,7 +122,7 @@ impl SearchProgress {
     }
 
     /// Returns the reason to stop, if a stop flag is set or the deadline has passed.
-    pub(crate) fn stop_reason(&self, deadline: Option<Instant>) -> Option<StopReason> {
+    pub fn stop_reason(&self, deadline: Option<Instant>) -> Option<StopReason> {
         if let Some(on_poll) = self.on_poll.get() {
             on_poll(self);
         }

@@ -37,6 +37,7 @@ impl Adversary {
             queues_self_messages: _,
             // Views are untimed.
             delay_ticks: _,
+            clocks: _,
             // Only random runs lose records and flip bits.
             lossy_disks: _,
             flips_max: _,

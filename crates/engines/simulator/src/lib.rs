@@ -39,6 +39,7 @@ pub use generic_lies::add_lies;
 pub use hashed_size::hashed_bytes;
 pub use histogram::Histogram;
 pub use minimise::CounterexampleMinimiser;
+pub use plan::clock::{Clock, ScheduledStep, StepKind};
 pub use plan::link_model::{MessageOutcome, Probability, RandomLinkModel};
 pub use plan::swarm_fault_generator::{FaultPlanGenerator, ScriptedFaults};
 pub use plan::{ByzantineTwin, MessageId, OmissionFaultyProcess, RunPlan, ScheduledRequest};

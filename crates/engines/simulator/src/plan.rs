@@ -1,6 +1,7 @@
 //! Plans: everything that determines a simulated run. With the same protocol code, a plan yields
 //! the same run on any machine.
 
+pub(crate) mod clock;
 pub(crate) mod link_model;
 mod serialise;
 pub(crate) mod swarm_fault_generator;
@@ -10,6 +11,7 @@ use std::collections::BTreeMap;
 use crate::semantics::{ByzantineStrategy, FaultEvent, LieChoice, SystemModel};
 use quorate_kernel::{Faults, Process, ProcessSet, Timing, Value};
 
+use self::clock::{Clock, ScheduledStep};
 use self::link_model::{MessageOutcome, Probability, RandomLinkModel};
 
 /// Identifies a message by its link and its position on that link.
@@ -120,6 +122,11 @@ pub struct RunPlan {
     /// The start of a lasso's cycle: if the run ends in the state that it had at this time, it is
     /// checked as an infinite run.
     pub cycle_start: Option<u64>,
+    /// The clock of each process, if the model has clocks. One that is missing follows the scripted
+    /// drift of its process.
+    pub clocks: Vec<Clock>,
+    /// If it is not empty, the run has exactly these steps, and ignores all other times of the plan.
+    pub schedule: Vec<ScheduledStep>,
 }
 
 impl RunPlan {
@@ -149,7 +156,27 @@ impl RunPlan {
             coins: BTreeMap::new(),
             default_choices: false,
             cycle_start: None,
+            clocks: Vec::new(),
+            schedule: Vec::new(),
         }
+    }
+
+    /// Returns the clock of a process, if the model has clocks.
+    pub(crate) fn clock_of(&self, who: Process) -> Option<Clock> {
+        self.model.clocks?;
+        if let Some(clock) = self.clocks.get(who.index()) {
+            return Some(clock.clone());
+        }
+
+        let mut changes = Vec::new();
+        for (at, fault) in &self.fault_events {
+            if let FaultEvent::Drift { process, ppm } = *fault
+                && process == who
+            {
+                changes.push((*at, ppm));
+            }
+        }
+        Some(Clock::with_rates(0, &changes))
     }
 
     /// Sorts the fault events and the requests by time.

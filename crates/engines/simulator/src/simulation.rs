@@ -9,6 +9,7 @@ mod network;
 mod observer;
 mod randomness;
 mod run_digest;
+mod schedule;
 mod timers;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -30,6 +31,7 @@ use self::timers::TimerSetting;
 use crate::byzantine_messages::AvailableLies;
 use crate::hashed_size::hashed_bytes;
 use crate::liveness_monitor::{InfiniteSuffix, LivenessMonitor};
+use crate::plan::clock::Clock;
 use crate::plan::link_model::{MessageOutcome, RandomPurpose, RandomStream};
 use crate::plan::{MessageId, RunPlan};
 use crate::run_bounds::BoundedEventCounts;
@@ -92,6 +94,8 @@ pub(crate) struct SimulatedProcess<P: Protocol> {
     /// The time until which the process is paused.
     pub(crate) paused_until: u64,
     pub(crate) drift_ppm: i32,
+    /// The clock of the process, if the model has clocks.
+    pub(crate) clock: Option<Clock>,
     pub(crate) choices_made: u32,
     /// The number of times that this process has set a timer.
     pub(crate) timers_set_count: u32,
@@ -133,6 +137,8 @@ pub(crate) struct Simulation<'a, P: Protocol> {
     pub(crate) own: VecDeque<P::Message>,
     /// The number of further self-addressed messages that may be handled within the current step.
     own_left: usize,
+    /// What the current step of a schedule is still to read on its clock.
+    readings: VecDeque<i64>,
     used: BoundedEventCounts,
     /// The number of steps of silent Byzantine processes since the last step of any other process.
     silent_steps: u32,
@@ -183,16 +189,17 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         fingerprint: bool,
     ) -> Self {
         let recorder_is_none = recorder.is_none();
-        let recorder = recorder.map(|recorder| recorder.with_twins(&plan.twins));
+        let recorder = recorder.map(|recorder| recorder.with_twins(&plan.twins).with_clocks(plan));
         let keeps = recorder.is_some() || fingerprint || plan.needs_records();
         let size = setup.group.size() + plan.twins.len();
-        let node = |_| SimulatedProcess {
+        let node = |index| SimulatedProcess {
             host: ProcessHost::new(setup.config, keeps),
             timers: Vec::new(),
             lost_to: ProcessSet::new(),
             incarnation: 0,
             paused_until: 0,
             drift_ppm: 0,
+            clock: plan.clock_of(Process(index as u16)),
             choices_made: 0,
             timers_set_count: 0,
             pending_crash: None,
@@ -229,6 +236,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             held: Vec::new(),
             own: VecDeque::new(),
             own_left: 0,
+            readings: VecDeque::new(),
             used: BoundedEventCounts::default(),
             silent_steps: 0,
             outputs_read: reads_outputs.then_some(0),
@@ -256,6 +264,10 @@ impl<'a, P: Protocol> Simulation<'a, P> {
     pub(crate) fn run(&mut self) {
         let (mut effects, plan) = (Effects::default(), self.plan);
         self.needs_check = !self.monitors.is_empty();
+        if !plan.schedule.is_empty() {
+            return self.run_schedule(&mut effects);
+        }
+
         for who in 0..self.nodes.len() {
             self.step(Process(who as u16), HandlerEvent::Boot, &mut effects);
         }
@@ -423,8 +435,16 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         let (group, config) = (self.setup.group, self.setup.config);
         let env =
             StepEnvironment { me: self.identity(who), group, config, annotations: &annotations };
-        let mut randomness =
-            PlannedRandomness { plan: self.plan, who, next: &mut choices_made, log: None };
+        let mut readings = self.readings.clone();
+        let clock = self.nodes[who.index()].clock.as_ref().map(|clock| clock.reading(self.now));
+        let mut randomness = PlannedRandomness {
+            plan: self.plan,
+            who,
+            next: &mut choices_made,
+            log: None,
+            clock,
+            readings: &mut readings,
+        };
         let mut released = trial.step(&env, trial_event, effects, &mut randomness, None);
         let sends = released.as_mut().map_or(0, |out| out.sends().filter(|m| m.0 != who).count());
         drop(released);
@@ -556,8 +576,14 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         let node = &mut self.nodes[who.index()];
         let (group, config) = (self.setup.group, self.setup.config);
         let env = StepEnvironment { me, group, config, annotations: &self.annotations };
-        let mut randomness =
-            PlannedRandomness { plan: self.plan, who, next: &mut node.choices_made, log: choices };
+        let mut randomness = PlannedRandomness {
+            plan: self.plan,
+            who,
+            next: &mut node.choices_made,
+            log: choices,
+            clock: node.clock.as_ref().map(|clock| clock.reading(self.now)),
+            readings: &mut self.readings,
+        };
         let stored_before = node.host.disk().len();
         node.has_booted = true;
         let released = node.host.step(&env, event, effects, &mut randomness, cut);

@@ -12,7 +12,8 @@ use quorate_trace::drawing::{CODE, Figure};
 use quorate_trace::{CrashPoint, Event, EventKind, LossCause, MessageFlip, UnsentCause};
 
 use crate::byzantine_messages::LieTraceDetails;
-use crate::plan::ByzantineTwin;
+use crate::plan::clock::Clock;
+use crate::plan::{ByzantineTwin, RunPlan};
 
 /// The maximum number of events in a recorded trace. A longer run is still simulated, but has no
 /// trace.
@@ -43,6 +44,8 @@ pub struct TraceRecorder {
     /// For each twin (an extra copy of a Byzantine process), the id that it shares and its copy
     /// number.
     twins: Vec<(Process, u16)>,
+    /// The clock of each process, if the model has clocks.
+    clocks: Vec<Clock>,
 }
 
 impl TraceRecorder {
@@ -64,7 +67,15 @@ impl TraceRecorder {
             figures,
             last_state,
             twins,
+            clocks: Vec::new(),
         }
+    }
+
+    /// Returns the recorder that notes the clock of its process with each event.
+    pub(crate) fn with_clocks(mut self, plan: &RunPlan) -> Self {
+        let processes = (0..self.last_state.len() as u16).map(Process);
+        self.clocks = processes.filter_map(|who| plan.clock_of(who)).collect();
+        self
     }
 
     /// Extends the trace recorder to cover twins, the extra copies that model Byzantine processes.
@@ -106,6 +117,7 @@ impl TraceRecorder {
             i,
             round: 0,
             at: Some(at),
+            clock: self.clocks.get(who.index()).map(|clock| clock.reading(at)),
             process,
             copy,
             kind,

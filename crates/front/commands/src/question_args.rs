@@ -15,8 +15,9 @@ use crate::completion::ShellCompletionParser;
 use crate::failure::Failure;
 use crate::other_files::refuse_other_file;
 
-/// Options that compare the search with a slower form of itself, which only tests need.
-const HIDDEN: [&str; 3] = ["wide-fingerprints", "no-reduction", "no-symmetry"];
+/// Options that compare an engine with a slower form of itself or with another solver, which only
+/// tests need.
+const HIDDEN: [&str; 4] = ["wide-fingerprints", "no-reduction", "no-symmetry", "smtlib"];
 
 /// The name and the keys of a question, as they were given.
 #[derive(Clone, Debug, Default)]

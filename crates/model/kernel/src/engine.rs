@@ -6,13 +6,14 @@
 use alloc::vec::Vec;
 use core::hash::Hash;
 
-use crate::opaque;
+pub use crate::instant::{InstantOrder, Unsupported};
 use crate::state_properties::{StateProperty, project};
 use crate::{
     Annotations, Ballot, Coded, Context, DecodeError, Effects, Epoch, Footprint, Group, Inbox,
-    InputOf, Outgoing, Process, Protocol, Randomness, Reader, Renamed, Renaming, RoundInput,
-    RoundOutput, Rounds, SignatureScheme, SigningKey, Value, View, Writer,
+    InputOf, Instant, Outgoing, Process, Protocol, Randomness, Reader, Renamed, Renaming,
+    RoundInput, RoundOutput, Rounds, SignatureScheme, SigningKey, Value, View, Writer,
 };
+use crate::{instant, opaque};
 
 /// An event that triggers one of a process's handlers.
 #[derive(Debug)]
@@ -189,6 +190,33 @@ pub fn ballot_shift(earlier: &[u64], later: &[u64], draws: u64, group: Group) ->
 /// number. In the data, each number is replaced by its index in that list.
 pub fn index_calls(visit: impl FnOnce(&Renaming)) -> Vec<(Process, u64)> {
     Renaming::index_calls(visit)
+}
+
+/// Returns the instant that is `ticks` after a variable of a search. With the variable 0, it is the
+/// concrete instant at which a clock shows `ticks`.
+pub fn instant(variable: u16, ticks: i64) -> Instant {
+    Instant { variable, ticks }
+}
+
+/// Returns the variable and the ticks of an [`instant()`].
+pub fn instant_parts(instant: Instant) -> (u16, i64) {
+    (instant.variable, instant.ticks)
+}
+
+/// Returns the [parts](instant_parts) of each symbolic instant in the data to which `visit` applies
+/// the renaming. In the data, the k-th of them becomes the variable `skipped + k`, without ticks.
+pub fn index_instants(skipped: u16, visit: impl FnOnce(&Renaming)) -> Vec<(u16, i64)> {
+    Renaming::index_instants(skipped, visit)
+}
+
+/// Runs code of a protocol, whose comparisons of symbolic instants `order` answers.
+pub fn with_instant_order<T>(order: InstantOrder, code: impl FnOnce() -> T) -> (T, Unsupported) {
+    instant::with_order(order, code)
+}
+
+/// Runs code of an engine within [`with_instant_order`], so that it compares instants as data.
+pub fn with_instants_as_data<T>(code: impl FnOnce() -> T) -> T {
+    instant::as_data(code)
 }
 
 /// Returns true if a datum holds a ballot or an epoch whose key is not among the sorted `keys`.

@@ -49,6 +49,18 @@ impl Randomness for Choices<'_> {
         self.results[self.made - 1]
     }
 
+    // What follows depends on the time, so the process may not be idle. A number of untried
+    // choices beyond the limit ends the test with that answer.
+    fn read_clock(&mut self, _: crate::ClockReading) -> Option<crate::Instant> {
+        self.untried.resize(CALLS_MAX + 1, Vec::new());
+        self.made += 1;
+        Some(crate::engine::instant(0, (self.made as i64) << 32))
+    }
+
+    fn ticks_until(&mut self, _: crate::Instant) -> Option<u64> {
+        Some(0)
+    }
+
     fn choose_duration(&mut self, _: u32) -> u32 {
         0
     }

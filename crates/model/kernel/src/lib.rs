@@ -7,6 +7,7 @@
 //! - [`Protocol`] is the general model: inputs, messages, timers and stable storage.
 //! - [`Lockstep`] runs any `Rounds` as a `Protocol`.
 //! - [`Ballot`] and [`Epoch`] are opaque, so that safety can be proved for any number of them.
+//! - An [`Instant`] is a reading of a clock, and [`Clocks`] bounds drift, pauses and skew.
 //! - [`Coded`] is the binary encoding for the network and the disk.
 //! - [`Problem`] is a specification: the types of inputs and outputs, and requirements on them.
 //! - [`Description`] is a protocol's metadata: its name, its system model and its claims.
@@ -32,6 +33,7 @@ pub mod any;
 mod ballot;
 mod bits;
 mod claim_lookup;
+mod clocks;
 mod coded;
 mod composition;
 mod coverage;
@@ -42,6 +44,7 @@ pub mod engine;
 mod figure;
 mod footprint;
 pub mod idle;
+mod instant;
 mod lie_space;
 mod lockstep;
 mod mutant_info;
@@ -67,6 +70,7 @@ mod tuple_impls;
 pub use ballot::{Ballot, Epoch, FirstBallot};
 pub use bits::{Bits, Fields};
 pub use claim_lookup::{SystemAssumptions, claim_applies, is_promised, promised};
+pub use clocks::{ClockModel, Clocks, TimeBound};
 pub use coded::{Coded, DecodeError, ErasedDataDecoder, Reader, Writer, encoded};
 pub use composition::{Composition, Part, PartRecord};
 pub use coverage::{Coverage, CoveragePoint};
@@ -77,6 +81,7 @@ pub use data::{
 pub use descriptor::{CataloguedRoundProtocol, ProtocolDescriptor, RequirementInfo};
 pub use figure::Figure;
 pub use footprint::{EntryUse, Footprint, Variable};
+pub use instant::{ClockReading, Elapsed, Instant};
 pub use lie_space::LieSpace;
 pub use lockstep::{InRound, Lockstep, LockstepConfig};
 pub use mutant_info::MutantInfo;

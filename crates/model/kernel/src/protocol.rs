@@ -10,10 +10,10 @@ use core::ops::{Deref, RangeInclusive};
 use crate::setup::standard_domain;
 use crate::state_properties::StateProperty;
 use crate::{
-    Annotations, Ballot, Bits, Coded, Cost, Coverage, CoveragePoint, Data, Description, Domain,
-    ErasedDataDecoder, Field, Fields, Figure, FirstBallot, Group, LieSpace, Message, Mutation,
-    Observations, Problem, Process, Reflect, Renamed, Request, Requirement, RuleId, Setup, Signed,
-    SigningKey, TailProbability, Value, Variable,
+    Annotations, Ballot, Bits, ClockReading, Coded, Cost, Coverage, CoveragePoint, Data,
+    Description, Domain, ErasedDataDecoder, Field, Fields, Figure, FirstBallot, Group, Instant,
+    LieSpace, Message, Mutation, Observations, Problem, Process, Reflect, Renamed, Request,
+    Requirement, RuleId, Setup, Signed, SigningKey, TailProbability, Value, Variable,
 };
 
 /// The type of the inputs of protocol `P`.
@@ -38,8 +38,8 @@ pub const OWN_MESSAGES_MAX: usize = 32;
 /// Everything else has a conservative default that cannot hide a run.
 ///
 /// A handler must be a pure function of the state, the event and the results of its choices, such
-/// as [`Context::choose`]. It must not read a clock or keep data outside the state, because an
-/// engine may memoise it.
+/// as [`Context::choose`]. It must not read any clock but [`Context::now`], or keep data outside
+/// the state, because an engine may memoise it.
 #[allow(unused_variables)]
 pub trait Protocol: Data + Bits + Fields + Reflect {
     /// The problem that the protocol solves, which defines its inputs, outputs and requirements.
@@ -435,7 +435,7 @@ pub enum TimerCommand<T> {
     Cancel(T),
 }
 
-/// The source of a protocol's random choices, provided by the engine.
+/// The source of a protocol's random choices and of its clock, provided by the engine.
 pub trait Randomness {
     /// Returns a number in `0..options`. `options` is at least 1.
     fn choose(&mut self, options: u32) -> u32;
@@ -453,6 +453,19 @@ pub trait Randomness {
     /// Returns the common coin for `toss`: the same at every process, and unpredictable until
     /// requested.
     fn common_coin(&mut self, toss: u64) -> bool;
+
+    /// Reads the clock of the process, or returns `None` if the model has no clocks.
+    fn read_clock(&mut self, reading: ClockReading) -> Option<Instant> {
+        let _ = reading;
+        None
+    }
+
+    /// Returns the duration of a timer that fires when the clock shows `deadline`, or `None` if the
+    /// model has no clocks.
+    fn ticks_until(&mut self, deadline: Instant) -> Option<u64> {
+        let _ = deadline;
+        None
+    }
 }
 
 /// Always takes the first option, and tosses tails. It is for tests that call handlers by hand.

@@ -152,8 +152,11 @@ pub enum Assumption {
     Fifo,
     /// A process that has crashed stays down.
     NoRestarts,
-    /// In a synchronous network, no process stands still while time passes for the others.
+    /// No process stands still while time passes for the others. That matters in a synchronous
+    /// network, and with clocks.
     NoPauses,
+    /// All clocks advance at the same rate.
+    NoDrift,
     /// If a crash interrupts a handler that waits on behalf of a request, nobody makes that request
     /// again after the restart.
     NoRepeatedRequests,
@@ -161,7 +164,7 @@ pub enum Assumption {
 
 impl Assumption {
     /// All assumptions. Those that surprise a designer most come first.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::ImmediateSelfMessages,
         Self::AllRequests,
         Self::RandomChoices,
@@ -169,6 +172,7 @@ impl Assumption {
         Self::Fifo,
         Self::NoRestarts,
         Self::NoPauses,
+        Self::NoDrift,
         Self::NoRepeatedRequests,
     ];
 }
@@ -216,6 +220,9 @@ pub struct Description {
     /// Whether lossy links may deliver a message more than once. True by default. Lossy FIFO links
     /// without duplicates are TCP with reconnections.
     pub duplicates: bool,
+    /// What the protocol assumes of its clocks, if it [reads](crate::Context::now) them or relies
+    /// on their rates. Its timers then keep to their durations under every timing.
+    pub clocks: Option<crate::Clocks>,
     /// Whether processes may crash and restart from stable storage (the crash-recovery model).
     pub restarts: bool,
     /// Whether a message of a process to itself travels like any other, as in an actor's mailbox.
@@ -307,6 +314,7 @@ impl Description {
             links: Links::Reliable,
             fifo: false,
             duplicates: true,
+            clocks: None,
             restarts: false,
             queues_self_messages: false,
             optional_requests: false,

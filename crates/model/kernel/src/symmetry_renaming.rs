@@ -10,7 +10,7 @@ use core::convert::Infallible;
 use core::marker::PhantomData;
 
 use crate::opaque::Opaque;
-use crate::{Ballot, Epoch, Process, ProcessSet, Round, Value};
+use crate::{Ballot, Epoch, Instant, Process, ProcessSet, Round, Value};
 
 /// A permutation of process ids and of values, a shift of round numbers, or a renumbering of
 /// ballots.
@@ -39,6 +39,9 @@ enum RoundMapping {
     FindBallots(RefCell<Vec<u64>>),
     /// Collects the numbers of calls, each with its caller, and replaces each by its index.
     IndexCalls(RefCell<Vec<(Process, u64)>>),
+    /// Collects the variable and the ticks of each symbolic instant, and replaces each occurrence
+    /// by a variable of its own. The number is that of the variables before the first.
+    IndexInstants(u16, RefCell<Vec<(u16, i64)>>),
 }
 
 impl Renaming {
@@ -81,6 +84,33 @@ impl Renaming {
         visit(&by);
         let RoundMapping::IndexCalls(calls) = by.rounds else { return Vec::new() };
         calls.into_inner()
+    }
+
+    pub(crate) fn index_instants(skipped: u16, visit: impl FnOnce(&Self)) -> Vec<(u16, i64)> {
+        let rounds = RoundMapping::IndexInstants(skipped, RefCell::default());
+        let by = Self { rounds, ..Self::default() };
+        visit(&by);
+        let RoundMapping::IndexInstants(_, instants) = by.rounds else { return Vec::new() };
+        instants.into_inner()
+    }
+
+    /// Returns true if this renaming looks at instants, and at nothing else.
+    #[doc(hidden)]
+    pub fn is_of_instants(&self) -> bool {
+        matches!(self.rounds, RoundMapping::IndexInstants(..))
+    }
+
+    pub(crate) fn instant(&self, instant: Instant) -> Instant {
+        let RoundMapping::IndexInstants(skipped, found) = &self.rounds else { return instant };
+        if instant.variable == 0 {
+            return instant;
+        }
+
+        // The variables ascend in the order of the visit, so a sorted set keeps its order.
+        let mut found = found.borrow_mut();
+        found.push((instant.variable, instant.ticks));
+        let count = u16::try_from(found.len()).unwrap_or(u16::MAX);
+        Instant { variable: skipped.saturating_add(count), ticks: 0 }
     }
 
     /// Returns true if this renaming looks at the numbers of calls, and at nothing else.

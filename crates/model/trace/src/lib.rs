@@ -19,13 +19,14 @@ use alloc::vec::Vec;
 
 pub use keywords::{Fault, FaultKinds, LossCause, UnsentCause};
 pub use outcome::Outcome;
-pub use quorate_kernel::{Faults, Links, RequirementClass, Timing};
+pub use quorate_kernel::{ClockModel, Faults, Links, RequirementClass, Timing};
 use serde::{Deserialize, Serialize};
 
 mod plan;
 
 pub use plan::{
     FaultEventRecord, LieChoiceRecord, LinkModelRecord, MessageOutcomeRecord, RunPlanRecord,
+    StepRecord,
 };
 
 /// The name that identifies the trace file format in a trace's header.
@@ -153,6 +154,9 @@ pub struct TimingAssumptions {
     pub restarts: bool,
     /// Whether a disk may lose writes that it acknowledged.
     pub lossy_disks: bool,
+    /// The bounds on drift, pauses and skew, if the model has clocks.
+    #[serde(default, with = "clocks", skip_serializing_if = "Option::is_none")]
+    pub clocks: Option<ClockModel>,
     /// Whether the run is complete, so that all liveness obligations were due by its end.
     pub complete: bool,
     /// The requests, faults and scripted choices from which the simulator can replay the run. It is
@@ -220,6 +224,9 @@ pub struct Event {
     /// The time at which the event occurred, in ticks; `None` in synchronous rounds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<u64>,
+    /// What the clock of the process shows at that time, in ticks, if the model has clocks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock: Option<i64>,
     /// The process at which the event occurred.
     pub process: u16,
     /// The copy of the process, from 0, if a traitor is simulated by twins (several honest copies).
@@ -315,6 +322,8 @@ pub enum EventKind {
         /// The length of the pause, in ticks.
         ticks: u64,
     },
+    /// The process goes on with a step in which it has paused. The effects of that step follow.
+    Resume,
     /// The process's clock jumped, so that its timers fire earlier (or later, if negative).
     Step {
         /// The amount by which the clock jumped forwards, in ticks; negative for backwards.
@@ -459,6 +468,29 @@ pub struct CrashPoint {
     /// The number of messages that the interrupted step tried to send. Only those to the processes
     /// in the crash event's `reached` were sent.
     pub messages: u32,
+}
+
+/// Writes the model of time as a question does, such as `drift=1%,pause=20ms`.
+mod clocks {
+    use alloc::string::{String, ToString};
+
+    use quorate_kernel::{ClockModel, Clocks};
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(
+        model: &Option<ClockModel>,
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
+        model.map(|model| model.declared().to_string()).serialize(to)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        from: D,
+    ) -> Result<Option<ClockModel>, D::Error> {
+        let clocks: Clocks = String::deserialize(from)?.parse().map_err(D::Error::custom)?;
+        Ok(Some(clocks.model()))
+    }
 }
 
 fn is_first(copy: &u16) -> bool {

@@ -71,6 +71,12 @@ pub struct RunPlanRecord {
     /// repeats for ever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cycle_start: Option<u64>,
+    /// For each process, the points between which its clock is linear, as (true time, reading).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub clocks: Vec<Vec<(u64, i64)>>,
+    /// The steps of a run whose order is given, as (time, process, step).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub schedule: Vec<(u64, u16, StepRecord)>,
 }
 
 /// The serialised link model: the delays and fault rates of messages that have no scripted outcome.
@@ -232,4 +238,34 @@ pub enum FaultEventRecord {
 
 fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
     *number == T::default()
+}
+
+/// One entry of a schedule. A message is named by its sender and its index on the link.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub enum StepRecord {
+    /// A step begins in which the process boots.
+    Boot,
+    /// A step begins in which the process takes this message.
+    Receive(u16, u32),
+    /// A step begins in which the timer with this index fires.
+    Timer(u32),
+    /// A step begins in which the request with this number arrives.
+    Request(u32),
+    /// The step that has begun ends.
+    End {
+        /// What its handler reads on the clock, in ticks.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        readings: Vec<i64>,
+        /// If a crash cuts it short: the handlers before that, the records that are stored, and
+        /// the processes that its messages reach.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        crash: Option<(u32, u32, Vec<u16>)>,
+    },
+    /// The process stands still for so many ticks.
+    Pause(u64),
+    /// This message is lost.
+    Lose(u16, u32),
+    /// The process crashes between two steps.
+    Crash,
 }

@@ -196,6 +196,8 @@ fn searched_model(given: &SystemModel, searched: &SearchScope) -> SystemModel {
         duplicates: searched.duplicates,
         queues_self_messages: searched.own_messages_max == 0,
         delay_ticks: searched.delay_ticks,
+        // This search knows no clocks, so it could prove nothing of a model with them.
+        clocks: None,
         faults: given.faults,
         faulty_max: searched.faulty_max,
         roles: searched.roles.clone(),

@@ -67,6 +67,9 @@ pub(crate) enum Engine {
     /// The checker searches every run on a network, within the bounds of the experiment.
     #[display("breadth-first search")]
     Search(Search),
+    /// The search with zones of instants searches every run of a model with clocks, for safety.
+    #[display("search with clocks")]
+    Clocks,
     /// The checker searches every run for the monotone requirements, on sets of local states.
     #[display("saturated search")]
     Saturate(Saturation),
@@ -146,6 +149,7 @@ impl<'e> Worker<'e> {
             Engine::Sample => network()?.sample(work.unwrap_or_default()),
             Engine::Rounds => rounds()?.search(),
             Engine::Search(search) => network()?.search(*search, *work),
+            Engine::Clocks => network()?.search_with_clocks(*work),
             Engine::Saturate(saturation) => network()?.saturate(*saturation, *work),
             Engine::Ballots => network()?.search_ballots(*work),
             Engine::Termination => network()?.prove_termination(*work),

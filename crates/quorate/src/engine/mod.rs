@@ -22,6 +22,7 @@
 
 mod ballots;
 mod checkpoint;
+mod clocks;
 mod covered_scope;
 mod cross_check;
 mod guided;
@@ -57,6 +58,7 @@ use quorate_checker::SearchBudget;
 use quorate_checker::network::PROCESSES_MAX;
 use quorate_kernel::{Faults, Links, Timing};
 
+pub(crate) use self::clocks::check_clocks;
 pub(crate) use self::guided::{ADAPTER_STEP, GuidedSearch, Target};
 pub(crate) use self::job::{Engine, Job, Worker};
 pub use self::network::NetworkRunner;

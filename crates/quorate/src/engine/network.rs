@@ -347,6 +347,7 @@ impl<'e> NetworkRunner<'e> {
             no_duplicates: !model.duplicates,
             restarts: model.restarts,
             lossy_disks: model.lossy_disks,
+            clocks: model.clocks,
             queues_self_messages: model.queues_self_messages,
             complete: outcome.end.complete,
             plan: plan.to_record(inputs.collect(), requests.map(Event::to_string).collect()),

@@ -171,6 +171,7 @@ fn on_network(
     let queue_self_messages = time.queues_self_messages;
     question.model =
         Model { fifo, reorder, no_duplicates, queue_self_messages, lossy_disks, ..question.model };
+    question.model.clocks = time.clocks.map(quorate_kernel::ClockModel::declared);
     question.script.push(Event::Delay { min: delay_ticks, max: delay_ticks });
     for request in &time.plan.extra_requests {
         question

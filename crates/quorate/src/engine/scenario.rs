@@ -29,8 +29,12 @@ impl Run {
     /// Returns the question whose script gives this run, with nothing left to a search.
     ///
     /// # Errors
-    /// If a run in rounds was found that is too long to record.
+    /// If a run in rounds was found that is too long to record, or an engine has chosen its clocks.
     pub fn question(&self) -> Result<Question> {
+        if self.plan.as_ref().is_some_and(|plan| !plan.clocks.is_empty()) {
+            refuse!("a script cannot give the clocks of this run: save the run with `trace`");
+        }
+
         let experiment = &self.experiment;
         let mut question = experiment
             .explicit()

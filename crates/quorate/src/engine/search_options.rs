@@ -368,7 +368,7 @@ impl NetworkRunner<'_> {
     }
 
     /// Returns the vectors of inputs with which the runs begin.
-    fn input_vectors(&self) -> Result<Vec<Vec<Option<Value>>>> {
+    pub(super) fn input_vectors(&self) -> Result<Vec<Vec<Option<Value>>>> {
         let experiment = self.experiment;
         if experiment.inputs.is_some() || experiment.has_requests() {
             return Ok(vec![experiment.run_inputs()]);

@@ -18,7 +18,7 @@
 use std::sync::Arc;
 
 use quorate_catalogue::CatalogueEntry;
-use quorate_kernel::{Assumption, Faults, Links, Timing};
+use quorate_kernel::{Assumption, Faults, Links, TimeBound, Timing};
 
 use crate::error::Result;
 use crate::experiment::{Experiment, Network, REPEAT_REQUESTS};
@@ -28,6 +28,10 @@ use crate::script::Event;
 
 /// The highest number to which a limit is raised.
 pub(crate) const RAISED_MAX: u16 = 16;
+
+/// The drift with which a proof is tested that assumes none. It is twice the rate at which NTP may
+/// slew a clock.
+const TESTED_DRIFT_PPM: u32 = 1_000;
 
 /// One step from a scope to a wider one. Raising a bound of a proof and testing an assumption are
 /// both such steps.
@@ -134,7 +138,9 @@ impl Experiment {
             Widening::AnyTraitor => {
                 question.script.events.retain(|event| !matches!(event, Event::Traitor { .. }));
             }
-            Widening::Drop(rule) => drop_rule(*rule, &mut question, &mut limits),
+            Widening::Drop(rule) => {
+                drop_rule(*rule, self.clocks().is_some(), &mut question, &mut limits);
+            }
         }
 
         let wider = self.restricted(question, &limits).ok()?;
@@ -148,7 +154,7 @@ impl Experiment {
 }
 
 /// Changes a question and its limits so that they also have the runs that break `rule`.
-fn drop_rule(rule: Assumption, question: &mut Question, limits: &mut Limits) {
+fn drop_rule(rule: Assumption, has_clocks: bool, question: &mut Question, limits: &mut Limits) {
     match rule {
         Assumption::ImmediateSelfMessages => question.model.queue_self_messages = true,
         Assumption::AllRequests => question.model.optional_requests = true,
@@ -156,6 +162,12 @@ fn drop_rule(rule: Assumption, question: &mut Question, limits: &mut Limits) {
         Assumption::NoDuplicates => question.model.links = Some(Links::Lossy),
         Assumption::Fifo => question.model.reorder = true,
         Assumption::NoRestarts => limits.set(Limit::Restarts, 1),
+        Assumption::NoDrift => {
+            question.model.clocks.get_or_insert_default().drift_ppm = Some(TESTED_DRIFT_PPM);
+        }
+        Assumption::NoPauses if has_clocks => {
+            question.model.clocks.get_or_insert_default().pause = Some(TimeBound::Any);
+        }
         // A pause makes the messages and the timers of its process late by any time. If every
         // process may pause, no bound on time is left.
         Assumption::NoPauses => {

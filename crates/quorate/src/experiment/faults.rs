@@ -161,6 +161,7 @@ impl Experiment {
         let Model {
             faults: given_faults,
             timing: _,
+            clocks: _,
             links: _,
             fifo: _,
             reorder: _,

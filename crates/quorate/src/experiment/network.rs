@@ -18,7 +18,7 @@
 //! - Faults, timings and links are ordered from the mildest to the worst, so `a > b` means that `a`
 //!   is worse.
 
-use quorate_kernel::{Faults, Links, Process, Setup, Timing, Value};
+use quorate_kernel::{Clocks, Faults, Links, Process, Setup, Timing, Value};
 use quorate_simulator::semantics::{FaultEvent, RoleFaults, Roles, SystemModel};
 use quorate_simulator::{ByzantineTwin, MessageOutcome, Probability, ScriptedFaults};
 
@@ -74,7 +74,8 @@ impl Network {
     /// `counts_timers` says whether a scripted timeout is such a breach.
     pub(crate) fn breaks_synchrony(&self, counts_timers: bool) -> bool {
         let model = &self.model;
-        if model.timing != Timing::Synchronous {
+        // With clocks, the validator checks a run against the bounds on drift and pauses.
+        if model.timing != Timing::Synchronous || model.clocks.is_some() {
             return false;
         }
 
@@ -149,6 +150,9 @@ impl Network {
             {
                 "comes before a partition, a pause or a jump of a clock is over: take a later time"
             }
+            Event::ClockStep { .. } | Event::Timeout { .. } if self.model.clocks.is_some() => {
+                "sets a clock or a timer, and in this model clocks only drift"
+            }
             Event::Loss(1..) if !is_lossy => "loses messages, and only lossy links do",
             _ => return Ok(()),
         };
@@ -220,6 +224,16 @@ impl Network {
     }
 }
 
+impl Experiment {
+    /// Returns what the question and the protocol say about clocks, if the model has any.
+    pub(crate) fn clocks(&self) -> Option<Clocks> {
+        match (self.question.model.clocks, self.descriptor.clocks) {
+            (Some(asked), Some(declared)) => Some(asked.or(declared)),
+            (asked, declared) => asked.or(declared),
+        }
+    }
+}
+
 /// Returns the time until which an event keeps links or clocks from being timely.
 fn disturbs_until(event: &Event) -> u64 {
     match *event {
@@ -244,6 +258,7 @@ fn model(experiment: &Experiment) -> SystemModel {
     let Model {
         faults: _,
         timing,
+        clocks: _,
         links: _,
         fifo,
         reorder,
@@ -280,6 +295,7 @@ fn model(experiment: &Experiment) -> SystemModel {
     let timing = timing.unwrap_or(descriptor.timing);
     let usual = SystemModel::of(experiment.group, timing, links, experiment.faults);
     SystemModel {
+        clocks: experiment.clocks().map(Clocks::model),
         fifo: fifo || (descriptor.fifo && !replaces_order && !reorder),
         queues_self_messages: queue_self_messages || descriptor.queues_self_messages,
         duplicates: !no_duplicates

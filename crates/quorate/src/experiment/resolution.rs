@@ -104,6 +104,9 @@ impl Experiment {
         if self.question.search.untimed || self.descriptor.in_rounds {
             return Durations::Ignored;
         }
+        if self.clocks().is_some() {
+            return Durations::Exact;
+        }
 
         // A user's protocol may rely on its durations, whereas those of the catalogue claim to be
         // correct with any. Under synchrony all rely on them, unless they only wait for messages.
@@ -142,6 +145,7 @@ impl Experiment {
     /// reads the messages in flight, and under any synchrony, where links stop losing.
     pub(crate) fn may_weaken_links(&self) -> bool {
         self.timing() == Timing::Asynchronous
+            && self.clocks().is_none()
             && !self.descriptor.counts_losses
             && !self.instrumentation().properties.iter().any(StateProperty::reads_messages)
     }

@@ -38,6 +38,7 @@ impl Experiment {
         if !self.task.is_check()
             || self.question.origin.is_some()
             || self.capabilities.has_opaque_states()
+            || self.clocks().is_some()
             || self.scope.limits.named(Limit::Losses).is_some()
         {
             return false;

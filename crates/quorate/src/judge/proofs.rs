@@ -130,7 +130,8 @@ pub(super) fn proves_within_bounds(
 /// first search for bugs. This only decides whether to say "proved within bounds": the caller still
 /// checks each gap.
 fn is_meant_as_proof(asked: &Experiment, evidence: &Evidence, covered: &Scope) -> bool {
-    if evidence.is_saturated() {
+    // The plan gives a search with clocks at least one of each fault, or keeps it as no proof.
+    if evidence.is_saturated() || asked.clocks().is_some() {
         return true;
     }
 

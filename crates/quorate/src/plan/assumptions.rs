@@ -51,6 +51,7 @@ const LEAST_STEPS: u64 = 2_500;
 
 /// One test gets this fraction of the work that the question has had so far.
 const SHARE: u64 = 25;
+const SHARE_WITH_CLOCKS: u64 = 2;
 
 /// The bound on timeouts of a bounded check that does not name one.
 const USUAL_TIMEOUTS: Max<u8> = Max::Count(2);
@@ -75,7 +76,9 @@ pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> 
     }
     let proofs = proofs(&verdict, &evidence);
     let least = LEAST_WORK.max(Work::STATE.times(LEAST_STEPS * asked.capabilities.handler_cost));
-    let work = scheduler.ledger.work().divided_by(SHARE).max(least);
+    // A lease that a pause or drift breaks is the very bug that a check with clocks is about.
+    let share = if asked.clocks().is_some() { SHARE_WITH_CLOCKS } else { SHARE };
+    let work = scheduler.ledger.work().divided_by(share).max(least);
 
     let mut needless = Vec::new();
     for &rule in verdict.extent.rules.iter().filter(|rule| undeclared.contains(rule)) {
@@ -129,7 +132,11 @@ fn is_given(asked: &Experiment, rule: Assumption) -> bool {
             model.crash_stop || limits.named(Limit::Restarts).is_some() || rules_out(Limit::Crashes)
         }
         // Who asks for synchrony thinks of the network, and seldom of a garbage collector.
-        Assumption::NoPauses => asked.timing() != Timing::Synchronous,
+        Assumption::NoPauses => match asked.clocks() {
+            Some(clocks) => clocks.pause.is_some(),
+            None => asked.timing() != Timing::Synchronous,
+        },
+        Assumption::NoDrift => asked.clocks().is_none_or(|clocks| clocks.drift_ppm.is_some()),
         Assumption::NoRepeatedRequests => {
             subject.set.contains_key(REPEAT_REQUESTS) || rules_out(Limit::Restarts)
         }
@@ -148,6 +155,8 @@ fn is_tested(rule: Assumption, required: &Required) -> bool {
         // Links that duplicate also lose, and pauses can make every attempt time out. Nearly no
         // liveness survives either, so a counterexample would tell the user nothing.
         Assumption::NoDuplicates | Assumption::NoPauses => !required.class.is_progress(),
+        // The search with clocks proves nothing else.
+        Assumption::NoDrift => !required.class.is_progress(),
         Assumption::ImmediateSelfMessages
         | Assumption::Fifo
         | Assumption::NoRestarts
@@ -255,7 +264,8 @@ fn search_without(
     let (Some(whole), Some(narrow)) = (without_rules(whole), without_rules(narrow)) else {
         return Ok(None);
     };
-    if NetworkRunner::new(&narrow).and_then(|runner| runner.check_searchable()).is_err() {
+    let is_searchable = NetworkRunner::new(&narrow).and_then(|runner| runner.check_searchable());
+    if narrow.clocks().is_none() && is_searchable.is_err() {
         return Ok(None);
     }
 
@@ -269,7 +279,10 @@ fn search_without(
     let any_timeouts = has_idle_bound
         || are_uncounted
         || proof.network_search().is_some_and(|search| search.timeouts_max.is_none());
-    let engine = Engine::Search(Search { liveness: Some(work), any_timeouts, ..Search::OPTIONAL });
+    let engine = match narrow.clocks() {
+        Some(_) => Engine::Clocks,
+        None => Engine::Search(Search { liveness: Some(work), any_timeouts, ..Search::OPTIONAL }),
+    };
     let result = scheduler
         .ask("doubt", &whole, |scheduler, _| scheduler.run("search", &narrow, engine, Some(work)));
     match result {

@@ -149,6 +149,7 @@ fn outcome_of(job: &Job, evidence: &Evidence) -> JobOutcome {
     let is_search = matches!(
         job.engine,
         Engine::Search(_)
+            | Engine::Clocks
             | Engine::Saturate(_)
             | Engine::Ballots
             | Engine::Termination

@@ -42,6 +42,7 @@ mod ballots;
 mod bounded;
 mod bounds;
 mod breadth_first;
+mod clocks;
 mod deepening;
 mod finite;
 mod follow_up;
@@ -61,7 +62,7 @@ use quorate_trace::Outcome;
 pub(crate) use self::ledger::Ledger;
 use self::scheduler::Scheduler;
 use crate::all_sizes::{self, OneSize};
-use crate::engine::{Engine, RoundsRunner, Search, check_unscripted};
+use crate::engine::{Engine, RoundsRunner, Search, check_clocks, check_unscripted};
 use crate::error::{Result, refuse};
 use crate::evidence::{Evidence, Finding};
 use crate::experiment::{Experiment, Unclaimed};
@@ -75,6 +76,7 @@ use crate::task::Task;
 /// # Errors
 /// If no engine can answer the question as it is asked, or two engines disagree.
 pub(crate) fn gather(asked: &Experiment) -> Result<Ledger> {
+    check_clocks(asked)?;
     unreachable_bounds::check(asked)?;
     sharing::check(asked)?;
 
@@ -182,6 +184,11 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experi
         return Ok(None);
     }
 
+    if asked.clocks().is_some() {
+        clocks::check(scheduler, asked)?;
+        return Ok(None);
+    }
+
     // Where retransmissions pile up, no search of the asked links would end, so this comes first.
     finite::retransmissions(scheduler, asked)?;
     if asked.is_bounded() {
@@ -276,7 +283,8 @@ fn only_guided(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         return guided::in_passes(scheduler, asked);
     }
     guided::sample(scheduler, asked)?;
-    if asked.network.is_some() && scheduler.ledger.is_clean() {
+    // The fuzzer knows no clocks.
+    if asked.network.is_some() && asked.clocks().is_none() && scheduler.ledger.is_clean() {
         guided::search(scheduler, asked)?;
     }
     Ok(())

@@ -20,7 +20,7 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use quorate_kernel::{Faults, Group, Links, Process, Timing};
+use quorate_kernel::{Clocks, Faults, Group, Links, Process, Timing};
 use quorate_simulator::semantics::BitFlipProtection;
 
 pub use self::keys::{FLAG_GROUPS, FlagGroup, KEYS, Key, Section};
@@ -181,6 +181,13 @@ sections! {
         /// synchrony, the bound holds only from some unknown time on, which is called GST. The
         /// default is what the protocol is designed for.
         timing: Option<Timing> = "KIND",
+        /// Bounds on clocks and pauses: drift=1%,pause=20ms,skew=5ms [default: the protocol's]
+        ///
+        /// With drift, the rate of each clock varies by that much. With a pause, which may be any, a
+        /// step ends up to so long after it is due, also between reading the clock and acting. The
+        /// skew is how far two clocks may be apart, and is needed to compare them. With this option,
+        /// timers keep to their durations under every timing, which then bounds only messages.
+        clocks: Option<Clocks> = "BOUND,...",
         /// Whether messages can be lost
         ///
         /// Strong links deliver every message. Reliable links may lose a message if an endpoint
@@ -379,6 +386,7 @@ impl Question {
         subject.seed: u64,
         model.faults: Faults,
         model.timing: Timing,
+        model.clocks: Clocks,
         model.links: Links,
         model.max_flips: impl Into<Max<u16>>,
         bounds.max_timeouts: impl Into<Max<u8>>,

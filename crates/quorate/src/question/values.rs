@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
-use quorate_kernel::{Faults, Links, Process, Timing};
+use quorate_kernel::{Clocks, Faults, Links, Process, Timing};
 use quorate_simulator::semantics::BitFlipProtection;
 use quorate_trace::text::{read_bytes, read_time, split_outside};
 use serde_json::{Value as Json, json};
@@ -82,6 +82,7 @@ optional! {
     Duration: read_time, |time| json!(format!("{}s", time.as_secs_f64()));
     Bytes: |text| read_bytes(text).map(Bytes), |bytes| json!(bytes.0);
     Shard: str::parse, |shard| json!(format!("{}/{}", shard.number, shard.count));
+    Clocks: str::parse, |clocks| json!(clocks.to_string());
     BitFlipProtection: str::parse, |protection| json!(protection.name());
 }
 

@@ -167,6 +167,7 @@ fn check_network(
         duplicates,
         queues_self_messages,
         delay_ticks: _,
+        clocks,
         faults,
         // The number of faulty processes is compared as a part of the group and of the roles.
         faulty_max: _,
@@ -181,6 +182,12 @@ fn check_network(
     let is_before_gst = timing != Timing::Synchronous && is_prefix;
     let is_settled = timing == Timing::Asynchronous && made.timing == Timing::Partial;
     departures.require(Dimension::Timing, made.timing == timing || is_before_gst || is_settled);
+
+    let has_asked_clocks = match (clocks, made.clocks) {
+        (Some(asked), Some(made)) => asked.includes(made),
+        (asked, made) => asked == made,
+    };
+    departures.require(Dimension::Clocks, has_asked_clocks);
 
     // Links are ordered from those that lose nothing to those that may lose anything.
     departures.require(Dimension::Links, made.links <= links);

@@ -78,6 +78,8 @@ pub enum Dimension {
     Recovery,
     /// Whether a disk may lose acknowledged records.
     Disks,
+    /// The bounds on drift, pauses and skew.
+    Clocks,
     /// The number of flipped bits.
     Flips,
     /// The codes against flipped bits.
@@ -128,6 +130,7 @@ impl Dimension {
             Self::Roles => "roles",
             Self::Recovery => "crash-stop",
             Self::Disks => "lossy-disks",
+            Self::Clocks => "clocks",
             Self::Flips => "max-flips",
             Self::Protection => "protect",
             Self::Durations => "untimed",
@@ -341,6 +344,7 @@ fn compare_networks(
         queues_self_messages,
         // The bound on delays matters only with exact durations, and is compared with those.
         delay_ticks: _,
+        clocks,
         ref roles,
         faults,
         faulty_max,
@@ -353,6 +357,12 @@ fn compare_networks(
     // Each run under partial synchrony is an asynchronous run in which delays happen to settle.
     let is_more_asynchronous = timing == Timing::Asynchronous && asked.timing == Timing::Partial;
     gaps.require(Dimension::Timing, timing == asked.timing || is_more_asynchronous);
+
+    let has_asked_clocks = match (clocks, asked.clocks) {
+        (Some(covered), Some(asked)) => covered.includes(asked),
+        (covered, asked) => covered == asked,
+    };
+    gaps.require(Dimension::Clocks, has_asked_clocks);
 
     let has_worse_links = links == Links::Lossy && lossy_covers_all_links;
     gaps.require(Dimension::Links, links == asked.links || has_worse_links);

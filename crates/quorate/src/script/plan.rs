@@ -160,6 +160,9 @@ impl Script {
     /// the plan's seed, model and inputs.
     pub(crate) fn of_plan(plan: &RunPlan, names: &Names) -> Self {
         let RunPlan {
+            // No script has these, so `Run::question` refuses such a plan.
+            clocks: _,
+            schedule: _,
             seed: _,
             model,
             link_model,

@@ -30,7 +30,7 @@ use std::fmt::{self, Display};
 use quorate_catalogue::coverage::Covered;
 use quorate_checker::network::Termination;
 use quorate_kernel::any::{Modality, is_no_panic};
-use quorate_kernel::{Assumption, Faults, Inputs, Links, Process, Timing};
+use quorate_kernel::{Assumption, Faults, Inputs, Links, Process, TimeBound, Timing};
 use quorate_trace::Outcome;
 
 use crate::assumed::{Assumed, Unbounded};
@@ -541,8 +541,12 @@ fn relies_on(asked: &Experiment, proof: &Proof<'_>, coverage: &Covered, rule: As
         Assumption::NoRestarts => {
             model.faults == Faults::Crash && model.faulty_max > 0 && !model.restarts
         }
-        // With any other timing, a process may be arbitrarily slow already.
-        Assumption::NoPauses => model.timing == Timing::Synchronous,
+        Assumption::NoPauses => match model.clocks {
+            Some(clocks) => clocks.pause == TimeBound::ZERO,
+            // With any other timing, a process may be arbitrarily slow already.
+            None => model.timing == Timing::Synchronous,
+        },
+        Assumption::NoDrift => model.clocks.is_some_and(|clocks| clocks.drift_ppm == 0),
         Assumption::NoRepeatedRequests => {
             let mut processes = (0..).map(Process).zip(asked.input_kinds());
             let may_lose_a_request = model.restarts

@@ -199,6 +199,9 @@ impl Report {
             phrases.push("signed messages".into());
         }
         phrases.push(self.timing_phrase());
+        phrases.extend(
+            subject.model().and_then(|model| model.clocks).map(|clocks| clocks.to_string()),
+        );
 
         // A proof within bounds may set parameters that the question leaves open.
         let mut stated = subject.clone();

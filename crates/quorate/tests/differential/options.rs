@@ -76,6 +76,8 @@ fn model(question: &Question, trace: &Trace) -> Kept {
         timing,
         links,
         fifo,
+        // The validator of traces checks the clocks.
+        clocks: _,
         // These three only allow more runs.
         reorder: _,
         optional_requests: _,

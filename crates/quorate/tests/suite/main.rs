@@ -10,6 +10,8 @@ mod ballots_are_opaque;
 mod ballots_as_written;
 mod ballots_beside_search;
 mod ballots_from_grammar;
+mod clocks;
+mod clocks_beside_grid;
 mod common_coin_liveness_attack;
 mod conditions;
 mod global_state_invariants;

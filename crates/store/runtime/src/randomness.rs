@@ -1,8 +1,10 @@
 //! The source of a protocol's random choices and common coins on a real machine.
 
 use std::io;
+use std::sync::LazyLock;
+use std::time::{Duration, UNIX_EPOCH};
 
-use quorate_kernel::Randomness;
+use quorate_kernel::{ClockReading, Instant, Randomness, engine};
 use quorate_trace::EventKind;
 
 /// Local random choices seeded by the operating system, and a common coin derived from a group
@@ -67,6 +69,15 @@ impl Randomness for RuntimeRandomness {
         chosen
     }
 
+    fn read_clock(&mut self, _: ClockReading) -> Option<Instant> {
+        Some(engine::instant(0, clock_ticks()))
+    }
+
+    fn ticks_until(&mut self, deadline: Instant) -> Option<u64> {
+        let (_, reading) = engine::instant_parts(deadline);
+        Some(reading.saturating_sub(clock_ticks()).max(0).unsigned_abs())
+    }
+
     fn common_coin(&mut self, toss: u64) -> bool {
         let coin = mix(self.coin_secret ^ mix(toss.wrapping_add(0x9e37_79b9_7f4a_7c15))) & 1 == 1;
         if let Some(drawn) = &mut self.drawn {
@@ -74,4 +85,12 @@ impl Randomness for RuntimeRandomness {
         }
         coin
     }
+}
+
+/// Returns the microseconds since 1970. The clock of the system is read only once, because it may be
+/// set back, whereas an instant on a disk must keep its meaning after a restart.
+fn clock_ticks() -> i64 {
+    static START: LazyLock<(Duration, std::time::Instant)> =
+        LazyLock::new(|| (UNIX_EPOCH.elapsed().unwrap_or_default(), std::time::Instant::now()));
+    (START.0 + START.1.elapsed()).as_micros() as i64
 }

@@ -18,6 +18,7 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     // The built-in protocols take longest to compile, so a change to the checker must spare them.
     ("catalogue", &["kernel", "simulator", "threshold"]),
     ("built-in", &["catalogue", "kernel", "protocols"]),
+    ("clocks", &["checker", "kernel", "simulator"]),
     ("fuzzer", &["checker", "kernel", "simulator"]),
     ("node", &[]),
     ("adapter", &["fuzzer", "kernel", "node"]),

@@ -168,6 +168,8 @@ impl SearchScope {
             flips_max,
             protection,
             delay_ticks,
+            // A model with clocks has a search of its own.
+            clocks: _,
             ref roles,
         } = *model;
         let crashes = match faults {

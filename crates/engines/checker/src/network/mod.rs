@@ -31,6 +31,7 @@ pub use self::question::bounds_hit::BoundsHit;
 pub use self::question::fairness::Fairness;
 pub use self::question::findings::CheckpointWriteResult;
 
+pub use self::model::zone::{Bound, Dbm};
 pub use self::question::ballots::{
     BallotCertificate, BallotFindings, CertifiedDivision, Derivation, Obstacle, Reason, Unserved,
 };

@@ -54,6 +54,7 @@ fn trace(plan: &RunPlan, outcome: &RunOutcome, events: Vec<Event>) -> Trace {
     let (model, end) = (&plan.model, &outcome.end);
     let kind = |p| if end.byzantine.contains(p) { Fault::Traitor } else { Fault::Crash };
     let time = TimingAssumptions {
+        clocks: None,
         ticks_per_ms: 1_000,
         delay_ticks: model.delay_ticks,
         gst: plan.gst,

@@ -3,8 +3,11 @@
 
 use crate::semantics::{ByzantineStrategy, FaultEvent, LieChoice, MidStepCrash};
 use quorate_kernel::{Process, ProcessSet, Value};
-use quorate_trace::{FaultEventRecord, LieChoiceRecord, MessageOutcomeRecord, RunPlanRecord};
+use quorate_trace::{
+    FaultEventRecord, LieChoiceRecord, MessageOutcomeRecord, RunPlanRecord, StepRecord,
+};
 
+use super::clock::{Clock, ScheduledStep, StepKind};
 use super::link_model::{MessageOutcome, Probability, RandomLinkModel};
 use crate::plan::{ByzantineTwin, MessageId, OmissionFaultyProcess, RunPlan};
 
@@ -81,6 +84,8 @@ impl RunPlan {
             coins: self.coins.iter().map(|(toss, coin)| (*toss, *coin)).collect(),
             default_choices: self.default_choices,
             cycle_start: self.cycle_start,
+            clocks: self.clocks.iter().map(|clock| clock.points().to_vec()).collect(),
+            schedule: self.schedule.iter().map(step_record).collect(),
         }
     }
 
@@ -116,6 +121,15 @@ impl RunPlan {
         for (from, to, number, delay) in &record.repeats {
             let id = MessageId { from: known(*from)?, to: known(*to)?, number: *number };
             self.extra_duplicates.push((id, *delay));
+        }
+        self.clocks = Vec::new();
+        for points in &record.clocks {
+            self.clocks.push(Clock::through(points.clone()).ok_or("a clock runs backwards")?);
+        }
+        for (at, who, step) in &record.schedule {
+            let process = known(*who)?;
+            let kind = step_from_record(step, process);
+            self.schedule.push(ScheduledStep { at: *at, process, kind });
         }
         self.fault_events = Vec::new();
         for (at, fault_event) in &record.fault_events {
@@ -279,5 +293,44 @@ fn fault_from_record(fault_event: &FaultEventRecord) -> FaultEvent {
         FaultEventRecord::SpontaneousLie { from, to, lie } => {
             FaultEvent::SpontaneousLie { from: one(*from), to: one(*to), lie: lie_from_record(lie) }
         }
+    }
+}
+
+fn step_record(step: &ScheduledStep) -> (u64, u16, StepRecord) {
+    let record = match &step.kind {
+        StepKind::Boot => StepRecord::Boot,
+        StepKind::Receive(id) => StepRecord::Receive(id.from.0, id.number),
+        StepKind::Timer(number) => StepRecord::Timer(*number),
+        StepKind::Request(number) => StepRecord::Request(*number),
+        StepKind::End { readings, crash } => StepRecord::End {
+            readings: readings.clone(),
+            crash: crash.as_ref().map(|cut| (cut.steps_before, cut.stored, numbers(&cut.reached))),
+        },
+        StepKind::Pause(ticks) => StepRecord::Pause(*ticks),
+        StepKind::Lose(id) => StepRecord::Lose(id.from.0, id.number),
+        StepKind::Crash => StepRecord::Crash,
+    };
+    (step.at, step.process.0, record)
+}
+
+fn step_from_record(record: &StepRecord, to: Process) -> StepKind {
+    let message =
+        |from: &u16, number: &u32| MessageId { from: Process(*from), to, number: *number };
+    match record {
+        StepRecord::Boot => StepKind::Boot,
+        StepRecord::Receive(from, number) => StepKind::Receive(message(from, number)),
+        StepRecord::Timer(number) => StepKind::Timer(*number),
+        StepRecord::Request(number) => StepKind::Request(*number),
+        StepRecord::End { readings, crash } => StepKind::End {
+            readings: readings.clone(),
+            crash: crash.as_ref().map(|(steps_before, stored, reached)| MidStepCrash {
+                steps_before: *steps_before,
+                stored: *stored,
+                reached: set(reached),
+            }),
+        },
+        StepRecord::Pause(ticks) => StepKind::Pause(*ticks),
+        StepRecord::Lose(from, number) => StepKind::Lose(message(from, number)),
+        StepRecord::Crash => StepKind::Crash,
     }
 }

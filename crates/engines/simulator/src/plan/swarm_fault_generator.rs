@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 
 use crate::semantics::{ByzantineStrategy, FaultEvent, LieChoice, MidStepCrash, SystemModel};
-use quorate_kernel::{Faults, Group, Links, Process, ProcessSet, Timing};
+use quorate_kernel::{ClockModel, Faults, Group, Links, Process, ProcessSet, Timing};
 
+use super::clock::Clock;
 use super::link_model::{MessageOutcome, Probability, RandomLinkModel, RandomPurpose, below, draw};
 use crate::plan::{MessageId, OmissionFaultyProcess, RunPlan, ScheduledRequest};
 
@@ -246,6 +247,7 @@ impl FaultPlanGenerator {
             restarts: _,
             lossy_disks: _,
             flips_max: _,
+            clocks: _,
             // The simulation applies these to every plan.
             queues_self_messages: _,
             fifo: _,
@@ -432,7 +434,12 @@ impl FaultPlanGenerator {
                 }
             }
         }
-        if untimed && !self.scripted.has_clock_faults() {
+        if let Some(clocks) = self.model.clocks {
+            if !self.scripted.has_clock_faults() {
+                self.add_clocks(plan, clocks, window, rng);
+                self.add_pauses(plan, clocks, window, rng);
+            }
+        } else if untimed && !self.scripted.has_clock_faults() {
             for _ in 0..rng.pick(&[0, 0, 1, 3]) {
                 let process = rng.process(self.group);
                 let at = rng.below(window);
@@ -462,6 +469,44 @@ impl FaultPlanGenerator {
                 _ => FaultEvent::FlipMessage { from: process, to: other, skip: 0, bit },
             };
             plan.fault_events.push((rng.below(window), fault_event));
+        }
+    }
+}
+
+impl FaultPlanGenerator {
+    /// Gives each process a clock. Extreme rates and offsets find most bugs, so only those are drawn.
+    fn add_clocks(&self, plan: &mut RunPlan, model: ClockModel, window: u64, rng: &mut SwarmRng) {
+        let drift = model.drift_ppm as i32;
+        let skew = model.skew.map_or(Some(0), quorate_kernel::TimeBound::ticks);
+        let common_ppm = rng.pick(&[-drift, 0, drift]);
+
+        for _ in self.group.processes() {
+            // Clocks with different rates would leave any bound on their skew.
+            let is_bound = model.skew.is_some() && skew.is_some();
+            let ppm = if is_bound { common_ppm } else { rng.pick(&[-drift, drift]) };
+            let offset = match skew {
+                Some(skew) => rng.pick(&[0, skew]),
+                None => rng.below(4 * window),
+            };
+            plan.clocks.push(Clock::with_rates(offset as i64, &[(0, ppm)]));
+        }
+    }
+
+    /// Adds pauses. They follow each other with a gap, so that no step is held back by two.
+    fn add_pauses(&self, plan: &mut RunPlan, model: ClockModel, window: u64, rng: &mut SwarmRng) {
+        let longest = model.pause.ticks().unwrap_or(2 * window);
+        if longest == 0 {
+            return;
+        }
+
+        let mut at = 0;
+        for _ in 0..rng.pick(&[0, 1, 1, 3]) {
+            at += 1 + rng.below(window);
+            let shorter = 1 + rng.below(longest);
+            let ticks = rng.pick(&[longest, shorter]);
+            let process = rng.process(self.group);
+            plan.fault_events.push((at, FaultEvent::Pause { process, ticks }));
+            at += ticks;
         }
     }
 }

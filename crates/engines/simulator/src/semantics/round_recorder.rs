@@ -83,6 +83,7 @@ impl RoundTraceRecorder {
             i,
             round,
             at: None,
+            clock: None,
             process: process.0,
             copy: 0,
             kind,

@@ -1,6 +1,8 @@
 //! The system model of a message-passing run, and the fault events that can occur in it.
 
-use quorate_kernel::{Faults, Group, Links, OWN_MESSAGES_MAX, Process, ProcessSet, Timing};
+use quorate_kernel::{
+    ClockModel, Faults, Group, Links, OWN_MESSAGES_MAX, Process, ProcessSet, Timing,
+};
 use quorate_trace::FaultKinds;
 
 use crate::semantics::{BitFlipProtection, MidStepCrash, Roles};
@@ -24,6 +26,9 @@ pub struct SystemModel {
     /// The bound on message delay in ticks. Under asynchrony it bounds nothing, and only sets the
     /// scale of delays.
     pub delay_ticks: u64,
+    /// The model of time, if processes have clocks. Timers then keep to their durations on those
+    /// clocks, and the timing says only how long messages take.
+    pub clocks: Option<ClockModel>,
     /// The way in which faulty processes fail: not at all, by crash, by omission, or Byzantine.
     pub faults: Faults,
     /// The maximum number of permanently faulty processes, with those in roles.
@@ -51,6 +56,7 @@ impl SystemModel {
             duplicates: true,
             queues_self_messages: false,
             delay_ticks: 10_000,
+            clocks: None,
             faults,
             faulty_max: if faults == Faults::None { 0 } else { group.f },
             roles: Roles::default(),

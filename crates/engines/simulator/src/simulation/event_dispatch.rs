@@ -99,7 +99,10 @@ impl<P: Protocol> Simulation<'_, P> {
         }
         if let Some(recorder) = &mut self.recorder {
             recorder.received(self.now, to, from, event, duplicate);
-            self.outcome.is_untimely |= self.is_overdue(sent_at, self.plan.model.delay_ticks);
+            // With clocks a pause may hold a message back, and the validator knows how long.
+            let model = &self.plan.model;
+            self.outcome.is_untimely |=
+                model.clocks.is_none() && self.is_overdue(sent_at, model.delay_ticks);
         }
         if P::is_signed(self.setup.config) && self.traitors.contains(to) {
             self.traitor_messages.push(message.clone());

@@ -240,10 +240,7 @@ impl<P: Protocol> Simulation<'_, P> {
         match fault_event {
             FaultEvent::Crash { process, within: None, lost_records } => {
                 if self.nodes[process.index()].host.is_up() {
-                    self.crash(*process, *lost_records, None);
-                    if P::observes_states(self.setup.config) {
-                        self.end_step(*process);
-                    }
+                    self.crash_between_steps(*process, *lost_records);
                 }
             }
             FaultEvent::Crash { process, within: Some(cut), lost_records } => {
@@ -303,7 +300,14 @@ impl<P: Protocol> Simulation<'_, P> {
         self.update_completion();
     }
 
-    fn note(&mut self, who: Process, kind: quorate_trace::EventKind) {
+    pub(super) fn crash_between_steps(&mut self, who: Process, lost_records: u32) {
+        self.crash(who, lost_records, None);
+        if P::observes_states(self.setup.config) {
+            self.end_step(who);
+        }
+    }
+
+    pub(super) fn note(&mut self, who: Process, kind: quorate_trace::EventKind) {
         if let Some(recorder) = &mut self.recorder {
             recorder.note(self.now, who, kind);
         }

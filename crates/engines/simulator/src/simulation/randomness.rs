@@ -1,7 +1,9 @@
 //! Supplies a process's random choices and common coins in a simulated run, from a script or from
 //! the run's seed.
 
-use quorate_kernel::{Process, Randomness};
+use std::collections::VecDeque;
+
+use quorate_kernel::{ClockReading, Instant, Process, Randomness, engine};
 
 use crate::plan::RunPlan;
 use crate::plan::link_model::{RandomPurpose, draw};
@@ -13,6 +15,10 @@ pub(crate) struct PlannedRandomness<'a> {
     pub(crate) who: Process,
     pub(crate) next: &'a mut u32,
     pub(crate) log: Option<&'a mut Vec<quorate_trace::EventKind>>,
+    /// What the clock of the process shows at the end of the step, if the model has clocks.
+    pub(crate) clock: Option<i64>,
+    /// The earlier readings of a step in which the process pauses.
+    pub(crate) readings: &'a mut VecDeque<i64>,
 }
 
 impl Randomness for PlannedRandomness<'_> {
@@ -32,6 +38,16 @@ impl Randomness for PlannedRandomness<'_> {
             drawn.push(quorate_trace::EventKind::Choose { options, chosen });
         }
         chosen
+    }
+
+    fn read_clock(&mut self, _: ClockReading) -> Option<Instant> {
+        let at_end = self.clock?;
+        Some(engine::instant(0, self.readings.pop_front().unwrap_or(at_end)))
+    }
+
+    fn ticks_until(&mut self, deadline: Instant) -> Option<u64> {
+        let (_, reading) = engine::instant_parts(deadline);
+        Some(reading.saturating_sub(self.clock?).max(0).unsigned_abs())
     }
 
     fn common_coin(&mut self, toss: u64) -> bool {

@@ -101,7 +101,13 @@ fn set_timer<P: Protocol>(
         node.timers_set_count += 1;
         let ticks = planned.copied().unwrap_or_else(|| match P::as_action(&timer) {
             Some(action) => action_ticks(plan, (who, node.timers_set_count), action.is_fair()),
-            None => real_ticks(ticks, node.drift_ppm),
+            None => match &node.clock {
+                Some(clock) => {
+                    let deadline = clock.reading(now).saturating_add_unsigned(ticks);
+                    clock.time_of(deadline).saturating_sub(now)
+                }
+                None => real_ticks(ticks, node.drift_ppm),
+            },
         });
         if P::as_action(&timer).is_some_and(|action| action.fairness == Fairness::Strong) {
             node.strong_actions.entry(timer.clone()).or_default().0 = now;

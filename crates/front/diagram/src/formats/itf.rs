@@ -132,6 +132,7 @@ fn event_record(scene: &TraceIndex<'_>, at: usize, event: &Event) -> String {
         EventKind::Request { request, .. } => ("request", None, request.as_str()),
         EventKind::Restart { .. } => ("restart", None, ""),
         EventKind::Pause { .. } => ("pause", None, ""),
+        EventKind::Resume => ("resume", None, ""),
         EventKind::Step { .. } => ("clock-step", None, ""),
         EventKind::Drift { .. } => ("clock-drift", None, ""),
         EventKind::Timer { timer, .. } => ("timer", None, timer.as_str()),

@@ -67,6 +67,7 @@ fn push(trace: &mut Trace, process: u16, kind: EventKind) -> u32 {
     let (i, round) = (trace.events.len() as u32, trace.header.rounds);
     let at = trace.header.time.as_ref().map(|time| time.end_time);
     trace.events.push(Event {
+        clock: None,
         i,
         round,
         at,

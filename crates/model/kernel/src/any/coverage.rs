@@ -11,7 +11,9 @@ pub(super) fn watch_state<S: Clone + PartialEq, T>(
 ) -> T {
     let before = coverage.filter(|all| !all.has_state_change()).map(|all| (all, state.clone()));
     let done = handler(state);
-    if let Some((coverage, _)) = before.filter(|(_, before)| before != state) {
+    if let Some((coverage, before)) = before
+        && crate::instant::as_data(|| before != *state)
+    {
         coverage.record(CoveragePoint::StateChange);
     }
     done

@@ -118,6 +118,7 @@ impl<'a, P: Protocol> State<'a, P> {
     /// messages in the order of sending.
     pub fn in_flight(&self) -> impl Iterator<Item = Envelope<'a, P::Message>> + use<'a, P> {
         self.observed.note_use_of_history();
+        crate::instant::note_use_of_messages();
         let all = self.observed.in_flight.iter();
         all.map(|(from, to, message)| Envelope { from: *from, to: *to, message: message.get() })
     }
@@ -387,7 +388,8 @@ impl StateObservations {
     }
 
     fn update(&mut self, who: Process, local: LocalState, facts: &[u64]) {
-        self.shared.is_stale |= !facts.is_empty() || local != self.locals[who.index()];
+        let has_changed = || crate::instant::as_data(|| local != self.locals[who.index()]);
+        self.shared.is_stale |= !facts.is_empty() || has_changed();
         self.locals[who.index()] = local;
         let memories = &mut self.memories[who.index()];
         memories.resize(facts.len(), 0);

@@ -5,11 +5,14 @@
 //! certifying algorithms). It does not run handlers; the replay that produced the trace has done
 //! that.
 
+mod clocks;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+pub use self::clocks::ROUNDING_TICKS;
 use crate::{
     Event, EventKind, Fault, FaultKinds, Faults, Links, LossCause, TimingAssumptions, Trace,
     UnsentCause,
@@ -39,6 +42,9 @@ pub fn validate(trace: &Trace, kind: CounterexampleKind) -> Result<(), String> {
             .map_err(|why| format!("event {} at p{}: {why}", event.i, event.process))?;
     }
     run.faulty(kind)?;
+    if let Some(TimingAssumptions { clocks: Some(model), delay_ticks, .. }) = trace.header.time {
+        clocks::validate(trace, model, delay_ticks)?;
+    }
     let kind = if trace.header.time.is_some() { kind } else { CounterexampleKind::Fair(u64::MAX) };
     trace.events.iter().try_for_each(|event| {
         run.check_delivery(event, kind)
@@ -117,6 +123,8 @@ impl<'t> TraceModelValidator<'t> {
             end_time: _,
             complete: _,
             plan: _,
+            // The module `clocks` checks these.
+            clocks: _,
         } = time;
         Self {
             links: *links,

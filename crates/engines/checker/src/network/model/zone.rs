@@ -7,15 +7,24 @@ use rustc_hash::FxBuildHasher;
 
 /// An upper bound on a difference of times: twice its ticks, plus 1 unless it is strict.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Bound(i64);
+pub struct Bound(i64);
 
 impl Bound {
-    const NONE: Self = Self(i64::MAX);
+    /// No bound.
+    pub const NONE: Self = Self(i64::MAX);
     const NEGATIVE: Self = Self(0);
     const ZERO: Self = Self::at_most(0);
 
-    pub(crate) const fn at_most(ticks: i64) -> Self {
+    /// Returns the bound that is not strict.
+    #[inline]
+    pub const fn at_most(ticks: i64) -> Self {
         Self(2 * ticks + 1)
+    }
+
+    /// Returns the strict bound.
+    #[inline]
+    pub const fn below(ticks: i64) -> Self {
+        Self(2 * ticks)
     }
 
     pub(crate) fn ticks(self) -> i64 {
@@ -31,7 +40,7 @@ impl Bound {
 
 /// A difference bound matrix in canonical form. Variable 0 is the origin.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Dbm {
+pub struct Dbm {
     size: usize,
     /// The least upper bound of variable i minus variable j, at `i * size + j`.
     bounds: Vec<Bound>,
@@ -39,19 +48,22 @@ pub(crate) struct Dbm {
 
 impl Dbm {
     /// Creates `size` variables that can have any value.
-    pub(crate) fn free(size: usize) -> Self {
+    pub fn free(size: usize) -> Self {
         let bounds =
             (0..size * size).map(|at| if at % (size + 1) == 0 { Bound::ZERO } else { Bound::NONE });
         Self { size, bounds: bounds.collect() }
     }
 
-    pub(crate) fn bound(&self, i: usize, j: usize) -> Bound {
+    /// Returns the bound on variable `i` minus variable `j`.
+    #[inline]
+    pub fn bound(&self, i: usize, j: usize) -> Bound {
         self.bounds[i * self.size + j]
     }
 
     /// Requires that variable `i` minus variable `j` is at most `max`. If no value would be left,
     /// it changes nothing and returns false.
-    pub(crate) fn constrain(&mut self, i: usize, j: usize, max: Bound) -> bool {
+    #[inline]
+    pub fn constrain(&mut self, i: usize, j: usize, max: Bound) -> bool {
         let is_possible = self.bound(j, i).plus(max) >= Bound::ZERO;
         if is_possible && max < self.bound(i, j) {
             self.relax(i, j, max);
@@ -59,7 +71,64 @@ impl Dbm {
         is_possible
     }
 
+    /// Returns the number of variables.
+    #[inline]
+    pub fn size(&self) -> usize {
+        self.size
+    }
+
+    /// Replaces a bound. The matrix may then need [`Dbm::close`].
+    #[inline]
+    pub fn set(&mut self, i: usize, j: usize, max: Bound) {
+        self.bounds[i * self.size + j] = max;
+    }
+
+    /// Brings the matrix into canonical form.
+    #[inline]
+    pub fn close(&mut self) {
+        (0..self.size).for_each(|via| self.relax(via, via, Bound::ZERO));
+    }
+
+    /// Lets a variable have any value.
+    #[inline]
+    pub fn forget(&mut self, variable: usize) {
+        for other in (0..self.size).filter(|other| *other != variable) {
+            self.set(variable, other, Bound::NONE);
+            self.set(other, variable, Bound::NONE);
+        }
+    }
+
+    /// Returns the matrix whose k-th variable is `sources[k]`.
+    #[inline]
+    #[must_use]
+    pub fn select(&self, sources: &[usize]) -> Self {
+        let mut bounds = Vec::with_capacity(sources.len().pow(2));
+        for i in sources {
+            bounds.extend(sources.iter().map(|j| self.bound(*i, *j)));
+        }
+        Self { size: sources.len(), bounds }
+    }
+
+    /// Returns the matrix with one more variable, which equals `source`.
+    #[inline]
+    #[must_use]
+    pub fn with_copy_of(&self, source: usize) -> Self {
+        let mut bounds = Vec::with_capacity((self.size + 1).pow(2));
+        for i in (0..self.size).chain([source]) {
+            bounds.extend_from_slice(&self.bounds[i * self.size..][..self.size]);
+            bounds.push(self.bound(i, source));
+        }
+        Self { size: self.size + 1, bounds }
+    }
+
+    /// Returns true if it has all the values of another matrix of the same variables.
+    #[inline]
+    pub fn includes(&self, other: &Self) -> bool {
+        self.bounds.iter().zip(&other.bounds).all(|(own, other)| own >= other)
+    }
+
     /// Tightens each bound by the path that goes from `i` to `j` with this length.
+    #[inline]
     fn relax(&mut self, i: usize, j: usize, length: Bound) {
         for from in 0..self.size {
             let to_j = self.bound(from, i).plus(length);
@@ -123,7 +192,7 @@ impl Zone {
             }
             (row[0], row[at]) = (Bound::at_most(clock.limit), Bound::ZERO);
         }
-        (0..size).for_each(|via| self.dbm.relax(via, via, Bound::ZERO));
+        self.dbm.close();
         self
     }
 
@@ -162,11 +231,7 @@ impl Zone {
             let new = started(copies[0].event).min(copies.len());
             sources.extend((end + new - copies.len()..end).chain(std::iter::repeat_n(0, new)));
         }
-        let mut bounds = Vec::with_capacity(sources.len().pow(2));
-        for i in &sources {
-            bounds.extend(sources.iter().map(|j| before.bound(*i, *j)));
-        }
-        Some(Self { clocks, dbm: Dbm { size: sources.len(), bounds } })
+        Some(Self { clocks, dbm: before.select(&sources) })
     }
 
     pub(crate) fn events(&self) -> impl Iterator<Item = u32> {
@@ -175,7 +240,7 @@ impl Zone {
 
     /// Returns true if it has all the values of another zone of the same clocks.
     pub(crate) fn includes(&self, other: &Self) -> bool {
-        self.dbm.bounds.iter().zip(&other.dbm.bounds).all(|(own, other)| own >= other)
+        self.dbm.includes(&other.dbm)
     }
 }
 

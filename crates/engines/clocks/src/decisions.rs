@@ -1,0 +1,304 @@
+//! The ways through one call of a protocol's code, as a tree of decisions.
+//!
+//! The code sees instants only as *slots*: the k-th instant of its input is slot k, and each reading
+//! of the clock is a further one. So the tree is the same in all states with the same data, and the
+//! code runs once for each leaf. A leaf is computed only when some zone allows the way to it, so
+//! the code never sees contradictory answers, and coverage counts no impossible branch.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use quorate_kernel::{ClockReading, Instant, Process, TimeBound, engine};
+
+use crate::state::{NOW, Refusal, Site, Stamp, Variable};
+use crate::zone::{OpenZone, Time};
+
+/// The most decisions in one step, and the most readings of the clock among them.
+const DECISIONS_MAX: usize = 256;
+const READINGS_MAX: usize = 32;
+
+/// The most options of one choice.
+const OPTIONS_MAX: u32 = 1 << 16;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Decision {
+    /// The handler chooses one of so many options.
+    Choose(u32),
+    /// The handler goes on, which is the result 0, or crashes in one of so many ways less one.
+    Crash(u32),
+    /// The handler reads its clock, which has one result.
+    Read(ClockReading),
+    /// The result is 1 if the first instant is earlier than the second. Their variables are slots.
+    IsBefore(Stamp, Stamp),
+}
+
+impl Decision {
+    fn result_count(self) -> u32 {
+        match self {
+            Self::Choose(count) | Self::Crash(count) => count,
+            Self::Read(_) => 1,
+            Self::IsBefore(..) => 2,
+        }
+    }
+}
+
+/// Returns an instant of the code, whose variable is a slot.
+pub(crate) fn slot_of(instant: Instant) -> Stamp {
+    let (slot, ticks) = engine::instant_parts(instant);
+    Stamp { variable: slot.into(), ticks }
+}
+
+/// What a step cannot begin before.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Cause {
+    /// The present. That holds for a first boot, and for every step if nobody pauses.
+    Now,
+    /// Only the last step of its process.
+    Idle,
+    Timer(Stamp),
+    /// A message or a request from this time, which has taken at least so many ticks, and more if
+    /// the flag is set.
+    Since(Variable, u64, bool),
+}
+
+/// A step as far as its decisions have been made.
+#[derive(Clone)]
+pub(crate) struct Branch {
+    pub(crate) zone: OpenZone,
+    pub(crate) process: Process,
+    pub(crate) cause: Cause,
+    /// When the last step of the process ended.
+    pub(crate) idle: Option<Variable>,
+    /// The value of each slot, from slot 1 on.
+    pub(crate) slots: Vec<Stamp>,
+    pub(crate) readings: Vec<Variable>,
+    /// The answers to comparisons. The first stamp is at most the second, or below it if the flag
+    /// is set.
+    pub(crate) guards: Vec<(Stamp, Stamp, bool)>,
+    /// The results of the protocol's own choices.
+    pub(crate) choices: Vec<u32>,
+    /// The results of all decisions in the current tree.
+    results: Vec<u32>,
+}
+
+impl Branch {
+    pub(crate) fn new(
+        zone: OpenZone,
+        process: Process,
+        cause: Cause,
+        idle: Option<Variable>,
+    ) -> Self {
+        let (slots, readings, guards, choices, results) = Default::default();
+        Self { zone, process, cause, idle, slots, readings, guards, choices, results }
+    }
+
+    /// Returns the value of an instant whose variable is a slot.
+    pub(crate) fn value(&self, slot: Stamp) -> Stamp {
+        let stamp = self.slots[slot.variable - 1];
+        Stamp { ticks: stamp.ticks.saturating_add(slot.ticks), ..stamp }
+    }
+
+    /// Requires that the cause of the step has come by a variable, which has the process's clock.
+    pub(crate) fn begin_by(&mut self, time: &Time, variable: Variable) -> bool {
+        match self.cause {
+            Cause::Now | Cause::Idle => true,
+            Cause::Timer(due) => self.zone.precedes(time, due, Stamp::at(variable), false),
+            Cause::Since(since, ticks, is_strict) => {
+                self.zone.within(time, (variable, since), -time.units(ticks), is_strict)
+            }
+        }
+    }
+
+    /// Takes one result of a decision. Returns false if no time allows it.
+    fn take(&mut self, time: &Time, decision: Decision, result: u32) -> bool {
+        self.results.push(result);
+        match decision {
+            Decision::Choose(_) => {
+                self.choices.push(result);
+                true
+            }
+            Decision::Crash(_) => true,
+            Decision::Read(reading) => self.read(time, reading),
+            Decision::IsBefore(a, b) => {
+                let (a, b) = (self.value(a), self.value(b));
+                let guard = if result == 1 { (a, b, true) } else { (b, a, false) };
+                self.guards.push(guard);
+                self.zone.precedes(time, guard.0, guard.1, guard.2)
+            }
+        }
+    }
+
+    /// Adds a reading of the clock.
+    ///
+    /// Nobody sees a step before its end, so a step with pauses is taken as a whole at its end. Its
+    /// readings then lie in the past: after its cause and the last step of its process, in their
+    /// order, and at most one pause ago.
+    fn read(&mut self, time: &Time, reading: ClockReading) -> bool {
+        let (line, _) = time.lines.borrow_mut().insert_full((reading.file, reading.line));
+        let site = Site::Reading(self.process, line as u32);
+        let may_pause = time.model.pause != TimeBound::ZERO && !matches!(self.cause, Cause::Now);
+        if may_pause && reading.is_after_send {
+            time.refuse(Refusal::ReadingAfterSend(time.place(site)));
+        }
+
+        let variable = if may_pause { self.zone.add_past(time, site) } else { self.zone.add(site) };
+        let previous = self.readings.last().copied();
+        self.slots.push(Stamp::at(variable));
+        self.readings.push(variable);
+        if !may_pause {
+            return true;
+        }
+
+        if let Some(earlier) = previous.or(self.idle) {
+            self.zone.within(time, (variable, earlier), 0, false);
+        }
+        if let Some(pause) = time.model.pause.ticks() {
+            self.zone.within(time, (variable, NOW), time.units(pause), false);
+        }
+        previous.is_some() || self.begin_by(time, variable)
+    }
+}
+
+/// Answers the decisions of the code while it runs: first as given, and then with the first result
+/// that the zone allows.
+pub(crate) struct Recorder {
+    time: Rc<Time>,
+    /// The branch after all decisions that are given or made.
+    branch: Branch,
+    given: usize,
+    /// The number of decisions so far, and of slots.
+    asked: usize,
+    slots: usize,
+    /// The decisions after the given ones.
+    made: Vec<(Decision, u32)>,
+}
+
+pub(crate) type SharedRecorder = Rc<RefCell<Recorder>>;
+
+impl Recorder {
+    pub(crate) fn decide(&mut self, decision: Decision) -> u32 {
+        self.asked += 1;
+        if self.asked <= self.given {
+            return self.branch.results[self.asked - 1];
+        }
+
+        // The search is refused, and varying results let a loop of the handler end.
+        let count = decision.result_count();
+        if self.asked > DECISIONS_MAX
+            || self.branch.readings.len() > READINGS_MAX
+            || count > OPTIONS_MAX
+        {
+            self.time.refuse(Refusal::EndlessStep(self.branch.process));
+            return (self.asked as u32).wrapping_mul(0x9e37_79b9) / 0x1_0000 % count;
+        }
+
+        // Only a comparison can lack a time. If both its answers do, the tree is left at this node.
+        let mut result = 0;
+        if matches!(decision, Decision::IsBefore(..)) {
+            result = u32::from(!self.branch.clone().take(&self.time, decision, 0));
+        }
+        self.branch.take(&self.time, decision, result);
+        self.made.push((decision, result));
+        result
+    }
+
+    pub(crate) fn read_clock(&mut self, reading: ClockReading) -> Instant {
+        self.decide(Decision::Read(reading));
+        self.slots += 1;
+        engine::instant(self.slots.min(u16::MAX.into()) as u16, 0)
+    }
+}
+
+/// Runs code of a protocol, whose comparisons the recorder answers. Also returns whether that code
+/// has printed an instant.
+pub(crate) fn with_answers<T>(recorder: &SharedRecorder, code: impl FnOnce() -> T) -> (T, bool) {
+    let time = Rc::clone(&recorder.borrow().time);
+    let recorder = Rc::clone(recorder);
+    let is_before = move |a: Instant, b: Instant| {
+        recorder.borrow_mut().decide(Decision::IsBefore(slot_of(a), slot_of(b))) == 1
+    };
+
+    let (result, uses) = engine::with_instant_order(Box::new(is_before), code);
+    if uses.reads_messages {
+        time.refuse(Refusal::MessagesInPredicate);
+    }
+    (result, uses.prints_instant)
+}
+
+enum Node<L> {
+    Unexplored,
+    /// The children follow each other from this index on.
+    Decision(Decision, usize),
+    Leaf(Rc<L>),
+}
+
+/// The decisions of one call that have been explored so far. The root comes first.
+pub(crate) struct Tree<L>(Vec<Node<L>>);
+
+impl<L> Default for Tree<L> {
+    fn default() -> Self {
+        Self(vec![Node::Unexplored])
+    }
+}
+
+impl<L> Tree<L> {
+    /// Returns each leaf that the zone of a branch allows, in an order that does not depend on what
+    /// has been explored before. `run` runs the code. Crashes are left out unless `may_crash`.
+    pub(crate) fn leaves(
+        &mut self,
+        time: &Rc<Time>,
+        mut root: Branch,
+        may_crash: bool,
+        run: &mut dyn FnMut(&SharedRecorder) -> L,
+    ) -> Vec<(Branch, Rc<L>)> {
+        root.results.clear();
+        let first_slots = root.slots.len();
+        let mut leaves = Vec::new();
+        let mut stack = vec![(0, root)];
+
+        while let Some((index, branch)) = stack.pop() {
+            if matches!(self.0[index], Node::Unexplored) {
+                let recorder = Rc::new(RefCell::new(Recorder {
+                    time: Rc::clone(time),
+                    given: branch.results.len(),
+                    branch: branch.clone(),
+                    asked: 0,
+                    slots: first_slots,
+                    made: Vec::new(),
+                }));
+                let leaf = run(&recorder);
+                if time.refusal.get().is_some() {
+                    return Vec::new();
+                }
+                self.graft(index, &recorder.borrow().made, leaf);
+            }
+
+            match &self.0[index] {
+                Node::Unexplored => unreachable!("it has just been explored"),
+                Node::Leaf(leaf) => leaves.push((branch, Rc::clone(leaf))),
+                Node::Decision(decision, first) => {
+                    let is_ruled_out = matches!(decision, Decision::Crash(_)) && !may_crash;
+                    let count = if is_ruled_out { 1 } else { decision.result_count() };
+                    let copies = std::iter::repeat_n(branch, count as usize);
+                    for (result, mut child) in (0..count).rev().zip(copies) {
+                        if child.take(time, *decision, result) {
+                            stack.push((first + result as usize, child));
+                        }
+                    }
+                }
+            }
+        }
+        leaves
+    }
+
+    /// Replaces an unexplored node by a way to a leaf.
+    fn graft(&mut self, mut index: usize, way: &[(Decision, u32)], leaf: L) {
+        for (decision, result) in way {
+            let first = self.0.len();
+            self.0.extend((0..decision.result_count()).map(|_| Node::Unexplored));
+            self.0[index] = Node::Decision(*decision, first);
+            index = first + *result as usize;
+        }
+        self.0[index] = Node::Leaf(Rc::new(leaf));
+    }
+}
