@@ -28,7 +28,8 @@ from ._api import TIMER_MS_MAX, Protocol, given
 from ._ballots import Ballot, hiding_numbers
 from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError, caller
-from ._patterns import UNSET, Datum, Patterns, ballot_of, number_of
+from ._inspection import instructions
+from ._patterns import UNSET, Datum, Patterns, Seen, ballot_of, number_of
 from ._problems import as_value
 from ._roles import Constant
 from ._stand_ins import (
@@ -50,6 +51,12 @@ _PLAIN_NODES = (
     *(ast.Tuple, ast.List, ast.Dict),
 )
 
+#: The instructions with which a `try` or a `with` can catch an exception, in any version of Python.
+_CATCHING = ("PUSH_EXC_INFO", "SETUP_FINALLY", "SETUP_WITH")
+
+#: The methods that `_lazy_subclass` replaces, so that those of the user would never run.
+_ATTRIBUTE_HOOKS = ("__getattribute__", "__setattr__", "__delattr__")
+
 
 def machine(subject: Declaration, values: int, settings: dict[str, Any]) -> Machine | str:
     """Returns the machine of a class, or a clause that says why it can have none."""
@@ -57,6 +64,12 @@ def machine(subject: Declaration, values: int, settings: dict[str, Any]) -> Mach
         return "it has actions or handlers that wait; write it with on_message and on_timer"
     if not subject.members.has_inputs:
         return "it has no on_input"
+
+    for name in _ATTRIBUTE_HOOKS:
+        hook = getattr(subject.cls, name)
+        if hook is not getattr(object, name):
+            where = f"line {hook.__code__.co_firstlineno}" if inspect.isfunction(hook) else "it"
+            return f"{where} defines {name}, which this proof would skip; use a property"
     if not subject.variables or subject.inspection.needs_exact_types:
         return "it inspects itself or its data, as with type(x); use plain attributes"
 
@@ -110,22 +123,51 @@ def _line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int 
     return None
 
 
-def _only_sends(frame: types.FrameType) -> bool:
-    """Returns true if a frame begins a loop over processes that sends each the same messages."""
-    try:
-        tree = ast.parse("".join(linecache.getlines(frame.f_code.co_filename)))
-    except SyntaxError:
-        return False
+def _check_loop(frame: types.FrameType) -> None:
+    """Refuses a frame, unless it begins a loop over processes that leaves no trace but messages."""
+    file = frame.f_code.co_filename
+    function, loop = _loop_at(file, frame.f_lineno)
+    if not (function and loop and _only_sends(loop, frame.f_globals)):
+        dialogue().refuse("does more with all processes than send; write self.broadcast")
 
-    for loop in ast.walk(tree):
-        if isinstance(loop, ast.For) and loop.iter.lineno == frame.f_lineno:
-            is_plain = (
-                ast.unparse(loop.iter) in ("self.others", "range(self.n)") and not loop.orelse
-            )
-            return is_plain and all(
-                _is_send(line, ast.unparse(loop.target), frame.f_globals) for line in loop.body
-            )
-    return False
+    # After the loop, its variable tells who came last, and whether there was anybody.
+    variable = ast.unparse(loop.target)
+    harmless: set[ast.AST] = set()
+    for node in ast.walk(function):
+        if isinstance(node, ast.For) and _only_sends(node, frame.f_globals):
+            if ast.unparse(node.target) == variable:
+                harmless.update(ast.walk(node))
+
+    for node in ast.walk(function):
+        if isinstance(node, ast.Name) and node not in harmless:
+            reads_all_variables = node.id in ("locals", "vars", "dir")
+            if node.id == variable or reads_all_variables:
+                why = f"may use {variable} outside its loop over processes; write self.broadcast"
+                dialogue().refuse(why, (file, node.lineno))
+
+
+def _loop_at(file: str, line: int) -> tuple[ast.FunctionDef | None, ast.For | None]:
+    """Returns the innermost function with a loop that begins in a line, and that loop."""
+    try:
+        tree = ast.parse("".join(linecache.getlines(file)))
+    except SyntaxError:
+        return None, None
+
+    # The walk reaches a function before those that are nested in it.
+    function = None
+    for node in ast.walk(tree):
+        if isinstance(node, ast.FunctionDef) and node.lineno <= line <= (node.end_lineno or 0):
+            function = node
+        elif isinstance(node, ast.For) and node.iter.lineno == line:
+            return function, node
+    return None, None
+
+
+def _only_sends(loop: ast.For, module: dict[str, Any]) -> bool:
+    """Returns true for a loop over processes that sends each the same messages."""
+    if ast.unparse(loop.iter) not in ("self.others", "range(self.n)") or loop.orelse:
+        return False
+    return all(_is_send(line, ast.unparse(loop.target), module) for line in loop.body)
 
 
 def _is_send(statement: ast.stmt, receiver: str, module: dict[str, Any]) -> bool:
@@ -148,7 +190,10 @@ def _is_send(statement: ast.stmt, receiver: str, module: dict[str, Any]) -> bool
 
 
 class _Step:
-    """One execution of a handler. It takes the place of the `Step` of `_api.py`."""
+    """One execution of a handler. It takes the place of the `Step` of `_api.py`.
+
+    The two share no name but `read_size`, so that each other use of a `Step` is refused.
+    """
 
     def __init__(self, machine: Machine, answers: list[Any], is_boot: bool) -> None:
         self.machine = machine
@@ -166,12 +211,15 @@ class _Step:
         self.decisions: list[int] = []
         #: The audience of the loop over processes that is running.
         self.audience_of_each: str | None = None
+        #: The name and the line of the first exception that a stand-in may have caused.
+        self.suspect_error: tuple[str, Place] | None = None
 
     def __getattr__(self, _: str) -> NoReturn:
         """Refuses the methods of `Protocol` that `_Anonymous` does not replace."""
         self.dialogue.refuse(
             "calls a method that this proof does not support. It needs ballots from ballot_above, "
-            "and has no epochs, signatures or common coins"
+            "and has no epochs, signatures or common coins. Reach a method of Protocol through "
+            "self or super()"
         )
 
     def read_size(self, what: str) -> Any:
@@ -184,7 +232,7 @@ class _Step:
         """Returns an attribute, or `UNSET`."""
         if name not in self.attributes:
             index = self.machine.index_of[name]
-            if self.is_boot and self.machine.declared[index]["kind"] != "Durable":
+            if self.is_boot and not self.machine.is_durable(name):
                 return UNSET
             self.given[name] = self.dialogue.ask({"Variable": index})
             self.attributes[name] = self.machine.patterns.data(self.given[name])
@@ -200,8 +248,8 @@ class _Step:
     def each(self, audience: str, frame: types.FrameType) -> Iterator[Number]:
         """Returns the iterator of a loop over processes, whose one round stands for all."""
         place = frame.f_code.co_filename, frame.f_lineno
-        if place not in self.machine.plain_loops and not _only_sends(frame):
-            self.dialogue.refuse("does more with all processes than send; write self.broadcast")
+        if place not in self.machine.plain_loops:
+            _check_loop(frame)
         self.machine.plain_loops.add(place)
         self.dialogue.check_outside_loop()
 
@@ -231,11 +279,44 @@ class _Step:
         index = machine.timer_variable(running["pattern"])
         self.timers[index] = running if is_running else machine.unset
 
-    def effects(self) -> dict[str, Any]:
+    def watch_exceptions(self, frame: types.FrameType, event: str, argument: Any) -> Any:
+        """Traces the user's code, if that can catch exceptions."""
+        if not self.machine.is_own(frame.f_code.co_filename):
+            return None
+
+        # The handler has caught the interruption, and might try again for ever.
+        if event == "line" and self.dialogue.interruption:
+            raise Interrupted
+
+        # Python raises these for an object of the wrong class, as in `set.union(voters)`.
+        if event == "exception" and issubclass(argument[0], TypeError | AttributeError):
+            place = frame.f_code.co_filename, frame.f_lineno
+            self.suspect_error = self.suspect_error or (argument[0].__name__, place)
+        return self.watch_exceptions
+
+    def _check_caught_exceptions(self) -> None:
+        """Refuses a handler that has returned after an exception which a run might not raise."""
+        if self.suspect_error:
+            name, place = self.suspect_error
+            why = f"raises {name}, which is caught, but may occur only in this proof"
+            self.dialogue.refuse(f"{why}; test with if instead", place)
+
+        # With n = 1 a loop over the others has no round, and so raises nothing.
+        if self.dialogue.is_in_loop:
+            self.dialogue.refuse(
+                "a handler leaves a loop over processes by an exception; write self.broadcast"
+            )
+
+    def result(self) -> dict[str, Any]:
         """Returns what the step has done, once its handler has returned."""
+        self._check_caught_exceptions()
+
         writes = list(self.timers.items())
-        seen: dict[int, Any] = {}
+        seen = dict(self.machine.shared)
         for name, content in self.attributes.items():
+            if content is UNSET and self.machine.is_durable(name):
+                why = f"deletes self.{name}, which is durable; set it to None"
+                self.dialogue.refuse(why, self.places[name])
             datum = self.machine.patterns.datum(content, f"self.{name}", self.places[name], seen)
             if datum != self.given.get(name):
                 writes.append((self.machine.index_of[name], datum))
@@ -267,7 +348,10 @@ def _check_duration(ms: Any) -> None:
     """Fails as a run would if a duration is invalid. Durations have no other effect here."""
     if type(ms) is Number:
         if ms.may_be_negative() or ms.largest() > TIMER_MS_MAX:
-            dialogue().refuse("sets a timer to less than 0 ms or more than a day in some group")
+            dialogue().refuse(
+                "sets a timer, and this proof cannot show that it never runs for less than 0 ms or "
+                "more than a day; only add and multiply small numbers, as in 60 * (self.me + 1)"
+            )
     elif not 0 <= ms <= TIMER_MS_MAX:
         raise ValueError(f"a timer runs between 0 ms and a day, not {ms} ms")
 
@@ -349,7 +433,7 @@ class _Anonymous(Protocol):
         step.dialogue.check_outside_loop()
         decided = as_value(value)
         if decided is None or decided >= step.machine.values:
-            raise ValueError(f"{decided} is decided, which cannot be proposed")
+            step.dialogue.fail(f"{decided} is decided, which cannot be proposed")
         step.decisions.append(int(decided))
 
 
@@ -393,6 +477,18 @@ class Machine:
         #: The loops over processes that are known to do nothing but send.
         self.plain_loops: set[Place] = set()
 
+        #: The objects that the state must not hold, because a copy would hide that they are shared.
+        self.shared: Seen = {}
+        for address, (thing, use) in subject.inspection.shared.items():
+            self.shared[address] = thing, f"all processes share, as {use.name}; make a new one"
+
+        #: Whether the user's code has a `try` or a `with`. Only then is a step traced for them.
+        self._may_catch = any(
+            instruction.opname in _CATCHING
+            for function in subject.inspection.functions
+            for instruction, _ in instructions(function.__code__)
+        )
+
         # Freezing may refuse a first value, for which it needs a dialogue.
         Dialogue([])
         self.unset = self.patterns.datum(UNSET, "nothing")
@@ -415,6 +511,10 @@ class Machine:
         self._class = _lazy_subclass(subject.cls, self.index_of)
         by_address = {id(it.__globals__): it.__globals__ for it in subject.inspection.functions}
         self._modules = list(by_address.values())
+
+    def is_durable(self, name: str) -> bool:
+        """Returns true if an attribute survives a crash."""
+        return name in self._subject.members.first_values
 
     def timer_variable(self, pattern: int) -> int:
         """Returns the index of the timer whose name has this pattern."""
@@ -448,7 +548,7 @@ class Machine:
                 self._call_handler(process, event)
             if object.__getattribute__(process, "__dict__"):
                 step.dialogue.refuse("a handler sets an attribute past its class; assign it")
-            reply = {"Done": step.effects()}
+            reply = {"Done": step.result()}
         except Interrupted:
             pass
         except (Cancelled, KeyboardInterrupt):
@@ -498,10 +598,14 @@ class Machine:
                 if name not in module:
                     module[name] = stand_in
                     replaced.append((module, name))
-        profiler = sys.getprofile()
+
+        profiler, tracer = sys.getprofile(), sys.gettrace()
         try:
+            if self._may_catch:
+                sys.settrace(step.watch_exceptions)
             yield
         finally:
+            sys.settrace(tracer)
             sys.setprofile(profiler)
             for module, name in replaced:
                 del module[name]

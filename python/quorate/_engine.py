@@ -31,7 +31,9 @@ _STACK_BYTES = 64 << 20
 _one_at_a_time = threading.Lock()
 
 #: The modules through which the engines call the user's code.
-_CALLERS = tuple(f"{__package__}.{name}" for name in ("_automaton", "_driver", "_subject"))
+_CALLERS = tuple(
+    f"{__package__}.{name}" for name in ("_anonymous", "_automaton", "_driver", "_subject")
+)
 
 
 def _is_in_handler(frame: FrameType | None) -> bool:

@@ -8,8 +8,8 @@ the prover's numbers for those ballots and sets, as `machine.rs` defines it.
 from __future__ import annotations
 
 import collections
-import dataclasses
 import enum
+import math
 import sys
 from collections.abc import Iterator
 from fractions import Fraction
@@ -17,6 +17,7 @@ from typing import Any, NoReturn
 
 from ._ballots import HIDDEN, Ballot, ballot_with_key
 from ._errors import Place, is_library
+from ._objects import has_equality, slots_of
 from ._stand_ins import COUNT, EACH, ME, SENDER, Number, Voters, dialogue
 from ._values import Process, Value
 
@@ -39,6 +40,10 @@ DEPTH_MAX = 12
 Shape = tuple[Any, ...]
 Datum = dict[str, Any]
 
+#: The mutable objects that an attribute must not hold, by address. Each is kept, so that its
+#: address is not used again, and has a clause that says where else it is and what to do.
+Seen = dict[int, tuple[Any, str]]
+
 
 def ballot_of(number: int) -> Ballot:
     """Returns the ballot with a number of the prover. It is 0 for the default ballot."""
@@ -53,10 +58,10 @@ def number_of(ballot: Ballot) -> int:
 class _Freezer:
     """Makes the shape of one attribute or message."""
 
-    def __init__(self, what: str, place: Place | None, seen: dict[int, Any] | None) -> None:
+    def __init__(self, what: str, place: Place | None, seen: Seen | None) -> None:
         self._what = what
         self._place = place
-        #: The mutable objects in the state so far. It is `None` for a message, which is copied.
+        #: The shared objects and those in the state so far, or `None` for a message: it is copied.
         self._seen = seen
         self.ballots: set[int] = set()
         self.registers: list[int] = []
@@ -68,8 +73,9 @@ class _Freezer:
         if self._seen is None:
             return
         if id(thing) in self._seen:
-            self._refuse("an object in {} that is also in another place; give each its own")
-        self._seen[id(thing)] = thing
+            _, elsewhere = self._seen[id(thing)]
+            dialogue().refuse(f"has an object in {self._what} that {elsewhere}", self._place)
+        self._seen[id(thing)] = thing, "is also in another place; give each its own"
 
     def shape(self, thing: Any, depth: int = 0) -> Shape:
         """Returns the shape, in which ballots still have the prover's numbers."""
@@ -88,6 +94,8 @@ class _Freezer:
             return "ballot", number_of(thing)
         if kind is str and HIDDEN in thing:
             self._refuse("the text of a ballot in {}; keep the ballot itself")
+        if kind is float and math.isnan(thing):
+            self._refuse("a NaN in {}, which does not equal itself; use None")
         if kind in _ATOMS or isinstance(thing, enum.Enum):
             return "atom", kind, thing
 
@@ -106,11 +114,10 @@ class _Freezer:
                 self._refuse("a defaultdict in {} whose factory is no type; use setdefault")
             return "dict", (kind, Voters if factory is set else factory), shapes(thing.items())
 
-        is_frozen = dataclasses.is_dataclass(kind) and vars(kind)["__dataclass_params__"].frozen
         if self._is_record(kind):
-            if not is_frozen:
+            if not _is_value(kind):
                 self._note_mutable(thing)
-            names = sorted(_fields_of(thing))
+            names = _fields_of(thing)
             return "record", (kind, tuple(names)), shapes(getattr(thing, name) for name in names)
         self._refuse(f"a {kind.__name__} in {{}}; use tuples, lists, dicts and dataclasses")
 
@@ -147,14 +154,18 @@ class _Freezer:
         return ("voters",)
 
 
+def _is_value(kind: type) -> bool:
+    """Returns true if nothing can tell an instance of a class from its copy."""
+    # An undecorated subclass of a frozen dataclass is not frozen: it can gain attributes.
+    options = vars(kind).get("__dataclass_params__")
+    return options is not None and options.frozen and has_equality(kind)
+
+
 def _fields_of(record: Any) -> list[str]:
-    """Returns the names of the attributes that an object has."""
-    names = list(getattr(record, "__dict__", ()))
-    for base in type(record).__mro__:
-        slots = vars(base).get("__slots__", ())
-        slots = [slots] if isinstance(slots, str) else slots
-        names += [name for name in slots if not name.startswith("__") and hasattr(record, name)]
-    return names
+    """Returns the names of the attributes of an object, in the order that `vars` shows."""
+    kind: type = type(record)
+    slots = [name for name in slots_of(kind) if hasattr(record, name)]
+    return [*getattr(record, "__dict__", ()), *slots]
 
 
 def _ranked(shape: Shape, ranks: dict[int, int]) -> Shape:
@@ -230,7 +241,7 @@ class Patterns:
         self._numbers: dict[Shape, int] = {}
 
     def datum(
-        self, thing: Any, what: str, place: Place | None = None, seen: dict[int, Any] | None = None
+        self, thing: Any, what: str, place: Place | None = None, seen: Seen | None = None
     ) -> Datum:
         """Returns the datum of a message, or of an attribute if the objects `seen` are given.
 

@@ -24,8 +24,15 @@ from ._values import Process, Value
 #: The terms of a `Number` that are no formula in n and f.
 ME, SENDER, EACH, COUNT = "me", "sender", "each", "count"
 
-#: The largest n, which a threshold is not limited to. It only bounds the durations of timers.
+#: The largest n, which a threshold is not limited to. It bounds durations and floats.
 N_MAX = 65_535
+
+#: The largest numerator of a float. Of its 53 bits some are spare, so that the error of one
+#: division cannot carry it across a whole number.
+_NUMERATOR_MAX = 2**50
+
+#: The largest product of the factors and divisors in a threshold: `NUMBER_MAX` of `formula.rs`.
+_SCALE_MAX = 100_000
 
 _USE_A_SET = (
     "count the senders with voters = set(), voters.add(sender) and len(voters), and keep only the "
@@ -34,7 +41,7 @@ _USE_A_SET = (
 
 _IS_ROUNDED = "computes with a rounded number; multiply first, and divide last, as in 2 * n // 3"
 
-#: The largest value of each quotient that is a term of some `Number`, by its text.
+#: A bound on the size of each quotient that is a term of some `Number`, by its text.
 _largest_quotients: dict[str, Fraction] = {}
 
 _thread = threading.local()
@@ -79,6 +86,10 @@ class Dialogue:
             why = f"{os.path.basename(place[0])}:{place[1]} {why}"
         self._interrupt({"Refuses": why})
 
+    def fail(self, why: str) -> NoReturn:
+        """Ends the step as a failure that the handler cannot catch, since a run raises nothing."""
+        self._interrupt({"Fails": why})
+
     def check_outside_loop(self) -> None:
         """Refuses an effect whose result would depend on the number of processes."""
         if self.is_in_loop:
@@ -108,6 +119,19 @@ def _text(terms: dict[str, int], constant: int) -> str:
     return text[1:] if text.startswith("+") else "0" + text
 
 
+def _is_constant(thing: Any) -> bool:
+    """Returns true for a number that can be a part of a formula."""
+    return type(thing) in (int, bool, Value) or (type(thing) is float and math.isfinite(thing))
+
+
+def _is_short(threshold: str) -> bool:
+    """Returns true if a threshold is within the limits of the parser in `formula.rs`."""
+    factors_and_divisors = re.findall(r"\d+(?=[nf(])|(?<=/)\d+", threshold)
+    if math.prod(map(int, factors_and_divisors)) > _SCALE_MAX:
+        return False
+    return len(threshold) <= 80 and not re.search(r"\d{5}", threshold)
+
+
 class Number:
     """A sum of multiples of n, f, quotients of those, names of processes, and a count of voters."""
 
@@ -123,6 +147,13 @@ class Number:
         #: The `Voters` whose size the term `COUNT` is, with its version at that time.
         self._counted = counted
 
+        # The formula is exact, so a run must not round. That rules out 0.1, but not 0.5.
+        if is_float and self.largest() * self._scale() > _NUMERATOR_MAX:
+            dialogue().refuse(
+                "computes with a float that a run may round, which is no short formula; use small "
+                "whole numbers, as in 2 * n // 3"
+            )
+
     @property  # type: ignore[misc]
     def __class__(self) -> type:
         """Lets `isinstance` answer as it does in a run."""
@@ -132,7 +163,7 @@ class Number:
 
     def is_only(self, term: str) -> bool:
         """Returns true if this is the one term, such as the name of the sender."""
-        return self.terms == {term: 1} and self.constant == 0
+        return self.terms == {term: 1} and self.constant == 0 and not self.is_float
 
     def may_be_negative(self) -> bool:
         """Returns false if no part of the formula is negative."""
@@ -140,9 +171,11 @@ class Number:
         return has_minus or self.constant < 0
 
     def largest(self) -> Fraction:
-        """Returns the value in the largest group, unless the formula `may_be_negative`."""
-        values = (_largest_quotients.get(term, N_MAX) * it for term, it in self.terms.items())
-        return sum(values, self.constant)
+        """Returns a bound on the absolute value in any group."""
+        largest = abs(self.constant)
+        for term, factor in self.terms.items():
+            largest += _largest_quotients.get(term, N_MAX) * abs(factor)
+        return largest
 
     def _is_rounded(self) -> bool:
         """Returns true for a float such as n / 3, whose error may show once it is multiplied."""
@@ -153,7 +186,7 @@ class Number:
         return math.lcm(*(factor.denominator for factor in factors))
 
     def _plus(self, other: Any, sign: int) -> Any:
-        if type(other) in (int, bool, float, Value) and math.isfinite(other):
+        if _is_constant(other):
             other = Number({}, other, type(other) is float)
         elif type(other) is not Number:
             if isinstance(other, numbers.Number):
@@ -189,7 +222,7 @@ class Number:
         return self._times(-1, self.is_float)
 
     def __mul__(self, factor: Any) -> Any:
-        if type(factor) not in (int, bool, float, Value) or not math.isfinite(factor):
+        if not _is_constant(factor):
             self._refuse()
         if self._is_rounded():
             dialogue().refuse(_IS_ROUNDED)
@@ -301,9 +334,14 @@ class Number:
     __rtruediv__ = __rfloordiv__ = __lshift__ = __rlshift__ = __rshift__ = __rrshift__ = _refuse
     __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = _refuse
     __repr__ = __format__ = __getattr__ = __reduce_ex__ = _refuse
+    __reduce__ = __getstate__ = __sizeof__ = __dir__ = _refuse
 
 
 class _SetType(type):
+    def __call__(cls: Any, *members: Any) -> Any:
+        """Skips `__init__`, so that this can refuse a handler that calls it to empty a set."""
+        return cls.__new__(cls, *members)
+
     def __instancecheck__(cls, thing: Any) -> bool:
         return type(thing) is cls or isinstance(thing, builtins.set)
 
@@ -368,7 +406,7 @@ class Voters(metaclass=_SetType):
     def has(self, question: str, threshold: Number) -> bool:
         """Asks the prover how the size of the set compares with a whole number."""
         text = threshold.text()
-        if len(text) > 80 or re.search(r"\d{5}", text):
+        if not _is_short(text):
             dialogue().refuse("has a threshold that is no short formula in small whole numbers")
 
         register = dialogue().ask("NewVoters") if self.register is None else self.register
@@ -386,6 +424,7 @@ class Voters(metaclass=_SetType):
     __len__ = __eq__ = __ne__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = _refuse
     __or__ = __ror__ = __and__ = __rand__ = __sub__ = __rsub__ = __xor__ = __rxor__ = _refuse
     __repr__ = __format__ = __getattr__ = __reduce_ex__ = _refuse
+    __init__ = __reduce__ = __getstate__ = __sizeof__ = __dir__ = _refuse
 
 
 def length(thing: Any) -> Any:

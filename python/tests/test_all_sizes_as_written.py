@@ -1,10 +1,16 @@
 """`all_sizes=True` proves a Paxos as it is written, or names the line that is not anonymous."""
 
+import json
+import types
+
 import pytest
 from conftest import ROOT, quorate
 
 import quorate as q
+from quorate._anonymous import _Step
+from quorate._api import Step
 from quorate._loading import load
+from quorate._subject import Subject
 
 RIGHT = ROOT / "python" / "tests" / "cases" / "termination" / "right.py"
 
@@ -69,6 +75,8 @@ STYLES = {
     "loop over the others": [
         (PREPARE, loop("self.others") + '\n        self.send(self.me, ("prepare", self.mine))')
     ],
+    "exact float": [(QUORUM, "len(self.heard) > self.n * 0.5")],
+    "two loops with one variable": [(PREPARE, "\n        ".join([loop("range(self.n)")] * 2))],
     "parameter": [
         (START, "    slack = q.parameter(0, 1)\n\n" + START),
         (QUORUM, "len(self.heard) + self.slack > self.n // 2"),
@@ -80,6 +88,19 @@ STYLES = {
 def test_each_way_to_count_and_to_send_is_proved(check, style):
     verdict = check(*STYLES[style], require="agreement")
     assert verdict.proved, verdict
+
+
+def then(*lines):
+    """Returns the replacement that adds some lines after the broadcast of a prepare."""
+    return PREPARE, "\n        ".join([PREPARE, *lines])
+
+
+def attempt(statement, caught="Exception"):
+    return then("try:", f"    {statement}", f"except {caught}:", "    pass")
+
+
+def hook(name):
+    return START, f"    def {name}(self, *_):\n        pass\n\n{START}"
 
 
 #: Most of these were once proved, although some group violates them. Each has its reason.
@@ -139,6 +160,57 @@ NOT_ANONYMOUS = {
         ("self.heard.add(sender)", "self.heard.add(sender); {sender: None}"),
     ),
     "a process counts itself": ("counts self.me", (PREPARE, f"{PREPARE}; self.heard.add(self.me)")),
+    "a call past the class sends an accept, and its error is caught": (
+        "through self or super()",
+        attempt('q.Protocol.broadcast(self, ("accept", self.mine, self.wish))'),
+    ),
+    "only the stand-in for set lacks a method, and the error is caught": (
+        "raises AttributeError, which is caught",
+        attempt("set.union(self.heard); self.decide(self.wish)"),
+    ),
+    "only the stand-in for n is no int, and the error is caught": (
+        "raises TypeError, which is caught",
+        attempt("int.bit_length(self.n); self.decide(self.wish)"),
+    ),
+    "a loop raises only if there are others": (
+        "leaves a loop over processes by an exception",
+        then(
+            "try:",
+            "    for p in self.others:",
+            "        self.send(p, self.phase[9])",
+            "    self.decide(self.wish)",
+            "except IndexError:",
+            "    pass",
+        ),
+    ),
+    "the variable of a loop tells whether there are others": (
+        "may use p outside its loop",
+        then("p = None", loop("self.others"), "if p is None:", "    self.decide(self.wish)"),
+    ),
+    "locals has the variable of a loop only if there are others": (
+        "may use p outside its loop",
+        then(loop("self.others"), 'if "p" not in locals():', "    self.decide(self.wish)"),
+    ),
+    "two decimal fractions cancel, but not in a run": (
+        "a float that a run may round",
+        (QUORUM, "len(self.heard) > (self.n + 0.1) / 2 - 0.05"),
+    ),
+    "a large float swallows n": (
+        "a float that a run may round",
+        (QUORUM, "len(self.heard) > (self.n + 2**60) / 2 - 2**59"),
+    ),
+    "__init__ empties a set": (
+        "looks into a set of senders",
+        ("self.heard.add(sender)", "self.heard.__init__(); self.heard.add(sender)"),
+    ),
+    "a duration is positive, which its formula does not show": (
+        "cannot show that it never runs for less than 0 ms",
+        ("(self.me + 1)", "(self.n - self.me)"),
+    ),
+    "the factors of a threshold are too large together": (
+        "protocol.py:49 has a threshold that is no short formula",
+        (QUORUM, "len(self.heard) > (self.n * 999 // 1000 + 1) * 999 // 1997"),
+    ),
 }
 
 
@@ -149,6 +221,121 @@ def test_a_handler_that_is_not_anonymous_is_refused_with_the_reason(write, story
     cls = load(str(write(changed(replacements))), None)
     verdict = q.check(cls, all_sizes=True, n=1, f=0, require="agreement")
     assert verdict.outcome == "inconclusive" and reason in in_one_line(verdict), verdict
+
+
+def machine_of(write, *replacements):
+    """Returns the machine of a changed Paxos, or the reason why it has none."""
+    return Subject(load(str(write(changed(replacements))), None), "it").anonymous(2, [])
+
+
+@pytest.mark.parametrize("name", ["__setattr__", "__getattribute__", "__delattr__"])
+def test_a_hook_for_attributes_is_refused(write, name):
+    """The proof skipped a `__setattr__` that dropped every vote."""
+    assert machine_of(write, hook(name)).startswith(f"line 16 defines {name}")
+
+
+@pytest.mark.parametrize(
+    ("statement", "reason"),
+    [("del self.vote", "deletes self.vote"), ('self.best = float("nan")', "a NaN in self.best")],
+)
+def test_a_state_that_a_search_refuses_is_refused(write, statement, reason):
+    machine = machine_of(
+        write, ("        if self.chosen is not None:", f"        {statement}\n        if False:")
+    )
+    nothing = {"Datum": machine.patterns.datum(None, "nothing")}
+    reply = json.loads(machine.run(json.dumps(["Boot", [nothing, nothing]])))
+    assert reason in reply["Refuses"]
+
+
+def test_no_method_of_protocol_mistakes_the_step_of_the_proof_for_its_own():
+    """Both had `effects`, so `Protocol.broadcast` raised an error that a handler could catch."""
+    ordinary = Step(types.SimpleNamespace(classes=[], n=0), "start", 0, ())
+    common = set(dir(ordinary)) & set(dir(_Step(None, [], False)))
+    assert {name for name in common if not name.startswith("__")} == {"read_size"}
+
+
+def test_a_handler_cannot_catch_the_failure_of_an_invalid_decision(check):
+    """A run decides None and raises nothing. The proof raised an error, and saw no decision."""
+    verdict = check(attempt("self.decide(self.chosen)", "ValueError"), n=1, f=0)
+    assert verdict.violated, verdict
+
+
+ENTER = "    def enter(self, heard=set()):\n        self.heard = heard\n\n"
+SHARED = {
+    "a default argument of enter": [(START, ENTER + START), then("self.enter()")],
+    "the global NOBODY": [
+        (IMPORTS, IMPORTS + "NOBODY = set()\n"),
+        ('"one", set()', '"one", NOBODY'),
+    ],
+}
+
+
+@pytest.mark.parametrize("name", SHARED)
+def test_a_shared_set_is_refused_as_in_a_search(check, name):
+    """The proof took it for a new set each time, although a run never empties it."""
+    with pytest.raises(q.ProtocolError, match=f"{name}, which all processes share"):
+        check(*SHARED[name], require="agreement")
+
+
+def test_a_float_is_no_receiver(check):
+    """The proof took sender / 1 for the sender, although a run raises a ValueError."""
+    verdict = check(("send(sender,", "send(sender / 1,"), require="agreement")
+    assert verdict.violated == ["no-exception"], verdict
+
+
+def test_a_private_slot_is_kept(check):
+    """The proof lost the slot between two steps, and with it the branch that decides at once."""
+    box = 'class Box:\n    __slots__ = ("__on",)\n    def __init__(self):\n        self.__on = 1\n'
+    verdict = check(
+        (IMPORTS, IMPORTS + box),
+        (START, START + "        self.box = Box()\n"),
+        (QUORUM, f'{QUORUM} or hasattr(self.box, "_Box__on")'),
+        require="agreement",
+    )
+    assert verdict.violated == ["agreement"], verdict
+
+
+def test_the_fields_of_a_record_keep_their_order(check):
+    """In alphabetical order the ballot came first, which hid that votes are ranked by value."""
+    vote = "class Vote(q.Message):\n    value: q.Value\n    ballot: q.Ballot\n"
+    verdict = check(
+        (IMPORTS, IMPORTS + vote),
+        ("ballot, (ballot, value)", "ballot, Vote(value, ballot)"),
+        ("vote > self.best", "[*vars(vote).values()] > [*vars(self.best).values()]"),
+        ("self.best[1]", "self.best.value"),
+        require="agreement",
+        budget="1s",
+    )
+    assert not verdict.proved, verdict
+
+
+def test_an_undecorated_subclass_of_a_dataclass_is_data(check):
+    """It has no options of its own, and looking those up raised a KeyError."""
+    classes = (
+        "import dataclasses\n@dataclasses.dataclass(frozen=True, order=True)\n"
+        "class Pair:\n    ballot: q.Ballot\n    value: q.Value\nclass Vote(Pair):\n    pass\n"
+    )
+    verdict = check(
+        (IMPORTS, IMPORTS + classes),
+        ("ballot, (ballot, value)", "ballot, Vote(ballot, value)"),
+        ("self.best[1]", "self.best.value"),
+        require="agreement",
+    )
+    assert verdict.proved, verdict
+
+
+def test_a_loop_that_catches_everything_ends(check):
+    """The first read of an attribute interrupts a step, and this loop tried it again for ever."""
+    retry = then(
+        "while True:",
+        "    try:",
+        "        self.promised",
+        "        break",
+        "    except:",
+        "        pass",
+    )
+    verdict = check(retry, require="agreement")
+    assert verdict.proved, verdict
 
 
 def test_a_quotient_is_a_float_as_in_a_run(check):

@@ -88,7 +88,7 @@ def certified_parts(cls, proved, folder):
 
 
 def simulate(cls, seed, sizes, observe=lambda process: None):
-    """Returns the smallest size at which each requirement is broken in one run for each of some n."""
+    """Makes one run for each n, and returns the smallest size that breaks each requirement."""
     generator = random.Random(seed)
     broken = {}
     for n in sorted(sizes):
