@@ -225,6 +225,9 @@ def _read_and_try(path: StrPath) -> Assignment:
         overrides, options = assignment.question({**test.options, "budget": "1ms"})
         try:
             subject = Subject(idle, "it", overrides)
+            # The idle class draws no ballots, but a solution that is proved for all sizes does.
+            if test.options.get("all-sizes"):
+                subject.admit_to_all_sizes()
             with contextlib.suppress(UnfinishedError):
                 ask(test.command, subject, options)
         except (ProtocolError, QuestionError) as error:

@@ -20,6 +20,7 @@ import linecache
 import os
 import sys
 import sysconfig
+from collections.abc import Callable
 from typing import Any
 
 from ._anonymous import Machine, machine
@@ -40,8 +41,9 @@ class Subject(Declaration):
         #: Maps the names of the values to the automaton. `automaton.rs` calls it.
         self.automaton = functools.partial(automaton, self) if self.only_counts else None
         #: Makes the machine of a proof for all sizes and ballots. `anonymous.rs` calls it.
-        has_ballots = self.problem == "consensus" and self._mentions_any(["ballot_above"])
-        self.anonymous = self._machine if has_ballots and not self.in_rounds else None
+        self.anonymous: Callable[..., Machine | str] | None = None
+        if self._mentions_any(["ballot_above"]):
+            self.admit_to_all_sizes()
 
         predicates = read_properties(self, self._driver_of, self._overrides.get("properties"))
         self.properties = [predicate for predicate in predicates if predicate.kind != "lemma"]
@@ -63,6 +65,11 @@ class Subject(Declaration):
         driver = Driver(self, n, f, values, rounds, None, self._parameter_values(settings), model)
         self.drivers.append(driver)
         return driver
+
+    def admit_to_all_sizes(self) -> None:
+        """Lets a check try the proof for all sizes and ballots, if that covers the problem."""
+        if self.problem == "consensus" and not self.in_rounds:
+            self.anonymous = self._machine
 
     def _machine(self, values: int, settings: list[tuple[str, str]]) -> Machine | str:
         return machine(self, values, self._parameter_values(settings))
