@@ -51,10 +51,19 @@ SMALL = sized(short={"n": 2, "f": 0}, full={})
 
 
 def test_with_rejections_it_decides_within_two_ballots(check):
-    verdict = check(REJECTS, **SMALL)
-    assert verdict.proved, verdict
-    assert "decides within 2 ballots" in in_one_line(verdict)
-    assert [known["name"] for known in verdict.assumptions if known["needed"]] == ["turns"]
+    """For n = 3, the planned work suffices for the bound only if the inputs are named."""
+    for_all_inputs = check(REJECTS, **SMALL)
+    for_named_inputs = check(REJECTS, inputs=sized(short="0,0", full="0,0,0"), **SMALL)
+    for verdict in for_all_inputs, for_named_inputs:
+        assert verdict.proved, verdict
+        assert [known["name"] for known in verdict.assumptions if known["needed"]] == ["turns"]
+
+    assert "decides within 2 ballots" in in_one_line(for_named_inputs)
+
+
+def test_two_processes_get_the_bound_for_all_inputs(check):
+    verdict = check(REJECTS, n=2, f=0)
+    assert verdict.proved and "decides within 2 ballots" in in_one_line(verdict), verdict
 
 
 def test_a_proposer_that_heeds_only_the_first_rejection_has_no_bound(check):
