@@ -235,6 +235,8 @@ pub(crate) enum OpenReason {
         were found for it, so it may not be a bug: try a smaller drift, or a larger margin"
     )]
     NoRealTimes,
+    #[display("with clocks, only random runs check it, and a check with bounds makes none")]
+    LivenessWithClocks,
     #[display(
         "a violation was found, but only if a timer fires before a shorter one, which their \
         durations rule out: add --allow untimed to see that run"

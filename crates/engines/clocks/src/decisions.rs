@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use quorate_kernel::{ClockReading, Instant, Process, TimeBound, engine};
 
-use crate::state::{NOW, Refusal, Site, Stamp, Variable};
+use crate::state::{Refusal, Site, Stamp, Variable};
 use crate::zone::{OpenZone, Time};
 
 /// The most decisions in one step, and the most readings of the clock among them.
@@ -56,9 +56,10 @@ pub(crate) enum Cause {
     /// Only the last step of its process.
     Idle,
     Timer(Stamp),
-    /// A message or a request from this time, which has taken at least so many ticks, and more if
-    /// the flag is set.
-    Since(Variable, u64, bool),
+    /// A request that has arrived at this time.
+    Request(Variable),
+    /// A message that was sent at this time, and takes at least so many ticks.
+    Message(Variable, u64),
 }
 
 /// A step as far as its decisions have been made.
@@ -103,9 +104,8 @@ impl Branch {
         match self.cause {
             Cause::Now | Cause::Idle => true,
             Cause::Timer(due) => self.zone.precedes(time, due, Stamp::at(variable), false),
-            Cause::Since(since, ticks, is_strict) => {
-                self.zone.within(time, (variable, since), -time.units(ticks), is_strict)
-            }
+            Cause::Request(arrival) => self.zone.within(time, (variable, arrival), 0, false),
+            Cause::Message(sent, ticks) => self.zone.arrives_by(time, sent, variable, ticks),
         }
     }
 
@@ -153,7 +153,7 @@ impl Branch {
             self.zone.within(time, (variable, earlier), 0, false);
         }
         if let Some(pause) = time.model.pause.ticks() {
-            self.zone.within(time, (variable, NOW), time.units(pause), false);
+            self.zone.keep_age(time, self.process, variable, pause);
         }
         previous.is_some() || self.begin_by(time, variable)
     }

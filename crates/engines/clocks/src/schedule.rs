@@ -302,8 +302,15 @@ impl Constraints {
 
         for margin in MARGINS.map(|ticks| i128::from(ticks) * PARTS) {
             if program.add(&Vec::from_iter(strict.iter().map(|it| it.with_margin(margin)))) {
-                return;
+                break;
             }
+        }
+
+        // Steps get distinct times where they can, because a monitor may read their order off those.
+        for pair in self.steps[self.clocks.len() - 1..].windows(2) {
+            let order = Difference::at_most(time(pair[0].end), time(pair[1].end), 0);
+            let mut margins = MARGINS.into_iter().chain([1]);
+            margins.any(|ticks| program.add(&[order.with_margin(i128::from(ticks) * PARTS)]));
         }
     }
 

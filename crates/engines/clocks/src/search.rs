@@ -7,7 +7,7 @@ use std::time::Instant;
 use indexmap::IndexMap;
 use quorate_checker::{SearchProgress, StopReason};
 use quorate_kernel::Value;
-use quorate_simulator::{RunPlan, TypeErasedInstance};
+use quorate_simulator::{RunPlan, ScheduledStep, StepKind, TypeErasedInstance};
 use rustc_hash::FxBuildHasher;
 
 use crate::schedule::plan_of;
@@ -23,6 +23,9 @@ const MESSAGES_MAX: usize = 24;
 /// How many paths without real times are tried with the coarse zones, and with the precise ones.
 const COARSE_PATHS_MAX: u32 = 4;
 const PRECISE_PATHS_MAX: u32 = 64;
+
+/// The most counterexamples of one length among which the simplest is chosen.
+const CANDIDATES_MAX: usize = 12;
 
 /// What is to be searched.
 #[derive(Clone, Debug)]
@@ -93,6 +96,17 @@ struct Visit {
     /// The visit before this one, and the index of this one among its successors.
     parent: Option<(usize, usize)>,
     depth: u32,
+}
+
+/// A counterexample that the simulator has confirmed.
+struct Candidate {
+    plan: RunPlan,
+    /// Its steps, with the first boots.
+    length: usize,
+    /// Its pauses, losses and crashes.
+    faults: usize,
+    /// The transitions that the search had computed when it found this one.
+    transitions: u64,
 }
 
 /// What one pass has seen.
@@ -198,13 +212,25 @@ impl Search<'_> {
         let paths_max = if time.is_precise.get() { PRECISE_PATHS_MAX } else { COARSE_PATHS_MAX };
         let mut unconfirmed = 0;
         let mut has_skipped = false;
+        let mut candidates: Vec<Candidate> = Vec::new();
         while let Some(index) = graph.waiting.pop_front() {
             let Visit { state, zone: Some(zone), depth, .. } = &graph.visits[index] else {
                 continue;
             };
             let (state, _) = graph.states.get_index(*state).expect("a visit has its state");
             let depth = *depth;
-            if let Some(ending) = self.limit_reached(&graph) {
+
+            // The first counterexample may have needless pauses, so a few more are compared with it.
+            let limit = self.limit_reached(&graph);
+            if let Some(first) = candidates.first() {
+                let is_enough = candidates.len() >= CANDIDATES_MAX
+                    || candidates.iter().any(|candidate| candidate.faults == 0)
+                    || depth as usize >= first.length
+                    || self.transitions > 2 * first.transitions;
+                if is_enough || limit.is_some() {
+                    break;
+                }
+            } else if let Some(ending) = limit {
                 let is_suspect = unconfirmed > 0 && matches!(ending, Ending::OutOfWork);
                 return Some(if is_suspect { Ending::Unconfirmed } else { ending });
             }
@@ -212,23 +238,16 @@ impl Search<'_> {
             let successors = self.system.successors(state, zone, depth as usize);
             (self.states, self.depth) = (self.states + 1, depth);
             self.transitions += successors.len() as u64;
-            if let Some(refusal) = time.refusal.get() {
-                return Some(Ending::Refused(refusal));
-            }
-            if time.has_learned.get() {
-                return None;
+            if time.refusal.get().is_some() || time.has_learned.get() {
+                break;
             }
 
-            for (position, Successor { state, branch, violated, .. }) in
-                successors.into_iter().enumerate()
-            {
+            for (position, successor) in successors.into_iter().enumerate() {
+                let Successor { state, branch, violated, .. } = successor;
                 if violated != 0 {
-                    if let Some(ending) = self.confirm(&graph, (index, position), is_confirmed) {
-                        return Some(ending);
-                    }
-                    unconfirmed += 1;
-                    if unconfirmed == paths_max {
-                        return Some(Ending::Unconfirmed);
+                    match self.confirm(&graph, (index, position), is_confirmed) {
+                        Some(candidate) => candidates.push(candidate),
+                        None => unconfirmed += 1,
                     }
                 } else if state.sites.len() > VARIABLES_MAX || state.messages.len() > MESSAGES_MAX {
                     has_skipped = true;
@@ -236,8 +255,21 @@ impl Search<'_> {
                     graph.offer(state, branch.zone.close(), Some((index, position)), depth + 1);
                 }
             }
+            if unconfirmed >= paths_max {
+                break;
+            }
         }
 
+        if let Some(best) = candidates.into_iter().min_by_key(|candidate| candidate.faults) {
+            let boots = best.plan.inputs.len();
+            return Some(Ending::Violated(Box::new(best.plan), best.length.saturating_sub(boots)));
+        }
+        if let Some(refusal) = time.refusal.get() {
+            return Some(Ending::Refused(refusal));
+        }
+        if time.has_learned.get() {
+            return None;
+        }
         Some(match (unconfirmed, has_skipped) {
             (0, false) => Ending::Proved,
             (0, true) => Ending::TooManyInstants,
@@ -262,13 +294,13 @@ impl Search<'_> {
         self.progress.stop_reason(self.options.deadline).map(Ending::Stopped)
     }
 
-    /// Returns a violation if the path that ends with this step has real times.
+    /// Returns a counterexample if the path that ends with this step has real times.
     fn confirm(
         &mut self,
         graph: &Graph,
         last: (usize, usize),
         is_confirmed: &dyn Fn(&RunPlan) -> bool,
-    ) -> Option<Ending> {
+    ) -> Option<Candidate> {
         let mut positions = Vec::new();
         let mut step = Some(last);
         while let Some((visit, position)) = step {
@@ -290,7 +322,14 @@ impl Search<'_> {
 
         let mut plan = plan_of(&self.system, &first, &path)?;
         plan.inputs.clone_from(&self.options.inputs[inputs]);
-        let steps = path.len() - first.nodes.len();
-        is_confirmed(&plan).then(|| Ending::Violated(Box::new(plan), steps))
+
+        let is_fault = |step: &&ScheduledStep| match &step.kind {
+            StepKind::Pause(_) | StepKind::Lose(_) | StepKind::Crash => true,
+            StepKind::End { crash, .. } => crash.is_some(),
+            _ => false,
+        };
+        let faults = plan.schedule.iter().filter(is_fault).count();
+        let transitions = self.transitions;
+        is_confirmed(&plan).then_some(Candidate { plan, length: path.len(), faults, transitions })
     }
 }

@@ -64,18 +64,19 @@ pub(crate) enum Site {
     End(Process),
     /// The last step of this process has ended.
     Idle(Process),
-    /// Messages were sent.
-    Sent,
+    /// Messages were sent. If zones have the values of clocks, each receiver gets a variable of its
+    /// own, with what its clock showed then.
+    Sent(Option<Process>),
     /// A request has arrived.
     Arrival,
 }
 
 impl Site {
-    /// Returns the process whose clock was read, unless only the true time matters.
+    /// Returns the process that has read its clock, if one has.
     pub(crate) fn clock(self) -> Option<Process> {
         match self {
             Self::Reading(who, _) | Self::Timer(who, _) | Self::End(who) => Some(who),
-            Self::Idle(_) | Self::Sent | Self::Arrival => None,
+            Self::Idle(_) | Self::Sent(_) | Self::Arrival => None,
         }
     }
 }

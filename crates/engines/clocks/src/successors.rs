@@ -263,9 +263,7 @@ impl<'a> System<'a> {
             Event::Boot if !state.has_booted() => (Trigger::FirstBoot, Cause::Now),
             Event::Boot => (Trigger::Restart, Cause::Idle),
             Event::Request => match node.arrival {
-                Some(arrival) => {
-                    (Trigger::Request(request(), true), Cause::Since(arrival, 0, false))
-                }
+                Some(arrival) => (Trigger::Request(request(), true), Cause::Request(arrival)),
                 None => (Trigger::Request(request(), false), Cause::Now),
             },
             Event::Arrival => (Trigger::Arrival(request()), Cause::Now),
@@ -276,8 +274,7 @@ impl<'a> System<'a> {
             Event::Receive(index) => {
                 let message = &state.messages[index];
                 let least = self.least_delay_ticks;
-                let cause =
-                    message.sent.map_or(Cause::Idle, |sent| Cause::Since(sent, least, least == 0));
+                let cause = message.sent.map_or(Cause::Idle, |sent| Cause::Message(sent, least));
                 content = &message.content.stamps;
                 (Trigger::Message(message.from, message.content.index), cause)
             }
@@ -415,15 +412,20 @@ impl<'a> System<'a> {
         }
         node.timers.sort_by_key(|timer| timer.index);
 
-        let sent = (!outcome.sends.is_empty()).then(|| branch.zone.add(Site::Sent));
+        let mut shared = None;
         for (index, (to, content)) in outcome.sends.iter().enumerate() {
+            let sent = if branch.zone.has_clock_values() {
+                branch.zone.add(Site::Sent(Some(*to)))
+            } else {
+                *shared.get_or_insert_with(|| branch.zone.add(Site::Sent(None)))
+            };
             let is_unreliable = self.model.links == Links::Lossy;
             let is_down = !state.nodes[to.index()].is_up && to.index() < state.booted;
             state.messages.push(Message {
                 from: who,
                 to: *to,
                 content: resolve(branch, content),
-                sent,
+                sent: Some(sent),
                 may_be_lost: self.needs_losses() && (is_unreliable || is_down),
                 origin: Origin { step, index },
             });
@@ -518,9 +520,9 @@ impl<'a> System<'a> {
             }
         }
         if self.has_bounded_delays() {
-            let longest = time.units(self.model.delay_ticks + pause);
-            for sent in state.messages.iter().filter_map(|message| message.sent) {
-                is_possible &= zone.within(time, (sent, NOW), longest, false);
+            let longest = self.model.delay_ticks + pause;
+            for Message { to, sent, .. } in &state.messages {
+                is_possible &= sent.is_none_or(|sent| zone.keep_age(time, *to, sent, longest));
             }
         }
         is_possible

@@ -202,12 +202,35 @@ impl OpenZone {
         self.sites[variable - 1]
     }
 
+    pub(crate) fn has_clock_values(&self) -> bool {
+        self.zone.clocks.is_some()
+    }
+
+    /// Requires that a message has taken at least so many ticks by a reading of its receiver, and
+    /// more than no time. Returns false if no time is left.
+    pub(crate) fn arrives_by(
+        &mut self,
+        time: &Time,
+        sent: Variable,
+        reading: Variable,
+        ticks: u64,
+    ) -> bool {
+        let indices = (time.clock_index(reading), time.clock_index(sent));
+        self.within(time, (reading, sent), -time.units(ticks), ticks == 0)
+            && self
+                .zone
+                .clocks
+                .as_mut()
+                .is_none_or(|clocks| clocks.constrain(indices.0, indices.1, Bound::below(0)))
+    }
+
     /// Adds a variable for the present.
     pub(crate) fn add(&mut self, site: Site) -> Variable {
         self.zone.times = self.zone.times.with_copy_of(NOW);
         if let Some(clocks) = &mut self.zone.clocks {
-            *clocks = clocks.with_copy_of(site.clock().map_or(0, Process::index));
-            if site.clock().is_none() {
+            let clock = if let Site::Sent(receiver) = site { receiver } else { site.clock() };
+            *clocks = clocks.with_copy_of(clock.map_or(0, Process::index));
+            if clock.is_none() {
                 clocks.forget(clocks.size() - 1);
             }
         }
@@ -352,11 +375,29 @@ impl OpenZone {
             return false;
         }
 
+        self.keep_clock_within(time, who, due, pause)
+    }
+
+    /// Requires that a variable with the clock of a process is at most so many ticks old.
+    pub(crate) fn keep_age(
+        &mut self,
+        time: &Time,
+        who: Process,
+        since: Variable,
+        ticks: u64,
+    ) -> bool {
+        self.within(time, (since, NOW), time.units(ticks), false)
+            && self.keep_clock_within(time, who, Stamp::at(since), ticks)
+    }
+
+    /// Requires that the clock of a process is at most a true time beyond a value.
+    fn keep_clock_within(&mut self, time: &Time, who: Process, value: Stamp, ticks: u64) -> bool {
         let Some(clocks) = &mut self.zone.clocks else { return true };
         let fastest = MILLION + i128::from(time.model.drift_ppm);
-        let latest = i128::from(due.ticks) + (i128::from(pause) * fastest + MILLION - 1) / MILLION;
-        let due = time.clock_index(due.variable);
-        latest >= CONSTANT_MAX || clocks.constrain(due, who.index(), Bound::at_most(latest as i64))
+        let most = i128::from(value.ticks) + (i128::from(ticks) * fastest + MILLION - 1) / MILLION;
+        let index = time.clock_index(value.variable);
+        most.abs() >= CONSTANT_MAX
+            || clocks.constrain(index, who.index(), Bound::at_most(most as i64))
     }
 
     /// Adds the times that no comparison can tell from those of the zone, so that there are only

@@ -107,8 +107,10 @@ impl NetworkRunner<'_> {
             Ending::Refused(refusal) => return self.refuse_use_of_clock(*refusal),
         };
 
-        for required in self.required.iter().filter(|required| !required.class.is_progress()) {
-            if violated.iter().all(|(broken, _)| broken.name != required.name) {
+        for required in &self.required {
+            if required.class.is_progress() {
+                evidence.findings.push((*required, Finding::Open(OpenReason::LivenessWithClocks)));
+            } else if violated.iter().all(|(broken, _)| broken.name != required.name) {
                 evidence.findings.push((*required, usual.clone()));
             }
         }

@@ -7,7 +7,7 @@ use super::guided;
 use super::scheduler::Scheduler;
 use crate::engine::Engine;
 use crate::error::Result;
-use crate::evidence::{Evidence, Finding, Stop};
+use crate::evidence::{Evidence, Finding, OpenReason, Stop};
 use crate::experiment::{Experiment, RAISED_MAX};
 use crate::scope::Limit;
 use crate::work::Work;
@@ -51,10 +51,14 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     } else if evidence.stopped == Some(Stop::States) && is_open(Limit::Timeouts) {
         evidence = raise_timeouts(scheduler, &bounded, brief)?.unwrap_or(evidence);
     }
-    scheduler.accept(evidence);
 
-    // Random runs keep to no bounds.
-    if !asked.is_bounded() && scheduler.ledger.is_unproved() {
+    // Random runs would seldom hit a violation without slack, so their silence must not hide one
+    // that lacks only its times. And they keep to no bounds.
+    let mut findings = evidence.findings.iter().map(|(_, finding)| finding);
+    let is_suspect =
+        findings.any(|finding| matches!(finding, Finding::Open(OpenReason::NoRealTimes)));
+    scheduler.accept(evidence);
+    if !is_suspect && !asked.is_bounded() && scheduler.ledger.is_unproved() {
         guided::sample(scheduler, asked)?;
     }
     Ok(())

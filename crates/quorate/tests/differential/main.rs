@@ -69,12 +69,53 @@ fn generated_protocols_get_the_verdicts_of_the_reference() {
     // The comparison means something only while the questions and the answers are varied.
     let keys = KEYS.iter().filter(|key| matches!(key.section, Section::Model | Section::Bounds));
     // The reference lacks these. The enumeration in `python/tests/test_enumeration.py` has the
-    // first two. The last bounds only a proof for all ballots, and `suite/ballots.rs` has it.
-    let lacking = ["optional-requests", "queue-self-messages", "max-entries"];
+    // first two. The third bounds only a proof for all ballots, and `suite/ballots.rs` has it.
+    // Clocks have the test below.
+    let lacking = ["optional-requests", "queue-self-messages", "max-entries", "clocks"];
     let keys = keys.filter(|key| !lacking.contains(&key.name));
     for key in keys.map(|key| key.name).chain(["inputs", "traitor", Method::Sweep.word()]) {
         assert!(tally.contains_key(key), "no question has {key}");
     }
     assert!(["proved", "violated", "decisive"].iter().all(|it| tally[it] > cases / 2), "{tally:?}");
     assert!(tally["exact with durations"] > cases / 3, "{tally:?}");
+}
+
+/// If a process may pause for any time, any timer may fire next. So the search with clocks must then
+/// have the prefixes of the reference, with all its crashes, restarts and kinds of links.
+#[test]
+fn with_any_pauses_the_search_with_clocks_gets_the_verdicts_of_the_reference() {
+    let mut catalogue = quorate_built_in::catalogue().clone();
+    let mut outcomes = Tally::new();
+    for seed in seeds(150, 4_000) {
+        let mut case = Case::draw(seed);
+
+        // After GST, the reference has timeouts that no bound counts.
+        let timing = case.question.model.timing.unwrap_or(case.entry.descriptor.timing);
+        if !case.is_decisive || timing != Timing::Asynchronous {
+            continue;
+        }
+        case.question.model.clocks = Some("drift=1%,pause=any".parse().expect("they are clocks"));
+        case.question.search.untimed = false;
+        catalogue.add(case.entry.clone());
+
+        // This search ends at its first violation, so each requirement is asked on its own.
+        for name in case.question.subject.require.clone() {
+            case.question.subject.require = vec![name];
+            let verdict = match quorate::ask(&catalogue, &case.question) {
+                // Traitors, flipped bits and some other options are refused with clocks.
+                Err(quorate::Error::Question { .. }) => break,
+                answer => answer.unwrap_or_else(|error| panic!("seed {seed}: {error}")),
+            };
+            if verdict.requirements.iter().any(|judgment| judgment.required.class.is_progress()) {
+                continue;
+            }
+
+            let agreement = quorate::contain(|| case.assert_agrees(&verdict));
+            let command = case.question.command();
+            assert!(agreement.is_ok(), "seed {seed}: {command}\n{agreement:?}\n{verdict}");
+            *outcomes.entry(verdict.outcome.word()).or_default() += 1;
+        }
+    }
+    println!("{outcomes:?}");
+    assert!(outcomes["proved"] >= 3 && outcomes["violated"] >= 3, "{outcomes:?}");
 }

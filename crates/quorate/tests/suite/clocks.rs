@@ -35,7 +35,8 @@ fn check<P: Protocol>(subject: &Subject<P, P::Problem>, inputs: &str, clocks: &s
 }
 
 fn refusal<P: Protocol>(subject: &Subject<P, P::Problem>, inputs: &str, clocks: &str) -> String {
-    subject.check(&question(inputs, clocks)).expect_err("it is refused").to_string()
+    let question = question(inputs, clocks).require("no-panic");
+    subject.check(&question).expect_err("it is refused").to_string()
 }
 
 /// p0 grants a lease for 110 ms. A client trusts it for 90 ms from its request, and asks for ever.
@@ -114,7 +115,7 @@ fn a_lease_is_proved_at_its_longest_pause_and_refuted_one_tick_above() {
 #[test]
 fn a_proof_that_needs_no_pauses_says_so() {
     let verdict = check(&lease(), "-,0,0", "usual");
-    assert!(verdict.headline().starts_with("proved only if no process pauses"), "{verdict}");
+    assert!(verdict.to_string().starts_with("proved only if no process pauses"), "{verdict}");
 }
 
 #[test]
@@ -147,7 +148,10 @@ fn a_saved_run_whose_clock_is_too_fast_is_not_admitted() {
 
 #[test]
 fn random_runs_keep_to_the_bounds_and_reach_them() {
-    let sweep = |clocks| lease().sweep(&question("-,0,0", clocks), 300).expect("it is valid");
+    let sweep = |clocks| {
+        let script = "until 400ms\ndelay 1ms..10ms".parse().expect("it is a script");
+        lease().sweep(&question("-,0,0", clocks).script(script), 100).expect("it is valid")
+    };
     sweep("drift=10%,pause=0").assert_no_violation();
     sweep("drift=0,pause=10ms").assert_no_violation();
     sweep("drift=30%,pause=0").assert_violated("one-holder");

@@ -106,6 +106,7 @@ impl Case {
             .inputs(["0", "-"])
             .set("case", seed)
             .max_crashes(0)
+            .links(Links::Reliable)
             .timing(Timing::Synchronous)
             .script(format!("delay 0ms..{DELAY_MS}ms").parse().expect("it is a script"))
             .clocks(clocks.parse().expect("they are clocks"))
@@ -211,6 +212,19 @@ struct World {
     logs: Logs,
 }
 
+impl World {
+    /// Returns the world with all clocks and instants moved, so that the first clock shows 0.
+    fn since_now(&self) -> Self {
+        let mut world = self.clone();
+        let pending = world.pending.iter_mut();
+        let instants = pending.flat_map(|it| [&mut it.received, &mut it.deadline, &mut it.reading]);
+        for instant in instants.chain(&mut world.stored).flatten().chain(&mut world.clocks) {
+            *instant -= self.clocks[0];
+        }
+        world
+    }
+}
+
 struct Grid<'a> {
     case: &'a Case,
     ticks_per_ms: i64,
@@ -239,7 +253,7 @@ impl Grid<'_> {
         let mut stack = Vec::from_iter(offsets.map(first));
         let mut seen = HashSet::new();
         while let Some(world) = stack.pop() {
-            if seen.insert(world.clone()) && !world.pending.is_empty() {
+            if seen.insert(world.since_now()) && !world.pending.is_empty() {
                 stack.extend(self.ticks(&world));
                 stack.extend(
                     (0..world.pending.len()).filter_map(|index| self.advance(&world, index)),
@@ -366,7 +380,7 @@ fn the_search_has_the_outcomes_of_a_brute_force() {
             real.difference(&searched)
         );
 
-        let mut finer = None;
+        let mut finer = [(4, None), (6, None), (8, None)];
         for logs in searched {
             let unwanted = logs.clone();
             let subject =
@@ -382,14 +396,21 @@ fn the_search_has_the_outcomes_of_a_brute_force() {
                 assert!(!is_proved || !real.contains(&logs), "seed {seed}: {case:?}\n{verdict}");
                 continue;
             }
-            let is_real = real.contains(&logs)
-                || finer
-                    .get_or_insert_with(|| Grid { case: &case, ticks_per_ms: 4 }.outcomes())
-                    .contains(&logs);
+
+            // Several messages within one millisecond need a finer grid. Whatever a coarser grid
+            // has is real, so only a violation is looked for on the finer ones.
+            let mut is_real = real.contains(&logs);
+            for (ticks_per_ms, outcomes) in &mut finer {
+                if is_violated && !is_real {
+                    let grid = Grid { case: &case, ticks_per_ms: *ticks_per_ms };
+                    is_real = outcomes.get_or_insert_with(|| grid.outcomes()).contains(&logs);
+                }
+            }
             assert_eq!(is_violated, is_real, "seed {seed}: {case:?}\n{logs:?}\n{verdict}");
         }
     }
 
     let [open, proved, violated] = counts;
+
     assert!(10 * open < violated, "{open} open, {proved} proved, {violated} violated");
 }
