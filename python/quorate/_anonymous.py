@@ -46,8 +46,10 @@ from ._stand_ins import (
 from ._values import Value
 
 #: The nodes of an expression that changes nothing, unless it runs a function of the user.
+#: A subscript is not among them. It may add a key to a `defaultdict`, which a loop without any
+#: round would not.
 _PLAIN_NODES = (
-    *(ast.Name, ast.Constant, ast.Attribute, ast.Subscript, ast.Load, ast.keyword),
+    *(ast.Name, ast.Constant, ast.Attribute, ast.Load, ast.keyword),
     *(ast.Tuple, ast.List, ast.Dict),
 )
 
@@ -363,7 +365,7 @@ class _Anonymous(Protocol):
 
     @given
     def me(self) -> Any:
-        return Number({ME: 1})
+        return Number.of_process(ME)
 
     @given
     def n(self) -> Any:
@@ -578,7 +580,7 @@ class Machine:
                 timer = {"pattern": self._timers[index], "ballots": [], "voters": []}
                 cls.on_timer(process, self.patterns.data(timer))
             case {"Message": message}:
-                cls.on_message(process, Number({SENDER: 1}), self.patterns.data(message))
+                cls.on_message(process, Number.of_process(SENDER), self.patterns.data(message))
 
     @contextlib.contextmanager
     def _with_stand_ins(self, step: _Step) -> Iterator[None]:

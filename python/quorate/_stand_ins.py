@@ -135,7 +135,7 @@ def _is_short(threshold: str) -> bool:
 class Number:
     """A sum of multiples of n, f, quotients of those, names of processes, and a count of voters."""
 
-    __slots__ = ("_counted", "constant", "is_float", "terms")
+    __slots__ = ("_counted", "_is_name", "constant", "is_float", "terms")
 
     def __init__(
         self, terms: dict[str, Any], constant: Any = 0, is_float: bool = False, counted: Any = None
@@ -146,6 +146,8 @@ class Number:
         self.is_float = is_float
         #: The `Voters` whose size the term `COUNT` is, with its version at that time.
         self._counted = counted
+        #: Whether it is a `Process` in a run. Arithmetic on one gives a plain `int`.
+        self._is_name = False
 
         # The formula is exact, so a run must not round. That rules out 0.1, but not 0.5.
         if is_float and self.largest() * self._scale() > _NUMERATOR_MAX:
@@ -154,10 +156,17 @@ class Number:
                 "whole numbers, as in 2 * n // 3"
             )
 
+    @classmethod
+    def of_process(cls, term: str) -> Number:
+        """Returns the name of a process, such as that of the sender."""
+        name = cls({term: 1})
+        name._is_name = True
+        return name
+
     @property  # type: ignore[misc]
     def __class__(self) -> type:
         """Lets `isinstance` answer as it does in a run."""
-        if self.is_only(ME) or self.is_only(SENDER):
+        if self._is_name:
             return Process
         return float if self.is_float else int
 

@@ -177,11 +177,15 @@ NOT_ANONYMOUS = {
         then(
             "try:",
             "    for p in self.others:",
-            "        self.send(p, self.phase[9])",
+            "        self.send(p, undefined)",
             "    self.decide(self.wish)",
-            "except IndexError:",
+            "except NameError:",
             "    pass",
         ),
+    ),
+    "a subscript in a loop may add a key only if there are others": (
+        "does more with all processes than send",
+        then("for p in self.others:", "    self.send(p, self.phase[0])"),
     ),
     "the variable of a loop tells whether there are others": (
         "may use p outside its loop",
@@ -341,6 +345,12 @@ def test_a_loop_that_catches_everything_ends(check):
 def test_a_quotient_is_a_float_as_in_a_run(check):
     """The stand-in for n / 1 once was an int, so the proof missed the branch of every run."""
     hasty = (QUORUM, f"{QUORUM} or not isinstance(self.n / 1, int)")
+    assert check(hasty, require="agreement").violated == ["agreement"]
+
+
+def test_a_sum_with_a_name_is_no_process_as_in_a_run(check):
+    """The stand-in for self.me + 0 once was a Process, so the proof missed every run."""
+    hasty = (QUORUM, f"{QUORUM} or not isinstance(self.me + 0, q.Process)")
     assert check(hasty, require="agreement").violated == ["agreement"]
 
 
