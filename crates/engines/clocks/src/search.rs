@@ -231,8 +231,14 @@ impl Search<'_> {
                     break;
                 }
             } else if let Some(ending) = limit {
-                let is_suspect = unconfirmed > 0 && matches!(ending, Ending::OutOfWork);
-                return Some(if is_suspect { Ending::Unconfirmed } else { ending });
+                // The zones are precise only after some path has lacked real times.
+                let is_suspect = unconfirmed > 0 || time.is_precise.get();
+                let is_out_of_work = matches!(ending, Ending::OutOfWork);
+                return Some(if is_suspect && is_out_of_work {
+                    Ending::Unconfirmed
+                } else {
+                    ending
+                });
             }
 
             let successors = self.system.successors(state, zone, depth as usize);

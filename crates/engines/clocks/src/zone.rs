@@ -134,6 +134,13 @@ impl Time {
         (units < CONSTANT_MAX).then(|| units.max(-CONSTANT_MAX) as i64)
     }
 
+    fn learn_constant(&self, units: i64) {
+        if units > self.largest.get() {
+            self.largest.set(units);
+            self.has_learned.set(true);
+        }
+    }
+
     fn learn(&self, site: Site, needed: Constants) {
         let mut all = self.constants.borrow_mut();
         let known = all.entry(site).or_insert(UNCOMPARED);
@@ -290,16 +297,13 @@ impl OpenZone {
         let Some(clocks) = &mut self.zone.clocks else { return true };
         let (from, to) = (time.clock_index(b.variable), time.clock_index(a.variable));
         let is_huge = i128::from(ticks).abs() >= CONSTANT_MAX;
-        time.largest.set(time.largest.get().max(time.units(ticks.unsigned_abs())));
+        time.learn_constant(time.units(ticks.unsigned_abs()));
         is_huge || clocks.constrain(from, to, bound(ticks, is_strict))
     }
 
     /// Notes which ages matter to a constraint, so that extrapolation keeps them.
     fn learn(&self, time: &Time, from: Variable, to: Variable, units: i64) {
-        if units.abs() > time.largest.get() {
-            time.largest.set(units.abs());
-            time.has_learned.set(true);
-        }
+        time.learn_constant(units.abs());
 
         let is_stored = |variable: Variable| variable != NOW && variable < self.stored;
         let is_past = |variable: Variable| {

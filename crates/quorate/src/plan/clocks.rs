@@ -40,8 +40,8 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
         }
     }
 
-    // Whoever gives a bound asks for the whole search within it.
-    let limit = (!asked.is_bounded()).then_some(work);
+    // Whoever bounds the timeouts asks for the whole search within that bound.
+    let limit = is_open(Limit::Timeouts).then_some(work);
     let mut evidence = scheduler.attempt("proof", &bounded, Engine::Clocks, limit)?;
     if counts_restarts && is_proof(&evidence) {
         let wider = scheduler.attempt("wider proof", asked, Engine::Clocks, Some(brief))?;
