@@ -47,8 +47,8 @@ use crate::network::saturation::items::{ItemId, NOTHING};
 use crate::network::saturation::limits::Work;
 use crate::{SearchProgress, StopReason};
 
-/// The search for a bound on the ballots gets a third of all work, or else this, about four
-/// seconds. The theorem stands without a bound.
+/// The search for a bound on the ballots gets half as much again as the proof may take, because it
+/// has more states, and at least this, about four seconds. The theorem stands without a bound.
 const BOUND_WORK: u64 = 200_000_000;
 
 /// Why a step of the proof has no result.
@@ -208,7 +208,7 @@ fn prove_by_turns(lists: &mut Lists<'_>, seed: u64) -> Result<(Termination, usiz
 
     // A finished proof must not be lost for lack of work or time.
     let work = &mut lists.parts.system.graph.work;
-    work.max = work.done + BOUND_WORK.max(work.max / 3);
+    work.max = work.done.saturating_add(BOUND_WORK.max((work.max / 2).saturating_mul(3)));
     let has_bound = casts.iter().all(|cast| matches!(Turn::has_bound(lists, cast), Ok(true)));
     let ballots_max = has_bound.then_some(TRIES_MAX);
     Ok((Termination::Proved { ballots_max }, states))
