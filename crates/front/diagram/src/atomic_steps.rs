@@ -36,6 +36,20 @@ impl<'a> AtomicStep<'a> {
         self.events.first().map_or_else(String::new, |(_, event)| describe::name(scene, event))
     }
 
+    /// Returns what the clock of the process shows, if the run has clocks.
+    pub(crate) fn reading(&self, scene: &TraceIndex<'a>) -> Option<i64> {
+        scene.reading(self.events.first()?.1)
+    }
+
+    /// Describes how the step changes the attributes that are drawn as bars.
+    pub(crate) fn describe_bars(&self, scene: &TraceIndex<'a>) -> Vec<String> {
+        let changes = self.events.iter().filter_map(|(at, _)| scene.bars.changes.get(at)).flatten();
+        let describe = |(_, attribute, value): &(_, &str, &str)| {
+            format!("{attribute} = {}", text_fit::truncate(value, RECORD_MAX))
+        };
+        changes.map(describe).collect()
+    }
+
     /// Returns whether the step belongs to an additional copy (twin) of a Byzantine process.
     fn is_twin(&self) -> bool {
         self.events.first().is_some_and(|(_, event)| event.copy > 0)

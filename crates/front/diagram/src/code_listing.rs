@@ -10,7 +10,9 @@ use quorate_trace::drawing::{CODE, Figure, Span};
 use quorate_trace::{EventKind, Trace};
 
 use crate::atomic_steps::{AtomicStep, steps};
+use crate::relevance::is_of_pause;
 use crate::text_fit::{longest, one_line, wrap};
+use crate::time_columns::TimeColumns;
 use crate::time_format::TimeFormat;
 use crate::trace_index::TraceIndex;
 
@@ -35,6 +37,8 @@ pub struct ShownPredicate<'p> {
 /// One step of the list.
 struct Row {
     time: u64,
+    /// What the clock of the process shows, if the run has clocks.
+    reading: Option<i64>,
     name: String,
     /// The lines of code with their numbers, or words for what else happens.
     code: Vec<String>,
@@ -58,13 +62,18 @@ pub fn code_listing(trace: &Trace, predicate: Option<ShownPredicate<'_>>, width:
     let clock = TimeFormat::from_header(&trace.header).for_run_length(scene.last_event_time());
     let time_width = clock.axis_label(scene.last_event_time()).chars().count();
     let name_width = longest(&Vec::from_iter(rows.iter().map(|row| row.name.clone())));
+    let columns = TimeColumns::of(&scene);
+    lines.extend(columns.map(|columns| format!("  {}", columns.titles())));
     let mut cycle_start = scene.cycle_start();
     for row in &rows {
         if cycle_start.take_if(|start| *start <= row.time).is_some() {
             lines.push("  The loop:".into());
         }
-        let time = clock.axis_label(row.time);
-        let head = format!("  {:>time_width$}  {:name_width$}  ", time.trim(), row.name);
+        let time = match columns {
+            Some(columns) => columns.cells(row.time, row.reading),
+            None => format!("{:>time_width$}", clock.axis_label(row.time).trim()),
+        };
+        let head = format!("  {time}  {:name_width$}  ", row.name);
         let changes = (!row.changes.is_empty()).then(|| format!("→ {}", row.changes.join(", ")));
         lines.extend(beside(&head, row.code.iter().chain(&changes), width));
     }
@@ -106,9 +115,15 @@ fn beside<'t>(head: &str, texts: impl Iterator<Item = &'t String>, width: usize)
 /// Describes a step, and applies it to `states`.
 fn row<'t>(scene: &TraceIndex<'t>, step: &AtomicStep<'t>, states: &mut States<'t>) -> Row {
     let (mut code, mut changes) = (Vec::new(), Vec::new());
+    // A step with a pause inside has three rows, of which the last has its code and its changes.
+    let first = step.events[0].1;
+    if scene.is_interrupted(first) || is_of_pause(scene, first) {
+        code.push(step.describe_trigger(scene));
+    }
+
     for (_, event) in &step.events {
         match &event.kind {
-            EventKind::Restart { .. } => code.push("restarts".into()),
+            EventKind::Restart { .. } if code.is_empty() => code.push("restarts".into()),
             EventKind::State { fields, .. } => {
                 let before = states.insert(step.process, fields).unwrap_or_default();
                 changes.extend(fields.iter().filter(|one| !before.contains(one)).map(assignment));
@@ -138,5 +153,5 @@ fn row<'t>(scene: &TraceIndex<'t>, step: &AtomicStep<'t>, states: &mut States<'t
     }
     // The first boot only gives the fields their values.
     code.retain(|_| step.trigger().is_some());
-    Row { time: step.time, name: step.name(scene), code, changes }
+    Row { time: step.time, reading: step.reading(scene), name: step.name(scene), code, changes }
 }

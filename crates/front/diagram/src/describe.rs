@@ -61,6 +61,18 @@ pub(crate) fn cost(trace: &Trace) -> String {
     )
 }
 
+/// Returns the cost of a run, followed by the bounds on its clocks if it has any.
+pub(crate) fn cost_and_clocks(scene: &TraceIndex<'_>) -> String {
+    let mut text = cost(scene.trace);
+    append_remark(&mut text, &clocks(scene));
+    text
+}
+
+/// Describes the bounds on drift, pauses and skew. Empty if the run has no clocks.
+pub(crate) fn clocks(scene: &TraceIndex<'_>) -> String {
+    scene.clocks().map(|clocks| format!("clocks: {clocks}")).unwrap_or_default()
+}
+
 /// Formats a count with its noun in the singular or plural.
 pub(crate) fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })

@@ -23,6 +23,8 @@ const CAUSES_JS: &str = include_str!("page/causes.js");
 const MARKS_JS: &str = include_str!("page/marks.js");
 /// Additional CSS for the HTML page of a timed (not round-based) run.
 const TIMED_STYLE: &str = include_str!("page/timed-page.css");
+/// Additional CSS for the HTML page of a run with clocks.
+const CLOCKS_STYLE: &str = include_str!("page/clocks-page.css");
 
 /// Renders a run as a self-contained page with the diagram, the state of every process at each
 /// step, the verdict with its witnesses, and all events. The trace is embedded, and the page loads
@@ -31,14 +33,17 @@ pub fn html(trace: &Trace) -> String {
     let (scene, events) = (TraceIndex::new(trace), trace.events.iter().enumerate());
     let (timed_picture, timed_page) =
         if scene.time.is_some() { (svg::TIMED_STYLE, TIMED_STYLE) } else { ("", "") };
-    let style = format!("{}{timed_picture}\n{COLOURS_CSS}{STYLE}{timed_page}", svg::STYLE);
+    let mut style = format!("{}{timed_picture}\n{COLOURS_CSS}{STYLE}{timed_page}", svg::STYLE);
+    if scene.clocks().is_some() {
+        style.extend([svg::CLOCKS_STYLE, CLOCKS_STYLE]);
+    }
     let sentences = Vec::from_iter(events.map(|(at, event)| describe::event(&scene, at, event)));
     let title = escape(&describe::heading(&trace.header));
     let unit = if trace.header.time.is_some() { "moment" } else { "round" };
     let parts = [
         ("TITLE", title),
         ("STYLE", style),
-        ("COST", escape(&describe::cost(trace))),
+        ("COST", escape(&describe::cost_and_clocks(&scene))),
         ("REPRODUCE", escape(&trace.header.reproduce)),
         ("PICTURE", svg::inline(&scene)),
         ("DATA", data(trace, &sentences)),

@@ -20,7 +20,8 @@
 //! history, and [`cycle_svg`] a dependency cycle of transactions.
 //!
 //! A synchronous run is drawn round by round. A timed run, whose header has timing information, is
-//! drawn against a time axis, with each message from its send time to its arrival time.
+//! drawn against a time axis, with each message from its send time to its arrival time. If its
+//! model has clocks, each step also has the clock of its process, and pauses and leases are bars.
 //!
 //! Traces are untrusted input. Events that refer to nonexistent processes or events are omitted,
 //! and a run too large to draw is truncated. The output reports both.
@@ -40,6 +41,7 @@
 extern crate alloc;
 
 mod atomic_steps;
+mod bars;
 mod canvas;
 mod code_listing;
 mod dependency_cycle;
@@ -55,6 +57,7 @@ pub mod svg_writer;
 mod table;
 mod text;
 mod text_fit;
+mod time_columns;
 mod time_format;
 mod trace_index;
 

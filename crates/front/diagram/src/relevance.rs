@@ -8,6 +8,7 @@ use quorate_trace::drawing::DataKind;
 use quorate_trace::{Event, EventKind, LossCause, RequirementClass, RequirementVerdict};
 
 use crate::atomic_steps::AtomicStep;
+use crate::bars::BarKind;
 use crate::trace_index::TraceIndex;
 
 /// How often a process takes the same kind of step before further ones count as retries.
@@ -34,6 +35,10 @@ pub(crate) fn rank(scene: &TraceIndex<'_>, (at, event): (usize, &Event)) -> Rank
     use EventKind as Kind;
     match &event.kind {
         _ if scene.witnesses.contains(&at) => Rank::Witness,
+        // A pause within a step makes sense only between the two halves of that step.
+        _ if scene.is_interrupted(event) => Rank::Milestone,
+        Kind::Resume => Rank::Milestone,
+        Kind::State { .. } if changes_flag(scene, at) => Rank::Milestone,
         Kind::Input { .. } | Kind::Request { .. } | Kind::Decide { .. } => Rank::Milestone,
         Kind::Crash { .. } | Kind::Restart { .. } | Kind::Pause { .. } => Rank::Milestone,
         Kind::Cut { .. } | Kind::Heal { .. } | Kind::Step { .. } => Rank::Milestone,
@@ -49,6 +54,16 @@ pub(crate) fn rank(scene: &TraceIndex<'_>, (at, event): (usize, &Event)) -> Rank
         Kind::State { .. } => Rank::StateChange,
         _ => Rank::Other,
     }
+}
+
+/// Returns true if the state at this position begins or ends the bar of a flag.
+fn changes_flag(scene: &TraceIndex<'_>, at: usize) -> bool {
+    scene.bars.changes.get(&at).into_iter().flatten().any(|(kind, ..)| *kind == BarKind::Flag)
+}
+
+/// Returns true for a pause in a run with clocks, and for the second half of a step with a pause.
+pub(crate) fn is_of_pause(scene: &TraceIndex<'_>, event: &Event) -> bool {
+    scene.clocks().is_some() && matches!(event.kind, EventKind::Pause { .. } | EventKind::Resume)
 }
 
 fn step_rank(scene: &TraceIndex<'_>, step: &AtomicStep<'_>) -> Rank {
@@ -141,7 +156,9 @@ impl<'a> Violation<'a> {
                 rank = rank.min(Rank::Effect);
             }
             let is_from_outside = rank <= Rank::Milestone && step.outputs().next().is_none();
+            // A process that stands still sends nothing, so its pause is in nobody's causal past.
             if step.events.iter().any(|(at, _)| self.is_in_past[*at])
+                || is_of_pause(scene, step.events[0].1)
                 || is_from_outside && (at < horizon || is_prefix)
             {
                 let is_later = !is_prefix
@@ -150,7 +167,9 @@ impl<'a> Violation<'a> {
                     && shown_at.is_some_and(|shown| at > *shown);
                 let focus =
                     shown_at.copied().unwrap_or(if self.is_of_progress { 0 } else { horizon });
-                ranked.push((is_later, rank, at.abs_diff(focus), index));
+                // Of the milestones, the pauses are the last to be left out.
+                let is_pause = is_of_pause(scene, step.events[0].1);
+                ranked.push((is_later, rank, !is_pause, at.abs_diff(focus), index));
             }
         }
         ranked.sort_unstable();

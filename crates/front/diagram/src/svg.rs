@@ -26,6 +26,7 @@ const DEFINITIONS: &str = include_str!("page/marks.svg");
 /// Additional SVG definitions for timed runs.
 const TIMED_DEFINITIONS: &str = include_str!("page/timed-marks.svg");
 pub(crate) const TIMED_STYLE: &str = include_str!("page/timed.css");
+pub(crate) const CLOCKS_STYLE: &str = include_str!("page/clocks.css");
 
 /// The size limits of a diagram. Whatever exceeds them is omitted, with a note.
 #[derive(Clone, Copy, Debug)]
@@ -52,7 +53,8 @@ pub fn svg(trace: &Trace) -> String {
     let (mut pen, width, end) = diagram(&scene, STANDALONE_LIMITS);
     let end = footer::verdict(&mut pen, &scene, width, end + 18) + 20;
     let timed = if scene.time.is_some() { TIMED_STYLE } else { "" };
-    pen.finish(&label(&scene), &format!("{STYLE}{timed}"), [width, end])
+    let clocks = if scene.clocks().is_some() { CLOCKS_STYLE } else { "" };
+    pen.finish(&label(&scene), &format!("{STYLE}{timed}{clocks}"), [width, end])
 }
 
 /// Draws the diagram without verdict and style sheet, for embedding in the HTML page.
@@ -71,7 +73,7 @@ fn diagram(scene: &TraceIndex<'_>, limits: DiagramSizeLimits) -> (SvgWriter, i32
     pen.raw(&format!("<desc>{}</desc>", escape(&description(scene))));
     pen.raw(DEFINITIONS.trim());
     pen.text("heading", 24, 40, &describe::heading(&scene.trace.header));
-    pen.text("panel quiet cost-line", 24, 62, &describe::cost(scene.trace));
+    pen.text("panel quiet cost-line", 24, 62, &describe::cost_and_clocks(scene));
     let (width, end) = if scene.time.is_some() {
         pen.raw(TIMED_DEFINITIONS.trim());
         let plan = TimedLayout::new(scene, limits);

@@ -15,10 +15,12 @@ use crate::canvas::{StyledLine, TextStyle, paragraph, render};
 use crate::describe;
 use crate::table::{self};
 use crate::text_fit;
+use crate::time_columns::TimeColumns;
 use crate::trace_index::{Multicast, TraceIndex, is_violated, multicasts};
 
 mod abridged;
 mod arrows;
+mod bars;
 mod excerpt;
 mod snapshots;
 mod symbols;
@@ -123,6 +125,10 @@ struct TextDiagram<'a, 'b> {
     crashed: BTreeSet<u16>,
     /// The paused processes, each with the time at which it resumes.
     paused: BTreeMap<u16, u64>,
+    /// The position of the last event that has been drawn, which decides on the bars.
+    position: Option<usize>,
+    /// The columns of times, if the run has clocks.
+    time_columns: Option<TimeColumns>,
     /// The formatted time to print at the start of the diagram's next row; empty for none.
     time_label: String,
     /// The legend entries as (symbol, meaning), keyed by display order.
@@ -140,6 +146,8 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
             width,
             crashed: BTreeSet::new(),
             paused: BTreeMap::new(),
+            position: None,
+            time_columns: TimeColumns::of(scene),
             time_label: String::new(),
             legend_entries: BTreeMap::new(),
             marks_outputs: true,
@@ -179,6 +187,9 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
         }
         let input = |process| inputs.get(&process).copied().unwrap_or("");
         self.name_row("", TextStyle::Strong, |process| scene.name(process));
+        if let (Some(columns), Some(names)) = (self.time_columns, self.lines.last_mut()) {
+            names.put(0, &columns.titles(), TextStyle::Faint);
+        }
         self.name_row("", TextStyle::Plain, |process| scene.role(process).to_string());
         self.name_row("", TextStyle::Fault, |process| scene.fault(process).to_string());
         self.name_row("input", TextStyle::Decision, |process| input(process).to_string());
@@ -209,6 +220,7 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
                 line.mark(self.lanes.column(process), mark, TextStyle::Faint);
             }
         }
+        self.draw_bars(&mut line);
         line
     }
 

@@ -6,8 +6,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_trace::{
-    Event, EventKind, LossCause, MessageFlip, Outcome, TimingAssumptions, Trace, UnsentCause,
+    ClockModel, Event, EventKind, LossCause, MessageFlip, Outcome, TimingAssumptions, Trace,
+    UnsentCause,
 };
+
+use crate::bars::{Bars, is_activity};
 
 /// What became of a message in a traced run: delivered, lost, still in transit or never sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -96,6 +99,10 @@ pub(crate) struct TraceIndex<'a> {
     pub(crate) when: Vec<u64>,
     /// The number of events whose timestamp is missing or earlier than the previous one.
     pub(crate) out_of_order: usize,
+    /// The pauses and leases of a run with clocks.
+    pub(crate) bars: Bars<'a>,
+    /// The indices of the events that begin a step with a pause inside, and of those pauses.
+    interrupted: BTreeSet<u32>,
     by_round: BTreeMap<u16, Vec<usize>>,
     by_index: BTreeMap<u32, usize>,
     deliveries: BTreeMap<usize, DeliveryOutcome>,
@@ -112,6 +119,8 @@ impl<'a> TraceIndex<'a> {
             time: trace.header.time.as_ref(),
             when: Vec::new(),
             out_of_order: 0,
+            bars: Bars::default(),
+            interrupted: BTreeSet::new(),
             by_round: BTreeMap::new(),
             by_index: BTreeMap::new(),
             deliveries: BTreeMap::new(),
@@ -121,6 +130,10 @@ impl<'a> TraceIndex<'a> {
         }
         if scene.time.is_some() {
             scene.assign_times();
+        }
+        if scene.clocks().is_some() {
+            scene.bars = Bars::of(trace, &scene.when);
+            scene.find_interrupted_steps();
         }
         scene.rounds = scene.by_round.keys().copied().filter(|&round| round > 0).collect();
         scene.link_events();
@@ -147,6 +160,36 @@ impl<'a> TraceIndex<'a> {
             last = event.at.unwrap_or(last).max(last);
             self.when.push(last);
         }
+    }
+
+    fn find_interrupted_steps(&mut self) {
+        // For each process, its last activity and the pauses since then.
+        let mut begun: BTreeMap<u16, Vec<u32>> = BTreeMap::new();
+        for event in &self.trace.events {
+            let events = begun.entry(event.process).or_default();
+            match event.kind {
+                EventKind::Resume => self.interrupted.extend(events.drain(..)),
+                EventKind::Pause { .. } => events.push(event.i),
+                _ if is_activity(event) => *events = alloc::vec![event.i],
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns true for the event that begins a step with a pause inside, and for that pause.
+    pub(crate) fn is_interrupted(&self, event: &Event) -> bool {
+        self.interrupted.contains(&event.i)
+    }
+
+    /// Returns the bounds on drift, pauses and skew, if the model of the run has clocks.
+    pub(crate) fn clocks(&self) -> Option<ClockModel> {
+        self.time?.clocks
+    }
+
+    /// Returns what the clock of its process shows at an event. An event of links has no process.
+    pub(crate) fn reading(&self, event: &Event) -> Option<i64> {
+        self.clocks()?;
+        event.clock.filter(|_| is_activity(event) || matches!(event.kind, EventKind::Pause { .. }))
     }
 
     /// Returns whether every process that the event names is in the group.

@@ -27,6 +27,7 @@
 //!   an `origin`.
 //! - The `plan` of a run is the simulator's input for it, and exists only on a network.
 
+mod clock_faults;
 mod extent;
 mod headline;
 mod json;

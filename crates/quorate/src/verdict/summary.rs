@@ -34,7 +34,7 @@ use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 use crate::phrase::{abridged, assumed, count, each};
 use crate::question::{Max, Method};
 use crate::task::Task;
-use crate::verdict::{Judgment, Report};
+use crate::verdict::{Judgment, Report, clock_faults};
 
 /// The most requirements that hold for which the answer also gives their definitions.
 const DEFINED_MAX: usize = 3;
@@ -542,8 +542,12 @@ fn brief_requirements(names: &[&str], reason: &str) -> String {
     if with_reason.chars().count() <= ROOM { with_reason } else { abridged(names, ", ", ROOM) }
 }
 
-/// Counts the faults of a run by kind, as in `1 crash, 2 lies`.
+/// Counts the faults of a run by kind, as in `1 crash, 2 lies`. If its model has clocks, the pauses
+/// and the errors of the clocks follow, with their sizes.
 fn faults_of_run(trace: &Trace) -> String {
+    let header = &trace.header;
+    let clocks = header.time.as_ref().and_then(|time| time.clocks);
+
     let mut counts = BTreeMap::<_, u64>::new();
     for event in &trace.events {
         let noun = match &event.kind {
@@ -561,7 +565,7 @@ fn faults_of_run(trace: &Trace) -> String {
             EventKind::Flip { .. }
             | EventKind::FlipRecord { .. }
             | EventKind::Send { flipped: Some(_), .. } => "flipped bit",
-            EventKind::Pause { .. } => "pause",
+            EventKind::Pause { .. } if clocks.is_none() => "pause",
             EventKind::Step { .. } | EventKind::Drift { .. } => "wrong clock",
             EventKind::Cut { .. } => "partition",
             _ => continue,
@@ -569,9 +573,16 @@ fn faults_of_run(trace: &Trace) -> String {
         *counts.entry(noun).or_default() += 1;
     }
 
-    let header = &trace.header;
+    let mut phrases = Vec::new();
     if !counts.is_empty() {
-        each(counts, ", ", |(noun, number)| count(number, noun))
+        phrases.push(each(counts, ", ", |(noun, number)| count(number, noun)));
+    }
+    if let Some(clocks) = clocks {
+        phrases.extend(clock_faults::phrases(trace, clocks));
+    }
+
+    if !phrases.is_empty() {
+        phrases.join("; ")
     } else if !header.faulty.is_empty() {
         format!("{} of {} processes faulty", header.faulty.len(), header.n)
     } else if header.time.is_some() {

@@ -123,6 +123,13 @@ fn fault_event(scene: &TraceIndex<'_>, event: &Event) -> String {
         EventKind::Restart { records } => {
             format!("restarts with {}", counted(u64::from(*records), "record"))
         }
+        EventKind::Pause { ticks } if scene.is_interrupted(event) => {
+            format!("pauses for {} within its step", clock.duration(*ticks))
+        }
+        EventKind::Pause { ticks } if scene.clocks().is_some() => {
+            format!("pauses for {}", clock.duration(*ticks))
+        }
+        EventKind::Resume => "goes on with its step".into(),
         EventKind::Pause { ticks } => format!("is paused for {}", clock.duration(*ticks)),
         EventKind::Timer { timer, spontaneous: true } => format!("takes the action {timer}"),
         // Layered protocols wrap a timer in `Timer` variants. A sole timer is named `()`.

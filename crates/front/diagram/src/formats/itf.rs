@@ -22,6 +22,7 @@ const FORMAT_URL: &str = "https://apalache-mc.org/docs/adr/015adr-trace.html";
 /// - `faulty`: for each faulty process, its kind of fault.
 ///
 /// A timed run has `time` (in ticks) in place of `round`, and `down`, the set of crashed processes.
+/// If its model has clocks, `clock` is what the clock of the event's process shows, in ticks.
 ///
 /// Events that name a process outside the group are omitted, which the description notes.
 pub fn itf(trace: &Trace) -> String {
@@ -54,9 +55,13 @@ pub fn itf(trace: &Trace) -> String {
             Some(_) => {
                 let down: Vec<String> = down.iter().map(|one| format!("\"p{one}\"")).collect();
                 let down = format!("\"down\":{{\"#set\":[{}]}},", down.join(","));
-                (format!("\"time\":{}", bigint(scene.when(at))), down)
+                let mut times = format!("\"time\":{}", bigint(scene.when(at)));
+                if scene.clocks().is_some() {
+                    times += &format!(",\"clock\":{}", bigint(event.clock.unwrap_or(0)));
+                }
+                (times, down)
             }
-            None => (format!("\"round\":{}", bigint(event.round.into())), String::new()),
+            None => (format!("\"round\":{}", bigint(event.round)), String::new()),
         };
         states.push(format!(
             "{{\"#meta\":{{\"index\":{}}},{clock},\"event\":{},\"state\":{},\"decided\":{},{down}\
@@ -78,6 +83,9 @@ pub fn itf(trace: &Trace) -> String {
 
 fn vars(scene: &TraceIndex<'_>) -> &'static str {
     match scene.time {
+        Some(_) if scene.clocks().is_some() => {
+            "\"time\",\"clock\",\"event\",\"state\",\"decided\",\"down\",\"faulty\""
+        }
         Some(_) => "\"time\",\"event\",\"state\",\"decided\",\"down\",\"faulty\"",
         None => "\"round\",\"event\",\"state\",\"decided\",\"faulty\"",
     }
@@ -146,7 +154,7 @@ fn event_record(scene: &TraceIndex<'_>, at: usize, event: &Event) -> String {
     };
     let peer = peer.map_or_else(String::new, |peer| format!("p{peer}"));
     object([
-        ("index", bigint(event.i.into())),
+        ("index", bigint(event.i)),
         ("kind", string(kind)),
         ("process", string(&format!("p{}", event.process))),
         ("peer", string(&peer)),
@@ -176,7 +184,8 @@ fn object<const N: usize>(entries: [(&str, String); N]) -> String {
     format!("{{{}}}", entries.join(","))
 }
 
-fn bigint(number: u64) -> String {
+fn bigint(number: impl Into<i128>) -> String {
+    let number = number.into();
     format!("{{\"#bigint\":\"{number}\"}}")
 }
 

@@ -88,8 +88,8 @@ fn source(scene: &TraceIndex<'_>, event: &Event) -> Option<u32> {
 fn text(scene: &TraceIndex<'_>, at: usize, event: &Event) -> String {
     let words = text_fit::one_line(&describe::event(scene, at, event));
     if scene.time.is_some() {
-        let time =
-            time_format::TimeFormat::from_header(&scene.trace.header).duration(scene.when(at));
+        let format = time_format::TimeFormat::from_header(&scene.trace.header);
+        let time = format.moment(scene.when(at), scene.reading(event));
         return format!("{time}: {words}");
     }
     match event.round {

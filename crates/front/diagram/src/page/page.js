@@ -43,7 +43,8 @@ function isLie(event) {
 function span(ticks) {
   const ms = ticks / Math.max(1, trace.header.time.ticks_per_ms);
   const short = (number, places) => String(Number(number.toFixed(places)));
-  if (ms < 1) return `${short(ms, 3)} ms`;
+  // With clocks, one tick can break a lease.
+  if (ms < 1 || trace.header.time.clocks) return `${short(ms, 3)} ms`;
   if (ms < 10) return `${short(ms, 2)} ms`;
   if (ms < 1000) return `${short(ms, 1)} ms`;
   return `${short(ms / 1000, ms < 100000 ? 3 : 1)} s`;
@@ -53,6 +54,14 @@ function span(ticks) {
 function moment(value) {
   if (timed) return span(value);
   return value > 0 ? `round ${value}` : "before round 1";
+}
+
+// Formats the round or the time of an event, and the clock of its process if it has one.
+function momentOf(at) {
+  const { clock, process } = events[at];
+  if (!timed || clock === undefined) return moment(when[at]);
+  const name = trace.header.names?.[process] ?? `p${process}`;
+  return `${moment(when[at])} (clock of ${name}: ${span(clock)})`;
 }
 
 // ---- Causal past.
@@ -105,7 +114,7 @@ function show() {
   $("count").textContent = `${step} of ${total}`;
   const now = step > 0 && (timed || when[step - 1] > 0) ? moment(when[step - 1]) : "";
   const said = step > 0 ? words[step - 1] : "nothing has happened yet";
-  $("now").textContent = now ? `${now}: ${said}` : said;
+  $("now").textContent = now ? `${momentOf(step - 1)}: ${said}` : said;
   $("slider").setAttribute("aria-valuetext", $("now").textContent);
   paint();
   detail(step - 1);
@@ -242,8 +251,8 @@ function list() {
   const nodes = [];
   if (first > 0) nodes.push(element("li", { class: "round-head" }, `${first} earlier events`));
   for (let at = first; at < last; at += 1) {
-    if (at === first || when[at] !== when[at - 1]) {
-      nodes.push(element("li", { class: "round-head" }, moment(when[at])));
+    if (at === first || when[at] !== when[at - 1] || momentOf(at) !== momentOf(at - 1)) {
+      nodes.push(element("li", { class: "round-head" }, momentOf(at)));
     }
     nodes.push(item(at));
   }

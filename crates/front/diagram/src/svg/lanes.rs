@@ -15,6 +15,8 @@ pub(super) struct ProcessLanes {
     pub(super) shown: u16,
     pub(super) top: i32,
     height: i32,
+    /// The distance from the top of a lane to its lifeline.
+    above: i32,
     /// The x coordinate at which the lifelines begin, to the right of the process names.
     pub(super) gutter: i32,
     /// The x coordinate at which the first step can be drawn, to the right of the input labels.
@@ -33,11 +35,17 @@ impl ProcessLanes {
         let gutter = 40 + width(longest.clamp(8, 18).max(name));
         let inputs = scene.inputs().map(|(.., value)| short_label(value).chars().count());
         let start = gutter + inputs.max().map_or(0, |longest| (width(longest) + 36).max(68));
-        Self { shown, top, height: if shown > 10 { low } else { tall }, gutter, start }
+        let height = if shown > 10 { low } else { tall };
+        Self { shown, top, height, above: height / 2, gutter, start }
+    }
+
+    /// Returns lanes that have this much room above and below their lifelines.
+    pub(super) fn with_room(self, above: i32, below: i32) -> Self {
+        Self { height: above + below, above, ..self }
     }
 
     pub(super) fn y(&self, process: u16) -> i32 {
-        self.top + i32::from(process) * self.height + self.height / 2
+        self.top + i32::from(process) * self.height + self.above
     }
 
     pub(super) fn bottom(&self) -> i32 {

@@ -3,6 +3,7 @@
 
 mod background_and_lifelines;
 mod layout;
+mod leases;
 mod message_arrows;
 mod paint;
 mod partitions;

@@ -11,6 +11,7 @@ use crate::atomic_steps::{AtomicStep, steps, time_markers};
 use crate::canvas::{StyledLine, TextStyle};
 use crate::describe;
 use crate::text_fit;
+use crate::time_columns::TimeColumns;
 use crate::time_format::TimeFormat;
 use crate::trace_index::TraceIndex;
 
@@ -21,6 +22,8 @@ struct StepTableColumns {
     cause: usize,
     action: usize,
     end: usize,
+    /// The columns of times, if the run has clocks.
+    times: Option<TimeColumns>,
 }
 
 /// Renders a timed run as the lines of a terminal table with one row per step, without heading and
@@ -28,11 +31,20 @@ struct StepTableColumns {
 pub(super) fn lines(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
     let clock =
         TimeFormat::from_header(&scene.trace.header).for_run_length(scene.last_event_time());
-    let process = clock.axis_label(scene.end_time()).chars().count().max(4) + 2;
+    let times = TimeColumns::of(scene);
+    let process = match times {
+        Some(times) => (times.width() + 2).min(width / 2),
+        None => clock.axis_label(scene.end_time()).chars().count().max(4) + 2,
+    };
     let names = (0..=scene.trace.header.n).map(|process| scene.name(process).chars().count());
     let cause = process + names.max().unwrap_or(0).min(width / 4) + 2;
-    let columns =
-        StepTableColumns { process, cause, action: cause + (width - cause) * 2 / 5, end: width };
+    let columns = StepTableColumns {
+        process,
+        cause,
+        action: cause + (width - cause) * 2 / 5,
+        end: width,
+        times,
+    };
     let mut lines = inputs(scene, width);
     lines.push(head(&columns));
     let rule: String = core::iter::repeat_n('─', width).collect();
@@ -68,13 +80,19 @@ pub(super) fn lines(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
 
 fn head(columns: &StepTableColumns) -> StyledLine {
     let mut line = StyledLine::default();
-    line.put(columns.process.saturating_sub(4), "ms", TextStyle::Strong);
+    match columns.times {
+        Some(times) => line.put(0, &times.titles(), TextStyle::Strong),
+        None => line.put(columns.process.saturating_sub(4), "ms", TextStyle::Strong),
+    }
     line.put(columns.cause, "event", TextStyle::Strong);
     line.put(columns.action, "actions", TextStyle::Strong);
     line
 }
 
 fn put_time(line: &mut StyledLine, clock: TimeFormat, time: u64, columns: &StepTableColumns) {
+    if let Some(times) = columns.times {
+        return line.put(0, &times.cells(time, None), TextStyle::Faint);
+    }
     let time = clock.axis_label(time);
     line.put((columns.process - 2).saturating_sub(time.chars().count()), &time, TextStyle::Faint);
 }
@@ -113,7 +131,9 @@ fn row(
     let mut lines = Vec::new();
     for at in 0..left.len().max(right.len()) {
         let mut line = StyledLine::default();
-        if at == 0 && last != Some(step.time) {
+        if let (0, Some(times)) = (at, columns.times) {
+            line.put(0, &times.cells(step.time, step.reading(scene)), TextStyle::Faint);
+        } else if at == 0 && last != Some(step.time) {
             put_time(&mut line, clock, step.time, columns);
         }
         if at == 0 && !links {
@@ -147,6 +167,7 @@ fn trigger_style(scene: &TraceIndex<'_>, step: &AtomicStep<'_>) -> TextStyle {
         EventKind::Timer { .. } | EventKind::Request { .. } | EventKind::Input { .. } => {
             TextStyle::Plain
         }
+        EventKind::Resume => TextStyle::Plain,
         _ => TextStyle::Fault,
     }
 }

@@ -10,6 +10,7 @@ use super::excerpt::{CAUSAL_PAST_LINES, Excerpt, SCREEN_LINES};
 use super::{LifelineColumns, TextDiagram, framed, symbols, text};
 use crate::canvas::{StyledLine, TextStyle, paragraph};
 use crate::relevance::{Rank, Violation, is_output, rank};
+use crate::time_format::TimeFormat;
 use crate::trace_index::{TraceIndex, TracedMessage, is_violated, multicasts};
 use crate::{TextOptions, describe};
 
@@ -67,7 +68,9 @@ fn list(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
         let text = describe::predicate(scene, event);
         let near = rows.iter_mut().rev().take(4);
         let mut near = near.filter(|row| scene.trace.events[row.1].round == event.round);
-        match near.find(|row| row.0 == rank && row.2 == text && !text.is_empty()) {
+        // With clocks, each line has the times of its own event.
+        let may_share = !text.is_empty() && scene.clocks().is_none();
+        match near.find(|row| row.0 == rank && row.2 == text && may_share) {
             Some(row) if !row.3.contains(&event.process) => row.3.push(event.process),
             _ => rows.push((rank, at, text, alloc::vec![event.process])),
         }
@@ -78,9 +81,15 @@ fn list(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
     let (mut lines, mut shown) = (Vec::new(), 0);
     for (rank, at, _, mut who) in rows {
         let event = &scene.trace.events[at];
-        let round =
-            if event.round > 0 { format!("round {}: ", event.round) } else { String::new() };
-        let mut text = round + &describe::event(scene, at, event);
+        let moment = match event.round {
+            _ if scene.clocks().is_some() => {
+                let clock = TimeFormat::from_header(&scene.trace.header);
+                format!("{}: ", clock.moment(scene.when(at), scene.reading(event)))
+            }
+            0 => String::new(),
+            round => format!("round {round}: "),
+        };
+        let mut text = moment + &describe::event(scene, at, event);
         if scene.arriving(event).is_some_and(|message| message.is_lie()) {
             text.push_str(" (a lie)");
         }

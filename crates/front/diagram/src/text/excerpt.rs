@@ -113,14 +113,12 @@ impl<'a, 'b> Excerpt<'a, 'b> {
             let (time, at) = (row.steps[0].time, row.steps[0].events[0].0.max(drawn_to));
             self.catch_up(&mut diagram, drawn_to..at);
             diagram.marker_rows(last, time, self.clock);
-            if last != Some(time) {
-                diagram.time_label = diagram.time_cell(self.clock, time);
-                if after_gaps.contains(&time) {
-                    diagram.time_label.push(symbols::GAP);
-                    diagram
-                        .legend_entries
-                        .insert(15, (symbols::GAP.into(), "after steps that are left out"));
-                }
+            diagram.begin_row(&row, last, self.clock);
+            if last != Some(time) && after_gaps.contains(&time) {
+                diagram.time_label.push(symbols::GAP);
+                diagram
+                    .legend_entries
+                    .insert(15, (symbols::GAP.into(), "after steps that are left out"));
             }
             diagram.resume_paused(time);
             self.annotate(&mut row, &mut acted);
@@ -138,6 +136,7 @@ impl<'a, 'b> Excerpt<'a, 'b> {
         diagram
             .legend_entries
             .retain(|_, (symbol, _)| symbol.starts_with(['[', '‹', symbols::GAP]));
+        diagram.explain_bars();
         let step_of =
             |index: &usize| self.starts.partition_point(|at| *at <= self.steps[*index].events[0].0);
         diagram.finish(
@@ -160,6 +159,10 @@ impl<'a, 'b> Excerpt<'a, 'b> {
             drawn.contains(&one.at) || matches!(one.delivery, DeliveryOutcome::Received(_))
         };
         for step in &mut steps {
+            // What a process sends after a pause is the point of that pause.
+            if step.events[0].1.kind == EventKind::Resume {
+                continue;
+            }
             let mut hidden = step.sends(scene);
             hidden.retain(|all| all[0].cause.is_none() && (!is_open || all.iter().any(is_told)));
             step.events.retain(|(at, _)| hidden.iter().flatten().all(|one| one.at != *at));
@@ -208,6 +211,7 @@ impl<'a, 'b> Excerpt<'a, 'b> {
     /// Appends the last states, or the violation unless an output has shown it.
     fn end(&self, diagram: &mut TextDiagram<'a, 'b>, drawn_to: usize) {
         self.catch_up(diagram, drawn_to..self.scene.trace.events.len());
+        diagram.position = self.scene.trace.events.len().checked_sub(1);
         let Some(violation) = self.violation else { return };
         if self.scene.cycle_start().is_some() {
             diagram.violation_row(violation, "and so on for ever: ");

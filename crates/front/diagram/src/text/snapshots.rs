@@ -77,6 +77,7 @@ impl<'a> Snapshots<'a> {
     ) {
         for (at, state) in self.moments.iter().filter(|(at, _)| events.contains(at)) {
             diagram.time_label = diagram.time_cell(clock, diagram.scene.when(*at));
+            diagram.position = Some(*at);
             for name in &self.fields {
                 let mut line = diagram.lifelines();
                 for (who, value) in state.get(name).into_iter().flatten() {

@@ -20,6 +20,9 @@ const fn arrow_style(line: char, [crossing, right, left]: [char; 3], ink: TextSt
 
 pub(super) const LIFELINE: char = '│';
 pub(super) const PAUSED_LIFELINE: char = '╎';
+pub(super) const PAUSE_BAR: char = '░';
+pub(super) const FLAG_BAR: char = '█';
+pub(super) const DEADLINE_BAR: char = '║';
 pub(super) const RULE: char = '┄';
 pub(super) const RULE_CROSSING: char = '┼';
 pub(super) const ORIGIN: char = '●';

@@ -14,6 +14,7 @@ use crate::atomic_steps::{AtomicStep, TimeMarker, steps, time_markers};
 use crate::canvas::{StyledLine, TextStyle, paragraph};
 use crate::describe;
 use crate::text_fit;
+use crate::time_columns::TimeColumns;
 use crate::time_format::TimeFormat;
 use crate::trace_index::{TraceIndex, TracedMessage};
 
@@ -35,6 +36,9 @@ pub(super) struct DiagramRow<'a> {
 }
 
 pub(super) fn time_column_width(scene: &TraceIndex<'_>) -> usize {
+    if let Some(columns) = TimeColumns::of(scene) {
+        return columns.width() + 1;
+    }
     let clock =
         TimeFormat::from_header(&scene.trace.header).for_run_length(scene.last_event_time());
     clock.axis_label(scene.end_time()).chars().count().max(4) + 1
@@ -44,10 +48,12 @@ pub(super) fn time_column_width(scene: &TraceIndex<'_>) -> usize {
 pub(super) fn rows<'a>(scene: &TraceIndex<'a>, steps: Vec<AtomicStep<'a>>) -> Vec<DiagramRow<'a>> {
     let mut rows: Vec<DiagramRow<'a>> = Vec::new();
     for step in steps {
-        if step.is_silent(scene) {
+        let changes = step.describe_bars(scene);
+        if step.is_silent(scene) && changes.is_empty() {
             continue;
         }
-        let mut actions = step.describe_actions(scene);
+        let mut actions = Vec::from_iter(changes.into_iter().map(|text| (TextStyle::Good, text)));
+        actions.extend(step.describe_actions(scene));
         actions.extend(step.describe_losses(scene));
         match rows.last_mut() {
             Some(row) if row.actions == actions && can_share_row(scene, &row.steps, &step) => {
@@ -69,7 +75,8 @@ fn can_share_row<'a>(
     let (Some((_, one)), Some((_, other))) = (first.trigger(), step.trigger()) else {
         return false;
     };
-    if first.time != step.time || last.outputs().next().is_some() {
+    // A row has room for the clock of only one process.
+    if first.time != step.time || last.outputs().next().is_some() || scene.clocks().is_some() {
         return false;
     }
     match (&one.kind, &other.kind) {
@@ -87,7 +94,9 @@ fn can_share_row<'a>(
 impl<'a> TextDiagram<'a, '_> {
     /// Draws the complete diagram of a timed run.
     pub(super) fn draw_timed(mut self) -> Vec<StyledLine> {
-        self.time_label = "ms".to_string();
+        if self.time_columns.is_none() {
+            self.time_label = "ms".to_string();
+        }
         self.header_rows();
         self.lines.push(self.lifelines());
         let mut rows = rows(self.scene, steps(self.scene));
@@ -100,8 +109,7 @@ impl<'a> TextDiagram<'a, '_> {
             let time = row.steps[0].time;
             let drawn = self.lines.len();
             self.marker_rows(last, time, clock);
-            self.time_label =
-                if last == Some(time) { String::new() } else { self.time_cell(clock, time) };
+            self.begin_row(row, last, clock);
             last = Some(time);
             self.resume_paused(time);
             self.row(row);
@@ -116,6 +124,7 @@ impl<'a> TextDiagram<'a, '_> {
         self.note_omitted("And so on", &rest, clock);
         self.final_row(clock);
         self.lines.push(StyledLine::default());
+        self.explain_bars();
         self.legend();
         self.lines
     }
@@ -153,8 +162,22 @@ impl<'a> TextDiagram<'a, '_> {
         }
     }
 
+    /// Sets the times and the bars for a row. Without clocks, the `last` time is not repeated.
+    pub(super) fn begin_row(&mut self, row: &DiagramRow<'a>, last: Option<u64>, clock: TimeFormat) {
+        let step = &row.steps[0];
+        self.position = step.events.last().map(|(at, _)| *at);
+        self.time_label = match self.time_columns {
+            Some(columns) => columns.cells(step.time, step.reading(self.scene)),
+            None if last == Some(step.time) => String::new(),
+            None => self.time_cell(clock, step.time),
+        };
+    }
+
     /// Formats a time, right-aligned in the time column.
     pub(super) fn time_cell(&self, clock: TimeFormat, time: u64) -> String {
+        if let Some(columns) = self.time_columns {
+            return columns.cells(time, None);
+        }
         format!("{:>width$}", clock.axis_label(time), width = self.lanes.left - 1)
     }
 
@@ -207,6 +230,11 @@ impl<'a> TextDiagram<'a, '_> {
         let (mark, ink, meaning, order) = match &event.kind {
             EventKind::Crash { .. } => (symbols::CRASH, TextStyle::Fault, "crashes", 4),
             EventKind::Restart { .. } => (symbols::RESTART, TextStyle::Good, "restarts", 9),
+            // With clocks, a pause is a bar beside the lifeline.
+            EventKind::Pause { .. } if self.time_columns.is_some() => {
+                actions.insert(0, (TextStyle::Fault, describe::predicate(self.scene, event)));
+                return self.push_notes(self.lifelines(), &actions);
+            }
             EventKind::Pause { .. } => (symbols::PAUSE, TextStyle::Fault, "is paused", 10),
             EventKind::Step { .. } | EventKind::Drift { .. } => {
                 (symbols::CLOCK, TextStyle::Fault, "clock skew", 11)
@@ -432,6 +460,10 @@ impl<'a> TextDiagram<'a, '_> {
         if outputs > 0 {
             what.push_str(&format!(", {}", describe::counted(outputs as u64, "output")));
         }
+        let pauses = events().filter(|event| matches!(event.kind, EventKind::Pause { .. })).count();
+        if pauses > 0 && self.time_columns.is_some() {
+            what.push_str(&format!(", {}", describe::counted(pauses as u64, "pause")));
+        }
         what.push('.');
         self.lines.push(self.lifelines());
         self.lines.extend(paragraph(&what, self.lanes.left, self.width, TextStyle::Strong));
@@ -442,6 +474,7 @@ impl<'a> TextDiagram<'a, '_> {
     fn final_row(&mut self, clock: TimeFormat) {
         let final_row = self.scene.end_time();
         self.resume_paused(final_row);
+        self.position = self.scene.trace.events.len().checked_sub(1);
         self.time_label = self.time_cell(clock, final_row);
         let in_flight = self.scene.in_flight();
         let last = match self.scene.cycle_start() {

@@ -38,7 +38,11 @@ pub(crate) fn verdict(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
         }
     }
     lines.push(StyledLine::from_text(&describe::cost(scene.trace), TextStyle::Faint));
-    for remark in [describe::damage_note(scene), scene.trace.header.reproduce.clone()] {
+    for remark in [
+        describe::clocks(scene),
+        describe::damage_note(scene),
+        scene.trace.header.reproduce.clone(),
+    ] {
         if !remark.is_empty() {
             lines.extend(paragraph(&remark, 0, width, TextStyle::Faint));
         }

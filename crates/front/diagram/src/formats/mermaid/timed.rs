@@ -53,7 +53,7 @@ impl<'a> MermaidWriter<'a, '_> {
     }
 
     fn cause(&mut self, step: &AtomicStep<'a>, event: &'a Event) {
-        let time = self.clock().duration(step.time);
+        let time = self.clock().moment(step.time, step.reading(self.scene));
         match &event.kind {
             EventKind::Receive { .. }
             | EventKind::Duplicate { .. }
@@ -86,7 +86,8 @@ impl<'a> MermaidWriter<'a, '_> {
         };
         let mut label = self.payload_label(&message);
         describe::append_remark(&mut label, &remark);
-        let start = self.clock().duration(self.scene.when(message.at));
+        let start =
+            self.clock().moment(self.scene.when(message.at), self.scene.reading(message.event));
         let label = format!("{} ({start} → {time})", text_fit::truncate(&label, LABEL_MAX));
         let (from, to) = (message.from, message.to);
         self.line(&format!("    p{from}{arrow}p{to}: {}", escape(&label)));
@@ -102,6 +103,7 @@ impl<'a> MermaidWriter<'a, '_> {
             .map(|(_, text)| text)
             .collect();
         lines.extend(step.outputs().map(|(_, event)| describe::predicate(self.scene, event)));
+        lines.extend(step.describe_bars(self.scene));
         for line in lines {
             self.line(&note_over(step.process, &line));
         }

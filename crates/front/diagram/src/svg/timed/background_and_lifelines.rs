@@ -105,7 +105,6 @@ fn axis(pen: &mut SvgWriter, scene: &TraceIndex<'_>, plan: &TimedLayout<'_>) {
     }
     pen.line("axis", [x, y, plan.end, y]);
     let clock = TimeFormat::from_header(&scene.trace.header);
-    let delay = scene.time.map_or(1, |time| time.delay_ticks);
     let quiet: Vec<(i32, i32)> = plan
         .scale
         .breaks
@@ -115,7 +114,7 @@ fn axis(pen: &mut SvgWriter, scene: &TraceIndex<'_>, plan: &TimedLayout<'_>) {
             (middle, width(clock.duration(to - from).chars().count() + 5) / 2)
         })
         .collect();
-    for (at, x) in plan.scale.ticks(delay, plan.delay_px) {
+    for (at, x) in plan.scale.ticks(plan.unit_ticks, plan.delay_px) {
         pen.line("axis", [x, y - 4, x, y + 4]);
         let name = clock.duration(at);
         let half = width(name.chars().count()) / 2 + 6;
@@ -161,6 +160,24 @@ pub(super) fn lifeline(
         pen.rect("still", Rect { x: placed.x, y: y - 6, width: wide, height: 12 }, 2);
         pen.close_group();
     }
+}
+
+/// Writes the true time of a step and the clock of its process below the bars of its lane.
+pub(super) fn stamp(
+    pen: &mut SvgWriter,
+    scene: &TraceIndex<'_>,
+    plan: &TimedLayout<'_>,
+    placed: &PlacedStep<'_>,
+) {
+    let Some([time, clock]) = &placed.stamp else { return };
+    let (x, process) = (placed.x, placed.step.process);
+    let y = plan.lanes.y(process) + plan.bars_height(process);
+
+    shapes::open(pen, placed.step.events[0].0, &step_tooltip(scene, placed));
+    pen.line("stamp-line", [x, y, x, y + 26]);
+    pen.text("stamp", x + 4, y + 12, time);
+    pen.text("stamp-clock", x + 4, y + 25, clock);
+    pen.close_group();
 }
 
 /// Draws the symbol of a step on its lifeline, with a tooltip that lists its events.
@@ -223,7 +240,7 @@ fn has_action(placed: &PlacedStep<'_>) -> bool {
 fn step_tooltip(scene: &TraceIndex<'_>, placed: &PlacedStep<'_>) -> String {
     let step = &placed.step;
     let clock = TimeFormat::from_header(&scene.trace.header);
-    let mut lines = alloc::vec![clock.duration(step.time)];
+    let mut lines = alloc::vec![clock.moment(step.time, step.reading(scene))];
     lines.extend(step.events.iter().map(|&(at, event)| describe::event(scene, at, event)));
     let rules = step.events.iter().find(|(_, event)| !event.rules.is_empty());
     lines.extend(

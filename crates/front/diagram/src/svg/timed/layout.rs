@@ -16,9 +16,11 @@ use super::super::shapes::{label_class, lines, short_label};
 use super::partitions::{PartitionInterval, partitions};
 use super::time_scale::TimeScale;
 use crate::atomic_steps::{AtomicStep, phase_changes, steps};
+use crate::bars::{Bar, BarKind};
 use crate::describe;
-use crate::svg_writer::Rect;
-use crate::text_fit;
+use crate::svg_writer::{Rect, width};
+use crate::text_fit::{self, longest};
+use crate::time_format::TimeFormat;
 use crate::trace_index::{DeliveryOutcome, Multicast, TraceIndex};
 
 /// The preferred maximum width of the diagram, in pixels.
@@ -42,6 +44,17 @@ const ROUND_LIMIT_FACTOR: usize = 5;
 const HEADING_CHAR_WIDTH: i32 = 11;
 /// How many pixels a label may be shifted to the right before its instant must move instead.
 const LABEL_SHIFT_MAX: i32 = 26;
+
+/// In a run with clocks, a lane has the labels above its lifeline. Below it are a *track* for the
+/// bars of each attribute, and then the *stamps*: the true time and the clock of each step.
+const LABELS_HEIGHT: i32 = 50;
+pub(super) const BARS_TOP: i32 = 10;
+pub(super) const TRACK_HEIGHT: i32 = 17;
+const STAMP_HEIGHT: i32 = 28;
+/// The least distance between two times of a run with clocks, in which one tick may matter.
+const CLOCKS_GAP_MIN: i32 = 28;
+/// The room to the right of the last step of a run with clocks, for the bars that have not ended.
+const CLOCKS_TAIL: i32 = 120;
 
 /// A text label attached to a step on a lifeline.
 #[derive(Clone, Debug)]
@@ -68,6 +81,8 @@ pub(super) struct PlacedStep<'a> {
     pub(super) x: i32,
     pub(super) sends: Vec<Multicast<'a>>,
     pub(super) labels: Vec<StepLabel>,
+    /// The true time and the clock, unless the run has no clocks or the lane has them already.
+    pub(super) stamp: Option<[String; 2]>,
 }
 
 /// The geometry of the diagram of a timed run.
@@ -79,7 +94,11 @@ pub(in super::super) struct TimedLayout<'a> {
     pub(super) cuts: Vec<PartitionInterval>,
     /// The number of caption rows above the lanes.
     pub(super) rows: i32,
+    /// The time that takes `delay_px` pixels. It is the delay bound, unless the run has clocks.
+    pub(super) unit_ticks: u64,
     pub(super) delay_px: i32,
+    /// For each process, the attributes that have a track in its lane, from the top.
+    tracks: BTreeMap<u16, Vec<(BarKind, &'a str)>>,
     /// The right end of the lifelines.
     pub(super) end: i32,
     pub(in super::super) width: i32,
@@ -97,6 +116,7 @@ struct LaneOccupancy {
     above: i32,
     below: i32,
     on: i32,
+    stamp: i32,
 }
 
 impl<'a> TimedLayout<'a> {
@@ -104,9 +124,21 @@ impl<'a> TimedLayout<'a> {
         let all = steps(scene);
         let cuts = partitions(scene, &all);
         let rows = 1 + i32::try_from(cuts.len().min(2)).unwrap_or(0);
+        let mut lanes = ProcessLanes::new(scene, 92 + 18 * rows, [92, 68]);
+        let mut unit_ticks = scene.time.map_or(1, |time| time.delay_ticks);
+        let tracks = tracks(scene);
+        if scene.clocks().is_some() {
+            let most = tracks.values().map(Vec::len).max().unwrap_or(0) as i32;
+            lanes = lanes.with_room(LABELS_HEIGHT, BARS_TOP + most * TRACK_HEIGHT + STAMP_HEIGHT);
+            // A lease is much longer than a delay, and its bar should not be cut by a break.
+            unit_ticks = scene.end_time().div_ceil(6).saturating_mul(5);
+        }
+
         let mut plan = Self {
             limits,
-            lanes: ProcessLanes::new(scene, 92 + 18 * rows, [92, 68]),
+            lanes,
+            unit_ticks,
+            tracks,
             steps: Vec::new(),
             scale: TimeScale::default(),
             cuts,
@@ -149,21 +181,26 @@ impl<'a> TimedLayout<'a> {
 
     /// Places steps from left to right until a size limit is reached.
     fn place_steps(&mut self, scene: &TraceIndex<'a>, all: &[AtomicStep<'a>], start: i32) {
-        let time = scene.time;
-        let delay = time.map_or(1, |time| time.delay_ticks);
+        let (gap_min, tail) =
+            if scene.clocks().is_some() { (CLOCKS_GAP_MIN, CLOCKS_TAIL) } else { (5, 40) };
         (self.scale, self.omitted, self.until) = (TimeScale::default(), (0, 0), scene.end_time());
         self.steps.clear();
         let mut occupied: BTreeMap<u16, LaneOccupancy> = BTreeMap::new();
         let (mut x, mut last, mut arrows) = (start, self.since, 0);
         let mut instants = self.instants(scene, all).into_iter();
         for (moment, here) in instants.by_ref() {
-            let (wide, is_axis_break) = TimeScale::step(moment - last, delay, self.delay_px);
+            let (wide, is_axis_break) =
+                TimeScale::step(moment - last, self.unit_ticks, self.delay_px);
             let mut placed: Vec<PlacedStep<'a>> =
                 here.iter().map(|&at| self.label_step(scene, &all[at])).collect();
+            let mut stamped = BTreeSet::new();
+            for one in &mut placed {
+                one.stamp.take_if(|_| !stamped.insert(one.step.process));
+            }
             arrows += placed.iter().flat_map(|one| &one.sends).map(Vec::len).sum::<usize>();
             let before = x;
             x += if moment == last { 0 } else { wide };
-            let from = before + if moment == last { 0 } else { 5 };
+            let from = before + if moment == last { 0 } else { gap_min };
             x = placed.iter().map(|one| self.min_x(one, &occupied)).fold(x.max(from), i32::max);
             if x > self.limits.width || arrows > self.limits.messages && !self.steps.is_empty() {
                 let rest = here.into_iter().chain(instants.flat_map(|(_, here)| here));
@@ -185,8 +222,8 @@ impl<'a> TimedLayout<'a> {
             self.steps.append(&mut placed);
             last = moment;
         }
-        let free = occupied.values().map(|one| one.above.max(one.below).max(one.on));
-        self.end = free.fold(x + 40, i32::max);
+        let free = occupied.values().map(|one| one.above.max(one.below).max(one.on).max(one.stamp));
+        self.end = free.fold(x + tail, i32::max);
     }
 
     /// Returns the times that get their own x coordinate, each with the indices of its steps.
@@ -227,6 +264,7 @@ impl<'a> TimedLayout<'a> {
         let send_side =
             if sends.iter().any(|group| !up(group)) { LabelSide::Above } else { LabelSide::Below };
         let other = if send_side == LabelSide::Above { LabelSide::Below } else { LabelSide::Above };
+        let format = TimeFormat::from_header(&scene.trace.header);
         let mut labels = Vec::new();
         labels.extend(sender_labels(scene, &sends, send_side));
         let side = if labels.is_empty() { LabelSide::Above } else { other };
@@ -258,12 +296,27 @@ impl<'a> TimedLayout<'a> {
                 EventKind::Broken { assumption } => {
                     ("broken", text_fit::truncate(assumption, ASSUMPTION_LABEL_MAX), side)
                 }
+                EventKind::Pause { ticks } if scene.clocks().is_some() => {
+                    ("note", format!("pauses {}", format.duration(*ticks)), side)
+                }
+                EventKind::Resume => ("note", String::from("goes on"), side),
                 _ => continue,
             };
             let class = if scene.witnesses.contains(&at) { "guilty" } else { class };
             labels.push(StepLabel::new(class, alloc::vec![text], place, alloc::vec![at]));
         }
-        PlacedStep { step: step.clone(), x: 0, sends, labels }
+
+        let stamp = step.reading(scene).map(|reading| {
+            [format.duration(step.time), format!("clock {}", format.reading(reading))]
+        });
+        if scene.clocks().is_some() {
+            // The room below the lifeline is taken, so the labels stand in the order of their events.
+            labels.sort_by_key(|label| label.events[0]);
+            for label in labels.iter_mut().filter(|label| label.place == LabelSide::Below) {
+                label.place = LabelSide::Above;
+            }
+        }
+        PlacedStep { step: step.clone(), x: 0, sends, labels, stamp }
     }
 
     /// Returns the smallest x coordinate at which the labels of a step fit.
@@ -278,12 +331,16 @@ impl<'a> TimedLayout<'a> {
                 LabelSide::On => occupied.on,
             })
             .collect();
-        sides.last().copied().unwrap_or(0).max(occupied.on)
+        let stamp = if placed.stamp.is_some() { occupied.stamp } else { 0 };
+        sides.last().copied().unwrap_or(0).max(occupied.on).max(stamp)
     }
 
     /// Positions the labels of a step and records the space that they occupy.
     fn place_labels(&self, placed: &mut PlacedStep<'_>, occupied: &mut LaneOccupancy) {
         let y = self.lanes.y(placed.step.process);
+        if let Some(lines) = &placed.stamp {
+            occupied.stamp = placed.x + width(longest(lines)) + 6;
+        }
         for label in &mut placed.labels {
             let size = Rect::around(0, 0, &label.lines);
             let (edge, start, y) = match label.place {
@@ -298,6 +355,17 @@ impl<'a> TimedLayout<'a> {
                 *edge += 6;
             }
         }
+    }
+
+    /// Returns the number of the track of a bar in its lane, or `None` for a pause.
+    pub(super) fn track(&self, bar: &Bar<'_>) -> Option<i32> {
+        let mut tracks = (0..).zip(self.tracks.get(&bar.process)?);
+        tracks.find(|(_, key)| **key == (bar.kind, bar.attribute)).map(|(track, _)| track)
+    }
+
+    /// Returns the distance from the lifeline of a process to the lower edge of its tracks.
+    pub(super) fn bars_height(&self, process: u16) -> i32 {
+        BARS_TOP + TRACK_HEIGHT * self.tracks.get(&process).map_or(0, Vec::len) as i32
     }
 
     pub(super) fn is_drawn(&self, time: u64) -> bool {
@@ -316,6 +384,18 @@ impl<'a> TimedLayout<'a> {
         let starts = (0..most).map(|round| (round + 1, round.saturating_mul(length)));
         starts.take_while(|&(_, at)| at == 0 || at < scene.last_event_time()).collect()
     }
+}
+
+/// Returns for each process the attributes that have a bar there.
+fn tracks<'a>(scene: &TraceIndex<'a>) -> BTreeMap<u16, Vec<(BarKind, &'a str)>> {
+    let mut tracks: BTreeMap<u16, Vec<_>> = BTreeMap::new();
+    for &key in &scene.bars.attributes {
+        let bars = scene.bars.all.iter().filter(|bar| (bar.kind, bar.attribute) == key);
+        for process in BTreeSet::from_iter(bars.map(|bar| bar.process)) {
+            tracks.entry(process).or_default().push(key);
+        }
+    }
+    tracks
 }
 
 /// Builds the labels at the sender: its honest and withheld messages, or its only multicast. Other

@@ -8,8 +8,9 @@ use quorate_trace::Event;
 
 use super::super::footer;
 use super::super::shapes::in_paint_order;
-use super::background_and_lifelines::{background, label, lifeline, step};
+use super::background_and_lifelines::{background, label, lifeline, stamp, step};
 use super::layout::{TimedLayout, is_labelled_on_arrow};
+use super::leases;
 use super::message_arrows::{arrow, duplicates, labels};
 use crate::describe;
 use crate::svg_writer::{Rect, SvgWriter};
@@ -28,6 +29,9 @@ pub(in super::super) fn diagram(
         lifeline(pen, scene, plan, process);
     }
     plan.lanes.paint(pen, scene);
+    if scene.clocks().is_some() {
+        leases::bars(pen, scene, plan);
+    }
     let messages =
         in_paint_order(plan.steps.iter().flat_map(|placed| placed.sends.iter().flatten()));
     for message in &messages {
@@ -52,6 +56,7 @@ pub(in super::super) fn diagram(
         occupied.extend_from_slice(&near[known..]);
     }
     for placed in &plan.steps {
+        stamp(pen, scene, plan, placed);
         step(pen, scene, plan, placed);
         for one in &placed.labels {
             label(pen, scene, placed, one);
@@ -59,7 +64,10 @@ pub(in super::super) fn diagram(
     }
     let events = plan.steps.iter().flat_map(|placed| &placed.step.events);
     let events: Vec<&Event> = events.map(|(_, event)| *event).collect();
-    let end = footer::legend(pen, scene, &messages, &events, plan.lanes.bottom() + 64);
+    let mut end = footer::legend(pen, scene, &messages, &events, plan.lanes.bottom() + 64);
+    if scene.clocks().is_some() {
+        end = leases::legend(pen, scene, end);
+    }
     footer::omission_notes(pen, scene, plan.lanes.shown, omission_note(scene, plan), end)
 }
 

@@ -1,0 +1,266 @@
+//! Finds the stretches of time that a diagram draws as bars on a lifeline: pauses and leases.
+//!
+//! A trace has no word for a lease. A process keeps one in an attribute that is true while it is
+//! the holder, or in an attribute with the instant at which the lease ends. So each attribute of
+//! either kind gets a bar, which claims only what that attribute shows.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+
+use quorate_trace::text::TICKS_PER_MS;
+use quorate_trace::{Event, EventKind, Trace};
+
+/// The most attributes of each kind that get bars.
+const ATTRIBUTES_MAX: usize = 2;
+
+/// What is the case for as long as a bar lasts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum BarKind {
+    /// The process stands still.
+    Pause,
+    /// An attribute is true.
+    Flag,
+    /// An attribute has an instant that the clock of the process has not reached.
+    Deadline,
+}
+
+/// A stretch of time at one process.
+#[derive(Clone, Debug)]
+pub(crate) struct Bar<'a> {
+    pub(crate) process: u16,
+    pub(crate) kind: BarKind,
+    /// The name of the attribute and its value. A pause has neither.
+    pub(crate) attribute: &'a str,
+    pub(crate) value: &'a str,
+    /// The position of the event with which the bar begins.
+    pub(crate) start: usize,
+    /// The position of the first event after which the bar is over, and the true time at which it
+    /// ends. It is `None` if the bar lasts until the run ends.
+    pub(crate) end: Option<(usize, u64)>,
+}
+
+impl Bar<'_> {
+    /// Returns true if the bar lasts beyond the event at this position.
+    pub(crate) fn covers(&self, position: usize) -> bool {
+        self.start <= position && self.end.is_none_or(|(end, _)| position < end)
+    }
+
+    /// Returns the attribute with its value, such as `until = @110ms`.
+    pub(crate) fn assignment(&self) -> String {
+        format!("{} = {}", self.attribute, self.value)
+    }
+
+    /// Ends the bar, unless it has ended earlier.
+    fn end_by(&mut self, end: (usize, u64)) {
+        self.end = Some(self.end.map_or(end, |known| known.min(end)));
+    }
+}
+
+/// The bars of a run. A run without clocks has none.
+#[derive(Default)]
+pub(crate) struct Bars<'a> {
+    /// The bars, in the order in which they begin.
+    pub(crate) all: Vec<Bar<'a>>,
+    /// The attributes that have bars: the flags and then the deadlines, the most telling first.
+    pub(crate) attributes: Vec<(BarKind, &'a str)>,
+    /// For the position of a state, the flags that change in it and the deadlines that it sets.
+    pub(crate) changes: BTreeMap<usize, Vec<(BarKind, &'a str, &'a str)>>,
+}
+
+impl<'a> Bars<'a> {
+    /// Finds the bars of a run. `when` has the time of each event, and does not decrease.
+    pub(crate) fn of(trace: &'a Trace, when: &[u64]) -> Self {
+        let mut by_process: BTreeMap<u16, Vec<(usize, &Event)>> = BTreeMap::new();
+        for (position, event) in trace.events.iter().enumerate() {
+            if event.process < trace.header.n && event.copy == 0 {
+                by_process.entry(event.process).or_default().push((position, event));
+            }
+        }
+
+        let mut bars = Self::default();
+        for (process, events) in by_process {
+            bars.add_pauses(&events, when);
+            bars.add_attributes(&events, when, &clock_points(trace, process, &events));
+        }
+        bars.keep_most_telling();
+        bars.all.sort_by_key(|bar| bar.start);
+        bars
+    }
+
+    fn add_pauses(&mut self, events: &[(usize, &'a Event)], when: &[u64]) {
+        for (index, &(start, event)) in events.iter().enumerate() {
+            let EventKind::Pause { ticks } = event.kind else { continue };
+            let until = when[start].saturating_add(ticks);
+            let later = when.partition_point(|time| *time <= until);
+
+            let (process, end) = (event.process, (later < when.len()).then_some((later, until)));
+            let mut bar =
+                Bar { process, kind: BarKind::Pause, attribute: "", value: "", start, end };
+            if let Some((next, _)) = events[index..].iter().find(|(_, event)| is_activity(event)) {
+                bar.end_by((*next, when[*next].min(until)));
+            }
+            self.all.push(bar);
+        }
+    }
+
+    /// Adds the bars for the attributes of one process, whose clock goes through these `points`.
+    fn add_attributes(&mut self, events: &[(usize, &'a Event)], when: &[u64], points: &[Point]) {
+        // The value of each attribute, and the index of its bar if it has one.
+        let mut known: BTreeMap<&str, (&str, Option<usize>)> = BTreeMap::new();
+        for &(position, event) in events {
+            let fields = match &event.kind {
+                EventKind::State { fields, .. } => &fields[..],
+                EventKind::Crash { .. } => &[],
+                _ => continue,
+            };
+
+            let mut before = core::mem::take(&mut known);
+            for (attribute, value) in fields {
+                let old = before.get(attribute.as_str()).copied();
+                if let Some(unchanged) = old.filter(|(old, _)| old == value) {
+                    before.remove(attribute.as_str());
+                    known.insert(attribute, unchanged);
+                    continue;
+                }
+
+                let bar = attribute_bar((position, event), (attribute, value), when, points);
+                let kind = match &bar {
+                    Some(bar) => Some(bar.kind),
+                    None => old.filter(|(old, _)| is_true(old)).map(|_| BarKind::Flag),
+                };
+                if let Some(kind) = kind {
+                    self.changes.entry(position).or_default().push((kind, attribute, value));
+                }
+                known.insert(attribute, (value, bar.as_ref().map(|_| self.all.len())));
+                self.all.extend(bar);
+            }
+
+            // The attributes that are left have changed, or are gone.
+            for index in before.into_values().filter_map(|(_, index)| index) {
+                self.all[index].end_by((position, when[position]));
+            }
+        }
+    }
+
+    /// Keeps a few attributes of each kind. A counterexample ends with its violation, so those come
+    /// first that have a bar at the most processes then, and of them those that began last.
+    fn keep_most_telling(&mut self) {
+        let mut scores: BTreeMap<(BarKind, &str), (usize, usize)> = BTreeMap::new();
+        for bar in self.all.iter().filter(|bar| bar.kind != BarKind::Pause) {
+            let (open, last) = scores.entry((bar.kind, bar.attribute)).or_default();
+            *open += usize::from(bar.end.is_none());
+            *last = bar.start.max(*last);
+        }
+
+        for kind in [BarKind::Flag, BarKind::Deadline] {
+            let mut ranked = Vec::from_iter(scores.iter().filter(|(key, _)| key.0 == kind));
+            ranked.sort_by_key(|(_, score)| Reverse(**score));
+            self.attributes.extend(ranked.into_iter().take(ATTRIBUTES_MAX).map(|(key, _)| *key));
+        }
+
+        let kept = BTreeSet::from_iter(self.attributes.iter().copied());
+        self.all
+            .retain(|bar| bar.kind == BarKind::Pause || kept.contains(&(bar.kind, bar.attribute)));
+        for changes in self.changes.values_mut() {
+            changes.retain(|(kind, attribute, _)| kept.contains(&(*kind, *attribute)));
+        }
+    }
+}
+
+/// Returns true if an event shows that its process runs, or that it has crashed.
+pub(crate) fn is_activity(event: &Event) -> bool {
+    use EventKind::{Cut, Heal, Lost, Pause};
+    !matches!(event.kind, Pause { .. } | Lost { .. } | Cut { .. } | Heal { .. })
+}
+
+/// Returns the bar that begins if a state gives an attribute this value.
+fn attribute_bar<'a>(
+    (start, event): (usize, &Event),
+    (attribute, value): (&'a str, &'a str),
+    when: &[u64],
+    points: &[Point],
+) -> Option<Bar<'a>> {
+    let process = event.process;
+    if is_true(value) {
+        return Some(Bar { process, kind: BarKind::Flag, attribute, value, start, end: None });
+    }
+
+    let now = event.clock?;
+    let deadline = instants(value).max().filter(|instant| *instant > now)?;
+    let end = time_of(points, deadline).and_then(|time| {
+        let time = time.max(when[start]);
+        let position = when.partition_point(|other| *other < time);
+        (position < when.len()).then_some((position, time))
+    });
+    Some(Bar { process, kind: BarKind::Deadline, attribute, value, start, end })
+}
+
+/// Returns true for the truth value of Rust and that of Python.
+fn is_true(value: &str) -> bool {
+    matches!(value, "true" | "True")
+}
+
+/// Returns the instants in a value, in ticks. A saved trace has values only as text, in which an
+/// instant is written as `@90.5ms`.
+fn instants(value: &str) -> impl Iterator<Item = i64> {
+    value.split('@').skip(1).filter_map(|rest| {
+        let (number, _) = rest.split_once("ms")?;
+        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+        let places = TICKS_PER_MS.ilog10() as usize;
+        let is_in_ticks = !whole.is_empty() && fraction.len() <= places;
+        format!("{whole}{fraction:0<places$}").parse().ok().filter(|_| is_in_ticks)
+    })
+}
+
+/// A true time, and what a clock shows then.
+type Point = (u64, i64);
+
+/// Returns the points between which the clock of a process is linear. The plan of a run also has
+/// those after the last event of the process.
+fn clock_points(trace: &Trace, process: u16, events: &[(usize, &Event)]) -> Vec<Point> {
+    let mut points =
+        Vec::from_iter(events.iter().filter_map(|(_, event)| event.at.zip(event.clock)));
+    let plan = trace.header.time.as_ref().map(|time| &time.plan);
+    points
+        .extend(plan.and_then(|plan| plan.clocks.get(usize::from(process))).into_iter().flatten());
+    points.sort_unstable();
+    points
+}
+
+/// Returns the first true time at which a clock shows `reading`. After its last point, a clock has
+/// the rate of true time.
+fn time_of(points: &[Point], reading: i64) -> Option<u64> {
+    let next = points.partition_point(|(_, shown)| *shown < reading);
+    let (since, shown) = *points.get(next.checked_sub(1)?)?;
+    let advance = u128::from(reading.abs_diff(shown));
+
+    let passed = match points.get(next) {
+        Some(&(until, later)) => {
+            let rise = u128::from(later.abs_diff(shown)).max(1);
+            (advance * u128::from(until - since)).div_ceil(rise)
+        }
+        None => advance,
+    };
+    since.checked_add(passed.try_into().ok()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn instants_are_found_anywhere_in_a_value() {
+        let found = instants("{a: (p1, @110ms), b: @-0.5ms, c: @1.001ms}");
+        assert_eq!(Vec::from_iter(found), [110_000, -500, 1_001]);
+        assert_eq!(instants("long ago, me@home, @ms, @1.0001ms, 5ms").count(), 0);
+    }
+
+    #[test]
+    fn a_fast_clock_reaches_a_reading_early() {
+        let points = [(0, 0), (100, 110)];
+        assert_eq!([55, 110, 120].map(|it| time_of(&points, it)), [50, 100, 110].map(Some));
+    }
+}

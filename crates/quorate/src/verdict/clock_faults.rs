@@ -1,0 +1,168 @@
+//! Puts into words the pauses, the drift and the skew that one run uses.
+//!
+//! The model only bounds them, so they are computed from the clocks in the trace.
+
+use quorate_kernel::ClockModel;
+use quorate_simulator::Clock;
+use quorate_trace::{EventKind, Trace};
+
+use crate::phrase::count;
+
+/// The most pauses, and the most drifts, that are named one by one.
+const NAMED_MAX: usize = 3;
+
+/// A true time and a reading are each rounded to ticks, so a gain of this size shows nothing.
+const ROUNDING_TICKS: i128 = 1;
+
+const MILLION: i128 = 1_000_000;
+
+/// A true time, and by how much a clock is ahead of it then. Both are in ticks.
+#[derive(Clone, Copy)]
+struct Offset {
+    at: i128,
+    ahead: i128,
+}
+
+/// A stretch of time in which a clock is too fast or too slow.
+struct Drift {
+    process: u16,
+    direction: &'static str,
+    /// The mean over the stretch, in parts per million.
+    ppm: i128,
+    ticks: i128,
+}
+
+/// Returns a phrase for each pause, drift and skew of a run whose model has these `clocks`.
+pub(super) fn phrases(trace: &Trace, clocks: ClockModel) -> Vec<String> {
+    let offsets = Vec::from_iter((0..trace.header.n).map(|who| offsets(trace, who)));
+
+    let mut phrases = pauses(trace);
+    phrases.extend(drifts(trace, &offsets, clocks.drift_ppm.into()));
+    // Without a stated skew nobody compares two clocks, so their distance causes nothing.
+    phrases.extend(clocks.skew.and_then(|_| skew(trace, &offsets)));
+    phrases
+}
+
+/// Returns all that is known of the clock of a process during a run, in the order of time.
+fn offsets(trace: &Trace, process: u16) -> Vec<Offset> {
+    let events = trace.events.iter().filter(|event| event.process == process);
+    let mut readings = Vec::from_iter(events.filter_map(|event| event.at.zip(event.clock)));
+
+    // A slow clock matters because its process takes no step, so no event may show it.
+    let end = trace.events.last().and_then(|event| event.at).unwrap_or(0);
+    let planned =
+        trace.header.time.as_ref().and_then(|time| time.plan.clocks.get(usize::from(process)));
+    if let Some(clock) = planned.and_then(|points| Clock::through(points.clone())) {
+        readings.extend(clock.points().iter().filter(|(at, _)| *at < end));
+        readings.push((end, clock.reading(end)));
+    }
+
+    readings.sort_unstable();
+    let offset = |(at, reading): (u64, i64)| Offset {
+        at: at.into(),
+        ahead: i128::from(reading) - i128::from(at),
+    };
+    readings.into_iter().map(offset).collect()
+}
+
+fn pauses(trace: &Trace) -> Vec<String> {
+    let pauses = Vec::from_iter(trace.events.iter().filter_map(|event| match event.kind {
+        EventKind::Pause { ticks } => Some((event.process, i128::from(ticks))),
+        _ => None,
+    }));
+
+    if pauses.len() > NAMED_MAX {
+        let longest = pauses.iter().map(|(_, ticks)| *ticks).max().unwrap_or(0);
+        return vec![format!("{} of up to {}", count(pauses.len() as u64, "pause"), ms(longest))];
+    }
+    let phrase = |(who, ticks)| format!("{} pauses for {}", trace.header.name(who), ms(ticks));
+    pauses.into_iter().map(phrase).collect()
+}
+
+fn drifts(trace: &Trace, offsets: &[Vec<Offset>], ppm_max: i128) -> Vec<String> {
+    let mut drifts = Vec::new();
+    for (process, offsets) in (0..).zip(offsets) {
+        for (sign, direction) in [(1, "fast"), (-1, "slow")] {
+            let Some((gain, ticks)) = greatest_gain(offsets, sign) else { continue };
+            // Rounding can make the rate seem to exceed its bound, which the validator has checked.
+            let ppm = three_digits(gain * MILLION / ticks).min(ppm_max);
+            if ppm > 0 {
+                drifts.push(Drift { process, direction, ppm, ticks });
+            }
+        }
+    }
+
+    if drifts.len() > NAMED_MAX {
+        let greatest = drifts.iter().map(|drift| drift.ppm).max().unwrap_or(0);
+        return vec![format!("clocks drift by up to {}", percent(greatest))];
+    }
+    let phrase = |Drift { process, direction, ppm, ticks }| {
+        let name = trace.header.name(process);
+        format!("the clock of {name} is {} {direction} for {}", percent(ppm), ms(ticks))
+    };
+    drifts.into_iter().map(phrase).collect()
+}
+
+/// Returns the most that a clock gains between two of its readings, and the true time in which it
+/// does so. With a `sign` of -1, it is the most that the clock loses.
+fn greatest_gain(offsets: &[Offset], sign: i128) -> Option<(i128, i128)> {
+    let mut lowest = *offsets.first()?;
+    let mut greatest = None;
+    for offset in offsets {
+        let (gain, ticks) = (sign * (offset.ahead - lowest.ahead), offset.at - lowest.at);
+        if gain <= 0 {
+            lowest = *offset;
+        } else if ticks > 0 && gain > greatest.map_or(ROUNDING_TICKS, |(gain, _)| gain) {
+            greatest = Some((gain, ticks));
+        }
+    }
+    greatest
+}
+
+/// Names the two clocks that are furthest apart at their first readings.
+fn skew(trace: &Trace, offsets: &[Vec<Offset>]) -> Option<String> {
+    let first = (0..).zip(offsets).filter_map(|(who, all)| Some((all.first()?.ahead, who)));
+    let ((least, behind), (most, ahead)) = (first.clone().min()?, first.max()?);
+
+    let [ahead, behind] = [ahead, behind].map(|who| trace.header.name(who));
+    (most > least).then(|| {
+        format!("the clock of {ahead} starts {} ahead of that of {behind}", ms(most - least))
+    })
+}
+
+/// Rounds a number to three significant digits.
+fn three_digits(number: i128) -> i128 {
+    let unit = 10_i128.pow(number.max(1).ilog10().saturating_sub(2));
+    (number + unit / 2) / unit * unit
+}
+
+fn ms(ticks: i128) -> String {
+    format!("{} ms", ticks as f64 / quorate_trace::text::TICKS_PER_MS as f64)
+}
+
+fn percent(ppm: i128) -> String {
+    format!("{}%", ppm as f64 / 10_000.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_that_is_fast_and_then_slow_has_both_a_gain_and_a_loss() {
+        let offsets = [(0, 7), (50, 7), (150, 17), (160, 17), (360, 2), (400, 3)];
+        let offsets = offsets.map(|(at, ahead)| Offset { at, ahead });
+
+        assert_eq!(greatest_gain(&offsets, 1), Some((10, 100)));
+        assert_eq!(greatest_gain(&offsets, -1), Some((15, 200)));
+        assert_eq!(greatest_gain(&offsets[4..], 1), None, "one tick may be due to rounding");
+    }
+
+    #[test]
+    fn a_rate_has_three_digits() {
+        assert_eq!(
+            [7, 99_996, 123_456].map(|ppm| percent(three_digits(ppm))),
+            ["0.0007%", "10%", "12.3%"]
+        );
+    }
+}
