@@ -117,6 +117,18 @@ mod tests {
     }
 
     #[test]
+    fn a_verdict_names_the_pauses_and_the_drift_of_its_run() -> quorate::Result<()> {
+        for (clocks, fault) in
+            [("drift=20%,pause=0", "20% "), ("drift=0,pause=15ms", " pauses for ")]
+        {
+            let lines = lease().check(&question(clocks))?.lines();
+            let faults = lines.iter().find(|line| line.label == "faults").expect("it is violated");
+            assert!(faults.text.contains(fault), "{faults}");
+        }
+        Ok(())
+    }
+
+    #[test]
     fn no_margin_covers_a_grant_that_is_late() -> quorate::Result<()> {
         let question = question("drift=0,pause=0").mutant("from-grant");
         lease().check(&question)?.assert_violated("one-holder");

@@ -2,7 +2,8 @@
 //!
 //! A trace has no word for a lease. A process keeps one in an attribute that is true while it is
 //! the holder, or in an attribute with the instant at which the lease ends. So each attribute of
-//! either kind gets a bar, which claims only what that attribute shows.
+//! either kind gets a bar, which claims only what that attribute shows. A library has no
+//! attributes, but it says which keys it holds.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -16,12 +17,15 @@ use quorate_trace::{Event, EventKind, Trace};
 /// The most attributes of each kind that get bars.
 const ATTRIBUTES_MAX: usize = 2;
 
+/// The problem of a library.
+const LIBRARY_PROBLEM: &str = "facts";
+
 /// What is the case for as long as a bar lasts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum BarKind {
     /// The process stands still.
     Pause,
-    /// An attribute is true.
+    /// An attribute is true, or a library holds a key. The attribute is then `holds KEY`.
     Flag,
     /// An attribute has an instant that the clock of the process has not reached.
     Deadline,
@@ -43,11 +47,6 @@ pub(crate) struct Bar<'a> {
 }
 
 impl Bar<'_> {
-    /// Returns true if the bar lasts beyond the event at this position.
-    pub(crate) fn covers(&self, position: usize) -> bool {
-        self.start <= position && self.end.is_none_or(|(end, _)| position < end)
-    }
-
     /// Returns the attribute with its value, such as `until = @110ms`.
     pub(crate) fn assignment(&self) -> String {
         format!("{} = {}", self.attribute, self.value)
@@ -83,11 +82,33 @@ impl<'a> Bars<'a> {
         let mut bars = Self::default();
         for (process, events) in by_process {
             bars.add_pauses(&events, when);
-            bars.add_attributes(&events, when, &clock_points(trace, process, &events));
+            let points = clock_points(trace, process, &events);
+            if trace.header.problem == LIBRARY_PROBLEM {
+                bars.add_holds(&events, when, &points);
+            } else {
+                bars.add_attributes(&events, when, &points);
+            }
         }
         bars.keep_most_telling();
         bars.all.sort_by_key(|bar| bar.start);
         bars
+    }
+
+    /// Returns the most telling flag. A lifeline of a terminal has room for only one.
+    pub(crate) fn flag(&self) -> Option<&'a str> {
+        let first = self.attributes.first().filter(|(kind, _)| *kind == BarKind::Flag);
+        first.map(|(_, attribute)| *attribute)
+    }
+
+    /// Returns the bars that last beyond the event at a position, without the further flags.
+    pub(crate) fn after(&self, position: usize) -> impl Iterator<Item = &Bar<'a>> {
+        let begun = self.all.iter().take_while(move |bar| bar.start <= position);
+        let open = begun.filter(move |bar| bar.end.is_none_or(|(end, _)| position < end));
+        open.filter(|bar| bar.kind != BarKind::Flag || self.flag() == Some(bar.attribute))
+    }
+
+    pub(crate) fn has_pause(&self) -> bool {
+        self.all.iter().any(|bar| bar.kind == BarKind::Pause)
     }
 
     fn add_pauses(&mut self, events: &[(usize, &'a Event)], when: &[u64]) {
@@ -129,6 +150,8 @@ impl<'a> Bars<'a> {
                 let bar = attribute_bar((position, event), (attribute, value), when, points);
                 let kind = match &bar {
                     Some(bar) => Some(bar.kind),
+                    // That a deadline has passed when it is stored may be the very bug.
+                    None if instants(value).next().is_some() => Some(BarKind::Deadline),
                     None => old.filter(|(old, _)| is_true(old)).map(|_| BarKind::Flag),
                 };
                 if let Some(kind) = kind {
@@ -141,6 +164,40 @@ impl<'a> Bars<'a> {
             // The attributes that are left have changed, or are gone.
             for index in before.into_values().filter_map(|(_, index)| index) {
                 self.all[index].end_by((position, when[position]));
+            }
+        }
+    }
+
+    /// Adds the bars for the outputs `holds KEY`, `holds KEY until 90.5 ms` and `no longer holds
+    /// KEY` of one node of a library.
+    fn add_holds(&mut self, events: &[(usize, &'a Event)], when: &[u64], points: &[Point]) {
+        // The index of the last bar of each key.
+        let mut held: BTreeMap<&str, usize> = BTreeMap::new();
+        for &(start, event) in events {
+            let now = (start, when[start]);
+            if let EventKind::Crash { .. } = event.kind {
+                core::mem::take(&mut held).values().for_each(|index| self.all[*index].end_by(now));
+            }
+            let EventKind::Output { value: output } = &event.kind else { continue };
+
+            let release = output.strip_prefix("no longer ");
+            let hold = release.unwrap_or(output);
+            if !hold.starts_with("holds ") {
+                continue;
+            }
+            let timed = hold.rsplit_once(" until ").and_then(|(attribute, until)| {
+                Some((attribute, ticks_of(until.strip_suffix(" ms")?)?))
+            });
+            let attribute = timed.map_or(hold, |(attribute, _)| attribute);
+
+            if let Some(index) = held.remove(attribute) {
+                self.all[index].end_by(now);
+            }
+            if release.is_none() {
+                let end = timed.and_then(|(_, deadline)| expiry(start, deadline, when, points));
+                let (process, kind) = (event.process, BarKind::Flag);
+                held.insert(attribute, self.all.len());
+                self.all.push(Bar { process, kind, attribute, value: "true", start, end });
             }
         }
     }
@@ -190,12 +247,15 @@ fn attribute_bar<'a>(
 
     let now = event.clock?;
     let deadline = instants(value).max().filter(|instant| *instant > now)?;
-    let end = time_of(points, deadline).and_then(|time| {
-        let time = time.max(when[start]);
-        let position = when.partition_point(|other| *other < time);
-        (position < when.len()).then_some((position, time))
-    });
+    let end = expiry(start, deadline, when, points);
     Some(Bar { process, kind: BarKind::Deadline, attribute, value, start, end })
+}
+
+/// Returns the end of a bar that lasts from the event at `start` until a clock shows `deadline`.
+fn expiry(start: usize, deadline: i64, when: &[u64], points: &[Point]) -> Option<(usize, u64)> {
+    let time = time_of(points, deadline)?.max(when[start]);
+    let position = when.partition_point(|other| *other < time);
+    (position < when.len()).then_some((position, time))
 }
 
 /// Returns true for the truth value of Rust and that of Python.
@@ -206,13 +266,17 @@ fn is_true(value: &str) -> bool {
 /// Returns the instants in a value, in ticks. A saved trace has values only as text, in which an
 /// instant is written as `@90.5ms`.
 fn instants(value: &str) -> impl Iterator<Item = i64> {
-    value.split('@').skip(1).filter_map(|rest| {
-        let (number, _) = rest.split_once("ms")?;
-        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-        let places = TICKS_PER_MS.ilog10() as usize;
-        let is_in_ticks = !whole.is_empty() && fraction.len() <= places;
-        format!("{whole}{fraction:0<places$}").parse().ok().filter(|_| is_in_ticks)
-    })
+    value.split('@').skip(1).filter_map(|rest| ticks_of(rest.split_once("ms")?.0))
+}
+
+/// Reads a number of milliseconds, such as `90.5`.
+fn ticks_of(number: &str) -> Option<i64> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let places = TICKS_PER_MS.ilog10() as usize;
+    if whole.is_empty() || fraction.len() > places {
+        return None;
+    }
+    format!("{whole}{fraction:0<places$}").parse().ok()
 }
 
 /// A true time, and what a clock shows then.

@@ -68,6 +68,15 @@ impl StyledLine {
         self.cells[column] = (if is_narrow(mark) { mark } else { '?' }, ink);
     }
 
+    /// Writes the character that `other` has in each column where this line has one of `covered`.
+    pub(crate) fn overlay(&mut self, other: &Self, covered: &[char]) {
+        for (cell, over) in self.cells.iter_mut().zip(&other.cells) {
+            if over.0 != ' ' && covered.contains(&cell.0) {
+                *cell = *over;
+            }
+        }
+    }
+
     /// Writes `text` centred on `column`.
     pub(crate) fn centre(&mut self, column: usize, text: &str, ink: TextStyle) {
         self.put(column.saturating_sub(text.chars().count() / 2), text, ink);

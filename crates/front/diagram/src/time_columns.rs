@@ -21,8 +21,11 @@ impl TimeColumns {
     /// Returns the columns of a run, or `None` if it has no clocks.
     pub(crate) fn of(scene: &TraceIndex<'_>) -> Option<Self> {
         scene.clocks()?;
-        let format = TimeFormat::from_header(&scene.trace.header);
         let readings = || scene.trace.events.iter().filter_map(|event| event.clock);
+        let times = scene.when.iter().copied().chain([scene.end_time()]);
+        let format = TimeFormat::from_header(&scene.trace.header)
+            .for_times(times.chain(readings().map(i64::unsigned_abs)));
+
         let extremes = readings().min().into_iter().chain(readings().max());
         let widths = extremes.map(|reading| format.reading_label(reading).chars().count());
         Some(Self {

@@ -40,6 +40,12 @@ impl TimeFormat {
         Self { decimals: if self.ticks_per_ms == 1 { 0 } else { decimals }, ..self }
     }
 
+    /// Returns the format without decimal places if all these times are whole milliseconds.
+    pub(crate) fn for_times(self, mut times: impl Iterator<Item = u64>) -> Self {
+        let are_whole = times.all(|ticks| ticks.is_multiple_of(self.ticks_per_ms));
+        if are_whole { Self { decimals: 0, ..self } } else { self }
+    }
+
     /// Formats a time as a label on the time axis, in milliseconds and without a unit.
     pub(crate) fn axis_label(self, ticks: u64) -> String {
         text_fit::truncate(
@@ -63,7 +69,7 @@ impl TimeFormat {
     /// Formats a true time, and then the reading of a clock if there is one.
     pub(crate) fn moment(self, ticks: u64, reading: Option<i64>) -> String {
         match reading {
-            Some(reading) => format!("{} (clock {})", self.duration(ticks), self.reading(reading)),
+            Some(reading) => format!("{}, clock {}", self.duration(ticks), self.reading(reading)),
             None => self.duration(ticks),
         }
     }
@@ -114,7 +120,7 @@ mod tests {
     #[test]
     fn an_exact_time_shows_one_tick() {
         let clock = TimeFormat { ticks_per_ms: 1000, decimals: EXACT_DECIMALS, is_exact: true };
-        assert_eq!(clock.moment(15_000_001, Some(-500)), "15000.001 ms (clock -0.5 ms)");
+        assert_eq!(clock.moment(15_000_001, Some(-500)), "15000.001 ms, clock -0.5 ms");
         assert_eq!(clock.for_run_length(15_000_001).axis_label(110_001), "110.001");
     }
 

@@ -71,12 +71,14 @@ fn pauses(trace: &Trace) -> Vec<String> {
         _ => None,
     }));
 
-    if pauses.len() > NAMED_MAX {
-        let longest = pauses.iter().map(|(_, ticks)| *ticks).max().unwrap_or(0);
-        return vec![format!("{} of up to {}", count(pauses.len() as u64, "pause"), ms(longest))];
+    let phrase = |&(who, ticks)| format!("{} pauses for {}", trace.header.name(who), ms(ticks));
+    match pauses.iter().max_by_key(|(_, ticks)| *ticks) {
+        Some(longest) if pauses.len() > NAMED_MAX => {
+            let others = count(pauses.len() as u64 - 1, "other pause");
+            vec![format!("{}, and there are {others}", phrase(longest))]
+        }
+        _ => pauses.iter().map(phrase).collect(),
     }
-    let phrase = |(who, ticks)| format!("{} pauses for {}", trace.header.name(who), ms(ticks));
-    pauses.into_iter().map(phrase).collect()
 }
 
 fn drifts(trace: &Trace, offsets: &[Vec<Offset>], ppm_max: i128) -> Vec<String> {
@@ -122,11 +124,23 @@ fn greatest_gain(offsets: &[Offset], sign: i128) -> Option<(i128, i128)> {
 /// Names the two clocks that are furthest apart at their first readings.
 fn skew(trace: &Trace, offsets: &[Vec<Offset>]) -> Option<String> {
     let first = (0..).zip(offsets).filter_map(|(who, all)| Some((all.first()?.ahead, who)));
-    let ((least, behind), (most, ahead)) = (first.clone().min()?, first.max()?);
+    let ((least, behind), (most, ahead)) = (first.clone().min()?, first.clone().max()?);
+    if most - least <= ROUNDING_TICKS {
+        return None;
+    }
 
+    // If one clock differs from several that agree, it would mislead to name only one of those.
+    let are_all_others = |wanted: i128| {
+        offsets.len() > 2 && first.clone().filter(|(ahead, _)| *ahead != wanted).count() == 1
+    };
     let [ahead, behind] = [ahead, behind].map(|who| trace.header.name(who));
-    (most > least).then(|| {
-        format!("the clock of {ahead} starts {} ahead of that of {behind}", ms(most - least))
+    let distance = ms(most - least);
+    Some(if are_all_others(least) {
+        format!("the clock of {ahead} starts {distance} ahead of the others")
+    } else if are_all_others(most) {
+        format!("the clock of {behind} starts {distance} behind the others")
+    } else {
+        format!("the clock of {ahead} starts {distance} ahead of that of {behind}")
     })
 }
 

@@ -116,7 +116,7 @@ fn decision_records_are_numbered_and_complete() {
 fn guide_code_appears_in_an_example() {
     let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let example = |name| read(&format!("examples/{name}/src/main.rs"));
-    let names = ["roll-call", "election", "mutex", "vote"];
+    let names = ["roll-call", "election", "mutex", "vote", "lease"];
     let (guide, examples) = (read("docs/designers.md"), names.map(example));
     let blocks: Vec<&str> = guide.split("\n```").filter_map(|b| b.strip_prefix("rust\n")).collect();
     assert!(!blocks.is_empty());

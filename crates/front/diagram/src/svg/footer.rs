@@ -113,7 +113,9 @@ fn requirement(
     top: i32,
 ) -> i32 {
     let bad = is_violated(result);
-    let room = usize::try_from((width - 48 - 32) / 7).unwrap_or(40);
+    // The instants of a run with clocks are written with wide characters.
+    let character = if scene.clocks().is_some() { 8 } else { 7 };
+    let room = usize::try_from((width - 48 - 32) / character).unwrap_or(40);
     let mut body: Vec<(&str, String)> = Vec::new();
     body.extend(text_fit::wrap(&result.text, room).into_iter().map(|line| ("panel quiet", line)));
     if bad {

@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::{TextDiagram, symbols};
+use crate::atomic_steps::AtomicStep;
 use crate::bars::BarKind;
 use crate::canvas::{StyledLine, TextStyle};
 use crate::text_fit;
@@ -11,19 +12,12 @@ use crate::text_fit;
 /// The most characters of the names of attributes in the legend.
 const NAMES_MAX: usize = 48;
 
-impl<'a> TextDiagram<'a, '_> {
-    /// Returns the flag that is drawn. A lifeline has room for only one.
-    fn flag(&self) -> Option<&'a str> {
-        let first = self.scene.bars.attributes.first();
-        first.filter(|(kind, _)| *kind == BarKind::Flag).map(|(_, attribute)| *attribute)
-    }
-
+impl TextDiagram<'_, '_> {
     /// Draws the bars that last beyond the current event. A flag covers a deadline. A pause is left
     /// of the lifeline, so that a paused holder shows both.
     pub(super) fn draw_bars(&self, line: &mut StyledLine) {
         let Some(position) = self.position else { return };
-        let mut bars =
-            Vec::from_iter(self.scene.bars.all.iter().filter(|bar| bar.covers(position)));
+        let mut bars = Vec::from_iter(self.scene.bars.after(position));
         bars.sort_by_key(|bar| bar.kind == BarKind::Flag);
 
         for bar in bars {
@@ -31,21 +25,32 @@ impl<'a> TextDiagram<'a, '_> {
             match bar.kind {
                 BarKind::Pause => line.mark(column - 1, symbols::PAUSE_BAR, TextStyle::Fault),
                 BarKind::Deadline => line.mark(column, symbols::DEADLINE_BAR, TextStyle::Plain),
-                BarKind::Flag if self.flag() == Some(bar.attribute) => {
-                    line.mark(column, symbols::FLAG_BAR, TextStyle::Good);
-                }
-                BarKind::Flag => {}
+                BarKind::Flag => line.mark(column, symbols::FLAG_BAR, TextStyle::Good),
             }
         }
+    }
+
+    /// Returns true if the bar of the flag that is drawn begins in a step.
+    pub(super) fn begins_flag(&self, step: &AtomicStep<'_>) -> bool {
+        step.events.iter().any(|(at, _)| {
+            self.scene.bars.after(*at).any(|bar| bar.kind == BarKind::Flag && bar.start == *at)
+        })
+    }
+
+    /// Lets an arrow pass behind the bars that it crosses, so that they stay in one piece.
+    pub(super) fn restore_bars(&self, line: &mut StyledLine, arrow: &symbols::ArrowStyle) {
+        let mut bars = StyledLine::default();
+        self.draw_bars(&mut bars);
+        line.overlay(&bars, &[arrow.line, arrow.crossing]);
     }
 
     /// Adds the bars of the run to the legend.
     pub(super) fn explain_bars(&mut self) {
         let bars = &self.scene.bars;
-        if bars.all.iter().any(|bar| bar.kind == BarKind::Pause) {
+        if bars.has_pause() {
             self.legend_entries.insert(16, (symbols::PAUSE_BAR.into(), "paused"));
         }
-        if let Some(flag) = self.flag() {
+        if let Some(flag) = bars.flag() {
             let symbol = format!("{} '{}'", symbols::FLAG_BAR, text_fit::truncate(flag, NAMES_MAX));
             self.legend_entries.insert(17, (symbol, "is true"));
         }

@@ -203,7 +203,7 @@ impl<'a> TextDiagram<'a, '_> {
 
     pub(super) fn row(&mut self, row: &DiagramRow<'a>) {
         let step = &row.steps[0];
-        let actions = row.actions.clone();
+        let (actions, first_line) = (row.actions.clone(), self.lines.len());
         match step.trigger() {
             Some((_, event)) => match &event.kind {
                 EventKind::Cut { .. } | EventKind::Heal { .. } => return self.partition_bar(row),
@@ -218,6 +218,11 @@ impl<'a> TextDiagram<'a, '_> {
             None => self.symbol_row(step, symbols::ORIGIN, actions),
         }
         self.outputs(&row.steps);
+
+        // The symbol of a step covers the bar that it begins, and the next step may end that bar.
+        if self.lines.len() == first_line + 1 && self.begins_flag(step) {
+            self.lines.push(self.lifelines());
+        }
     }
 
     /// Appends the row of a step that is not triggered by a message, such as a crash or timeout.
@@ -289,6 +294,7 @@ impl<'a> TextDiagram<'a, '_> {
         let targets = row.steps.iter().map(|step| (step.process, lost)).collect();
         // The label may cover intermediate lifelines, but not the branch to another receiver.
         let fits = self.draw_arrows(&mut line, &message, &targets, &style, |distance| distance);
+        self.restore_bars(&mut line, &style);
         for step in row.steps.iter().filter(|_| !lost && !notes.is_empty()) {
             let has_violation = notes.iter().any(|(ink, _)| *ink == TextStyle::Bad);
             let (mark, ink) = match has_violation {
@@ -428,6 +434,13 @@ impl<'a> TextDiagram<'a, '_> {
             let end = if at + 1 < notes.len() { ";" } else { "" };
             let mut note = note.clone();
             note.push_str(end);
+            // An attribute is easier to read beside its value, so such a note is not split.
+            let size = note.chars().count();
+            let is_of_bar = self.time_columns.is_some() && *ink == TextStyle::Good;
+            if is_of_bar && column > 0 && size <= room && column + 1 + size > room {
+                self.lines.push(core::mem::replace(&mut line, self.lifelines()));
+                column = 0;
+            }
             for word in note.split_whitespace().flat_map(|word| text_fit::wrap(word, room)) {
                 let size = word.chars().count();
                 if column > 0 && column + 1 + size > room {

@@ -1,6 +1,7 @@
 //! Compares rendered runs with golden files. `UPDATE_GOLDEN=1` regenerates them.
 
 mod abridged;
+mod clocks;
 mod cycle;
 mod exports;
 mod intervals;

@@ -15,11 +15,12 @@ const IN_ROUNDS: [&str; 8] = [
 ];
 
 /// The saved runs in time.
-const TIMED: [&str; 4] = [
+const TIMED: [&str; 5] = [
     "paxos-duel",   // A partition, a crash within a step, and a restart.
     "late",         // A message takes longer than its round.
     "liar-in-time", // A sender equivocates, and sends what nobody has asked for.
     "upsets",       // Clock faults, pauses, bit flips, coins and duplicates.
+    "lease-pause",  // The model has clocks. A pause within a step, and one that makes a timer late.
 ];
 
 /// Returns the JSON lines of a saved run.

@@ -86,8 +86,7 @@ impl<'a> MermaidWriter<'a, '_> {
         };
         let mut label = self.payload_label(&message);
         describe::append_remark(&mut label, &remark);
-        let start =
-            self.clock().moment(self.scene.when(message.at), self.scene.reading(message.event));
+        let start = self.clock().duration(self.scene.when(message.at));
         let label = format!("{} ({start} → {time})", text_fit::truncate(&label, LABEL_MAX));
         let (from, to) = (message.from, message.to);
         self.line(&format!("    p{from}{arrow}p{to}: {}", escape(&label)));

@@ -299,7 +299,6 @@ impl<'a> TimedLayout<'a> {
                 EventKind::Pause { ticks } if scene.clocks().is_some() => {
                     ("note", format!("pauses {}", format.duration(*ticks)), side)
                 }
-                EventKind::Resume => ("note", String::from("goes on"), side),
                 _ => continue,
             };
             let class = if scene.witnesses.contains(&at) { "guilty" } else { class };

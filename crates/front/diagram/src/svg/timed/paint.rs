@@ -29,13 +29,13 @@ pub(in super::super) fn diagram(
         lifeline(pen, scene, plan, process);
     }
     plan.lanes.paint(pen, scene);
-    if scene.clocks().is_some() {
-        leases::bars(pen, scene, plan);
-    }
     let messages =
         in_paint_order(plan.steps.iter().flat_map(|placed| placed.sends.iter().flatten()));
     for message in &messages {
         arrow(pen, scene, plan, message);
+    }
+    if scene.clocks().is_some() {
+        leases::bars(pen, scene, plan);
     }
     let mut occupied: Vec<Rect> = Vec::new();
     for placed in &plan.steps {
