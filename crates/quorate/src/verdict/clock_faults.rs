@@ -39,7 +39,7 @@ pub(super) fn phrases(trace: &Trace, clocks: ClockModel) -> Vec<String> {
     let mut phrases = pauses(trace);
     phrases.extend(drifts(trace, &offsets, clocks.drift_ppm.into()));
     // Without a stated skew nobody compares two clocks, so their distance causes nothing.
-    phrases.extend(clocks.skew.and_then(|_| skew(trace, &offsets)));
+    phrases.extend(clocks.skew.and_then(|_| skew(&offsets, |who| trace.header.name(who))));
     phrases
 }
 
@@ -122,7 +122,7 @@ fn greatest_gain(offsets: &[Offset], sign: i128) -> Option<(i128, i128)> {
 }
 
 /// Names the two clocks that are furthest apart at their first readings.
-fn skew(trace: &Trace, offsets: &[Vec<Offset>]) -> Option<String> {
+fn skew(offsets: &[Vec<Offset>], name: impl Fn(u16) -> String) -> Option<String> {
     let first = (0..).zip(offsets).filter_map(|(who, all)| Some((all.first()?.ahead, who)));
     let ((least, behind), (most, ahead)) = (first.clone().min()?, first.clone().max()?);
     if most - least <= ROUNDING_TICKS {
@@ -133,7 +133,7 @@ fn skew(trace: &Trace, offsets: &[Vec<Offset>]) -> Option<String> {
     let are_all_others = |wanted: i128| {
         offsets.len() > 2 && first.clone().filter(|(ahead, _)| *ahead != wanted).count() == 1
     };
-    let [ahead, behind] = [ahead, behind].map(|who| trace.header.name(who));
+    let [ahead, behind] = [ahead, behind].map(name);
     let distance = ms(most - least);
     Some(if are_all_others(least) {
         format!("the clock of {ahead} starts {distance} ahead of the others")
@@ -170,6 +170,21 @@ mod tests {
         assert_eq!(greatest_gain(&offsets, 1), Some((10, 100)));
         assert_eq!(greatest_gain(&offsets, -1), Some((15, 200)));
         assert_eq!(greatest_gain(&offsets[4..], 1), None, "one tick may be due to rounding");
+    }
+
+    #[test]
+    fn a_skew_names_the_clock_that_differs() {
+        let phrase = |ahead: [i128; 3]| {
+            skew(&ahead.map(|ahead| vec![Offset { at: 0, ahead }]), |who| format!("p{who}"))
+        };
+        for (ahead, expected) in [
+            ([0, 7_001, 0], "the clock of p1 starts 7.001 ms ahead of the others"),
+            ([0, 0, -2_000], "the clock of p2 starts 2 ms behind the others"),
+            ([3_000, 0, 1_000], "the clock of p0 starts 3 ms ahead of that of p1"),
+        ] {
+            assert_eq!(phrase(ahead).as_deref(), Some(expected));
+        }
+        assert_eq!(phrase([5_000; 3]), None);
     }
 
     #[test]
