@@ -53,7 +53,7 @@ impl<'a> MermaidWriter<'a, '_> {
     }
 
     fn cause(&mut self, step: &AtomicStep<'a>, event: &'a Event) {
-        let time = self.clock().duration(step.time);
+        let time = self.clock().moment(step.time, step.reading(self.scene));
         match &event.kind {
             EventKind::Receive { .. }
             | EventKind::Duplicate { .. }
@@ -102,6 +102,7 @@ impl<'a> MermaidWriter<'a, '_> {
             .map(|(_, text)| text)
             .collect();
         lines.extend(step.outputs().map(|(_, event)| describe::predicate(self.scene, event)));
+        lines.extend(step.describe_bars(self.scene));
         for line in lines {
             self.line(&note_over(step.process, &line));
         }
