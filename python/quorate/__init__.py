@@ -23,6 +23,7 @@ from ._ballots import Ballot
 from ._counts import Count, Votes
 from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError, UnfinishedError
 from ._grading import Grade, TestResult, grade, homework_tests
+from ._instants import Clocks, Instant
 from ._questions import check, judge, replay, run, sweep
 from ._roles import action, parameter, role
 from ._threshold import ThresholdRounds
@@ -35,11 +36,13 @@ __all__ = [
     "COMMIT",
     "RETREAT",
     "Ballot",
+    "Clocks",
     "Count",
     "Error",
     "FileError",
     "Grade",
     "Inbox",
+    "Instant",
     "InternalError",
     "Message",
     "Process",

@@ -24,10 +24,11 @@ import types
 from collections.abc import Iterable, Iterator
 from typing import Any, NoReturn
 
-from ._api import TIMER_MS_MAX, Protocol, given
+from ._api import Protocol, given
 from ._ballots import Ballot, hiding_numbers
 from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError, caller
+from ._instants import TIMER_MS_MAX, timer_ms
 from ._inspection import instructions
 from ._patterns import UNSET, Datum, Patterns, Seen, ballot_of, number_of
 from ._problems import as_value
@@ -397,8 +398,13 @@ class _Anonymous(Protocol):
         step.dialogue.check_outside_loop()
         step.sends.append(("All", step.machine.patterns.datum(message, "a message")))
 
-    def set_timer(self, name: Any, ms: Any) -> None:
-        _check_duration(ms)
+    def now(self) -> NoReturn:
+        dialogue().refuse("reads its clock, which this proof does not have")
+
+    def set_timer(self, name: Any, ms: Any = None, *, at: Any = None) -> None:
+        if at is not None:
+            dialogue().refuse("sets a timer to a deadline, and this proof has no clocks")
+        _check_duration(timer_ms(ms))
         _step(self).set_timer(name, True)
 
     def set_timer_between(self, name: Any, min_ms: Any, max_ms: Any) -> None:

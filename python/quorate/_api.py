@@ -10,7 +10,8 @@ Terms:
   such as clients, which are numbered from n on.
 - To *freeze* an object is to copy it into an immutable tree that the engines can compare and
   hash. To *thaw* a tree is to build new Python objects from it.
-- A *draw* is a result that an engine decides: a random choice, a coin, or a new ballot.
+- A *draw* is a result that an engine decides: a random choice, a coin, a new ballot, or a
+  reading of the clock.
 - A step's *reads* say whether it has looked at `self.me`, and at which parts of its inbox. The
   engines reuse its result for every call that differs only in what was not read. So a missing
   read would be unsound, whereas a needless one only costs time.
@@ -22,6 +23,8 @@ from __future__ import annotations
 import collections
 import dataclasses
 import dis
+import math
+import os
 import sys
 import types
 import weakref
@@ -33,6 +36,16 @@ from . import _core
 from ._ballots import Ballot, ballot_with_key
 from ._counts import Oracle
 from ._errors import Place, ProtocolError, caller
+from ._instants import (
+    TIMER_MS_MAX,
+    Duration,
+    Instant,
+    as_data,
+    reading_of,
+    suspend,
+    timer_deadline,
+    timer_ms,
+)
 from ._objects import Unfreezable
 from ._problems import PROBLEMS, as_value
 from ._values import Process, Signed, Value, signed
@@ -49,8 +62,11 @@ READS_P0 = 8
 #: The number of senders that have a bit of their own in `Step.reads`.
 SENDERS_WITH_BITS = 60
 
-#: The longest duration of a timer, which is one day.
-TIMER_MS_MAX = 86_400_000
+#: The most readings of the clock in one handler, as in the search with clocks.
+READINGS_MAX = 32
+
+#: The handlers that are steps of a `Protocol`, and so can read its clock.
+_TIMED_HANDLERS = ("start", "on_input", "on_message", "on_timer", "action")
 
 #: After this many choices in one step, the guesses vary, so that rejection sampling ends.
 EQUAL_GUESSES_MAX = 300
@@ -90,10 +106,12 @@ class Group:
     has_restarts: bool = False
     #: Whether a retry may keep the number of its call: on links that repeat, under asynchrony.
     merges_retries: bool = False
-    #: Whether every run keeps to the bound on delays and to the durations of timers.
+    #: Whether timers keep to their durations in every run: under synchrony, and with clocks.
     is_synchronous: bool = False
     #: The number of requests of each process, if unfinished ones are made again after a restart.
     repeatable_requests: int = 0
+    #: Whether the class declares clocks or reads its clock, so that there may be instants.
+    has_clocks: bool = False
 
     def __post_init__(self) -> None:
         self.processes = [Process(number) for number in range(len(self.classes))]
@@ -130,12 +148,28 @@ class Group:
 class Step:
     """One execution of a handler: what it reads, draws and causes."""
 
-    def __init__(self, group: Group, handler: str, me: int, choices: Sequence[int]) -> None:
+    #: Its draws up to the one at which it was suspended, if it was (`_instants.py`).
+    suspended: list[tuple[str, int, int]] | None = None
+    #: Whether it has been given the text of a symbolic instant.
+    has_shown_instant = False
+    #: Whether it is evaluating the condition of a `q.until`.
+    is_in_condition = False
+
+    def __init__(
+        self,
+        group: Group,
+        handler: str,
+        me: int,
+        choices: Sequence[int],
+        answers: Sequence[Any] = (),
+    ) -> None:
         self.group = group
         self.handler = handler
         self.me = me
         #: The results that the engine prescribes for the first draws.
         self.choices = choices
+        #: Each comparison of instants that the search has decided, with its result.
+        self.answers = answers
         # With roles, the name of a process selects its class, so every step depends on the name.
         self.reads = READS_ME if len(group.classes) > group.n else 0
 
@@ -167,6 +201,8 @@ class Step:
     def freeze(self, what: str, thing: Any, place: Place | None = None) -> _core.Frozen:
         """Freezes `thing`, or refuses it. `what` names it in the error, as "message" does."""
         try:
+            if self.group.has_clocks:
+                return as_data(self.group.codec.freeze, thing)
             return self.group.codec.freeze(thing)
         except Unfreezable as error:
             self.refuse(
@@ -219,11 +255,55 @@ class Step:
         next_round = (key >> 16) + 1
         return ballot_with_key(self.draw(method, key, (next_round << 16) | owner))
 
+    def read_clock(self) -> Instant:
+        """Returns the next reading that the engine prescribes, or else suspends the handler."""
+        if self.handler not in _TIMED_HANDLERS:
+            self.refuse(
+                f"{self.handler} cannot read a clock, because it is not evaluated while time "
+                "passes. Keep a flag, and clear it with self.set_timer(name, at=deadline)."
+            )
+        if self.is_in_condition:
+            self.refuse(
+                "A condition cannot read the clock, because nothing would wake it. Write "
+                "await q.sleep(until=deadline), or q.timeout(q.until(...), at=deadline)."
+            )
+        if not self.group.has_clocks:
+            self.refuse("This reads the clock. Write clocks = q.Clocks() in the checked class.")
+        if sum(method.startswith("now ") for method, _, _ in self.draws) >= READINGS_MAX:
+            self.refuse(
+                "One step reads the clock without end. No time passes in a step unless its "
+                "process pauses, so wait with a timer or with await q.sleep(until=deadline)."
+            )
+
+        # The engines apply the effects after all draws, so they cannot see which came first.
+        sends = [effect for effect in self.effects if effect[0] in ("send", "broadcast")]
+        if sends:
+            self.reads |= READS_ME
+        is_after_send = any(
+            send[1] != self.me if send[0] == "send" else self.group.n > 1 or self.me > 0
+            for send in sends
+        )
+
+        file, line = caller() or ("", 0)
+        method, operand = f"now {os.path.basename(file)}", line << 1 | is_after_send
+        if len(self.draws) >= len(self.choices):
+            suspend(self, (method, operand, 0))
+        return reading_of(self.draw(method, operand, 0))
+
+    def timer_name(self, name: Any) -> _core.Frozen:
+        """Freezes the name of a timer, or refuses it."""
+        frozen = self.freeze("name", with_ints(name))
+        if self.group.has_clocks and frozen.has_instants():
+            self.refuse("The name of a timer cannot hold an instant. Keep that in an attribute.")
+        return frozen
+
     def pick(self, method: str, options: Iterable[T]) -> T:
         """Draws one of the options. Raises `ValueError` if there is none."""
         # The engines record the index of the result, which must mean the same in every run. So
         # a set is sorted, by the frozen form of its members because they may have no `<`.
         if isinstance(options, set | frozenset):
+            if self.group.has_clocks and self.freeze("option", options).has_instants():
+                self.refuse("A set of instants has no fixed order. Write sorted(...) around it.")
             options = sorted(
                 set(options), key=lambda option: self.freeze("option", option).with_plain_ints()
             )
@@ -243,6 +323,12 @@ class Step:
             self.refuse(f"The problem is {group.problem}. Call self.{expected}, or set problem.")
 
         effect = ("output", self.freeze("output", output))
+        # The monitors of a named problem would compare the variables, and not the times.
+        if group.has_clocks and group.problem != "unspecified" and effect[1].has_instants():
+            self.refuse(
+                f"The problem {group.problem} cannot judge an instant. Leave it out, or write "
+                "problem = None and state the requirement by a predicate."
+            )
         if not group.in_rounds:
             self.effects.append(effect)
             return
@@ -561,6 +647,8 @@ class Protocol(Base):
 
     If there is an attribute `round`, the option `rounds` bounds it in a search. It bounds the
     rounds of each `Ballot` too, and `rounds="any"` proves the protocol for all of those.
+
+    The class attribute `clocks = q.Clocks(...)` bounds the drift, the pauses and the skew.
     """
 
     __slots__ = ()
@@ -580,8 +668,8 @@ class Protocol(Base):
     repeat_requests: ClassVar[bool] = False
     #: The rules of the model that the protocol is meant to rely on, and that a check does not
     #: doubt: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo",
-    #: "no-restarts", "no-pauses" and "no-repeated-requests". It may also name the guarantees of
-    #: `quorate.services`: "definite-refusals" and "ordered-delivery".
+    #: "no-restarts", "no-pauses", "no-drift" and "no-repeated-requests". It may also name the
+    #: guarantees of `quorate.services`: "definite-refusals" and "ordered-delivery".
     assumes: ClassVar[Sequence[str]] = ()
     #: The time after the last fault within which a random run must meet its liveness requirements.
     recovery_ms: ClassVar[int] = 1000
@@ -636,19 +724,43 @@ class Protocol(Base):
         """Sends a copy of `message` to the n processes, this one included. Roles get none."""
         self._quorate.effects.append(("broadcast", self._quorate.message(message)))
 
-    def set_timer(self, name: Any, ms: float) -> None:
+    def now(self) -> Instant:
+        """Reads the clock of this process, which never runs backwards, and outlasts a crash.
+
+        Compare the result with other readings, as in `self.now() - self.renewed > 100`. A class
+        that calls it is checked in a model with `Clocks`, in which timers keep to their durations.
+        """
+        return self._quorate.read_clock()
+
+    def set_timer(
+        self, name: Any, ms: Duration | None = None, *, at: Instant | float | None = None
+    ) -> None:
         """Starts or restarts a timer, so that `on_timer(name)` runs after `ms` milliseconds.
 
         `name` is any plain data, as in `self.set_timer("retry", ms=100)`. For comparison, a
         message takes at most 10 ms where delays are bounded. Raises `ValueError` unless `ms` is
         between 0 and a day.
-        """
-        if not 0 <= ms <= TIMER_MS_MAX:
-            raise ValueError(f"a timer runs between 0 ms and a day, not {ms} ms")
 
+        With `at` in place of `ms`, it runs when the clock shows that instant, or at once if that
+        has passed.
+        """
         step = self._quorate
-        microseconds = round(ms * 1000)
-        step.effects.append(("set_timer", step.freeze("name", with_ints(name)), microseconds))
+        if (ms is None) == (at is None):
+            raise TypeError("set_timer takes either a duration ms or a deadline at")
+        if at is not None:
+            deadline = timer_deadline(at)
+            if isinstance(deadline, Instant):
+                step.effects.append(("set_timer_at", step.timer_name(name), deadline))
+            elif deadline == math.inf:
+                step.effects.append(("cancel_timer", step.timer_name(name)))
+            else:
+                step.effects.append(("set_timer", step.timer_name(name), 0))
+            return
+
+        number = timer_ms(ms)
+        if not 0 <= number <= TIMER_MS_MAX:
+            raise ValueError(f"a timer runs between 0 ms and a day, not {number} ms")
+        step.effects.append(("set_timer", step.timer_name(name), round(number * 1000)))
 
     def set_timer_between(self, name: Any, min_ms: int, max_ms: int) -> None:
         """Starts or restarts a timer, for a random number of milliseconds, both ends included.
@@ -662,13 +774,12 @@ class Protocol(Base):
                 f"a timer runs for whole ms between 0 and a day, not {min_ms} to {max_ms}"
             )
         step = self._quorate
-        name = step.freeze("name", with_ints(name))
-        step.effects.append(("set_timer_between", name, int(min_ms), int(max_ms)))
+        step.effects.append(("set_timer_between", step.timer_name(name), int(min_ms), int(max_ms)))
 
     def cancel_timer(self, name: Any) -> None:
         """Stops a timer, if it is running."""
         step = self._quorate
-        step.effects.append(("cancel_timer", step.freeze("name", with_ints(name))))
+        step.effects.append(("cancel_timer", step.timer_name(name)))
 
     def choose(self, options: Iterable[T]) -> T:
         """Returns one of the options at random, as in `self.choose([0, 1])`. A search tries all.

@@ -18,6 +18,7 @@ from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import Any, NoReturn
 
 from ._errors import Place, ProtocolError, caller
+from ._instants import Duration, Instant, timer_deadline, timer_ms
 
 #: The `Tasks` of `_tasks.py` of the step that is running, if its protocol has any.
 running: contextvars.ContextVar[Any] = contextvars.ContextVar("running", default=None)
@@ -56,6 +57,13 @@ class Awaitable:
     place: Place | None = None
     #: The call of an `async def` that runs under a timeout. It has not begun.
     coroutine: Any = None
+    #: The deadline, if it has one in place of `ms`.
+    at: Instant | float | None = None
+
+    @property
+    def has_timer(self) -> bool:
+        """Whether it has a duration or a deadline."""
+        return self.ms is not None or self.at is not None
 
     def made(self) -> Awaitable:
         """Notes the line that has made this, and that it is yet to be awaited."""
@@ -113,7 +121,7 @@ def _calls(function: str, given: Iterable[Any]) -> tuple[Any, ...]:
     calls: list[Any] = []
     for awaitable in given:
         is_call = isinstance(awaitable, Awaitable) and awaitable.kind == "call"
-        if not is_call or awaitable.ms is not None:
+        if not is_call or awaitable.has_timer:
             discard(awaitable)
             _refuse(f"q.{function} takes calls of services, such as self.store.get(key).")
         calls += awaitable.use().calls
@@ -163,7 +171,7 @@ def until(condition: Callable[[], Any]) -> Awaitable:
 
     If it is true at once, the handler does not wait. Otherwise it goes on in a later step in which
     the condition holds. That step is weakly fair: it is taken if the condition stays true. Under
-    synchrony, no time passes before it.
+    synchrony, and with clocks, no time passes before it.
 
     The condition may only read. If it changes, sends or chooses anything, the class is refused.
     """
@@ -172,22 +180,33 @@ def until(condition: Callable[[], Any]) -> Awaitable:
     return Awaitable("until", condition=condition).made()
 
 
-def sleep(ms: float = 0) -> Awaitable:
+def sleep(ms: Duration = 0, *, until: Instant | float | None = None) -> Awaitable:
     """Waits for a timer of `ms` milliseconds, as in `await q.sleep(100)`.
 
-    With 0 it sets no timer, and only lets other steps come first.
+    With 0 it sets no timer, and only lets other steps come first. With `until`, it waits until the
+    clock shows that instant, as in `await q.sleep(until=start + 100)`.
     """
-    if not ms:
+    number = timer_ms(ms)
+    if until is not None:
+        if number:
+            _refuse("q.sleep takes either a duration ms or a deadline until.")
+        return Awaitable("sleep", at=timer_deadline(until)).made()
+    if not number:
         return Awaitable("pause").made()
-    return Awaitable("sleep", ms=ms).made()
+    return Awaitable("sleep", ms=number).made()
 
 
-def timeout(awaited: Awaitable | Coroutine[Any, Any, Any], ms: float) -> Awaitable:
+def timeout(
+    awaited: Awaitable | Coroutine[Any, Any, Any],
+    ms: Duration | None = None,
+    *,
+    at: Instant | float | None = None,
+) -> Awaitable:
     """Waits for a call, a quorum or a condition, or raises `TimeoutError` after `ms` milliseconds.
 
     For example, `await q.timeout(self.store.put("k", 1), ms=50)`. The outcome of a call that has
     timed out is unknown: it may have been executed, it may be executed later, and on lossy links
-    it may never be.
+    it may never be. With `at` in place of `ms`, it times out when the clock shows that instant.
 
     It also takes a call of your own `async def`, as in `await q.timeout(self.renew(), ms=100)`.
     As with `asyncio.timeout`, one timer then runs over all waits inside. If it fires, the current
@@ -198,18 +217,22 @@ def timeout(awaited: Awaitable | Coroutine[Any, Any, Any], ms: float) -> Awaitab
     if inspect.iscoroutine(awaited):
         awaited = Awaitable("coroutine", coroutine=awaited).made()
 
-    if not isinstance(awaited, Awaitable) or awaited.kind == "pause" or awaited.ms is not None:
+    if not isinstance(awaited, Awaitable) or awaited.kind == "pause" or awaited.has_timer:
         discard(awaited)
         takes = "q.timeout takes one call of a service or of an async def"
         _refuse(f"{takes}, q.gather, q.quorum or q.until. Put anything else into an async def.")
-    return dataclasses.replace(awaited.use(), ms=ms).made()
+    if (ms is None) == (at is None):
+        _refuse("q.timeout takes either a duration ms or a deadline at.")
+    deadline = None if at is None else timer_deadline(at)
+    return dataclasses.replace(awaited.use(), ms=timer_ms(ms), at=deadline).made()
 
 
 def spawn(started: Any) -> None:
     """Starts something, and does not wait for it.
 
     A call of a service is sent, and gets no reply. A call of one's own `async def` begins in a
-    later step, and runs beside the other handlers. Under synchrony, no time passes before it.
+    later step, and runs beside the other handlers. Under synchrony, and with clocks, no time passes
+    before it.
 
     For example, `q.spawn(self.renew_lease())`. Anything else raises `ProtocolError`.
     """

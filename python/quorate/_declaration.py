@@ -26,12 +26,13 @@ from string import ascii_uppercase
 from typing import Any
 
 from . import _core
-from ._api import TIMER_MS_MAX, Base, Protocol, Rounds, Service, line_of_attribute
+from ._api import Base, Protocol, Rounds, Service, line_of_attribute
 from ._continuations import Programs
 from ._coverage import Coverage
 from ._errors import Cancelled, Error, Place, ProtocolError, QuestionError
 from ._footprints import VARIABLES, bits_of
-from ._inspection import Inspection
+from ._inspection import Inspection, own_uses
+from ._instants import TIMER_MS_MAX, Clocks
 from ._objects import Record, Unfreezable, new_codec
 from ._order import Orders
 from ._placement import refuse_ignored_declarations
@@ -53,6 +54,7 @@ ASSUMPTIONS = (
     "fifo",
     "no-restarts",
     "no-pauses",
+    "no-drift",
     "no-repeated-requests",
 )
 
@@ -111,6 +113,7 @@ class Declaration:
         self._read_defaults()
         self._read_switches()
         self._read_assumptions()
+        self._read_clocks()
         if not self.is_graded:
             refuse_ignored_declarations(self)
         #: The attributes of which each step reports whether it has read or set them.
@@ -314,6 +317,29 @@ class Declaration:
             message = "repeat_requests has no effect, because no on_input waits or spawns a task."
             place = line_of_attribute(author, "repeat_requests")
             raise ProtocolError(f"{message} Remove it.", place)
+
+    def _read_clocks(self) -> None:
+        """Reads the bounds on clocks. A class that calls `self.now` has the usual ones."""
+        readings = []
+        for cls in self.classes:
+            # A class may have a `now` of its own, such as a logical time.
+            reads, is_assigned = own_uses(cls, "now")
+            if "now" not in written(cls) and "now" not in self.constants and not is_assigned:
+                readings += reads
+
+        author = self._author()
+        declared = inspect.getattr_static(author, "clocks", None)
+        is_declared = isinstance(declared, Clocks)
+        if self.in_rounds and (readings or is_declared):
+            place = readings[0] if readings else line_of_attribute(author, "clocks")
+            message = "A protocol in rounds has no clock. Write a subclass of q.Protocol."
+            raise ProtocolError(message, place)
+        if self.is_graded and readings and not is_declared:
+            message = "The model of this assignment has no clocks. Use self.set_timer(name, ms)."
+            raise ProtocolError(message, readings[0])
+
+        #: The bounds as a text, or `None` if the class has no clocks.
+        self.clocks = str(declared) if is_declared else str(Clocks()) if readings else None
 
     def _read_assumptions(self) -> None:
         """Reads the assumptions that a class relies on, and that a check therefore leaves alone."""

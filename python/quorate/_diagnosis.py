@@ -36,7 +36,7 @@ def _executed_lines(
 
     If no line of the user's code runs, it returns the head of the handler.
     """
-    step = Step(handlers, call.handler, call.me, call.choices)
+    step = Step(handlers, call.handler, call.me, call.choices, call.answers)
     process = handlers.process(handlers.codec.thaw(call.state), step)
     arguments = handlers.codec.thaw(call.arguments)
     lines: list[Place] = []
@@ -132,7 +132,7 @@ def effective_lines(handlers: Handlers, call: Call) -> str:
 
     Each is its number and its text. The number has its file, unless that is the file of the class.
     """
-    step = Step(handlers, call.handler, call.me, call.choices)
+    step = Step(handlers, call.handler, call.me, call.choices, call.answers)
     process = handlers.process(handlers.codec.thaw(call.state), step)
     arguments = handlers.codec.thaw(call.arguments)
     tracer = _EffectTracer(handlers, process, step)
@@ -168,7 +168,7 @@ def uses_of_attributes(handlers: Handlers, call: Call) -> str:
         if name in subject.variables and subject.inspection.is_own(place[0]):
             uses[name, kind, place] = None
 
-    step = Step(handlers, call.handler, call.me, call.choices)
+    step = Step(handlers, call.handler, call.me, call.choices, call.answers)
     cls = with_uses(handlers.classes[call.me], note)
     process = handlers.process(handlers.codec.thaw(call.state), step, cls)
     # The step has run before, and its exception has been reported.

@@ -34,6 +34,7 @@ from ._coverage import Mistakes, as_bytes
 from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError
 from ._handlers import Call, Handlers, Result
+from ._instants import Suspended
 from ._lies import MessageType
 from ._objects import Record, Unfreezable, attributes_of
 from ._order import Different, Trials
@@ -120,7 +121,10 @@ class Driver(Handlers):
             if self.only_repeats_calls(call, self._in_every_order(retry)[0]):
                 call = retry
 
-        result, reads, points, footprint = self._in_every_order(call)
+        try:
+            result, reads, points, footprint = self._in_every_order(call)
+        except Suspended as suspended:
+            return call.state, self.codec.freeze(()), suspended.args[0], None, READS_ME, *_UNTRACED
 
         self._steps += 1
         if len(self._audited) < AUDITED_MAX:
@@ -206,7 +210,7 @@ class Driver(Handlers):
         def run(thawed: Any) -> Result:
             nonlocal reads, points, variables_read, variables_set, always_set
             attributes, arguments = thawed
-            step = Step(self, call.handler, call.me, call.choices)
+            step = Step(self, call.handler, call.me, call.choices, call.answers)
             result = self.run(call, self.process(attributes, step, traced), arguments)
             subject.inspection.check_shared(call.handler)
 

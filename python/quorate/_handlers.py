@@ -23,6 +23,7 @@ from ._api import Group, Inbox
 from ._counts import Oracle
 from ._declaration import Declaration
 from ._footprints import with_footprints
+from ._instants import with_answers
 from ._objects import Record
 from ._order import Different
 from ._tasks import INCARNATION, Tasks
@@ -38,6 +39,8 @@ class Call(NamedTuple):
     state: _core.Frozen
     arguments: _core.Frozen
     choices: Sequence[int]
+    #: The comparisons of instants that the search has decided (`_instants.py`).
+    answers: Sequence[Any]
     #: Whether calls that time out in this step are sent again under their old numbers.
     is_retry: bool = False
 
@@ -92,6 +95,7 @@ class Handlers(Group):
             values=values,
             oracle=oracle,
             _last=last,
+            has_clocks=subject.clocks is not None,
             **Model(*model)._asdict(),
         )
         self.subject = subject
@@ -168,7 +172,7 @@ class Handlers(Group):
         operand = effect.with_plain_ints().parts()[1:2]
         if kind in ("send", "broadcast"):
             return "link", None if has_one_link else operand
-        if kind in ("set_timer", "set_timer_between", "cancel_timer"):
+        if kind in ("set_timer", "set_timer_at", "set_timer_between", "cancel_timer"):
             return "timer", operand
         return "output", None
 
@@ -186,8 +190,15 @@ class Handlers(Group):
     def invoke(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> None:
         """Gives an event to a process: to a task that waits for it, or else to its handler.
 
-        The effects are recorded in the step of the process.
+        The effects are recorded in the step of the process. Raises `Suspended` if the handler needs
+        a reading or a comparison that the call does not have.
         """
+        if self.has_clocks:
+            with_answers(process._quorate, self._dispatch, call, process, arguments)
+        else:
+            self._dispatch(call, process, arguments)
+
+    def _dispatch(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> None:
         if not self.subject.has_tasks:
             self._call_handler(call, process, arguments)
             return

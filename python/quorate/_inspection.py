@@ -4,7 +4,7 @@ The engines assume that a handler is a function of its attributes and its argume
 distinct call once, in any order, for all processes. So anything else that a handler can read or
 change could make a verdict false:
 
-- Clocks, randomness and assignments to globals are *refused* at once, with a `ProtocolError`.
+- Real clocks, randomness and assignments to globals are *refused* at once, with a `ProtocolError`.
 - A mutable object that handlers can reach, such as a global list, is *shared*. It may be read. It
   is copied here, so that a change is noticed after the step that makes it.
 
@@ -18,6 +18,7 @@ import asyncio
 import builtins
 import collections
 import copy
+import datetime
 import dis
 import enum
 import functools
@@ -34,7 +35,7 @@ from ._errors import Place, ProtocolError, is_library
 from ._objects import has_equality, slots_of
 
 _CHOOSE = "Write self.choose([0, 1]) in a Protocol: both are then searched."
-_CLOCK = "A process has no clock. Write self.set_timer(name, ms=100) in a Protocol."
+_CLOCK = "In a Protocol, read the clock with self.now(), and wait with self.set_timer."
 _UNIQUE = "Its result differs from run to run. Use self.me with a counter in the state."
 _OUTSIDE = "A handler may use only its attributes and its arguments."
 
@@ -96,6 +97,39 @@ def instructions(code: types.CodeType) -> Iterator[tuple[dis.Instruction, Place]
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
             yield from instructions(constant)
+
+
+def own_uses(cls: type, name: str) -> tuple[list[Place], bool]:
+    """Returns where the user's methods of a class read `self.name`, and whether one assigns it."""
+    reads = []
+    is_assigned = False
+    for member in (member for base in cls.__mro__ for member in vars(base).values()):
+        function = member.fget if isinstance(member, property) else member
+        if not isinstance(function, types.FunctionType):
+            continue
+        code = getattr(inspect.unwrap(function), "__code__", None)
+        if code is None or not code.co_argcount or not _mentions(code, name):
+            continue
+
+        receiver = None
+        for instruction, place in instructions(code):
+            operation, operand = instruction.opname, instruction.argval
+            if receiver == code.co_varnames[0] and operand == name:
+                is_assigned |= operation == "STORE_ATTR"
+                if operation in ("LOAD_ATTR", "LOAD_METHOD"):
+                    reads.append(place)
+            if operation != "EXTENDED_ARG":
+                # From Python 3.13 on, one instruction may name two variables.
+                is_variable = "LOAD_FAST" in operation or operation == "LOAD_DEREF"
+                receiver = operand[-1] if is_variable and type(operand) is tuple else operand
+                receiver = receiver if is_variable else None
+    return reads, is_assigned
+
+
+def _mentions(code: types.CodeType, name: str) -> bool:
+    """Returns true if a function, or one that is nested in it, names an attribute or a global."""
+    nested = (constant for constant in code.co_consts if isinstance(constant, types.CodeType))
+    return name in code.co_names or any(_mentions(inner, name) for inner in nested)
 
 
 def _files_of(classes: tuple[type, ...]) -> set[str]:
@@ -307,6 +341,9 @@ class Inspection:
         # `q.timeout` raises this in the function that it cancels, so handlers may name it.
         if thing is asyncio.CancelledError:
             return
+        # A duration reads no clock.
+        if thing is datetime.timedelta or type(thing) is datetime.timedelta:
+            return
 
         # A `__hash__` method may call `hash`, as usual.
         for name, advice in _BUILTINS.items():
@@ -384,7 +421,7 @@ class Inspection:
                 self._note_attribute(instruction, loaded, place)
                 if module:
                     thing = getattr(module, operand, None)
-            if thing is not None and not _only_names_cancellation(thing, listed[index + 1][0]):
+            if thing is not None and not _only_names_allowed_class(thing, listed[index + 1][0]):
                 kind = "outer variable" if is_outer else "global"
                 self._visit_use(thing, Use(name, f"the {kind} {operand}", place), module)
 
@@ -443,9 +480,11 @@ class Inspection:
             self._visit(thing, use)
 
 
-def _only_names_cancellation(thing: Any, following: dis.Instruction) -> bool:
-    """Returns true for the `asyncio` of `asyncio.CancelledError`, which is its one allowed use."""
+def _only_names_allowed_class(thing: Any, following: dis.Instruction) -> bool:
+    """Returns true for the module in `asyncio.CancelledError` and in `datetime.timedelta`."""
     is_attribute = following.opname in ("LOAD_ATTR", "LOAD_METHOD")
+    if thing is datetime:
+        return is_attribute and following.argval == "timedelta"
     return thing is asyncio and is_attribute and following.argval == "CancelledError"
 
 

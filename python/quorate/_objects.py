@@ -22,7 +22,7 @@ import types
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from . import _core, _watched
+from . import _core, _instants, _watched
 from ._ballots import HIDDEN, Ballot, ballot_with_key
 from ._counts import Count, Votes
 from ._values import Process, Value
@@ -53,6 +53,9 @@ def _explanation(thing: Any) -> tuple[str, str]:
     if isinstance(thing, str) and HIDDEN in thing:
         advice = "That is the same for all ballots. Keep the ballot itself, as in a tuple."
         return "the text of a ballot", advice
+    if isinstance(thing, str) and _instants.HIDDEN in thing:
+        advice = "That is the same for all instants. Keep the instant itself, as in a tuple."
+        return "the text of an instant", advice
     if isinstance(thing, collections.defaultdict):
         return "a defaultdict whose factory uses outer variables", "Use a dict with setdefault."
     if isinstance(thing, Count | Votes):
@@ -121,7 +124,7 @@ class _Registry:
     def reduce(self, thing: Any, keeps_order: bool) -> Reduced:
         """Takes an object apart, or raises `Unfreezable`. The codec calls it."""
         cls = type(thing)
-        if cls is str and HIDDEN in thing:
+        if cls is str and (HIDDEN in thing or _instants.HIDDEN in thing):
             raise Unfreezable(thing)
 
         # A dict of unknown order is being stored where order counts, so the result depends on it.
@@ -354,6 +357,7 @@ def new_codec(shared: Iterable[Any]) -> _core.Codec:
     return _core.Codec(
         (Process, Value),
         (Ballot, ballot_with_key),
+        (_instants.Instant, _instants.instant_with_key),
         (*_watched.SETS.values(), Record),
         registry.reduce,
         registry.restore,

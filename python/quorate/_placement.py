@@ -21,6 +21,7 @@ from typing import Any, NoReturn
 
 from ._api import Durable, Protocol, Service, line_of_attribute
 from ._errors import ProtocolError
+from ._instants import Clocks
 from ._roles import HANDLERS, PREDICATE, Constant, Parameter, RoleClass, declared, written
 from ._syntax import Definition, Syntax, is_plain_function, last_name
 
@@ -64,6 +65,9 @@ _SYNONYMS = {
     **dict.fromkeys(["crashes", "can_crash"], "f"),
     "assumptions": "assumes",
 }
+
+#: The keywords of `Clocks`.
+_CLOCK_BOUNDS = ("drift", "pause", "skew")
 
 #: The options that bound a search. A class has no say in those.
 _BOUNDS = ("max_crashes", "max_restarts", "max_timeouts", "max_losses", "max_lies")
@@ -134,10 +138,19 @@ def _check_place(subject: Declaration, role: RoleClass, owner: type, name: str, 
     """Refuses a declaration with the right name in the wrong class, or in the wrong form."""
     if name in ("n", "f") and not subject.in_rounds:
         _refuse(owner, name, "does not set the size of the group", _advice_for(name, role.cls))
+    if isinstance(value, Clocks) and value != getattr(subject.cls, "clocks", None):
+        if name == "clocks":
+            why = "has no effect in a role, because it holds for the whole design"
+            _refuse(owner, name, why, _advice_for(name, subject.cls))
+        _refuse(owner, name, "has no effect", f"Call it clocks, in {subject.cls.__name__}.")
     # An attribute that the code reads is the user's own, such as a counter of restarts.
     if name in subject.inspection.loaded:
         return
 
+    if name == "clocks" and isinstance(value, str | dict) or value is Clocks:
+        _refuse(owner, name, "has no effect", "Write clocks = q.Clocks(drift=0.01, pause=20).")
+    if name in _CLOCK_BOUNDS and subject.clocks and isinstance(value, int | float | str):
+        _refuse(owner, name, "has no effect", f"Write clocks = q.Clocks({name}={value!r}).")
     if name in _BOUNDS:
         option = name.replace("_", "-")
         _refuse(owner, name, "has no effect", f"Give the check --{option}, or {name}=.")

@@ -43,7 +43,7 @@ class _CopyingStep(Step):
     """A step that keeps a copy of each message that it sends."""
 
     def __init__(self, driver: Driver, call: Call) -> None:
-        super().__init__(driver, call.handler, call.me, call.choices)
+        super().__init__(driver, call.handler, call.me, call.choices, call.answers)
         self.copies: dict[Frozen, Any] = {}
 
     def message(self, message: Any, place: Place | None = None, to: int = 0) -> Frozen:

@@ -44,6 +44,7 @@ from ._diagnosis import hidden_mistake
 from ._driver import Driver
 from ._errors import ProtocolError, caller
 from ._inspection import returns_value
+from ._instants import Suspended, with_answers
 from ._roles import PREDICATE, RoleClass
 from ._values import Process
 from ._witnesses import count_witnesses
@@ -467,6 +468,9 @@ class Property:
         methods = {
             name for name in dir(cls) if hasattr(inspect.getattr_static(cls, name), "__get__")
         }
+        # A class may keep a `now` of its own in its state.
+        if "now" in self._subject.inspection.assigned:
+            methods.discard("now")
         # These expose all attributes at once.
         methods -= {"__dict__", "__reduce_ex__", "__getstate__"}
 
@@ -501,19 +505,25 @@ class Property:
         return True
 
     def evaluate(
-        self, n: int, f: int, settings: Any, who: int | None, view: _core.Frozen
-    ) -> tuple[Truth, bytes]:
+        self, n: int, f: int, settings: Any, who: int | None, view: _core.Frozen, answers: Any
+    ) -> tuple[Truth, bytes, tuple[int, int] | None]:
         """Evaluates the predicate on a view, for the process `who`, or once for all processes.
 
-        Returns its truth, and the points that it has covered. `properties.rs` calls it.
+        Returns its truth, and the points that it has covered. If it needs a comparison of instants
+        that is not among the `answers`, only that counts, and comes last. `properties.rs` calls it.
         """
         driver = self._drivers(n, f, settings)
         truth_of = functools.partial(self._truth, driver, who)
+        if driver.has_clocks:
+            truth_of = functools.partial(self._truth_with_answers, driver, who, answers)
         try:
             # The order of a set may change the text of a violation, but not the two truth values.
             truth, points = self._subject.orders.call(
                 truth_of, view, self.place, key=lambda result: result[0][:2]
             )
+        except Suspended as suspended:
+            _, variables, ticks = suspended.args[0][-1]
+            return _NOT_TESTED, b"", (variables, ticks)
         finally:
             # After a missed attribute, neither a result nor an exception means anything.
             if self._missed and self._watch:
@@ -529,7 +539,20 @@ class Property:
             self._is_sensitive = self._fails_after_one_change(driver, who, view)
         if self._is_sensitive:
             points |= self._sensitivity
-        return truth, as_bytes(points)
+        return truth, as_bytes(points), None
+
+    def _truth_with_answers(
+        self, driver: Driver, who: int | None, answers: Any, view: Any
+    ) -> tuple[Truth, int]:
+        """Does what `_truth` does, in a class with clocks. It may raise `Suspended`."""
+        step = Step(driver, self._method, who or 0, (), answers)
+        truth, points = with_answers(step, self._truth, driver, who, view)
+        if step.refusal:
+            raise step.refusal
+        if step.has_shown_instant and truth[1]:
+            message = f"{self._method} reads the text of an instant. Only compare instants"
+            raise ProtocolError(f"{message}, except in the message of an assert.", self.place)
+        return truth, points
 
     def _fails_after_one_change(self, driver: Driver, who: int | None, view: _core.Frozen) -> bool:
         """Returns true if one other value of one attribute, or one output, makes it fail.
@@ -614,6 +637,9 @@ class Property:
                 # The predicate is evaluated then, so no counterexample is lost.
                 return _NOT_TESTED, 0
 
+        for step in steps:
+            if step.refusal:
+                raise step.refusal
         if any(step.effects or step.draws for step in steps):
             raise ProtocolError(f"{self._method} may only read, not send or choose.", self.place)
         if mistakes:

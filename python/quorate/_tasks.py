@@ -32,6 +32,7 @@ from ._api import READS_ME, WAITING, Protocol, Step
 from ._awaitables import Awaitable, discard, running
 from ._continuations import Continuation, Frame, Programs
 from ._errors import Cancelled, Error, ProtocolError
+from ._instants import as_data
 from ._objects import Record, Unfreezable
 
 #: The places and the variables of the tasks.
@@ -237,7 +238,7 @@ class Tasks:
         self._stacks: dict[str, Any] = self.step.coroutines
         if self._stacks is None:
             self._stacks = {}
-            stored = _references.resolved(process, self._attributes.pop(FRAMES, {}))
+            stored = as_data(_references.resolved, process, self._attributes.pop(FRAMES, {}))
             for task, stack in stored.items():
                 frames = [
                     Frame(programs.by_name[program], place, variables)
@@ -630,9 +631,9 @@ class Tasks:
         self.waits[name] = wait
 
     def _set_timer(self, timer: str, awaited: Awaitable) -> None:
-        """Sets the timer of a sleep, of a timeout or of a scope, if it has a duration."""
-        if awaited.ms is not None:
-            Protocol.set_timer(self.process, timer, awaited.ms)
+        """Sets the timer of a sleep, of a timeout or of a scope, if it has one."""
+        if awaited.has_timer:
+            Protocol.set_timer(self.process, timer, awaited.ms, at=awaited.at)
 
     def _leave(
         self, scope: Scope, error: BaseException | None, new_timers: dict[str, Awaitable]
@@ -681,7 +682,11 @@ class Tasks:
     def _holds(self, awaited: Any) -> bool:
         """Evaluates a condition. That may happen any number of times, so it must have no effect."""
         before = self._snapshot()
-        holds = bool(awaited.condition())
+        self.step.is_in_condition = True
+        try:
+            holds = bool(awaited.condition())
+        finally:
+            self.step.is_in_condition = False
         if self._snapshot() != before:
             message = "A condition may only read, not change, send or choose."
             self.step.refuse(message, awaited.place)
@@ -690,7 +695,7 @@ class Tasks:
     def _snapshot(self) -> Any:
         """Returns a value that changes with the attributes, and with every effect or choice."""
         try:
-            attributes = self.step.group.codec.freeze(Record(self._attributes))
+            attributes = as_data(self.step.group.codec.freeze, Record(self._attributes))
         except (Unfreezable, _core.TooDeep):
             # If that is still so at the end of the step, the driver reports it with its line.
             attributes = None
@@ -699,7 +704,7 @@ class Tasks:
     def _send_calls(self, name: str, awaited: Awaitable, scopes: tuple[Scope, ...]) -> Wait:
         """Numbers and sends the calls of an awaitable, if it has any. Returns the wait for it."""
         step = self.step
-        has_timer = awaited.ms is not None
+        has_timer = awaited.has_timer
 
         # A copy of the calls is kept, so that a retry after the timeout can be recognised.
         repeatable = None

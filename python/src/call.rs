@@ -3,6 +3,7 @@
 
 use quorate::kernel::{EntryUse, Process};
 
+use crate::instants::{Answer, comparison_of, suspends};
 use crate::tree::Tree;
 
 /// A handler of a Python class.
@@ -43,13 +44,23 @@ pub(crate) struct Call {
     pub(crate) inbox: Vec<Option<Tree>>,
     /// The results that the first draws of this call must have, in their order.
     pub(crate) choices: Vec<u64>,
+    /// The comparisons of instants that are decided. The handler may make them in any order.
+    pub(crate) answers: Vec<Answer>,
 }
 
 impl Call {
     /// Returns a call with these volatile attributes, and without disk, inbox or choices.
     pub(crate) fn new(handler: Handler, me: Process, state: &Tree, arguments: Vec<Tree>) -> Self {
         let state = [state.clone(), Tree::None];
-        Self { handler, me, state, arguments, inbox: Vec::new(), choices: Vec::new() }
+        let (inbox, choices, answers) = Default::default();
+        Self { handler, me, state, arguments, inbox, choices, answers }
+    }
+
+    /// Returns the first of the `draws` of its step whose result this call does not prescribe.
+    pub(crate) fn open_draw<'d>(&self, draws: &'d [Draw]) -> Option<&'d Draw> {
+        // In another order of a set, a comparison may come before draws that are prescribed.
+        let comparison = || draws.last().filter(|last| comparison_of(last).is_some());
+        draws.get(self.choices.len()).or_else(comparison)
     }
 
     /// Returns the key under which a step with these `reads` would serve this call: the call
@@ -72,6 +83,7 @@ impl Call {
             arguments: self.arguments.clone(),
             inbox,
             choices: self.choices.clone(),
+            answers: self.answers.clone(),
         };
         (reads, call)
     }
@@ -115,6 +127,7 @@ impl Reads {
 
 /// A call of the context whose result a handler has used: the name of the method, its operand, and
 /// the result. The operand is the number of options, the toss of a coin, or the key of a ballot.
+/// `instants.rs` explains the draws of a clock.
 pub(crate) type Draw = (String, u64, u64);
 
 /// Returns true if a draw has asked for a ballot or an epoch.
@@ -138,6 +151,14 @@ pub(crate) struct Outcome {
     /// The variables that the handler has read, and those that it has assigned.
     pub(crate) footprint: (u64, u64),
     pub(crate) tables: TableUse,
+}
+
+impl Outcome {
+    /// Returns true if the handler has not ended, because it needs the result of its last draw.
+    pub(crate) fn is_suspended(&self, call: &Call) -> bool {
+        call.open_draw(&self.draws).is_some()
+            && self.draws.last().is_some_and(|(method, ..)| suspends(method))
+    }
 }
 
 /// What a handler has done with its *tables*: the dicts and sets that its class uses only by key

@@ -33,8 +33,11 @@ create_exception!(
 /// The holder of all that is in no attribute, such as a message. See `_order.py`.
 pub(crate) const MESSAGES: &str = "";
 
-/// The text that a handler gets of a ballot, as `HIDDEN` in `_ballots.py`.
-const HIDDEN_BALLOT: &str = "<ballot>";
+/// Returns true if a text has the `HIDDEN` of `_ballots.py` or of `_instants.py`, which a handler
+/// gets in the place of a number.
+fn hides_number(text: &str) -> bool {
+    text.contains('<') && (text.contains("<ballot>") || text.contains("<instant>"))
+}
 
 /// The greatest depth of a tree.
 const DEPTH_MAX: usize = 200;
@@ -64,6 +67,11 @@ impl Frozen {
     /// See [`Tree::with_plain_ints`].
     fn with_plain_ints(&self) -> Self {
         Self(self.0.with_plain_ints())
+    }
+
+    /// Returns true if an `Instant` is among its parts, at any depth.
+    fn has_instants(&self) -> bool {
+        self.0.summary().has_instants
     }
 
     /// See [`Tree::join`].
@@ -99,6 +107,8 @@ pub(crate) struct Codec {
     value: IntClass,
     /// The class `Ballot`, and the function that makes one of its key.
     ballots: (Py<PyAny>, Py<PyAny>),
+    /// The class `Instant`, and the function that makes one of its variable and its ticks.
+    instants: (Py<PyAny>, Py<PyAny>),
     /// The watched subclasses of `set` and `frozenset`, and the class `Record`.
     containers: [Py<PyAny>; 3],
     /// The holders whose dicts keep their order of insertion.
@@ -182,6 +192,7 @@ impl<'c, 'py> Freezer<'c, 'py> {
             process,
             value,
             ballots: (ballot, _),
+            instants: (instant, _),
             containers: [set, frozenset, record],
             ..
         } = self.codec;
@@ -197,7 +208,7 @@ impl<'c, 'py> Freezer<'c, 'py> {
             return Ok(Tree::None);
         } else if let Ok(text) = object.cast_exact::<PyString>() {
             if let Ok(text) = text.to_str()
-                && !text.contains(HIDDEN_BALLOT)
+                && !hides_number(text)
             {
                 return Ok(Tree::Text(text.into()));
             }
@@ -235,6 +246,9 @@ impl<'c, 'py> Freezer<'c, 'py> {
             return self.node(Kind::Set, members()?, depth);
         } else if object.is_exact_instance_of::<PyFrozenSet>() || is(frozenset) {
             return self.node(Kind::FrozenSet, members()?, depth);
+        } else if is(instant) {
+            let key = object.getattr(intern!(object.py(), "_quorate_key"))?;
+            return key.extract().map(|(variable, ticks)| Tree::Instant(variable, ticks));
         } else if let Ok(frozen) = object.cast_exact::<Frozen>() {
             return Ok(frozen.get().0.clone());
         }
@@ -288,6 +302,7 @@ impl<'py> Thawer<'_, 'py> {
             Tree::Process(process) => codec.process.instance(py, process.0),
             Tree::Value(value) => codec.value.instance(py, value.0),
             Tree::Ballot(key) => codec.ballots.1.bind(py).call1((key,)),
+            Tree::Instant(variable, ticks) => codec.instants.1.bind(py).call1((variable, ticks)),
             Tree::Float(bits) => f64::from_bits(*bits).into_bound_py_any(py),
             Tree::Text(_) | Tree::Class(_) => Ok(PyString::intern(py, tree.text()).into_any()),
             Tree::Node(node) => {
@@ -333,6 +348,7 @@ impl Codec {
     fn new(
         ints: [Bound<'_, PyAny>; 2],
         ballots: (Py<PyAny>, Py<PyAny>),
+        instants: (Py<PyAny>, Py<PyAny>),
         containers: [Py<PyAny>; 3],
         reduce: Py<PyAny>,
         restore: Py<PyAny>,
@@ -343,7 +359,7 @@ impl Codec {
         let process = IntClass::new(process_class)?;
         let value = IntClass::new(value_class)?;
         let shared = shared.into_iter().collect();
-        Ok(Self { process, value, ballots, containers, ordered, reduce, restore, shared })
+        Ok(Self { process, value, ballots, instants, containers, ordered, reduce, restore, shared })
     }
 
     /// Freezes `object`. If it `is_state`, no mutable object may occur twice or be shared.

@@ -29,6 +29,8 @@ pub(crate) struct Declaration {
     timing: String,
     links: String,
     fifo: bool,
+    /// Its `Clocks` as a text, if it declares some or reads its clock.
+    clocks: Option<String>,
     promises: Vec<String>,
     queue_self_messages: bool,
     optional_requests: bool,
@@ -178,7 +180,8 @@ pub(crate) struct Property {
     /// For an invariant over outputs: how many of them show any violation, or 0 if that is not
     /// known. A clause then says why.
     pub(crate) witnesses: (u8, String),
-    /// Maps a `Key` to the truth of the predicate, and to the points of its code that have run.
+    /// Maps a `Key` to the truth of the predicate, to the points of its code that have run, and to
+    /// the comparison of instants at which it is suspended, if there is one.
     pub(crate) evaluate: Py<PyAny>,
 }
 
@@ -324,6 +327,7 @@ impl Declaration {
             links: Links::from_word(&self.links).unwrap_or(usual.links),
             duplicates: self.links != "tcp",
             fifo: self.fifo,
+            clocks: self.clocks.as_ref().map(|text| text.parse().expect("`Clocks` checks itself")),
             queues_self_messages: self.queue_self_messages,
             optional_requests: self.optional_requests,
             assumes: Vec::from_iter(self.assumes.iter().map(|index| Assumption::ALL[*index]))

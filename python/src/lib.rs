@@ -20,6 +20,7 @@ mod declaration;
 mod entry;
 mod failure;
 mod functions;
+mod instants;
 mod problems;
 mod properties;
 mod protocol;

@@ -18,6 +18,7 @@ use rustc_hash::FxHashMap;
 
 use crate::codec::Frozen;
 use crate::declaration::Property;
+use crate::instants::{Answer, Comparison, answer};
 use crate::problems::{PythonProblem, ToTree};
 use crate::session::Session;
 use crate::state::Attributes;
@@ -35,7 +36,7 @@ const SIZE_MAX: u64 = 500;
 const DOWN: &str = "(down)";
 
 /// All that the result of a predicate depends on.
-#[derive(PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 struct Key {
     group: Group,
     /// The values of the parameters.
@@ -43,10 +44,25 @@ struct Key {
     /// The process that is its `self`, if it takes one.
     who: Option<Process>,
     view: Tree,
+    /// The comparisons of instants that are decided.
+    answers: Vec<Answer>,
+}
+
+/// The truth of a predicate and the points that it has run, or else a comparison that it needs.
+type Evaluation = Result<(Truth, Vec<u64>), Comparison>;
+
+/// Evaluates a predicate again and again, until the search has answered all its comparisons.
+fn with_answers(mut key: Key, evaluate: impl Fn(&Key) -> Evaluation) -> (Truth, Vec<u64>) {
+    loop {
+        match evaluate(&key) {
+            Ok(result) => return result,
+            Err(comparison) => key.answers.push(answer(comparison)),
+        }
+    }
 }
 
 /// The cached truths and points of one predicate.
-type Results = Mutex<FxHashMap<Key, (Truth, Vec<u64>)>>;
+type Results = Mutex<FxHashMap<Key, Evaluation>>;
 
 impl Property {
     /// Returns the predicate as a property for the engines. `role_sizes` has the number of
@@ -86,9 +102,11 @@ impl Property {
             // The engines count the processes of roles, but the n of the class does not.
             let group = Group { n: state.group().n - nonmembers, ..state.group() };
             let view = self.view(state, who, group.n, &role_sizes);
-            let key = Key { group, settings: state.settings().to_vec(), who, view };
+            let settings = state.settings().to_vec();
+            let key = Key { group, settings, who, view, answers: Vec::new() };
 
-            let (truth, points) = self.cached_truth(&session, &results, key);
+            let (truth, points) =
+                with_answers(key, |key| self.cached_truth(&session, &results, key));
             state.cover(&points);
             truth
         };
@@ -103,20 +121,20 @@ impl Property {
     }
 
     /// Does what [`Self::truth`] does, but calls Python only for a key that is not in `results`.
-    fn cached_truth(&self, session: &Session, results: &Results, key: Key) -> (Truth, Vec<u64>) {
-        if let Some(result) = lock(results).get(&key) {
+    fn cached_truth(&self, session: &Session, results: &Results, key: &Key) -> Evaluation {
+        if let Some(result) = lock(results).get(key) {
             return result.clone();
         }
 
         // The lock is not held while Python runs.
-        let result = self.truth(session, &key);
+        let result = self.truth(session, key);
 
         let mut results = lock(results);
         if results.len() >= RESULTS_MAX {
             results.clear();
         }
         if key.view.summary().size <= SIZE_MAX {
-            results.insert(key, result.clone());
+            results.insert(key.clone(), result.clone());
         }
         result
     }
@@ -135,26 +153,32 @@ impl Property {
                 Tree::dict(state.0.entries().iter().chain(disk.0.entries()).cloned())
             });
             let view = Tree::tuple([Tree::tuple(processes), Tree::tuple([]), Tree::tuple([])]);
-            let key = Key { group: table.group, settings: table.settings.clone(), who: None, view };
+            let settings = table.settings.clone();
+            let key = Key { group: table.group, settings, who: None, view, answers: Vec::new() };
 
-            let (truth, _) = table.declaration.lemmas[index].truth(&table.session, &key);
+            let lemma = &table.declaration.lemmas[index];
+            let (truth, _) = with_answers(key, |key| lemma.truth(&table.session, key));
             !matches!(truth, Truth::False(_))
         })
     }
 
-    /// Evaluates the predicate in Python. Returns its truth, and the points that it has run.
-    fn truth(&self, session: &Session, key: &Key) -> (Truth, Vec<u64>) {
-        let Key { group, settings, who, view } = key;
-        let arguments =
-            (group.n, group.f, settings, who.map(|process| process.0), Frozen(view.clone()));
+    /// Evaluates the predicate in Python.
+    fn truth(&self, session: &Session, key: &Key) -> Evaluation {
+        let Key { group, settings, who, view, answers } = key;
+        let who = who.map(|process| process.0);
+        let arguments = (group.n, group.f, settings, who, Frozen(view.clone()), answers);
         let result = session.call(|py| self.evaluate.bind(py).call1(arguments)?.extract());
 
         // Without a result the session has stopped. Its verdict is discarded, so any truth will do.
-        let ((is_tested, holds, why), points): ((bool, bool, String), Vec<u8>) =
+        let ((is_tested, holds, why), points, needed): ((bool, bool, String), Vec<u8>, Option<_>) =
             result.unwrap_or_default();
+        if let Some(comparison) = needed {
+            return Err(comparison);
+        }
+
         // For a leads-to, the two flags are its trigger and its response.
         let truth = if is_tested { Truth::of(holds, &why) } else { Truth::leads_to(false, holds) };
-        (truth, words(&points))
+        Ok((truth, words(&points)))
     }
 
     /// Returns the attributes of each process or `None`, the messages in flight, and the outputs.

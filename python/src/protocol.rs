@@ -5,7 +5,8 @@
 //! engine's context, just as a handler in Rust would do.
 //!
 //! - A state is a pair of trees: the *volatile* attributes, and the *durable* ones on the disk.
-//! - A *draw* is a result that the engine decides, such as a random choice or a new ballot.
+//! - A *draw* is a result that the engine decides, such as a random choice, a new ballot or a
+//!   reading of the clock.
 //! - An *action* is a step that a process may take by itself. It is *enabled* if it would have an
 //!   effect. The engines deliver it like a timer.
 
@@ -20,6 +21,7 @@ use quorate::trace::drawing::CODE;
 
 use crate::call::{Call, Handler};
 use crate::declaration::{Declaration, Property};
+use crate::instants::{answer, comparison_of, reading_of, result_of};
 use crate::problems::{PythonProblem, process};
 use crate::state::{Attributes, Disk};
 use crate::statics::leak;
@@ -107,7 +109,7 @@ fn call_in<Q: PythonProblem>(
 fn has_effect<Q: PythonProblem>(call: Call, cx: &Context<'_, Attributes<Q>>) -> bool {
     let mut branches = vec![call];
     for _ in 0..BRANCHES_MAX {
-        let Some(call) = branches.pop() else { return false };
+        let Some(mut call) = branches.pop() else { return false };
         let step = cx.config.0.step(&call);
         let is_idle = step.state == call.state
             && step.exception.is_none()
@@ -118,9 +120,14 @@ fn has_effect<Q: PythonProblem>(call: Call, cx: &Context<'_, Attributes<Q>>) -> 
         cx.cover(&step.points);
 
         // The first draw that was only guessed may have an effect with another result.
-        let Some((method, options, _)) = step.draws.get(call.choices.len()) else { continue };
+        let Some(draw @ (method, options, _)) = call.open_draw(&step.draws) else { continue };
+        if let Some(comparison) = comparison_of(draw) {
+            call.answers.push(answer(comparison));
+            branches.push(call);
+            continue;
+        }
         if !matches!(&**method, "choose" | "any_of") {
-            // What follows a new ballot depends on the one that the engine gives.
+            // What follows a new ballot or a reading depends on the one that the engine gives.
             return true;
         }
         for result in 0..*options {
@@ -136,14 +143,26 @@ fn has_effect<Q: PythonProblem>(call: Call, cx: &Context<'_, Attributes<Q>>) -> 
 /// results are added to the call.
 ///
 /// A Python handler cannot stop to ask the engine, so it guesses each result that it is not given.
-/// If the engine draws another, the handler is run again with that one.
+/// If the engine draws another, the handler is run again with that one. It guesses no time, so it
+/// is run again after each reading of its clock and each comparison of instants.
 fn step_with_draws<Q: PythonProblem>(
     call: &mut Call,
     cx: &mut Context<'_, Attributes<Q>>,
 ) -> Arc<Step> {
     let table = &cx.config.0;
     let mut step = table.step(call);
-    while let Some(&(ref method, operand, guess)) = step.draws.get(call.choices.len()) {
+    while let Some(draw @ &(ref method, operand, guess)) = call.open_draw(&step.draws) {
+        if let Some(comparison) = comparison_of(draw) {
+            call.answers.push(answer(comparison));
+            step = table.step(call);
+            continue;
+        }
+        if let Some(reading) = reading_of(method, operand) {
+            call.choices.push(result_of(cx.read_clock(reading)));
+            step = table.step(call);
+            continue;
+        }
+
         let above = engine::ballot_with_key(operand);
         let result = match &**method {
             "choose" => cx.choose(operand as u32).into(),
@@ -175,6 +194,9 @@ fn apply_effect<Q: PythonProblem>(effect: &[Tree], cx: &mut Context<'_, Attribut
         ("set_timer_between", [name, Tree::Int(min_ms), Tree::Int(max_ms)]) => {
             let durations = *min_ms as u64..=*max_ms as u64;
             cx.set_timer_between(name.with_plain_ints(), durations, TICKS_PER_MS);
+        }
+        ("set_timer_at", [name, Tree::Instant(variable, ticks)]) => {
+            cx.set_timer_at(name.with_plain_ints(), engine::instant(*variable, *ticks));
         }
         ("cancel_timer", [name]) => cx.cancel_timer(name.with_plain_ints()),
         _ => unreachable!("the package has no other effects"),

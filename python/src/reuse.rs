@@ -20,6 +20,7 @@ use rustc_hash::FxHashMap;
 
 use crate::call::{Call, Handler, Outcome, Reads, TableUse, is_new_ballot};
 use crate::declaration::Declaration;
+use crate::instants::Answer;
 use crate::tree::Tree;
 
 /// The size of all templates at which they are forgotten, in nodes of their trees.
@@ -47,6 +48,7 @@ struct Key {
     handler: Handler,
     me: Option<Process>,
     choices: Vec<u64>,
+    answers: Vec<Answer>,
     /// The arguments, followed by the name and the value of each attribute that was read.
     data: Vec<Tree>,
 }
@@ -125,7 +127,8 @@ fn key_of(call: &Call, before: &[(u64, &[Tree; 2])], dependence: Dependence) -> 
     }
 
     let me = dependence.reads_me.then_some(call.me);
-    (Key { dependence, handler: call.handler, me, choices: call.choices.clone(), data }, ballots)
+    let (choices, answers) = (call.choices.clone(), call.answers.clone());
+    (Key { dependence, handler: call.handler, me, choices, answers, data }, ballots)
 }
 
 /// Returns the attributes before a call, each with its variable.
@@ -160,8 +163,9 @@ impl Templates {
 
     /// Stores the outcome that Python has given for a call.
     pub(crate) fn insert(&mut self, declaration: &Declaration, call: &Call, outcome: &Outcome) {
-        // The text of an exception may show anything, even the number of a ballot.
-        if outcome.exception.is_some() {
+        // The text of an exception may show anything, even the number of a ballot. A handler that
+        // is suspended has not reported what it has read.
+        if outcome.exception.is_some() || outcome.is_suspended(call) {
             return;
         }
         if self.size >= SIZE_MAX {

@@ -328,7 +328,8 @@ impl StepTable {
 
         let state = Frozen(attributes(&call.state));
         let arguments = Frozen(Tree::tuple(arguments));
-        (name, call.me.0, round, state, arguments, &call.choices[..]).into_pyobject(py)
+        (name, call.me.0, round, state, arguments, &call.choices[..], &call.answers[..])
+            .into_pyobject(py)
     }
 
     /// Calls a handler in Python.

@@ -212,5 +212,6 @@ fn renamed(call: &Call, by: &Renaming) -> Call {
         arguments: call.arguments.iter().map(|tree| tree.renamed(by)).collect(),
         inbox,
         choices: call.choices.clone(),
+        answers: call.answers.clone(),
     }
 }

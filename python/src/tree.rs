@@ -43,6 +43,8 @@ pub(crate) enum Tree {
     Class(Arc<Class>),
     /// A `Ballot`, by its [key](engine::ballot_key).
     Ballot(u64),
+    /// An `Instant`, by its [parts](engine::instant_parts). Trees compare those, and not times.
+    Instant(u16, i64),
 }
 
 /// What is known of the class of an object, or of a constant such as a member of an `Enum`.
@@ -143,6 +145,7 @@ pub(crate) struct Summary {
     pub(crate) has_values: bool,
     /// Whether it holds a `CallNumber` of `_tasks.py`.
     has_call_numbers: bool,
+    pub(crate) has_instants: bool,
     /// The number of nodes, leaves included.
     pub(crate) size: u64,
     /// The greatest magnitude of an `int`.
@@ -210,6 +213,7 @@ impl Tree {
             summary.has_processes |= part.has_processes;
             summary.has_values |= part.has_values;
             summary.has_call_numbers |= part.has_call_numbers;
+            summary.has_instants |= part.has_instants;
             summary.size = summary.size.saturating_add(part.size);
             summary.magnitude = summary.magnitude.max(part.magnitude);
             summary.ballot = summary.ballot.max(part.ballot);
@@ -280,7 +284,8 @@ impl Tree {
             | Self::Node(_)
             | Self::Float(_)
             | Self::Class(_)
-            | Self::Ballot(_) => None,
+            | Self::Ballot(_)
+            | Self::Instant(..) => None,
         }
     }
 
@@ -291,6 +296,7 @@ impl Tree {
             Self::Process(_) => Summary { has_processes: true, ..leaf },
             Self::Value(_) => Summary { has_values: true, ..leaf },
             Self::Ballot(key) => Summary { ballot: *key, ..leaf },
+            Self::Instant(..) => Summary { has_instants: true, ..leaf },
             Self::Int(number) => Summary { magnitude: number.unsigned_abs(), ..leaf },
             Self::Text(text) => Summary { size: 1 + text.len() as u64 / 8, ..leaf },
             Self::Class(class) => Summary { has_call_numbers: class.key == CALL_NUMBER, ..leaf },
@@ -372,6 +378,9 @@ impl Tree {
         if by.is_of_calls() {
             return self.with_call_numbers(by);
         }
+        if by.is_of_instants() {
+            return self.with_instants(by);
+        }
 
         match self {
             Self::Process(process) => Self::Process(by.process(*process)),
@@ -397,6 +406,24 @@ impl Tree {
                     return self.clone();
                 }
                 Self::node(node.kind, children)
+            }
+            _ => self.clone(),
+        }
+    }
+
+    /// Returns the tree with the variables that a renaming gives to its instants. Those ascend in
+    /// the order of the visit, so sorted children stay sorted.
+    fn with_instants(&self, by: &Renaming) -> Self {
+        match self {
+            Self::Instant(variable, ticks) => {
+                let mut instant = engine::instant(*variable, *ticks);
+                instant.rename(by);
+                let (variable, ticks) = engine::instant_parts(instant);
+                Self::Instant(variable, ticks)
+            }
+            Self::Node(Node(node)) if node.summary.has_instants => {
+                let children = node.children.iter().map(|child| child.with_instants(by));
+                Self::unsorted(node.kind, children.collect())
             }
             _ => self.clone(),
         }
@@ -465,6 +492,7 @@ impl Reflect for Tree {
             Self::Int(number) => Term::Int((*number).into()),
             Self::Float(bits) => Term::Float(*bits),
             Self::Ballot(key) => engine::ballot_with_key(*key).to_term(form),
+            Self::Instant(variable, ticks) => engine::instant(*variable, *ticks).to_term(form),
             Self::Process(process) => Term::Process(*process),
             Self::Value(value) => Term::Value(*value),
             Self::Text(text) if is_shown && is_plain_word(text) => Term::words(text.to_string()),
@@ -607,6 +635,7 @@ impl Message for Tree {
             Self::Bool(_) => 1,
             Self::Int(_) | Self::Process(_) => 16,
             Self::Ballot(_) => 32,
+            Self::Instant(..) => 64,
             _ => self.children().iter().map(|child| child.cost_bits(_to, domain)).sum(),
         }
     }
@@ -637,6 +666,7 @@ impl Coded for Tree {
             }
             Self::Float(bits) => (16u8, *bits).encode(to),
             Self::Ballot(key) => (18u8, *key).encode(to),
+            Self::Instant(variable, ticks) => (19u8, *variable, *ticks).encode(to),
             Self::Class(class) => {
                 let owned = |names: &[&str]| Vec::from_iter(names.iter().map(ToString::to_string));
                 (17u8, class.key.to_owned(), owned(class.fields), owned(class.members)).encode(to);
@@ -658,6 +688,7 @@ impl Coded for Tree {
                 Self::Class(Class::new(&key, &fields, &members).into())
             }
             18 => Self::Ballot(Coded::decode(from)?),
+            19 => Self::Instant(Coded::decode(from)?, Coded::decode(from)?),
             tag => Self::node(*KINDS.get(usize::from(tag) - 6).ok_or(DecodeError)?, from.all()?),
         })
     }

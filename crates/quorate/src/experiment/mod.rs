@@ -328,8 +328,10 @@ impl Experiment {
             rounds: self.question.subject.last_round(),
             duplicates: self.has_duplicates(),
             // This is true only if both the question and the protocol's own model are asynchronous.
-            asynchronous: self.timing().min(self.descriptor.timing) == Timing::Asynchronous,
-            synchronous: self.timing() == Timing::Synchronous,
+            // With clocks, timers keep to their durations under every timing.
+            asynchronous: self.timing().min(self.descriptor.timing) == Timing::Asynchronous
+                && self.clocks().is_none(),
+            synchronous: self.timing() == Timing::Synchronous || self.clocks().is_some(),
             restarts: self.has_restarts(),
             auxiliary_outputs: self.judges_auxiliary_outputs(),
             ..Setup::of(self.group, self.domain)
