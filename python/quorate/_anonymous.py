@@ -28,8 +28,8 @@ from ._api import Protocol, given
 from ._ballots import Ballot, hiding_numbers
 from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError, caller
-from ._instants import TIMER_MS_MAX, timer_ms
 from ._inspection import instructions
+from ._instants import TIMER_MS_MAX, timer_ms
 from ._patterns import UNSET, Datum, Patterns, Seen, ballot_of, number_of
 from ._problems import as_value
 from ._roles import Constant
