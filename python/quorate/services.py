@@ -79,7 +79,8 @@ class KeyValueStore(_Conditional):
 class Lease(_Conditional):
     """A lock that expires after `duration_ms`, whether or not its holder knows.
 
-    Under asynchrony that can be at any time. With `timing = "synchronous"` it is exact.
+    Under asynchrony that can be at any time. With `timing = "synchronous"` it is exact. In a design
+    with clocks it is exact on the clock of this service, which may drift and pause like any other.
     """
 
     duration_ms = 100

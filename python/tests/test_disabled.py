@@ -1,8 +1,8 @@
 """A protocol in which something is disabled gets no proof that hides it.
 
-The mutants are made of the right protocols of the guides and of the twelve designs. Each lacks one
-call, assignment, action, marker of an action, or branch. The test sees for itself which predicates
-are no longer exercised, by watching their arguments and results.
+The mutants are made of the right protocols of the guides and of the designs by hand. Each lacks
+one call, assignment, action, marker of an action, or branch. The test sees for itself which
+predicates are no longer exercised, by watching their arguments and results.
 """
 
 import ast

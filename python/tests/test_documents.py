@@ -62,7 +62,7 @@ def test_the_assignment_of_the_guide_is_graded(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "module", [q, q._values, q._questions, q.services], ids=lambda it: it.__name__
+    "module", [q, q._instants, q._values, q._questions, q.services], ids=lambda it: it.__name__
 )
 def test_docstrings(module):
     failed, attempted = doctest.testmod(module)

@@ -10,7 +10,7 @@ CASES = ROOT / "python" / "tests" / "cases"
 REPORTS = sorted(file.stem for file in CASES.glob("reports/*.py"))
 
 #: The repairs that are proved only for a smaller case.
-TOO_LARGE = ["kubelet_stale_list", "orswot_merge", "redlock"]
+TOO_LARGE = ["kubelet_stale_list", "orswot_merge"]
 
 
 def report(name, class_name="Repaired"):

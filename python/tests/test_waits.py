@@ -15,7 +15,10 @@ from quorate._loading import load
 
 GALLERY = ROOT / "examples" / "designs"
 BY_HAND = ROOT / "python" / "tests" / "cases" / "designs"
-DESIGNS = sorted(file.stem for file in GALLERY.glob("*.py"))
+ALL_DESIGNS = sorted(file.stem for file in GALLERY.glob("*.py"))
+#: Those with clocks have no form by hand. `test_clocks.py` checks them.
+WITH_CLOCKS = ["commit_wait", "lease_read", "redlock_pause", "renew_deadline"]
+DESIGNS = [name for name in ALL_DESIGNS if name not in WITH_CLOCKS]
 
 
 def design(name):
@@ -38,7 +41,7 @@ def test_a_design_has_the_verdicts_of_its_form_by_hand(name):
 def test_the_gallery_has_each_design_with_its_source():
     page = (ROOT / "docs" / "gallery.md").read_text(encoding="utf-8")
     assert DESIGNS == sorted(file.stem for file in BY_HAND.glob("*.py"))
-    for name in DESIGNS:
+    for name in ALL_DESIGNS:
         story = ast.get_docstring(ast.parse((GALLERY / f"{name}.py").read_text(encoding="utf-8")))
         assert f"designs/{name}.py" in page
         assert all(label in story for label in ("Flaw:", "Repair:", "Source: "))
