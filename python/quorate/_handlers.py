@@ -40,7 +40,7 @@ class Call(NamedTuple):
     arguments: _core.Frozen
     choices: Sequence[int]
     #: The comparisons of instants that the search has decided (`_instants.py`).
-    answers: Sequence[Any]
+    answers: Sequence[Any] = ()
     #: Whether calls that time out in this step are sent again under their old numbers.
     is_retry: bool = False
 

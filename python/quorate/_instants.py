@@ -394,4 +394,5 @@ def _is_multiple(number: Any, parts: int, most: float) -> bool:
     """Returns true for a number from 0 to `most` that is a multiple of 1 / `parts`."""
     if isinstance(number, bool) or not isinstance(number, int | float | Fraction):
         return False
-    return 0 <= number <= most and abs(number * parts - round(number * parts)) < 1e-4
+    scaled = float(number) * parts
+    return 0 <= number <= most and abs(scaled - round(scaled)) < 1e-4
