@@ -40,8 +40,9 @@ pub(crate) fn check_project(root: &Path) -> Result<String, String> {
 fn check(path: &str, text: &str) -> Vec<String> {
     let is_in = |name: &str| path.contains(&format!("/{name}/src/"));
     let (is_rust, is_no_std) = (path.ends_with(".rs"), NO_STD_CRATES.into_iter().any(is_in));
-    // This module needs a variable of the thread, and does without one where there is no `std`.
-    let may_use_std = path.ends_with("/kernel/src/opaque.rs");
+    // These modules need a variable of the thread, and do without one where there is no `std`.
+    let may_use_std =
+        path.ends_with("/kernel/src/opaque.rs") || path.ends_with("/kernel/src/instant.rs");
     let mut found = Vec::new();
     if is_no_std && path.ends_with("/lib.rs") && !text.contains("\n#![no_std]\n") {
         found.push(format!("{path}:1: this crate must say #![no_std]"));

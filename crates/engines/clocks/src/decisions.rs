@@ -1,9 +1,9 @@
 //! The ways through one call of a protocol's code, as a tree of decisions.
 //!
-//! The code sees instants only as *slots*: the k-th instant of its input is slot k, and each reading
-//! of the clock is a further one. So the tree is the same in all states with the same data, and the
-//! code runs once for each leaf. A leaf is computed only when some zone allows the way to it, so
-//! the code never sees contradictory answers, and coverage counts no impossible branch.
+//! The code sees instants only as *slots*: the k-th instant of its input is slot k, and each
+//! reading of the clock is a further one. So the tree is the same in all states with the same data,
+//! and the code runs once for each leaf. A leaf is computed only when some zone allows the way to
+//! it, so the code never sees contradictory answers, and coverage counts no impossible branch.
 
 use std::cell::RefCell;
 use std::rc::Rc;

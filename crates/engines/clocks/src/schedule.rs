@@ -87,7 +87,8 @@ struct Wait {
 }
 
 impl Wait {
-    /// Returns the constraint that something is not overdue at the `last` point where it is pending.
+    /// Returns the constraint that something is not overdue at the `last` point where it is
+    /// pending.
     fn in_time(&self, due: Due, last: Point) -> Difference {
         match due {
             Due::After(since, ticks) => Difference::at_most(time(last), time(since), ticks),
@@ -102,6 +103,7 @@ impl Wait {
 /// The constraints of a path.
 #[derive(Default)]
 struct Constraints {
+    order: Order,
     point_count: usize,
     /// The points of each process, in order.
     clocks: Vec<Vec<Point>>,
@@ -110,9 +112,24 @@ struct Constraints {
     waits: Vec<Wait>,
 }
 
+/// Which order of the steps of a path its run keeps.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Order {
+    /// Only that of each process, of each message, and of the last step. A breadth-first search
+    /// puts independent steps into any order, and keeping that could take many pauses.
+    Causal,
+    #[default]
+    Total,
+}
+
 /// Returns the run of a path, or `None` if no real times are found. The inputs are left empty.
-pub(crate) fn plan_of(system: &System<'_>, first: &State, path: &[Successor]) -> Option<RunPlan> {
-    let constraints = Constraints::of(system, first, path);
+pub(crate) fn plan_of(
+    system: &System<'_>,
+    first: &State,
+    path: &[Successor],
+    order: Order,
+) -> Option<RunPlan> {
+    let constraints = Constraints::of(system, first, path, order);
     let model = system.time.model;
     let drift = i128::from(model.drift_ppm);
 
@@ -129,7 +146,10 @@ pub(crate) fn plan_of(system: &System<'_>, first: &State, path: &[Successor]) ->
             let mut program = Program::new(2 * constraints.point_count);
             if program.add(&constraints.inequalities(system, *band_rate, fast)) {
                 constraints.beautify(&mut program, drift);
-                let values = constraints.rounded(&program)?;
+                // If all clocks show true time, rounding should not part them from it.
+                let is_true_time = drift == 0 && model.skew.is_none();
+                let tied = is_true_time.then(|| constraints.rounded(&program, true)).flatten();
+                let values = tied.or_else(|| constraints.rounded(&program, false))?;
                 return constraints.plan(system, first, path, &values);
             }
         }
@@ -138,9 +158,9 @@ pub(crate) fn plan_of(system: &System<'_>, first: &State, path: &[Successor]) ->
 }
 
 impl Constraints {
-    fn of(system: &System<'_>, first: &State, path: &[Successor]) -> Self {
+    fn of(system: &System<'_>, first: &State, path: &[Successor], order: Order) -> Self {
         let mut constraints =
-            Self { clocks: vec![Vec::new(); first.nodes.len()], ..Self::default() };
+            Self { clocks: vec![Vec::new(); first.nodes.len()], order, ..Self::default() };
         let mut dues = vec![BTreeMap::new(); first.nodes.len()];
         // The point of each variable of the current state.
         let mut points = vec![0];
@@ -166,8 +186,12 @@ impl Constraints {
             constraints.steps.push(step_points);
         }
 
-        // Each clock gets a last point, up to which its timers must not be overdue.
+        // The last step ends the run. Each clock gets a point then, up to which its timers must not
+        // be overdue.
         let last = constraints.steps.last().map_or(0, |step| step.end);
+        for step in &constraints.steps {
+            constraints.differences.push(Difference::at_most(time(step.end), time(last), 0));
+        }
         for (who, dues) in (0..).map(Process).zip(dues) {
             let since = constraints.clocks[who.index()].last().copied().unwrap_or(last);
             let until = constraints.add_point(Some(who));
@@ -216,7 +240,9 @@ impl Constraints {
         let point_of = |stamp: Stamp| points.get(stamp.variable).copied().unwrap_or(end);
 
         if let Some(previous) = self.steps.last() {
-            self.differences.push(Difference::at_most(time(previous.end), time(end), 0));
+            if self.order == Order::Total || !before.has_booted() {
+                self.differences.push(Difference::at_most(time(previous.end), time(end), 0));
+            }
             if !before.has_booted() {
                 self.differences.push(Difference::at_most(time(end), time(previous.end), 0));
             }
@@ -235,6 +261,11 @@ impl Constraints {
                     let least = system.least_delay_ticks as i64;
                     let takes_time = Difference::at_most(time(points[sent]), time(begin), -least);
                     self.differences.push(Difference { is_strict: least == 0, ..takes_time });
+                }
+            }
+            Event::Lose(index, count) => {
+                for sent in before.messages[index..][..count].iter().filter_map(|lost| lost.sent) {
+                    self.differences.push(Difference::at_most(time(points[sent]), time(end), 0));
                 }
             }
             _ => {}
@@ -306,7 +337,8 @@ impl Constraints {
             }
         }
 
-        // Steps get distinct times where they can, because a monitor may read their order off those.
+        // Steps get distinct times where they can, because a monitor may read their order off
+        // those.
         for pair in self.steps[self.clocks.len() - 1..].windows(2) {
             let order = Difference::at_most(time(pair[0].end), time(pair[1].end), 0);
             let mut margins = MARGINS.into_iter().chain([1]);
@@ -314,15 +346,22 @@ impl Constraints {
         }
     }
 
-    /// Returns the unknowns in whole ticks. Rounding down keeps each difference that has a margin of
-    /// a tick or needs none. For the others, values are raised, which bends a rate by a few ticks.
-    fn rounded(&self, program: &Program) -> Option<Vec<i64>> {
+    /// Returns the unknowns in whole ticks. Rounding down keeps each difference that has a margin
+    /// of a tick or needs none. For the others, values are raised, which bends a rate by a few
+    /// ticks.
+    fn rounded(&self, program: &Program, ties_clocks: bool) -> Option<Vec<i64>> {
         let value = |unknown| i64::try_from(program.value(unknown) / PARTS).ok();
         let mut values = (0..2 * self.point_count).map(value).collect::<Option<Vec<_>>>()?;
 
+        let mut differences = self.differences.clone();
+        for point in self.clocks.iter().flatten().filter(|_| ties_clocks) {
+            differences.push(Difference::at_most(clock(*point), time(*point), 0));
+            differences.push(Difference::at_most(time(*point), clock(*point), 0));
+        }
+
         for _ in 0..=values.len() {
             let mut is_stable = true;
-            for difference in &self.differences {
+            for difference in &differences {
                 let most = difference.ticks.saturating_sub(difference.is_strict.into());
                 let least = values[difference.plus].saturating_sub(most);
                 if values[difference.minus] < least {
@@ -381,11 +420,14 @@ impl Constraints {
                     }
                 };
                 let since = since.max(at(wait.since));
-                (since < until).then_some((since, until))
+                (since < until && system.time.model.pause != TimeBound::ZERO)
+                    .then_some((since, until))
             });
             // What has waited longest shows the pause.
             if let Some((since, until)) = overdue.max_by_key(|(since, until)| until - since) {
-                let kind = StepKind::Pause(until - since);
+                // Rounding may have added a tick to the longest pause that the model has.
+                let longest = system.time.model.pause.ticks().unwrap_or(u64::MAX);
+                let kind = StepKind::Pause(longest.min(until - since));
                 entries.push((
                     wait.step,
                     1,

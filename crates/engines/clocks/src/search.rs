@@ -10,7 +10,7 @@ use quorate_kernel::Value;
 use quorate_simulator::{RunPlan, ScheduledStep, StepKind, TypeErasedInstance};
 use rustc_hash::FxBuildHasher;
 
-use crate::schedule::plan_of;
+use crate::schedule::{Order, plan_of};
 use crate::state::{Bounds, Refusal, State};
 use crate::successors::{Successor, System};
 use crate::zone::Zone;
@@ -220,7 +220,8 @@ impl Search<'_> {
             let (state, _) = graph.states.get_index(*state).expect("a visit has its state");
             let depth = *depth;
 
-            // The first counterexample may have needless pauses, so a few more are compared with it.
+            // The first counterexample may have needless pauses, so a few more are compared with
+            // it.
             let limit = self.limit_reached(&graph);
             if let Some(first) = candidates.first() {
                 let is_enough = candidates.len() >= CANDIDATES_MAX
@@ -326,8 +327,12 @@ impl Search<'_> {
             path.push(step);
         }
 
-        let mut plan = plan_of(&self.system, &first, &path)?;
-        plan.inputs.clone_from(&self.options.inputs[inputs]);
+        // A monitor may depend on the order of independent steps, so the total order is tried too.
+        let plan = [Order::Causal, Order::Total].into_iter().find_map(|order| {
+            let mut plan = plan_of(&self.system, &first, &path, order)?;
+            plan.inputs.clone_from(&self.options.inputs[inputs]);
+            is_confirmed(&plan).then_some(plan)
+        })?;
 
         let is_fault = |step: &&ScheduledStep| match &step.kind {
             StepKind::Pause(_) | StepKind::Lose(_) | StepKind::Crash => true,
@@ -335,7 +340,6 @@ impl Search<'_> {
             _ => false,
         };
         let faults = plan.schedule.iter().filter(is_fault).count();
-        let transitions = self.transitions;
-        is_confirmed(&plan).then_some(Candidate { plan, length: path.len(), faults, transitions })
+        Some(Candidate { plan, length: path.len(), faults, transitions: self.transitions })
     }
 }

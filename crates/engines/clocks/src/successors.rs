@@ -18,7 +18,8 @@ use crate::zone::{Time, Zone};
 /// The most offsets that the stored readings of one site may have.
 const OFFSETS_MAX: usize = 32;
 
-/// The longest timer, in ticks, which is about two years. A longer one never fires in the simulator.
+/// The longest timer, in ticks, which is about two years. A longer one never fires in the
+/// simulator.
 const TIMER_TICKS_MAX: u64 = 1 << 46;
 
 /// What happens in a step. An index is that of a timer of the process, or of a message in flight.

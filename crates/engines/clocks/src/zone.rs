@@ -2,8 +2,8 @@
 //!
 //! The first matrix bounds the differences of *true times*. A constraint on clocks enters it
 //! widened by the drift and the skew, so it forgets that a process has only one clock. The second
-//! bounds the differences of the *values of clocks*, and is kept only if the first has not sufficed.
-//! Each matrix alone contains every real run, and each operation here keeps that true.
+//! bounds the differences of the *values of clocks*, and is kept only if the first has not
+//! sufficed. Each matrix alone contains every real run, and each operation here keeps that true.
 //!
 //! Both matrices hold ages, so the entry (i, j) bounds by how much j is later than i.
 

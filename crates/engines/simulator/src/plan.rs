@@ -125,7 +125,8 @@ pub struct RunPlan {
     /// The clock of each process, if the model has clocks. One that is missing follows the scripted
     /// drift of its process.
     pub clocks: Vec<Clock>,
-    /// If it is not empty, the run has exactly these steps, and ignores all other times of the plan.
+    /// If it is not empty, the run has exactly these steps, and ignores all other times of the
+    /// plan.
     pub schedule: Vec<ScheduledStep>,
 }
 

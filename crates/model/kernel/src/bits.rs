@@ -304,3 +304,14 @@ impl<T: Bits> Bits for Opaque<T> {
         self.0.flip(bit, domain);
     }
 }
+
+/// No bit flips in a model with clocks, so the bits only count towards the cost of a message.
+impl Bits for crate::Instant {
+    fn bits(&self, _: Domain) -> u32 {
+        i64::BITS
+    }
+
+    fn flip(&mut self, bit: u32, _: Domain) {
+        self.ticks ^= 1 << (bit % i64::BITS);
+    }
+}

@@ -11,19 +11,16 @@ use core::cmp::Ordering;
 use core::fmt::{self, Debug, Display};
 use core::hash::{Hash, Hasher};
 use core::ops::{Add, AddAssign, Sub};
-use core::panic::Location;
 
 use crate::clocks::decimal;
-use crate::{
-    Bits, Coded, Context, DataType, DecodeError, Domain, Form, Message, Protocol, Reader, Reflect,
-    Renamed, Renaming, Term, Writer,
-};
+use crate::{Coded, DataType, DecodeError, Form, Reader, Reflect, Term, Writer};
 
-/// A reading of the clock of some process, from [`Context::now`].
+/// A reading of the clock of some process, from [`now`](crate::Context::now).
 ///
 /// A handler can store and send an instant, add ticks (1,000 per millisecond), compare it, and wait
-/// for it with [`Context::set_timer_at`]. To compare readings of two processes, the protocol or the
-/// question must state a [skew](crate::Clocks::skew). The default is earlier than every reading.
+/// for it with [`set_timer_at`](crate::Context::set_timer_at). To compare readings of two
+/// processes, the protocol or the question must state a [skew](crate::Clocks::skew). The default is
+/// earlier than every reading.
 ///
 /// ```
 /// # use quorate_kernel::{Context, Instant, Protocol};
@@ -327,12 +324,6 @@ impl Reflect for Instant {
     }
 }
 
-impl Renamed for Instant {
-    fn rename(&mut self, by: &Renaming) {
-        *self = by.instant(*self);
-    }
-}
-
 impl Coded for Instant {
     fn encode(&self, to: &mut Writer<'_>) {
         self.expose();
@@ -343,48 +334,3 @@ impl Coded for Instant {
         i64::decode(from).map(|ticks| Self { variable: 0, ticks })
     }
 }
-
-impl Message for Instant {}
-
-/// No bit flips in a model with clocks, so the bits only count towards the cost of a message.
-impl Bits for Instant {
-    fn bits(&self, _: Domain) -> u32 {
-        i64::BITS
-    }
-
-    fn flip(&mut self, bit: u32, _: Domain) {
-        self.ticks ^= 1 << (bit % i64::BITS);
-    }
-}
-
-impl<P: Protocol> Context<'_, P> {
-    /// Reads the clock of this process. The clock never runs backwards, and goes on through a crash.
-    ///
-    /// # Panics
-    /// If the protocol's [description](crate::Description::clocks) does not say that it has clocks.
-    #[track_caller]
-    pub fn now(&mut self) -> Instant {
-        let caller = Location::caller();
-        let is_after_send = self.effects.sends.iter().any(|(to, _)| *to != self.me);
-        self.read_clock(ClockReading { file: caller.file(), line: caller.line(), is_after_send })
-    }
-
-    /// Does what [`Context::now`] does, for an interpreter, which knows the place itself.
-    #[doc(hidden)]
-    pub fn read_clock(&mut self, reading: ClockReading) -> Instant {
-        self.randomness.read_clock(reading).expect(UNDECLARED)
-    }
-
-    /// Sets `timer` to fire when the clock of this process shows `deadline`, or at once if it has
-    /// passed that. A running timer with this id is restarted.
-    ///
-    /// # Panics
-    /// As [`Context::now`] does.
-    pub fn set_timer_at(&mut self, timer: P::Timer, deadline: Instant) {
-        let ticks = self.randomness.ticks_until(deadline).expect(UNDECLARED);
-        self.set_timer(timer, ticks);
-    }
-}
-
-const UNDECLARED: &str =
-    "this protocol uses its clock, so its Description must have `clocks: Some(Clocks::default())`";

@@ -54,6 +54,7 @@ mod opaque;
 mod problem;
 mod protocol;
 mod protocol_description;
+mod reading_clocks;
 mod rounds;
 mod rules;
 mod setup;

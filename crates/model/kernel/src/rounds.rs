@@ -504,3 +504,5 @@ impl<'a, R: Rounds> ByzantineView<'a, R> {
         ByzantineView { me: self.me, group: self.group, config, last, keys: self.keys, received }
     }
 }
+
+impl Message for crate::Instant {}

@@ -247,6 +247,12 @@ impl Renamed for Ballot {
     }
 }
 
+impl Renamed for Instant {
+    fn rename(&mut self, by: &Renaming) {
+        *self = by.instant(*self);
+    }
+}
+
 impl Renamed for Epoch {
     fn rename(&mut self, by: &Renaming) {
         *self = Self::new(by.epoch(by.round(self.number())));

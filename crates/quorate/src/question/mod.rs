@@ -183,10 +183,11 @@ sections! {
         timing: Option<Timing> = "KIND",
         /// Bounds on clocks and pauses: drift=1%,pause=20ms,skew=5ms [default: the protocol's]
         ///
-        /// With drift, the rate of each clock varies by that much. With a pause, which may be any, a
-        /// step ends up to so long after it is due, also between reading the clock and acting. The
-        /// skew is how far two clocks may be apart, and is needed to compare them. With this option,
-        /// timers keep to their durations under every timing, which then bounds only messages.
+        /// With drift, the rate of each clock varies by that much. With a pause, which may be any,
+        /// a step ends up to so long after it is due, also between reading the clock and acting.
+        /// The skew is how far two clocks may be apart, and is needed to compare them. With this
+        /// option, timers keep to their durations under every timing, which then bounds only
+        /// messages.
         clocks: Option<Clocks> = "BOUND,...",
         /// Whether messages can be lost
         ///

@@ -80,8 +80,8 @@ fn generated_protocols_get_the_verdicts_of_the_reference() {
     assert!(tally["exact with durations"] > cases / 3, "{tally:?}");
 }
 
-/// If a process may pause for any time, any timer may fire next. So the search with clocks must then
-/// have the prefixes of the reference, with all its crashes, restarts and kinds of links.
+/// If a process may pause for any time, any timer may fire next. So the search with clocks must
+/// then have the prefixes of the reference, with all its crashes, restarts and kinds of links.
 #[test]
 fn with_any_pauses_the_search_with_clocks_gets_the_verdicts_of_the_reference() {
     let mut catalogue = quorate_built_in::catalogue().clone();

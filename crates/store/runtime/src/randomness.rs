@@ -87,8 +87,8 @@ impl Randomness for RuntimeRandomness {
     }
 }
 
-/// Returns the microseconds since 1970. The clock of the system is read only once, because it may be
-/// set back, whereas an instant on a disk must keep its meaning after a restart.
+/// Returns the microseconds since 1970. The clock of the system is read only once, because it may
+/// be set back, whereas an instant on a disk must keep its meaning after a restart.
 fn clock_ticks() -> i64 {
     static START: LazyLock<(Duration, std::time::Instant)> =
         LazyLock::new(|| (UNIX_EPOCH.elapsed().unwrap_or_default(), std::time::Instant::now()));

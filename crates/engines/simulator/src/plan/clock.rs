@@ -5,6 +5,9 @@ use quorate_kernel::Process;
 use crate::plan::MessageId;
 use crate::semantics::MidStepCrash;
 
+/// The true time until which a last rate is kept, in ticks. No run is that long.
+const HORIZON: u64 = 1 << 40;
+
 /// What the clock of a process shows, as a function of true time. Both are in ticks.
 ///
 /// It is given by some points, between which it is linear. Before the first point and after the
@@ -27,7 +30,7 @@ impl Clock {
     pub fn with_rates(offset: i64, changes: &[(u64, i32)]) -> Self {
         let mut points = vec![(0, offset)];
         let mut ppm = 0;
-        for &(at, next_ppm) in changes.iter().chain(&[(crate::NEVER, 0)]) {
+        for &(at, next_ppm) in changes.iter().chain(&[(HORIZON, 0)]) {
             let (since, shown) = points[points.len() - 1];
             let passed = i128::from(at.saturating_sub(since));
             let advance = passed * (1_000_000 + i128::from(ppm)).max(1) / 1_000_000;

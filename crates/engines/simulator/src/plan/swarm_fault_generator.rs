@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::semantics::{ByzantineStrategy, FaultEvent, LieChoice, MidStepCrash, SystemModel};
-use quorate_kernel::{ClockModel, Faults, Group, Links, Process, ProcessSet, Timing};
+use quorate_kernel::{ClockModel, Faults, Group, Links, Process, ProcessSet, TimeBound, Timing};
 
 use super::clock::Clock;
 use super::link_model::{MessageOutcome, Probability, RandomLinkModel, RandomPurpose, below, draw};
@@ -474,21 +474,32 @@ impl FaultPlanGenerator {
 }
 
 impl FaultPlanGenerator {
-    /// Gives each process a clock. Extreme rates and offsets find most bugs, so only those are drawn.
+    /// Gives each process a clock. Extreme rates and offsets find most bugs, so only those are
+    /// drawn.
     fn add_clocks(&self, plan: &mut RunPlan, model: ClockModel, window: u64, rng: &mut SwarmRng) {
         let drift = model.drift_ppm as i32;
-        let skew = model.skew.map_or(Some(0), quorate_kernel::TimeBound::ticks);
-        let common_ppm = rng.pick(&[-drift, 0, drift]);
+        let common_ppm = rng.pick(&[-drift, 0, 0, drift]);
 
         for _ in self.group.processes() {
-            // Clocks with different rates would leave any bound on their skew.
-            let is_bound = model.skew.is_some() && skew.is_some();
-            let ppm = if is_bound { common_ppm } else { rng.pick(&[-drift, drift]) };
-            let offset = match skew {
-                Some(skew) => rng.pick(&[0, skew]),
-                None => rng.below(4 * window),
+            let ppm = rng.pick(&[-drift, drift]);
+            let clock = match model.skew {
+                // Different rates would leave any bound on the skew, so a clock drifts only from
+                // one edge of the band to the other, or else all drift alike.
+                Some(TimeBound::Ticks(skew)) if common_ppm == 0 && drift > 0 => {
+                    let start = rng.below(window);
+                    let end = start + skew * 1_000_000 / u64::from(model.drift_ppm);
+                    let offset = if ppm > 0 { 0 } else { skew };
+                    Clock::with_rates(offset as i64, &[(start, ppm), (end, 0)])
+                }
+                Some(TimeBound::Ticks(skew)) => {
+                    Clock::with_rates(rng.pick(&[0, skew]) as i64, &[(0, common_ppm)])
+                }
+                Some(TimeBound::Any) => {
+                    Clock::with_rates(rng.below(4 * window) as i64, &[(0, ppm)])
+                }
+                None => Clock::with_rates(0, &[(0, ppm)]),
             };
-            plan.clocks.push(Clock::with_rates(offset as i64, &[(0, ppm)]));
+            plan.clocks.push(clock);
         }
     }
 

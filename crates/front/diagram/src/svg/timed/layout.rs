@@ -309,7 +309,8 @@ impl<'a> TimedLayout<'a> {
             [format.duration(step.time), format!("clock {}", format.reading(reading))]
         });
         if scene.clocks().is_some() {
-            // The room below the lifeline is taken, so the labels stand in the order of their events.
+            // The room below the lifeline is taken, so the labels stand in the order of their
+            // events.
             labels.sort_by_key(|label| label.events[0]);
             for label in labels.iter_mut().filter(|label| label.place == LabelSide::Below) {
                 label.place = LabelSide::Above;
