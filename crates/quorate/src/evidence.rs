@@ -231,8 +231,8 @@ pub(crate) enum OpenReason {
     )]
     Untimely,
     #[display(
-        "a violation was found if each comparison of clocks may drift on its own, but no real \
-        times were found for it, so it may not be a bug: try a smaller drift, or a larger margin"
+        "the search approximates clocks, and has found a violation for which it has no real \
+        times, so it may not be a bug: try a smaller drift or skew, or a larger margin"
     )]
     NoRealTimes,
     #[display("with clocks, only random runs check it, and a check with bounds makes none")]

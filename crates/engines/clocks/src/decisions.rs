@@ -51,12 +51,12 @@ pub(crate) fn slot_of(instant: Instant) -> Stamp {
 /// What a step cannot begin before.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Cause {
-    /// The present. That holds for a first boot, and for every step if nobody pauses.
+    /// The present, for a step in which no pause can matter.
     Now,
     /// Only the last step of its process.
     Idle,
     Timer(Stamp),
-    /// A request that has arrived at this time.
+    /// A request that has arrived at this time, or a first boot that has begun then.
     Request(Variable),
     /// A message that was sent at this time, and takes at least so many ticks.
     Message(Variable, u64),
@@ -138,7 +138,7 @@ impl Branch {
         let site = Site::Reading(self.process, line as u32);
         let may_pause = time.model.pause != TimeBound::ZERO && !matches!(self.cause, Cause::Now);
         if may_pause && reading.is_after_send {
-            time.refuse(Refusal::ReadingAfterSend(time.place(site)));
+            time.reading_after_send.set(Some(time.place(site)));
         }
 
         let variable = if may_pause { self.zone.add_past(time, site) } else { self.zone.add(site) };

@@ -130,8 +130,23 @@ pub(crate) fn plan_of(
     order: Order,
 ) -> Option<RunPlan> {
     let constraints = Constraints::of(system, first, path, order);
+
+    // A run with less drift is a run too. Most need none, and the factors of a round drift stay
+    // small, where those of one such as 123 ppm can overflow.
+    let most = system.time.model.drift_ppm;
+    let mut drifts = vec![0];
+    for step in [1, 10, 50, 1_000] {
+        if !drifts.contains(&(most - most % step)) {
+            drifts.push(most - most % step);
+        }
+    }
+    let values = drifts.into_iter().find_map(|ppm| solve(system, &constraints, ppm.into()))?;
+    constraints.plan(system, first, path, &values)
+}
+
+/// Returns the unknowns of a solution in which no clock drifts by more than `drift` ppm.
+fn solve(system: &System<'_>, constraints: &Constraints, drift: i128) -> Option<Vec<i64>> {
     let model = system.time.model;
-    let drift = i128::from(model.drift_ppm);
 
     // Two bounds are not linear, and each is replaced by some that are linear and imply it. All
     // clocks stay in one band, which has a constant rate. And a late timer is late by a time on its
@@ -139,18 +154,17 @@ pub(crate) fn plan_of(
     let has_skew = model.skew.and_then(TimeBound::ticks).is_some();
     let band_rates = if has_skew && drift > 0 { vec![0, drift, -drift] } else { vec![0] };
     let has_late_timers = drift > 0 && model.pause.ticks().is_some_and(|pause| pause > 0);
-    let varied = if has_late_timers { first.nodes.len().min(FAST_CLOCKS_MAX) } else { 0 };
+    let varied = if has_late_timers { constraints.clocks.len().min(FAST_CLOCKS_MAX) } else { 0 };
 
     for fast in 0..1_u64 << varied {
         for band_rate in &band_rates {
             let mut program = Program::new(2 * constraints.point_count);
-            if program.add(&constraints.inequalities(system, *band_rate, fast)) {
+            if program.add(&constraints.inequalities(system, drift, *band_rate, fast)) {
                 constraints.beautify(&mut program, drift);
                 // If all clocks show true time, rounding should not part them from it.
                 let is_true_time = drift == 0 && model.skew.is_none();
                 let tied = is_true_time.then(|| constraints.rounded(&program, true)).flatten();
-                let values = tied.or_else(|| constraints.rounded(&program, false))?;
-                return constraints.plan(system, first, path, &values);
+                return tied.or_else(|| constraints.rounded(&program, false));
             }
         }
     }
@@ -281,9 +295,14 @@ impl Constraints {
 
     /// Returns the inequalities that imply the model of time. Clocks stay in a band whose rate is
     /// fast by `band_ppm`. The processes with a bit in `fast` have a constantly fast clock.
-    fn inequalities(&self, system: &System<'_>, band_ppm: i128, fast: u64) -> Vec<Inequality> {
+    fn inequalities(
+        &self,
+        system: &System<'_>,
+        drift: i128,
+        band_ppm: i128,
+        fast: u64,
+    ) -> Vec<Inequality> {
         let model = system.time.model;
-        let drift = i128::from(model.drift_ppm);
         let least_ppm =
             |who: usize| if who < FAST_CLOCKS_MAX && fast >> who & 1 == 1 { drift } else { -drift };
 
@@ -540,8 +559,9 @@ impl Names {
         };
 
         match step.event {
+            Event::Boot | Event::Request if node.arrival.is_some() => Vec::new(),
             Event::Boot => vec![StepKind::Boot],
-            Event::Request if node.arrival.is_some() => Vec::new(),
+            Event::Arrival if !before.has_booted() => vec![StepKind::Boot],
             Event::Request | Event::Arrival => {
                 let (number, _) = system.requests[before.inputs][who.index()][node.requests];
                 vec![StepKind::Request(number)]

@@ -278,7 +278,10 @@ impl Search<'_> {
             return None;
         }
         Some(match (unconfirmed, has_skipped) {
-            (0, false) => Ending::Proved,
+            (0, false) => match time.reading_after_send.get() {
+                Some(place) => Ending::Refused(Refusal::ReadingAfterSend(place)),
+                None => Ending::Proved,
+            },
             (0, true) => Ending::TooManyInstants,
             _ => Ending::Unconfirmed,
         })

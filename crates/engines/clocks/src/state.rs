@@ -150,17 +150,24 @@ pub(crate) struct Node {
     pub(crate) timers: Vec<Timer>,
     /// The number of requests that it has handled.
     pub(crate) requests: usize,
-    /// When its next request arrived, if it has, and the process has paused since.
+    /// When the step began in which it has paused, if that is a request or its first boot.
     pub(crate) arrival: Option<Variable>,
     /// When its last step ended, if its next one may read the clock earlier than it ends.
     pub(crate) idle: Option<Variable>,
+}
+
+impl Node {
+    /// Returns true if it has paused in its first boot.
+    pub(crate) fn is_booting(&self) -> bool {
+        !self.is_up && self.arrival.is_some()
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct State {
     /// The index of the vector of inputs.
     pub(crate) inputs: usize,
-    /// The number of processes that have had their first boot.
+    /// The number of processes that have begun their first boot, which all do at time 0.
     pub(crate) booted: usize,
     pub(crate) nodes: Vec<Node>,
     /// They are sorted by their link. A FIFO link has its oldest message first.
@@ -175,8 +182,15 @@ pub(crate) struct State {
 }
 
 impl State {
+    /// Returns true if all processes have begun their first boot.
     pub(crate) fn has_booted(&self) -> bool {
         self.booted == self.nodes.len()
+    }
+
+    /// Returns true if a process has crashed, and has not restarted.
+    pub(crate) fn is_down(&self, who: Process) -> bool {
+        let node = &self.nodes[who.index()];
+        who.index() < self.booted && !node.is_up && !node.is_booting()
     }
 
     /// Drops the variables that nothing holds, and numbers the others by their first occurrence.

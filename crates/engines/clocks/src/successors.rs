@@ -27,7 +27,7 @@ const TIMER_TICKS_MAX: u64 = 1 << 46;
 pub(crate) enum Event {
     Boot,
     Request,
-    /// The next request arrives, and the process pauses before it ends that step.
+    /// The next request arrives, or the first boot begins, and the process may pause in that step.
     Arrival,
     Timer(usize),
     Receive(usize),
@@ -60,6 +60,9 @@ pub(crate) struct System<'a> {
     pub(crate) requests: Vec<Vec<Vec<(u32, u32)>>>,
     /// The processes that have read their clock. Only their pauses within a step can matter.
     readers: ProcessSet,
+    /// The processes whose first boot reads the clock, sets a timer or sends. A pause in any other
+    /// first boot is the same as one before the next step.
+    timed_boots: ProcessSet,
     offsets: FxHashMap<Site, BTreeSet<i64>>,
     /// Whether the bound on timeouts, and that on rounds, has kept the search from a step.
     pub(crate) cuts_off_timeouts: bool,
@@ -99,6 +102,7 @@ impl<'a> System<'a> {
             least_delay_ticks,
             requests,
             readers: ProcessSet::new(),
+            timed_boots: ProcessSet::new(),
             offsets: FxHashMap::default(),
             cuts_off_timeouts: false,
             cuts_off_rounds: false,
@@ -164,7 +168,7 @@ impl<'a> System<'a> {
             return false;
         }
 
-        let is_down = |id: &u16| *id == who.0 || !state.nodes[usize::from(*id)].is_up;
+        let is_down = |id: &u16| *id == who.0 || state.is_down(Process(*id));
         let mut excess = 0;
         if self.model.roles.0.is_empty() {
             let down = (0..state.nodes.len() as u16).filter(is_down).count();
@@ -184,7 +188,11 @@ impl<'a> System<'a> {
     /// Returns the events of a state, each with its process, whatever the time is.
     fn events(&self, state: &State) -> Vec<(Process, Event)> {
         if !state.has_booted() {
-            return vec![(Process(state.booted as u16), Event::Boot)];
+            let who = Process(state.booted as u16);
+            return vec![(
+                who,
+                if self.timed_boots.contains(who) { Event::Arrival } else { Event::Boot },
+            )];
         }
 
         // A process whose request has arrived is in that step, and can only end it or crash.
@@ -204,7 +212,7 @@ impl<'a> System<'a> {
             if node.is_up && self.may_crash(state, who) {
                 faults.push((who, Event::Crash));
             }
-            if !node.is_up && self.may_restart(state, who) {
+            if node.is_booting() || !node.is_up && self.may_restart(state, who) {
                 events.push((who, Event::Boot));
             }
         }
@@ -262,12 +270,15 @@ impl<'a> System<'a> {
         let mut content: &[Stamp] = &[];
         let (trigger, cause) = match event {
             Event::Boot if !state.has_booted() => (Trigger::FirstBoot, Cause::Now),
-            Event::Boot => (Trigger::Restart, Cause::Idle),
+            Event::Boot => match node.arrival {
+                Some(begin) => (Trigger::FirstBoot, Cause::Request(begin)),
+                None => (Trigger::Restart, Cause::Idle),
+            },
             Event::Request => match node.arrival {
                 Some(arrival) => (Trigger::Request(request(), true), Cause::Request(arrival)),
                 None => (Trigger::Request(request(), false), Cause::Now),
             },
-            Event::Arrival => (Trigger::Arrival(request()), Cause::Now),
+            Event::Arrival if state.has_booted() => (Trigger::Arrival(request()), Cause::Now),
             Event::Timer(index) => {
                 let timer = &node.timers[index];
                 (Trigger::Timer(timer.index), timer.deadline.map_or(Cause::Idle, Cause::Timer))
@@ -280,7 +291,8 @@ impl<'a> System<'a> {
                 (Trigger::Message(message.from, message.content.index), cause)
             }
             Event::Crash => (Trigger::Crash, Cause::Now),
-            Event::Lose(..) => {
+            // No code runs, and the monitors see nothing.
+            Event::Arrival | Event::Lose(..) => {
                 let branch = Branch::new(zone.open(&state.sites), who, Cause::Now, None);
                 return vec![(branch, Rc::default())];
             }
@@ -332,6 +344,17 @@ impl<'a> System<'a> {
             self.time.has_learned.set(true);
         }
 
+        // The first boot of this process has been taken without the pauses that it may have.
+        let sets_timer =
+            |(_, change): &(_, _)| matches!(change, TimerChange::After(_) | TimerChange::At(_));
+        let is_timed = !branch.readings.is_empty()
+            || !outcome.sends.is_empty()
+            || outcome.timers.iter().any(sets_timer);
+        let may_pause = self.time.model.pause != TimeBound::ZERO;
+        if may_pause && !before.has_booted() && is_timed && self.timed_boots.insert(who) {
+            self.time.has_learned.set(true);
+        }
+
         let mut state = before.clone();
         self.consume(&mut state, event, &mut branch, outcome);
         if !matches!(event, Event::Lose(..) | Event::Arrival) {
@@ -346,7 +369,8 @@ impl<'a> System<'a> {
         let seen = resolve(&branch, observed).stamps;
         branch.slots = [&state.observations.stamps[..], &seen].concat();
         let down = (0..).map(Process).zip(&state.nodes).filter(|(_, node)| !node.is_up);
-        let down = state.has_booted().then(|| down.map(|(who, _)| who).collect());
+        let have_booted = state.has_booted() && !state.nodes.iter().any(Node::is_booting);
+        let down = have_booted.then(|| down.map(|(who, _)| who).collect());
 
         let judgments =
             self.handlers.judge(branch, (state.observations.index, who, observed.index, down));
@@ -360,9 +384,11 @@ impl<'a> System<'a> {
     /// Removes from a state what an event uses up.
     fn consume(&self, state: &mut State, event: Event, branch: &mut Branch, outcome: &Outcome) {
         let is_first_boot = !state.has_booted();
+        state.booted += usize::from(is_first_boot);
+
         let node = &mut state.nodes[branch.process.index()];
         match event {
-            Event::Boot if is_first_boot => state.booted += 1,
+            Event::Boot if is_first_boot || node.is_booting() => {}
             Event::Boot => state.restarts += u16::from(self.bounds.restarts.is_some()),
             // A request whose step was cut short is made again after a restart.
             Event::Request => node.requests += usize::from(outcome.is_up),
@@ -421,7 +447,7 @@ impl<'a> System<'a> {
                 *shared.get_or_insert_with(|| branch.zone.add(Site::Sent(None)))
             };
             let is_unreliable = self.model.links == Links::Lossy;
-            let is_down = !state.nodes[to.index()].is_up && to.index() < state.booted;
+            let is_down = state.is_down(*to);
             state.messages.push(Message {
                 from: who,
                 to: *to,
@@ -465,10 +491,7 @@ impl<'a> System<'a> {
     /// Brings the messages into a canonical order, and drops those that can add no run.
     fn sort_messages(&self, state: &mut State) {
         let mut messages = std::mem::take(&mut state.messages);
-        messages.retain(|Message { to, .. }| {
-            let is_gone = !state.nodes[to.index()].is_up && to.index() < state.booted;
-            !is_gone || self.may_restart(state, *to)
-        });
+        messages.retain(|Message { to, .. }| !state.is_down(*to) || self.may_restart(state, *to));
 
         let is_fifo = self.model.fifo;
         messages.sort_by_key(|it| (it.to, it.from, if is_fifo { 0 } else { it.content.index }));

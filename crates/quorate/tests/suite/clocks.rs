@@ -336,3 +336,49 @@ fn a_server_that_forgets_its_grant_in_a_restart_lets_two_clients_in() {
     lease().check(&question.clone().max_restarts(0)).expect("it is valid").assert_proved();
     lease().check(&question.max_restarts(1)).expect("it is valid").assert_violated("one-holder");
 }
+
+/// p0 leads for 90 ms from its boot, and p1 takes over 100 ms after its own.
+#[derive(Clone, Data)]
+struct Standby {
+    leads: bool,
+}
+
+impl Protocol for Standby {
+    type Problem = Unspecified;
+    type Message = ();
+    type Config = Setup;
+    type Timer = ();
+    type Stable = ();
+
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        let leads = cx.me == Process(0);
+        cx.set_timer((), if leads { 90 * MS } else { 100 * MS });
+        Self { leads }
+    }
+
+    fn on_input(&mut self, _: Value, _: &mut Context<'_, Self>) {}
+
+    fn on_message(&mut self, _: Process, (): (), _: &mut Context<'_, Self>) {}
+
+    fn on_timer(&mut self, (): (), _: &mut Context<'_, Self>) {
+        self.leads = !self.leads;
+    }
+}
+
+/// The first boot once could not pause, so this was proved for pauses below 10 ms.
+#[test]
+fn a_first_boot_may_pause_too() {
+    let subject = protocol::<Standby>()
+        .invariant("one-leader", |state| state.processes().filter(|p| p.leads).count() <= 1);
+    check(&subject, "0,-", "drift=0,pause=4.999ms").assert_proved();
+    check(&subject, "0,-", "drift=0,pause=5ms").assert_violated("one-leader");
+}
+
+/// The linear program once overflowed with such rates, and the counterexample was dropped.
+#[test]
+fn a_drift_of_a_few_ppm_hides_no_counterexample() {
+    for ppm in [1, 7, 30, 123] {
+        check(&lease(), "-,0,0", &format!("drift={ppm}ppm,pause=any"))
+            .assert_violated("one-holder");
+    }
+}
