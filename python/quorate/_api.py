@@ -150,6 +150,8 @@ class Step:
 
     #: Its draws up to the one at which it was suspended, if it was (`_instants.py`).
     suspended: list[tuple[str, int, int]] | None = None
+    #: How often it has needed a draw that it does not have.
+    suspensions = 0
     #: Whether it has been given the text of a symbolic instant.
     has_shown_instant = False
     #: Whether it is evaluating the condition of a `q.until`.
@@ -287,7 +289,7 @@ class Step:
         file, line = caller() or ("", 0)
         method, operand = f"now {os.path.basename(file)}", line << 1 | is_after_send
         if len(self.draws) >= len(self.choices):
-            suspend(self, (method, operand, 0))
+            return reading_of(suspend(self, (method, operand, 0)) << 1 | 1)
         return reading_of(self.draw(method, operand, 0))
 
     def timer_name(self, name: Any) -> _core.Frozen:

@@ -6,7 +6,7 @@ variables compare. It tries each answer that the earlier ones leave possible.
 
 The engines cache each result, so code cannot ask them. It is given the *answers* so far, and if it
 needs another, or a reading, it is *suspended*: it ends with `Suspended`, and is later run again
-from its start. So no code runs on a guessed time. `instants.rs` is the other side.
+from its start. So no result rests on a guessed time. `instants.rs` is the other side.
 
 Outside of the user's code, instants are compared *as data*: by their variables and their ticks.
 """
@@ -42,6 +42,9 @@ _DRIFT_MAX = 0.5
 #: The hash of all instants. Two variables may stand for one time, so no other would be right.
 _HASH = 0x1257A27
 
+#: Code that has caught its suspension is suspended again after so many draws.
+_GUESSES_IN_A_ROW = 64
+
 #: In `q.timeout(self.renew(), at=self.now() + 5)`, a suspension drops a coroutine.
 _DROPPED_COROUTINES = ("ignore", re.compile("coroutine .* never awaited"), RuntimeWarning, None, 0)
 
@@ -58,8 +61,16 @@ class Suspended(Cancelled):
     """Code needs the result of its last draw. The argument is the list of its draws."""
 
 
-def suspend(step: Any, draw: tuple[str, int, int]) -> NoReturn:
-    """Ends the running code, even if that catches the exception, and asks for a draw."""
+def suspend(step: Any, draw: tuple[str, int, int]) -> int:
+    """Ends the running code with `Suspended`, and asks for a draw.
+
+    Code may catch that and try again, as a loop with a bare `except` does. Nothing that it does
+    then counts. So that it ends, most further calls return an arbitrary number of 16 bits.
+    """
+    step.suspensions += 1
+    if step.suspensions % _GUESSES_IN_A_ROW != 1:
+        return int(step.suspensions * 0x9E3779B9 % 2**32 >> 16)
+
     if step.suspended is None:
         step.suspended = [*step.draws, draw]
         warnings.filters.insert(0, _DROPPED_COROUTINES)  # type: ignore[attr-defined]
@@ -191,7 +202,7 @@ class Instant(_NoNumber):
         for known, holds in step.answers:
             if known == comparison:
                 return bool(holds)
-        suspend(step, ("before", *comparison))
+        return suspend(step, ("before", *comparison)) % 2 == 1
 
     def __lt__(self, other: Instant | float) -> bool:
         if isinstance(other, Instant):

@@ -196,6 +196,23 @@ def test_no_code_runs_on_a_time_that_no_run_has():
     assert verdict.proved and "uncovered" in str(verdict)
 
 
+def test_a_loop_of_retries_may_catch_every_exception():
+    class Retrying(q.Protocol, n=1, f=0):
+        clocks = EXACT
+
+        async def on_input(self):
+            start = self.now()
+            while True:
+                try:
+                    await q.sleep(until=max(self.now(), start + 5))
+                    break
+                except BaseException:
+                    pass
+            assert self.now() - start == 5
+
+    assert q.check(Retrying).proved
+
+
 def test_a_timeout_and_a_timer_take_a_deadline():
     class Waiting(q.Protocol, n=1, f=0):
         clocks, fired = EXACT, ()
