@@ -36,7 +36,7 @@ part_install() {
     python3 -m venv "$CARGO_TARGET_DIR/venv"
     "$CARGO_TARGET_DIR/venv/bin/pip" install --quiet --requirement python/requirements.txt
     cp javascript/package.json "$CARGO_TARGET_DIR"
-    npm --prefix "$CARGO_TARGET_DIR" install --silent --ignore-scripts --no-audit --no-fund
+    npm --prefix "$CARGO_TARGET_DIR" install --silent --ignore-scripts --no-audit --no-fund --legacy-peer-deps
     # Debian's sources for Go are no modules, so the adapter is built in a GOPATH of its own.
     local debian="$tools/raft/usr"
     mkdir "$scratch/src" && cp -r go "$scratch/src/quorate"
@@ -87,6 +87,19 @@ part_gossip() {
         --timing synchronous
 }
 
+# Each clean check uses the same library in a way that is safe.
+part_locks() {
+    local two='violated: mutual-exclusion' kubernetes='python3 python/kubernetes_node.py'
+    expect "$two" check --node 'node javascript/redlock-node.js' --trace "$scratch/lock.jsonl"
+    expect "$two" replay "$scratch/lock.jsonl" --node 'node javascript/redlock-node.js'
+    expect no-violation check --node 'node javascript/redlock-node.js no-extend' --guided 30
+    expect "$two" check --node 'node javascript/redlock5-node.js'
+    expect no-violation check --node 'node javascript/redlock5-node.js acquire' --guided 30
+    expect "$two" check --node 'node javascript/redis-semaphore-node.js'
+    expect "$two" check --node "$kubernetes"
+    expect no-violation check --node "$kubernetes" --timing synchronous --guided 30
+}
+
 part_others() {
     for adapter in {noraft,simple-raft,openraft}-node 'node javascript/tinyraft-node.js'; do
         expect no-violation check --node "$adapter" --require agreement --guided 5
@@ -114,7 +127,7 @@ part_gaggle() {
 }
 
 shift
-(($#)) || set -- install violations members missed traitors gossip others election pysyncobj gaggle
+(($#)) || set -- install violations members missed traitors gossip locks others election pysyncobj gaggle
 for part in "$@"; do
     "part_$part"
 done

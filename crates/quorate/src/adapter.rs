@@ -29,6 +29,8 @@
 //! - `now KEY TEXT` states a fact that may change, and `changing_facts` counts the different ones.
 //!   `converges` demands that they become equal and true after the faults. A *view* is such a fact
 //!   about which nodes are up, or which leads.
+//! - `holds KEY UNTIL` says that a node holds a key, which `mutual-exclusion` allows one node at a
+//!   time. `holders` counts the nodes that have held one key.
 //!
 //! `Judged` says which of `progress`, `converges` and `no-panic` are judged. A run has *recovered*
 //! if it meets the first two, as far as they are judged, after its faults have ended. A ledger is
@@ -487,6 +489,11 @@ fn catalogue(
 /// Validates a question about a library, and returns its experiment. Only a guided search of an
 /// asynchronous network has calls without a limit, and judges liveness that is not named.
 fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experiment> {
+    // For a library, partial synchrony means that clocks keep step while messages may be late.
+    if question.model.timing == Some(Timing::Partial) {
+        question.model.clocks.get_or_insert_default();
+    }
+
     let resolve = |question: &Question, judged| {
         let (catalogue, name) = catalogue(session, judged, question.model.faults);
         Experiment::new(&catalogue, &question.clone().protocol(name))
@@ -503,7 +510,9 @@ fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experime
     }
 
     let scripts_calls = question.script.iter().any(|event| matches!(event, Event::Input { .. }));
-    if session.has_calls() && !is_guided && !scripts_calls {
+    // With clocks, each random run of a check draws its own number of calls.
+    let draws_calls = is_guided || (asked.task.is_check() && asked.clocks().is_some());
+    if session.has_calls() && !draws_calls && !scripts_calls {
         // `each` is the number of calls at each node.
         question.subject.set.entry("each".into()).or_insert_with(|| FEW_CALLS.into());
     }
@@ -511,9 +520,12 @@ fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experime
 }
 
 /// Returns true if the library gets a guided search, as it does in a check of an asynchronous
-/// network without bounds.
+/// network without bounds and without clocks.
 fn is_guided(asked: &Experiment) -> bool {
-    asked.task.is_check() && !asked.is_bounded() && asked.timing() == Timing::Asynchronous
+    asked.task.is_check()
+        && !asked.is_bounded()
+        && asked.timing() == Timing::Asynchronous
+        && asked.clocks().is_none()
 }
 
 /// Returns what a check must judge, if its search has shown that this is more than the first boot
@@ -625,9 +637,18 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
     };
     if let Some(name) = subject.require.iter().find(|name| !is_known(name)) {
         refuse!("require" => "a library has no requirement {name:?}; it has agreement, \
-            fresh-reads, progress, converges and no-panic");
+            fresh-reads, mutual-exclusion, progress, converges and no-panic");
+    }
+    if !session.reads_clock() && subject.require.iter().any(|name| name == Facts::MUTUAL_EXCLUSION)
+    {
+        refuse!("require" => "mutual-exclusion is about the lines `holds`, which need a clock: add \
+            the line `clock yes` to the adapter's first reply");
     }
     let named = Judged::among(&subject.require);
+    if named.has_liveness() && asked.clocks().is_some() {
+        refuse!("require" => "the liveness of a library is not judged with clocks: leave out \
+            `timing` and `clocks`, and the adapter's line `clock yes`");
+    }
     if named.has_liveness() && !is_guided && !is_saved_run {
         refuse!("require" =>
             "only a plain check judges the liveness of a library: use `method = check`, and \
@@ -674,7 +695,17 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
             declare them exact, so a timer may fire at any time: leave out `timing`, or add the \
             line `durations exact` to the adapter's first reply");
     }
-    if asked.timing() == Timing::Partial || (is_timed && asked.is_bounded()) {
+    if asked.clocks().is_some() && !session.has_exact_durations() {
+        refuse!("clocks" => "`clocks` needs the real durations of timers: leave it out, or add the \
+            line `durations exact` or `clock yes` to the adapter's first reply");
+    }
+    if asked.clocks().is_some() && asked.is_bounded() {
+        refuse!(
+            "a library with clocks is checked by random runs, which keep to no bounds: leave \
+            out all bounds, such as `max-timeouts`. For runs without crashes, take `faults = none`"
+        );
+    }
+    if is_timed && asked.is_bounded() {
         refuse!("timing" => "for a library, limits on message delays apply only in synchronous \
             random runs: take `timing = synchronous` without bounds, or leave out `timing`");
     }
@@ -780,6 +811,11 @@ fn notes_on_time(
         if is_only_stuck && !session.has_exact_durations() {
             notes.push(Note::RestartedTimers);
         }
+        // A library that counts on its durations may be right if only the messages are late.
+        let ignores_time = is_guided(asked) && asked.faults != Faults::Byzantine;
+        if ignores_time && session.has_exact_durations() && violated(ledger).any(is_wrong_answer) {
+            notes.push(Note::ClocksRunApart);
+        }
         return Ok(notes);
     }
 
@@ -798,7 +834,7 @@ fn notes_on_time(
         notes.push(Note::LivenessLeftOut);
     }
 
-    if asked.timing() == Timing::Synchronous && asked.task.is_check() {
+    if asked.timing() == Timing::Synchronous && asked.task.is_check() && asked.clocks().is_none() {
         notes.push(Note::RunLength(runner.instance.plan_generator.recovery_ticks));
     }
     Ok(notes)
@@ -836,6 +872,7 @@ fn withdraw_unsupported(coverage: &Coverage, statistics: &Statistics, evidence: 
         let is_tested = match required.name {
             Facts::AGREEMENT => !coverage.keys.is_empty(),
             Facts::FRESH_READS => has_read_ended && coverage.last_index > 0,
+            Facts::MUTUAL_EXCLUSION => coverage.holders > 1,
             Facts::PROGRESS => has_recovered,
             Facts::CONVERGES => has_recovered && has_facts_to_compare,
             _ => true,

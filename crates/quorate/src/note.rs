@@ -106,6 +106,13 @@ pub enum Note {
         gone.",
         count(*events as u64, "event"), skipped_events(skipped))]
     Followed { events: usize, skipped: Vec<usize> },
+    #[display(
+        "The library behaves differently now than when the trace was saved. It got the same calls, \
+        faults and delays. A replay is only one run, so repeat the full check."
+    )]
+    SameTimes,
+    #[display("In this model, the clocks of two nodes may run apart without any bound.")]
+    ClocksRunApart,
 
     // These notes are about the question.
     #[display("The bug: it {_0}.")]
@@ -502,7 +509,10 @@ impl Note {
     pub fn advice(&self) -> Option<String> {
         Some(match self {
             Self::RunLength(_) => "To look further, use `quorate run` with --until.".into(),
-            Self::LivenessLeftOut => "To check it, give no bounds and no --timing.".into(),
+            Self::LivenessLeftOut => {
+                "To check it, give no bounds and no --timing, and use no clocks.".into()
+            }
+            Self::ClocksRunApart => "If they must keep step, add --timing partial.".into(),
             Self::Panics { .. } => "(To see a run, add --require no-panic.)".into(),
             Self::NothingFails => "To let one crash, add -f 1.".into(),
             Self::NeedsGst => {
@@ -649,6 +659,8 @@ impl Note {
                 | Self::RunLength(_)
                 | Self::LivenessLeftOut
                 | Self::Followed { .. }
+                | Self::SameTimes
+                | Self::ClocksRunApart
                 | Self::UnnamedStates
                 | Self::WorseLinks
                 | Self::Reached { .. }
@@ -728,7 +740,9 @@ fn seen(coverage: &Coverage) -> String {
     if *last_round > 0 {
         parts.push(format!("rounds up to {last_round}"));
     }
-    if keys.is_empty() {
+    if coverage.holders > 0 {
+        parts.push(format!("a key held by {}", count(coverage.holders as u64, "node")));
+    } else if keys.is_empty() {
         parts.push("no line `agree`".into());
     }
     for (kind, number) in keys.iter().take(FACTS_SHOWN) {

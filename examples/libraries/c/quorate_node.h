@@ -37,6 +37,8 @@ struct quorate_library {
     void (*call)(int me, const char *name, int member, int id);
     /* Follows each event, except in a replay. It says the timers, the round, facts and the disk. */
     void (*describe)(int me);
+    /* Whether the library reads a clock. It must then get its time from quorate_clock(). */
+    bool clock;
 };
 
 struct quorate_kept {
@@ -48,6 +50,7 @@ struct quorate_kept {
 static struct {
     FILE *out;
     bool is_replay;
+    long long microseconds;
     jmp_buf after_panic;
     struct quorate_kept *messages, *disks;
 } quorate;
@@ -60,6 +63,22 @@ __attribute__((format(printf, 1, 2))) static inline void quorate_say(const char 
     vfprintf(quorate.out, format, parts);
     va_end(parts);
     fputc('\n', quorate.out);
+}
+
+/* Returns what the clock of the node shows during the present event, in microseconds. */
+static inline long long quorate_clock(void) { return quorate.microseconds; }
+
+/* Says that the node holds a key, for as long as `describe` says so. */
+static inline void quorate_holds(const char *key) { quorate_say("holds %s", key); }
+
+/* Says the same, but the hold also ends when quorate_clock() reaches a time. */
+static inline void quorate_holds_until(const char *key, long long until) {
+    quorate_say("holds %s %lld.%03lld", key, until / 1000, until % 1000);
+}
+
+/* Names a timer that fires when quorate_clock() reaches a time. Call it in `describe`. */
+static inline void quorate_timer_at(const char *name, long long due) {
+    quorate_say("timer %s at %lld.%03lld", name, due / 1000, due % 1000);
 }
 
 /* Ends the event at once. The node gets no other before its next boot. */
@@ -126,6 +145,10 @@ static inline void quorate_handle(const struct quorate_library *library, char *r
         quorate_say("restarts %s", library->restarts ? "yes" : "no");
         if (library->joins) quorate_say("joins yes");
         if (library->exact_durations) quorate_say("durations exact");
+        if (library->clock) quorate_say("clock yes");
+        return;
+    } else if (!strcmp(verb, "clock")) {
+        quorate.microseconds = (long long)(atof(first) * 1000 + 0.5);
         return;
     } else if (!strcmp(verb, "use")) {
         me = atoi(first);

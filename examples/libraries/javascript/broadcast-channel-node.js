@@ -17,8 +17,7 @@ function boot(me, n, _, out) {
   // The library would keep each former channel and leader until the process ends.
   library.OPEN_BROADCAST_CHANNELS.clear();
   unload.removeAll();
-  const timers = new Map();
-  let [timersSet, opened, hasMetAnother] = [0, 0, false];
+  let [opened, hasMetAnother] = [0, false];
   let elector, deliver;
 
   // The library takes a transport of one's own. With this clock, which stands still, a listener
@@ -34,13 +33,6 @@ function boot(me, n, _, out) {
     },
   };
 
-  // This handles an event with the timers of this node, and waits until all promises have settled.
-  const step = (handle) => (...details) => {
-    globalThis.setTimeout = (fire, delay) => timers.set(`sleep/${++timersSet}`, { fire, delay });
-    handle(...details);
-    return new Promise(setImmediate);
-  };
-
   function open() {
     const channel = new library.BroadcastChannel("tabs", { type: method.type, methods: [method] });
     // A message takes up to 10 ms, so this leaves enough time for an answer.
@@ -52,18 +44,12 @@ function boot(me, n, _, out) {
   }
 
   return {
-    receive: step((_, data) => deliver?.({ time: 0, type: "internal", data })),
-    timer: step((name) => {
-      const { fire } = timers.get(name);
-      timers.delete(name);
-      fire();
-    }),
-    call: step((name) => {
+    receive: (_, data) => void deliver?.({ time: 0, type: "internal", data }),
+    call(name) {
       if (name === "open" && (!elector || elector.isDead)) open();
       if (name === "close") elector?.die();
-    }),
+    },
     describe() {
-      for (const [name, { delay }] of timers) out.say(`timer ${name} ${Math.max(1, delay)}`);
       out.say(`agree duplicate-leaders ${hasMetAnother ? "yes" : "no"}`);
     },
   };
@@ -74,6 +60,6 @@ serve({
   links: "reliable fifo",
   restarts: false,
   calls: ["open", "close"],
-  exactDurations: true,
+  timers: "all",
   boot,
 });

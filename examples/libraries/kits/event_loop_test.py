@@ -5,7 +5,9 @@ import contextlib
 import io
 import random
 import sys
+import time
 import unittest
+import unittest.mock
 
 import quorate_node
 
@@ -41,11 +43,16 @@ class Member(quorate_node.AsyncNode):
         pass
 
 
-def answers(*events):
+class MemberWithClock(Member):
+    CLOCK = True
+
+
+def answers(*events, cls=Member):
     """Returns the answers to these events at p0, each as its lines without the disk."""
     sys.stdin, output = io.StringIO("\n".join(["!use 0", *events, ""])), io.StringIO()
-    with contextlib.redirect_stdout(output):
-        quorate_node.serve(Member)
+    # The kit replaces the clocks of the module `time`.
+    with contextlib.redirect_stdout(output), unittest.mock.patch.dict(vars(time)):
+        quorate_node.serve(cls)
     return [it.splitlines() for it in output.getvalue().replace("disk None\n", "").split("\n.\n")]
 
 
@@ -74,6 +81,12 @@ class EventLoop(unittest.TestCase):
     def test_two_members_draw_different_random_numbers(self):
         all = answers("boot 0 2 -", "timer beat/0", "!use 1", "boot 1 2 -", "timer beat/0")
         self.assertNotEqual(all[1][0], all[3][0])
+
+    def test_with_a_clock_time_also_passes_between_timers(self):
+        story = ["!clock 5", "!boot 0 2 -", "!clock 300.25", "call wait 1", "!clock 900"]
+        call, late, _ = answers(*story, "timer call/1", cls=MemberWithClock)
+        self.assertEqual(call, ["timer beat/0 at 1005.000", "timer call/1 at 800.250"])
+        self.assertEqual(late, ["now late 0.9", "timer beat/0 at 1005.000"])
 
     def test_an_exception_in_a_task_is_a_panic(self):
         self.assertRegex(answers("boot 0 2 -", "call fail 1")[1][0], "^panic .*AssertionError")

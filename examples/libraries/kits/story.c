@@ -19,6 +19,12 @@ static void timer(int me, const char *name) {
 }
 
 static void task(int me, const char *name) {
+    if (!strcmp(name, "lease")) {
+        quorate_holds_until("job", quorate_clock() + 10000);
+        quorate_holds("seat");
+        quorate_timer_at("renew", quorate_clock() + 5000);
+        return;
+    }
     nodes[me].count += 10;
     assert(strcmp(name, "fail"));
 }
@@ -40,5 +46,5 @@ static void describe(int me) {
 
 int main(void) {
     return quorate_serve(&(struct quorate_library){
-        "story 1.0", "tcp", "put remove:member", true, true, true, boot, receive, timer, task, call, describe});
+        "story 1.0", "tcp", "put remove:member", true, true, true, boot, receive, timer, task, call, describe, true});
 }

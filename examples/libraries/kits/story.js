@@ -6,6 +6,7 @@ require("../javascript/quorate-node.js")({
   restarts: true,
   joins: true,
   exactDurations: true,
+  clock: true,
   boot(me, n, disk, out) {
     let count = disk ?? 0;
     return {
@@ -13,7 +14,13 @@ require("../javascript/quorate-node.js")({
       timer: () => out.send(1 - me, "Count", count),
       task(name) {
         if (name === "fail") throw new Error("two\nlines");
-        count += 10;
+        if (name === "lease") {
+          out.holds("job", performance.now() + 10);
+          out.holds("seat");
+          out.timerAt("renew", performance.now() + 5);
+        } else {
+          count += 10;
+        }
       },
       call: (name, id, member) => out.say(`now ${name} ${id}${member === undefined ? "" : ` p${member}`}`),
       describe() {

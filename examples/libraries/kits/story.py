@@ -1,11 +1,13 @@
 """The node of the test of the kits: see test.sh."""
 
+import time
+
 import quorate_node
 
 
 class Member(quorate_node.Node):
     NAME, LINKS, CALLS = "story 1.0", "tcp", ("put", "remove:member")
-    RESTARTS = JOINS = EXACT_DURATIONS = True
+    RESTARTS = JOINS = EXACT_DURATIONS = CLOCK = True
 
     def __init__(self, me, n, disk):
         self.me, self.n, self.count = me, n, disk or 0
@@ -18,7 +20,12 @@ class Member(quorate_node.Node):
 
     def task(self, name):
         assert name != "fail", "two\nlines"
-        self.count += 10
+        if name == "lease":
+            self.holds("job", time.time() + 0.01)
+            self.holds("seat")
+            self.timer_at("renew", time.monotonic() + 0.005)
+        else:
+            self.count += 10
 
     def call(self, name, id, member=None):
         self.say(f"now {name} {id}" + ("" if member is None else f" p{member}"))

@@ -12,7 +12,7 @@ export PYTHONPATH=../python PYTHONDONTWRITEBYTECODE=1
 node=("$scratch/story")
 case "${1:-}" in
 python) node=(python3 story.py) && python3 event_loop_test.py ;;
-javascript) node=(node story.js) ;;
+javascript) node=(node story.js) && node timers_test.js ;;
 c) cc -std=c11 -Wall -Werror story.c -o "${node[0]}" ;;
 go) go -C ../go vet ./node ./story && go -C ../go build -o "${node[0]}" ./story ;;
 *) echo 'name one of python, javascript, c and go' >&2 && exit 2 ;;

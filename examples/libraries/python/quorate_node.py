@@ -7,10 +7,12 @@ import asyncio
 import collections
 import enum
 import itertools
+import math
 import os
 import pickle
 import random
 import sys
+import time
 import traceback
 
 PLAIN = {int, float, str, bytes, bool, type(None)}
@@ -52,6 +54,10 @@ class Node:
     """Whether a node can boot outside the first group of `n`, and be added later."""
     EXACT_DURATIONS = False
     """Whether each timer runs for just its duration, whatever arrives."""
+    CLOCK = False
+    """Whether the library reads a clock. Then `time.time()`, `time.monotonic()` and
+    `time.perf_counter()` return the clock of the node. `datetime.now()` does not, nor does a function
+    that was imported by `from time import ...` before `serve`."""
 
     def say(self, line):
         """Adds a line to the answer."""
@@ -65,6 +71,16 @@ class Node:
             if first != copy and (other := text(pickle.loads(first))) != text(message):
                 self.say(f"error `label` must tell these apart: {other} and {text(message)}")
             self.say(f"send {to} {label}")
+
+    def holds(self, key, until=None):
+        """Says that the node holds a key, until `time.time()` returns `until`, or until `describe`
+        no longer says so."""
+        end = "" if until is None else f" {max(0, math.floor(until * 1e6 + 1e-3)) / 1000:.3f}"
+        self.say(f"holds {key}{end}")
+
+    def timer_at(self, name, due):
+        """Names a timer that fires when `time.time()` returns `due`. Call this in `describe`."""
+        _lines.append(f"timer {name} at {max(0, math.ceil(due * 1e6 - 1e-3)) / 1000:.3f}")
 
     def unsynced(self, disk):
         """Says what else the disk may hold after a crash, since it was not yet synced."""
@@ -82,7 +98,8 @@ class Node:
 
 
 class EventLoop(asyncio.AbstractEventLoop):
-    """An event loop without sockets and threads, whose time passes only when a timer fires."""
+    """An event loop without sockets and threads. Unless its node has a `CLOCK`, its time passes only
+    when a timer fires."""
 
     def __init__(self, seed):
         self.now, self.ready, self.timers, self.errors = 0.0, collections.deque(), {}, []
@@ -199,16 +216,33 @@ class AsyncNode(Node):
             if asyncio.iscoroutine(result := method(*arguments)):
                 self.loop.create_task(result)
 
+        if self.CLOCK:
+            self.loop.now = max(self.loop.now, _seconds())
         self.loop.call_soon(begin)
         self.loop.run_until_idle()
 
     def _describe(self):
         for name, handle in self.loop.timers.items():
-            _lines.append(f"timer {name} {max(1, round(1000 * (handle.when() - self.loop.now)))}")
+            if self.CLOCK:
+                self.timer_at(name, handle.when())
+            else:
+                milliseconds = max(1, round(1000 * (handle.when() - self.loop.now)))
+                _lines.append(f"timer {name} {milliseconds}")
         self._do(super()._describe)
 
 
 _me, _is_replay, _lines, _messages, _disks, _saved = 0, False, [], {}, {}, {}
+_microseconds = 0
+
+
+def _seconds():
+    return _microseconds / 1e6
+
+
+def _replace_clocks():
+    for name in ("time", "monotonic", "perf_counter"):
+        setattr(time, name, _seconds)
+        setattr(time, f"{name}_ns", lambda: 1000 * _microseconds)
 
 
 def _store(keyword, disk):
@@ -217,7 +251,11 @@ def _store(keyword, disk):
 
 
 def _handle(cls, node, line):
+    global _microseconds
     verb, first, rest = (line.split(" ", 2) + [""])[:3]
+    if verb == "clock":
+        _microseconds = round(1000 * float(first))
+        return node
     if verb == "boot":
         n, disk = rest.split(" ", 1)
         return cls(_me, int(n), None if disk == "-" else pickle.loads(_disks[disk]))
@@ -251,30 +289,37 @@ def serve(cls):
     """Answers the lines of standard input until it ends."""
     global _me, _is_replay
     output, sys.stdout = sys.stdout, sys.stderr
-    nodes, histories, done = {}, {}, {}
+    nodes, histories, done, clock = {}, {}, {}, []
+    if cls.CLOCK:
+        _replace_clocks()
     for line in sys.stdin:
         event = sys.intern(line.lstrip("!").rstrip("\n"))
         if event.startswith("use "):
             _me = int(event[4:])
             continue
+        if event.startswith("clock "):
+            clock = [event]
+            continue
         if event.startswith("boot "):
             histories[_me], done[_me] = [], 0
         if line[0] == "!":
-            histories[_me].append(event)
+            histories[_me] += [*clock, event]
             continue
         if event == "hello 1":
             _lines[:] = [f"name {cls.NAME}", f"links {cls.LINKS}", f"calls {' '.join(cls.CALLS)}"]
             _lines.append(f"restarts {'yes' if cls.RESTARTS else 'no'}")
             _lines.extend(["joins yes"] * cls.JOINS + ["durations exact"] * cls.EXACT_DURATIONS)
+            _lines.extend(["clock yes"] * cls.CLOCK)
         elif not event.startswith(("boot ", "recv ", "timer ", "task ", "call ")):
             _lines[:] = [f"error the kit does not know the line: {event}"]
         else:
             _is_replay = True
             node = _replay(cls, nodes.get(_me), tuple(histories[_me]), done[_me])
-            histories[_me].append(event)
+            histories[_me] += [*clock, event]
             _is_replay, _lines[:], done[_me] = False, [], len(histories[_me])
             try:
-                node = nodes[_me] = _handle(cls, node, event)
+                for part in [*clock, event]:
+                    node = nodes[_me] = _handle(cls, node, part)
             except Exception as error:
                 place = traceback.extract_tb(error.__traceback__)[-1]
                 _lines.append(f"panic at {os.path.basename(place[0])}:{place[1]}: {error!r}")

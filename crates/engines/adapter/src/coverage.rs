@@ -42,6 +42,8 @@ pub struct Coverage {
     /// The key and the value of a line `now alive` or `now leader` that names no nodes as it
     /// should.
     pub unreadable_view: Option<String>,
+    /// The most nodes that have held one key, each in some run.
+    pub holders: usize,
     /// Whether some node had data that was not synced.
     pub has_unsynced: bool,
     /// The number of steps in which the library has panicked, and the text of the first panic.
@@ -74,6 +76,14 @@ impl Coverage {
             panics: first_panic.map(|text| (panics, text.to_string())),
             ..Self::default()
         };
+        let mut holders = BTreeMap::<&Text, BTreeSet<u16>>::new();
+        for (&(from, event), step) in taken() {
+            for hold in &table.status(step.to).holds {
+                holders.entry(&hold.key).or_default().insert(table.process(from, event));
+            }
+        }
+        new.holders = holders.values().map(BTreeSet::len).max().unwrap_or(0);
+
         let (mut has_leader, mut unreadable_leader) = (false, None);
         for (key, value) in statuses().flat_map(|status| &status.now) {
             let line = || format!("{} {}", key.text, excerpt(&value.text));
@@ -92,7 +102,7 @@ impl Coverage {
         }
 
         for (&(from, event), step) in taken() {
-            match &table.events[event as usize] {
+            match &table.events[event as usize].event {
                 Event::Timer(name) => insert_kind(&mut new.timers, name),
                 Event::Task(name) => insert_kind(&mut new.tasks, name),
                 Event::Call(name, ..) => {

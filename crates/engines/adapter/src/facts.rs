@@ -1,5 +1,5 @@
-//! The problem that a library solves: its nodes agree on facts, their reads are fresh, and the
-//! group recovers from faults.
+//! The problem that a library solves: its nodes agree on facts, their reads are fresh, no two
+//! hold one key, and the group recovers from faults.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,8 +10,10 @@ use quorate_kernel::{
     RunEnd, Value, Violation,
 };
 
+use crate::holds::{Holds, Overlap};
 use crate::members::Members;
 use crate::text::Text;
+use crate::time::Time;
 use crate::view::View;
 
 /// The least id of a *probe*: a call that is made once all faults have ended.
@@ -42,10 +44,14 @@ impl Judged {
     }
 
     /// Returns the requirements that are judged, except for the absence of panics.
-    pub(crate) fn requirements(self) -> impl Iterator<Item = &'static Requirement<Facts>> {
+    pub(crate) fn requirements(
+        self,
+        reads_clock: bool,
+    ) -> impl Iterator<Item = &'static Requirement<Facts>> {
         Facts::requirements().iter().filter(move |requirement| match requirement.name {
             Facts::PROGRESS => self.progress,
             Facts::CONVERGES => self.converges,
+            Facts::MUTUAL_EXCLUSION => reads_clock,
             _ => true,
         })
     }
@@ -100,6 +106,12 @@ pub enum Fact {
     Stop,
     /// The adapter has failed. That ends any engine as a violation does, and no verdict is made.
     Failure,
+    /// Its clock shows this time. Only a node that holds a key says so, and no trace shows it.
+    Clock(Time),
+    /// It holds this key until it releases it, or until its clock shows this time.
+    Holds(Text, Option<Time>),
+    /// It no longer holds this key.
+    Releases(Text),
 }
 
 impl Fact {
@@ -148,6 +160,7 @@ pub struct Facts {
     other_probes: BTreeMap<u32, OtherProbe>,
     /// The nodes that have stopped, and not restarted.
     stopped: BTreeSet<Process>,
+    holds: Holds,
     disagreement: Option<Witness>,
     stale_read: Option<Witness>,
 }
@@ -186,6 +199,8 @@ impl Facts {
     pub const PROGRESS: &str = "progress";
     /// The name of the requirement on `now`.
     pub const CONVERGES: &str = "converges";
+    /// The name of the requirement on `holds`.
+    pub const MUTUAL_EXCLUSION: &str = "mutual-exclusion";
 
     /// What progress presupposes. A run without it has tested no liveness.
     pub const PRECONDITION: Requirement<Self> = Requirement::new(
@@ -229,6 +244,19 @@ impl Facts {
                 .index
                 .get_or_insert(self.reached_by.get(&who).map_or(1, |index| *index.max(&1)));
         }
+    }
+
+    fn check_exclusion(&self, _: &RunEnd) -> Result<(), Violation> {
+        let Some(Overlap { key, holder, until, rival, at }) = &self.holds.overlap else {
+            return Ok(());
+        };
+        let end = until.map(|until| format!(" until its clock shows {until} ms"));
+        let text = format!(
+            "{rival} takes {key} at {} ms, while {holder} still holds it{}",
+            Time(*at),
+            end.unwrap_or_default()
+        );
+        Err(Violation { witnesses: vec![*holder, *rival], text })
     }
 
     fn check_progress(&self, end: &RunEnd) -> Result<(), Violation> {
@@ -432,6 +460,7 @@ impl Problem for Facts {
     const NAME: &'static str = "facts";
     // An adapter lists the effects of a step in no particular order.
     const ORDERS_OUTPUTS: bool = false;
+    // A crash ends a hold, but only the simulator runs a library that has any.
     const WATCHES_CRASHES: bool = false;
     type Input = Call;
     type Output = Fact;
@@ -464,6 +493,12 @@ impl Problem for Facts {
                     RequirementClass::Persistence,
                     Self::check_convergence,
                 ),
+                Requirement::new(
+                    Self::MUTUAL_EXCLUSION,
+                    "no two nodes hold a key at the same time",
+                    RequirementClass::Safety,
+                    Self::check_exclusion,
+                ),
             ]
         }
     }
@@ -493,7 +528,15 @@ impl Problem for Facts {
             Fact::Panic => "panics, and stops".into(),
             Fact::Stop => "stops after the last round".into(),
             Fact::Failure => "the adapter fails".into(),
+            Fact::Clock(time) => format!("its clock shows {time} ms"),
+            Fact::Holds(key, Some(until)) => format!("holds {key} until {until} ms"),
+            Fact::Holds(key, None) => format!("holds {key}"),
+            Fact::Releases(key) => format!("no longer holds {key}"),
         }
+    }
+
+    fn is_auxiliary(fact: &Fact) -> bool {
+        matches!(fact, Fact::Clock(_))
     }
 
     fn precedes_messages(fact: &Fact) -> bool {
@@ -506,7 +549,7 @@ impl Observations<Self> for Facts {
         Self::default()
     }
 
-    fn observe(&mut self, who: Process, _: u64, observation: Observation<'_, Self>) {
+    fn observe(&mut self, who: Process, at: u64, observation: Observation<'_, Self>) {
         let Observation::Output(fact) = observation else { return };
         match fact {
             Fact::Command(_, Some(member), _) | Fact::Call(_, Some(member), _) => {
@@ -545,7 +588,13 @@ impl Observations<Self> for Facts {
             Fact::Now(key, value) => {
                 self.now.entry(key.clone()).or_default().insert(who, value.clone());
             }
-            Fact::Panic | Fact::Stop => _ = self.stopped.insert(who),
+            Fact::Panic | Fact::Stop => {
+                self.stopped.insert(who);
+                self.holds.release_all(who);
+            }
+            Fact::Clock(time) => self.holds.read_clock(who, at, *time),
+            Fact::Holds(key, until) => self.holds.take(who, at, key, *until),
+            Fact::Releases(key) => self.holds.release(who, key),
             Fact::Begin(id) => _ = self.reads.insert(*id, self.reached),
             Fact::End(id, index) => {
                 self.ended.insert(*id);
@@ -564,6 +613,10 @@ impl Observations<Self> for Facts {
             }
             Fact::Boot(..) | Fact::Call(..) | Fact::Retry(_) => {}
         }
+    }
+
+    fn crashed(&mut self, who: Process, _: u64) {
+        self.holds.release_all(who);
     }
 
     fn restarted(&mut self, who: Process, _: u64) {

@@ -1,21 +1,22 @@
 //! The lines of version 2. Answers are read strictly, and an error completes "the adapter ...".
 
-use std::fmt::{self, Display};
+use std::fmt::{self, Display, Write as _};
 use std::str::FromStr;
 
-use quorate_kernel::{Links, Process};
+use quorate_kernel::{Data, Links, Process};
 use twox_hash::XxHash3_128;
 
 use crate::facts::Fact;
 use crate::members::Members;
 use crate::text::{Text, Texts};
+use crate::time::Time;
 
 /// The first line that an adapter gets. Version 2 only adds lines, and sends no new event unless
 /// the adapter has asked for it.
 pub(crate) const HELLO: &str = "hello 1\n";
 
 /// The first words of all lines that an adapter may write.
-pub(crate) const KEYWORDS: [&str; 22] = [
+pub(crate) const KEYWORDS: [&str; 24] = [
     "send",
     "timer",
     "disk",
@@ -38,6 +39,8 @@ pub(crate) const KEYWORDS: [&str; 22] = [
     "members",
     "now",
     "done",
+    "clock",
+    "holds",
 ];
 
 /// The most characters of a text that an error quotes.
@@ -73,6 +76,33 @@ impl Display for Event {
     }
 }
 
+/// An event with the reading of its node's clock, if the adapter has asked for that.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) struct TimedEvent {
+    pub(crate) clock: Option<Time>,
+    pub(crate) event: Event,
+}
+
+impl TimedEvent {
+    /// Appends its lines. The `prefix` is `!` in a replay.
+    pub(crate) fn write(&self, prefix: &str, lines: &mut String) {
+        if let Some(clock) = self.clock {
+            let _ = writeln!(lines, "!clock {clock}");
+        }
+        let _ = writeln!(lines, "{prefix}{}", self.event);
+    }
+}
+
+/// It displays as one line for an error.
+impl Display for TimedEvent {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(clock) = self.clock {
+            write!(out, "clock {clock}: ")?;
+        }
+        self.event.fmt(out)
+    }
+}
+
 /// A kind of call.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct CallKind {
@@ -93,12 +123,14 @@ pub(crate) struct Hello {
     pub(crate) joins: bool,
     /// Whether each timer runs for just its duration, whatever arrives.
     pub(crate) has_exact_durations: bool,
+    /// Whether each event comes with the reading of its node's clock.
+    pub(crate) reads_clock: bool,
 }
 
 impl Hello {
     pub(crate) fn read(answer: &str, texts: &mut Texts) -> Result<Self, String> {
         let (mut name, mut links, mut restarts, mut calls) = (None, None, None, None);
-        let (mut joins, mut durations) = (None, None);
+        let (mut joins, mut durations, mut clock) = (None, None, None);
         each_line(answer, |keyword, rest| match (keyword, rest.trim()) {
             ("name", text) if text.contains(',') => Err("take a name without a comma"),
             ("name", text) => once(&mut name, texts.intern(text)?.to_string()),
@@ -110,7 +142,8 @@ impl Hello {
             ("links", _) => Err("take lossy, lossy no-duplicates, tcp, reliable or reliable fifo"),
             ("restarts", word @ ("yes" | "no")) => once(&mut restarts, word == "yes"),
             ("joins", word @ ("yes" | "no")) => once(&mut joins, word == "yes"),
-            ("restarts" | "joins", _) => Err("take yes or no"),
+            ("clock", word @ ("yes" | "no")) => once(&mut clock, word == "yes"),
+            ("restarts" | "joins" | "clock", _) => Err("take yes or no"),
             ("durations", "exact") => once(&mut durations, ()),
             ("durations", _) => Err("take exact, or leave the line out"),
             ("calls", names) if names.contains(',') => Err("separate the calls by blanks"),
@@ -138,11 +171,40 @@ impl Hello {
             restarts: restarts.ok_or_else(|| lacks("restarts"))?,
             calls: calls.unwrap_or_default(),
             joins: joins.unwrap_or(false),
-            has_exact_durations: durations.is_some(),
+            has_exact_durations: durations.is_some() || clock == Some(true),
+            reads_clock: clock == Some(true),
             links,
             fifo,
             duplicates,
         })
+    }
+}
+
+/// A key that a node holds.
+#[derive(Clone, Data)]
+pub(crate) struct Hold {
+    pub(crate) key: Text,
+    /// The name of the timer for its end, and the time of that, unless it lasts until a release.
+    pub(crate) end: Option<(Text, Time)>,
+}
+
+impl Hold {
+    fn read(key: &str, until: &str, texts: &mut Texts) -> Result<Self, &'static str> {
+        let key = texts.intern(key)?;
+        if until.is_empty() {
+            return Ok(Self { key, end: None });
+        }
+        let timer = texts.intern(&format!("end of {key}"))?;
+        Ok(Self { key, end: Some((timer, Time::read(until)?)) })
+    }
+
+    /// Returns true for the timer at the end of a hold. No timer of an adapter has a blank.
+    pub(crate) fn is_end(timer: &Text) -> bool {
+        timer.text.contains(' ')
+    }
+
+    pub(crate) fn until(&self) -> Option<Time> {
+        self.end.as_ref().map(|(_, until)| *until)
     }
 }
 
@@ -151,6 +213,9 @@ impl Hello {
 pub(crate) struct Status {
     /// The running timers, each with its duration in milliseconds.
     pub(crate) timers: Vec<(Text, u32)>,
+    /// The timers that fire at a time on the node's clock, the earliest first.
+    pub(crate) alarms: Vec<(Text, Time)>,
+    pub(crate) holds: Vec<Hold>,
     pub(crate) tasks: Vec<Text>,
     pub(crate) disk: Option<Text>,
     /// What else the disk may hold after a crash.
@@ -164,7 +229,9 @@ pub(crate) struct Status {
 
 impl Status {
     fn has_event(&self, name: &str) -> bool {
-        self.timers.iter().map(|(name, _)| name).chain(&self.tasks).any(|own| *own.text == name)
+        let timers = self.timers.iter().map(|(name, _)| name);
+        let alarms = self.alarms.iter().map(|(name, _)| name);
+        timers.chain(alarms).chain(&self.tasks).any(|own| *own.text == name)
     }
 }
 
@@ -217,6 +284,13 @@ impl Answer {
                 "now" if second.is_empty() => return Err("write an empty value as -"),
                 "now" => status.now.push((texts.intern(first)?, texts.intern(second)?)),
                 "done" => effects.facts.push(Fact::Done(number(rest)?)),
+                "holds" if status.holds.iter().any(|hold| *hold.key.text == first) => {
+                    return Err("an answer has one such line for each key");
+                }
+                "holds" => status.holds.push(Hold::read(first, second, texts)?),
+                "timer" if second.starts_with("at ") => {
+                    status.alarms.push((texts.intern(first)?, Time::read(&second[3..])?));
+                }
                 "timer" => match number(second)? {
                     0 => return Err("a timer takes at least 1 ms"),
                     duration => status.timers.push((texts.intern(first)?, duration)),
@@ -253,6 +327,8 @@ impl Answer {
         effects.sends.sort_by_key(|(to, _)| *to);
         effects.facts.sort_by(Fact::order);
         status.timers.sort();
+        status.alarms.sort_by_key(|(_, due)| *due);
+        status.holds.sort();
         status.tasks.sort();
         status.members.sort();
         status.now.sort();
@@ -263,7 +339,7 @@ impl Answer {
 
 /// Writes an answer again, without its `state`, and with its lines in a fixed order.
 pub(crate) fn written(status: &Status, effects: &Effects) -> String {
-    let Status { timers, tasks, disk, unsynced, round, members, now } = status;
+    let Status { timers, alarms, holds, tasks, disk, unsynced, round, members, now } = status;
     let mut lines = Vec::from_iter(effects.panic.iter().map(|text| format!("panic {text}")));
     lines.extend(effects.sends.iter().map(|(to, text)| format!("send {} {text}", to.0)));
     lines.extend(effects.facts.iter().filter_map(|fact| match fact {
@@ -275,6 +351,11 @@ pub(crate) fn written(status: &Status, effects: &Effects) -> String {
         _ => None,
     }));
     lines.extend(timers.iter().map(|(name, duration)| format!("timer {name} {duration}")));
+    lines.extend(alarms.iter().map(|(name, due)| format!("timer {name} at {due}")));
+    lines.extend(holds.iter().map(|hold| match hold.until() {
+        Some(until) => format!("holds {} {until}", hold.key),
+        None => format!("holds {}", hold.key),
+    }));
     lines.extend(tasks.iter().map(|name| format!("task {name}")));
     lines.extend(disk.iter().map(|text| format!("disk {text}")));
     lines.extend(unsynced.iter().map(|text| format!("unsynced {text}")));

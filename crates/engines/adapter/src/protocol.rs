@@ -7,17 +7,18 @@ use std::sync::Arc;
 use quorate_fuzzer::{AFTER_FAULTS, Clients, RECOVERY_DURATIONS};
 use quorate_kernel::any::{AnyOutput, AnyProblem, AnyProtocol};
 use quorate_kernel::{
-    Action, Context, Data, DefaultSearch, Description, Domain, Fairness, Field, Fields, Group,
-    Inputs, Notation, Parameter, Problem, Process, Protocol, Request, Requirement, Setup, Stable,
-    Term, Value,
+    Action, Clocks, Context, Data, DefaultSearch, Description, Domain, Fairness, Field, Fields,
+    Group, Inputs, Notation, Parameter, Problem, Process, Protocol, Request, Requirement, Setup,
+    Stable, Term, Value, engine,
 };
 
 use crate::facts::{Call, FIRST_PROBE, Fact, Facts, Judged, Occasion};
-use crate::lines::{CallKind, Event, Status};
+use crate::lines::{CallKind, Event, Hold, Status, TimedEvent};
 use crate::members::Members;
 use crate::session::{Session, Transition};
 use crate::table::{DOWN, Id};
 use crate::text::Text;
+use crate::time::{TICKS_PER_MS, Time};
 
 /// The time before each call of a simulated run, in ticks. It is enough for an election.
 const CALL_TICKS: u64 = 200_000;
@@ -174,11 +175,13 @@ impl Session {
             parameters.push(Parameter { key: "joiners", values: &["0"], text });
         }
         Description {
-            promises: Vec::from_iter(judged.requirements().map(|one| one.name)).leak(),
+            promises: Vec::from_iter(judged.requirements(hello.reads_clock).map(|one| one.name))
+                .leak(),
             links: hello.links,
             fifo: hello.fifo,
             duplicates: hello.duplicates,
             restarts: hello.restarts,
+            clocks: hello.reads_clock.then(Clocks::default),
             inputs: if hello.calls.is_empty() { Inputs::None } else { Inputs::Unread },
             parameters: parameters.leak(),
             default_search: Some(DefaultSearch { timers: 1, ..DefaultSearch::WHOLE }),
@@ -226,6 +229,9 @@ pub struct Member {
     state: Id,
     round: u32,
     timers: Vec<Text>,
+    /// The timers that fire at a time on its clock, with those for the ends of its holds.
+    alarms: Vec<(Text, Time)>,
+    holds: Vec<Hold>,
     tasks: Vec<Text>,
     members: Vec<Members>,
     now: Vec<(Text, Text)>,
@@ -248,8 +254,9 @@ impl Member {
             return;
         }
         let config = cx.config;
+        let clock = config.session.reads_clock().then(|| read_clock(cx));
         let Some(Transition { to, status, effects }) =
-            config.session.step(self.state, event.clone())
+            config.session.step(self.state, TimedEvent { clock, event: event.clone() })
         else {
             return self.stop(Fact::Failure, "the adapter has failed", cx);
         };
@@ -281,6 +288,44 @@ impl Member {
         self.put_out_changes(&status, cx);
         self.tasks.clone_from(&status.tasks);
         self.set_timers(&status.timers, (event, is_heeded), cx);
+        if let Some(now) = clock {
+            self.put_out_holds(status.holds.clone(), now, cx);
+            self.set_alarms(&status.alarms, cx);
+        }
+    }
+
+    /// Puts out which holds have begun, changed or ended.
+    fn put_out_holds(&mut self, mut holds: Vec<Hold>, now: Time, cx: &mut Context<'_, Self>) {
+        holds.retain(|hold| hold.until().is_none_or(|until| now < until));
+        if !(holds.is_empty() && self.holds.is_empty()) {
+            cx.output(Fact::Clock(now));
+        }
+
+        for old in &self.holds {
+            if holds.iter().all(|hold| hold.key != old.key) {
+                cx.output(Fact::Releases(old.key.clone()));
+            }
+        }
+        for hold in holds.iter().filter(|hold| !self.holds.contains(hold)) {
+            cx.output(Fact::Holds(hold.key.clone(), hold.until()));
+        }
+        self.holds = holds;
+    }
+
+    /// Sets the adapter's timers that fire at a given time, and one for the end of each hold.
+    fn set_alarms(&mut self, named: &[(Text, Time)], cx: &mut Context<'_, Self>) {
+        let ends = self.holds.iter().filter_map(|hold| hold.end.as_ref());
+        let alarms = Vec::from_iter(named.iter().chain(ends).cloned());
+
+        for (old, _) in &self.alarms {
+            if alarms.iter().all(|(name, _)| name != old) && !self.timers.contains(old) {
+                cx.cancel_timer(old.clone());
+            }
+        }
+        for (name, due) in alarms.iter().filter(|alarm| !self.alarms.contains(alarm)) {
+            cx.set_timer_at(name.clone(), engine::instant(0, due.0 as i64));
+        }
+        self.alarms = alarms;
     }
 
     /// Tells the session that a call has succeeded. Only the node that got it knows its kind,
@@ -340,9 +385,16 @@ impl Member {
             std::panic::resume_unwind(Box::new(panic.to_owned()));
         }
         self.timers.drain(..).for_each(|timer| cx.cancel_timer(timer));
+        self.alarms.drain(..).for_each(|(timer, _)| cx.cancel_timer(timer));
         *self = Self { round: self.round, ..Self::default() };
         cx.output(why);
     }
+}
+
+fn read_clock(cx: &mut Context<'_, Member>) -> Time {
+    let (variable, ticks) = engine::instant_parts(cx.now());
+    assert!(variable == 0 && ticks >= 0, "a library has a concrete clock, which starts from 0 on");
+    Time(ticks.unsigned_abs())
 }
 
 impl Protocol for Member {
@@ -397,6 +449,18 @@ impl Protocol for Member {
     }
 
     fn on_timer(&mut self, name: Text, cx: &mut Context<'_, Self>) {
+        self.alarms.retain(|(running, _)| *running != name);
+        // The end of a hold is no event for the library.
+        if Hold::is_end(&name) {
+            let now = read_clock(cx);
+            self.put_out_holds(self.holds.clone(), now, cx);
+
+            // Other holds may have ended too, which cancels their timers.
+            let mut named = self.alarms.clone();
+            named.retain(|(timer, _)| !Hold::is_end(timer));
+            return self.set_alarms(&named, cx);
+        }
+
         let event = if self.tasks.contains(&name) { Event::Task(name) } else { Event::Timer(name) };
         self.step(&event, cx);
     }
@@ -406,7 +470,7 @@ impl Protocol for Member {
     }
 
     fn requirements(config: &Config) -> Vec<Requirement<Facts>> {
-        config.judged.requirements().cloned().collect()
+        config.judged.requirements(config.session.reads_clock()).cloned().collect()
     }
 
     fn domain(_: &Config) -> Domain {
@@ -442,7 +506,8 @@ impl Protocol for Member {
         let is_timed = config.session.has_exact_durations() && !config.judged.has_liveness();
         let longest = group.processes().filter(|_| is_timed).flat_map(|me| {
             let first = config.session.first_status(me, group.n - config.joiners);
-            first.timers.iter().map(|(_, milliseconds)| u64::from(*milliseconds)).max()
+            let timers = first.timers.iter().map(|(_, milliseconds)| u64::from(*milliseconds));
+            timers.chain(first.alarms.iter().map(|(_, due)| due.0 / TICKS_PER_MS)).max()
         });
         let longest = longest.max();
         (CALL_TICKS / 4).max(RECOVERY_DURATIONS * 1_000 * longest.unwrap_or(0))

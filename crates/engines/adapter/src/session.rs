@@ -13,8 +13,9 @@ use crate::audit::{audit, compare, compare_tables};
 use crate::connection::{Source, lock};
 use crate::coverage::Coverage;
 use crate::facts::{Judged, Occasion};
-use crate::lines::{Effects, Event, Hello, Status};
+use crate::lines::{Effects, Event, Hello, Status, TimedEvent};
 use crate::table::{DOWN, Id, Naming, Table};
+use crate::time::{Durations, Time};
 
 /// The time before the deadline in which an engine should only finish the run that it is making.
 const MARGIN: Duration = Duration::from_secs(2);
@@ -63,7 +64,7 @@ impl Session {
     }
 
     /// Returns a step. Once the adapter has failed, only the known ones are left.
-    pub(crate) fn step(&self, from: Id, event: Event) -> Option<Transition> {
+    pub(crate) fn step(&self, from: Id, event: TimedEvent) -> Option<Transition> {
         let mut table = lock(&self.table);
         let event = table.intern(event);
         let step = match table.steps.get(&(from, event)) {
@@ -154,7 +155,8 @@ impl Session {
 
     /// Returns what a node says about itself at its first boot, if the first group has `n` members.
     pub(crate) fn first_status(&self, me: Process, n: u16) -> Arc<Status> {
-        let boot = self.step(DOWN, Event::Boot { me, n, disk: None });
+        let clock = self.hello.reads_clock.then_some(Time::default());
+        let boot = self.step(DOWN, TimedEvent { clock, event: Event::Boot { me, n, disk: None } });
         boot.map(|boot| boot.status).unwrap_or_default()
     }
 
@@ -169,6 +171,16 @@ impl Session {
             converges: !status.now.is_empty() || coverage.changing_facts > 0,
             panics: true,
         }
+    }
+
+    /// Returns the durations of the timers and holds in all steps so far.
+    pub fn durations(&self) -> Durations {
+        lock(&self.table).durations()
+    }
+
+    /// Returns true if the adapter wants the reading of a node's clock with each event.
+    pub fn reads_clock(&self) -> bool {
+        self.hello.reads_clock
     }
 
     /// Returns true if clients can ask the library for something.

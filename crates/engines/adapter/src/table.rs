@@ -1,6 +1,5 @@
 //! The local states and steps that an adapter has shown.
 
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 use indexmap::{IndexMap, IndexSet};
@@ -8,8 +7,9 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
 use crate::connection::{Connection, Source};
 use crate::facts::Fact;
-use crate::lines::{Answer, Effects, Event, HELLO, Hello, Status, excerpt};
+use crate::lines::{Answer, Effects, Event, HELLO, Hello, Status, TimedEvent, excerpt};
 use crate::text::Texts;
+use crate::time::{Durations, TICKS_PER_MS, Time};
 
 /// The index of a state, an event, a status or the effects of a step.
 pub(crate) type Id = u32;
@@ -53,7 +53,7 @@ pub(crate) struct Table {
     texts: Texts,
     pub(crate) hello: Hello,
     pub(crate) states: Vec<State>,
-    pub(crate) events: IndexSet<Event, FxBuildHasher>,
+    pub(crate) events: IndexSet<TimedEvent, FxBuildHasher>,
     pub(crate) statuses: IndexSet<Arc<Status>, FxBuildHasher>,
     pub(crate) effects: IndexSet<Arc<Effects>, FxBuildHasher>,
     /// The steps by state and event, in the order in which they were asked for.
@@ -73,8 +73,11 @@ impl Table {
     pub(crate) fn open(source: &Source, n: u16, naming: Naming) -> Result<Self, String> {
         let (mut connection, mut texts) = (source.0()?, Texts::default());
         let hello = connection(HELLO).map_err(|why| format!("gets `hello 1`, and {why}"))?;
+        let hello = Hello::read(&hello, &mut texts)?;
+        // A replay of another history could set a node's clock ahead of its next event.
+        let naming = if hello.reads_clock { Naming::History } else { naming };
         Ok(Self {
-            hello: Hello::read(&hello, &mut texts)?,
+            hello,
             connection,
             naming,
             n,
@@ -95,7 +98,7 @@ impl Table {
         &self.statuses[self.states[state as usize].status as usize]
     }
 
-    pub(crate) fn intern(&mut self, event: Event) -> Id {
+    pub(crate) fn intern(&mut self, event: TimedEvent) -> Id {
         self.events.insert_full(event).0 as Id
     }
 
@@ -117,7 +120,7 @@ impl Table {
 
     /// Returns the process that takes a step.
     pub(crate) fn process(&self, from: Id, event: Id) -> u16 {
-        match self.events[event as usize] {
+        match self.events[event as usize].event {
             Event::Boot { me, .. } => me.0,
             _ => self.states[from as usize].me,
         }
@@ -158,17 +161,21 @@ impl Table {
     ) -> Result<(Answer, String), String> {
         let (mut lines, last) = (format!("!use {me}\n"), &self.events[last as usize]);
         for event in replayed {
-            let _ = writeln!(lines, "!{}", self.events[*event as usize]);
+            self.events[*event as usize].write("!", &mut lines);
         }
-        let _ = writeln!(lines, "{last}");
+        last.write("", &mut lines);
         self.live[usize::from(me)] = DOWN;
         let text = (self.connection)(&lines)?;
-        Ok((Answer::read(&text, last, self.n, &mut self.texts)?, text))
+        Ok((Answer::read(&text, &last.event, self.n, &mut self.texts)?, text))
     }
 
     /// Refuses an answer whose lines do not fit what the adapter has said before.
     fn check(&mut self, event: Id, answer: Answer) -> Result<Answer, String> {
-        match (&answer.effects.panic, &self.events[event as usize]) {
+        let uses_clock = !answer.status.holds.is_empty() || !answer.status.alarms.is_empty();
+        if uses_clock && !self.hello.reads_clock {
+            return Err("writes `holds` or `timer NAME at`: answer hello with `clock yes`".into());
+        }
+        match (&answer.effects.panic, &self.events[event as usize].event) {
             (Some(panic), Event::Boot { disk: None, .. }) => {
                 return Err(format!("panics at its first boot: {panic}"));
             }
@@ -194,6 +201,29 @@ impl Table {
             }
         }
         Ok(answer)
+    }
+
+    /// Returns the durations of the timers and holds that have begun in any step.
+    pub(crate) fn durations(&self) -> Durations {
+        let mut durations = Durations::default();
+        for (&(from, event), step) in &self.steps {
+            let (before, after) = (self.status(from), self.status(step.to));
+            let now = self.events[event as usize].clock.unwrap_or_default();
+            let time_left = |end: Time| end.0.checked_sub(now.0).filter(|ticks| *ticks > 0);
+
+            for (name, milliseconds) in &after.timers {
+                if before.timers.iter().all(|(running, _)| running != name) {
+                    durations.timers.insert(u64::from(*milliseconds) * TICKS_PER_MS);
+                }
+            }
+            for alarm in after.alarms.iter().filter(|alarm| !before.alarms.contains(alarm)) {
+                durations.timers.extend(time_left(alarm.1));
+            }
+            for hold in after.holds.iter().filter(|hold| !before.holds.contains(hold)) {
+                durations.holds.extend(hold.until().and_then(time_left));
+            }
+        }
+        durations
     }
 
     /// Adds to an error the history of the node.

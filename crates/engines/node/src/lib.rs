@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::fmt::{Debug, Display, Write as _};
 use std::io::{self, BufRead as _, Write as _};
 use std::panic::{self, AssertUnwindSafe};
+use std::time::Duration;
 
 /// One member of a group, around the library's state machine. Members are numbered from 0.
 ///
@@ -32,6 +33,8 @@ pub trait Node: Sized {
     const JOINS: bool = false;
     /// Whether each timer runs for just its duration, whatever arrives.
     const EXACT_DURATIONS: bool = false;
+    /// Whether the library reads a clock, which [`clock`] then stands for. Durations are then exact.
+    const CLOCK: bool = false;
 
     /// Starts the node `me`. The first `n` nodes are the members at first. It has no disk at its
     /// first start. [`Node::flush`] follows.
@@ -91,6 +94,21 @@ impl<N: Node> Out<N> {
         self.is_replay
     }
 
+    /// Says that the node holds a key, until its [`clock`] shows a time or until it no longer says
+    /// so. Call this in [`Node::describe`].
+    pub fn holds(&mut self, key: &str, until: Option<Duration>) {
+        match until {
+            Some(until) => say!(self, "holds {key} {}", milliseconds(until.as_micros())),
+            None => say!(self, "holds {key}"),
+        }
+    }
+
+    /// Names a timer that fires when the node's [`clock`] shows `due`. Call this in
+    /// [`Node::describe`].
+    pub fn timer_at(&mut self, name: &str, due: Duration) {
+        say!(self, "timer {name} at {}", milliseconds(due.as_nanos().div_ceil(1_000)));
+    }
+
     /// Says what else the disk may hold after a crash, since it was written and not yet synced.
     pub fn unsynced(&mut self, disk: N::Disk) {
         self.store("unsynced", disk);
@@ -120,6 +138,18 @@ impl<N: Node> Out<N> {
 thread_local! {
     /// While a node runs on this thread, the text of its panic, or an empty one.
     static PANIC: Cell<Option<String>> = const { Cell::new(None) };
+    /// The clock of the node that has the present event.
+    static CLOCK: Cell<Duration> = const { Cell::new(Duration::ZERO) };
+}
+
+/// Returns what the clock of the node shows during its present event, if [`Node::CLOCK`] is true.
+/// The library must get its time from here, since `std::time::Instant` cannot be set.
+pub fn clock() -> Duration {
+    CLOCK.get()
+}
+
+fn milliseconds(microseconds: u128) -> String {
+    format!("{}.{:03}", microseconds / 1_000, microseconds % 1_000)
 }
 
 /// The nodes of an adapter.
@@ -173,6 +203,14 @@ impl<N: Node> Server<N> {
                 if N::EXACT_DURATIONS {
                     say!(out, "durations exact");
                 }
+                if N::CLOCK {
+                    say!(out, "clock yes");
+                }
+                return Some(());
+            }
+            ("clock", time, _) => {
+                let microseconds = (time.parse::<f64>().ok()? * 1e3).round();
+                CLOCK.set(Duration::from_micros(microseconds as u64));
                 return Some(());
             }
             ("use", me, _) => return me.parse().ok().map(|me| out.me = me),

@@ -1,6 +1,8 @@
 //! Gives the kit the events that the kits of all languages get, in `examples/libraries/kits`.
 
-use quorate_node::{Node, Out, Server, say};
+use std::time::Duration;
+
+use quorate_node::{Node, Out, Server, clock, say};
 
 struct Member {
     me: u64,
@@ -18,6 +20,7 @@ impl Node for Member {
     const CALLS: &[&str] = &["put", "remove:member"];
     const JOINS: bool = true;
     const EXACT_DURATIONS: bool = true;
+    const CLOCK: bool = true;
 
     fn boot(me: u64, n: u64, disk: Option<u64>) -> Self {
         Self { me, n, count: disk.unwrap_or(0) }
@@ -31,9 +34,15 @@ impl Node for Member {
         out.send(1 - self.me, self.count);
     }
 
-    fn task(&mut self, name: &str, _: &mut Out<Self>) {
+    fn task(&mut self, name: &str, out: &mut Out<Self>) {
         assert_ne!(name, "fail", "two\nlines");
-        self.count += 10;
+        if name == "lease" {
+            out.holds("job", Some(clock() + Duration::from_millis(10)));
+            out.holds("seat", None);
+            out.timer_at("renew", clock() + Duration::from_millis(5));
+        } else {
+            self.count += 10;
+        }
     }
 
     fn call(&mut self, name: &str, id: u64, out: &mut Out<Self>) {

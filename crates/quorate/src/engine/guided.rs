@@ -201,6 +201,21 @@ impl NetworkRunner<'_> {
             stopped.get().is_some() || is_cancelled()
         };
 
+        // The fuzzer knows no clocks.
+        if experiment.capabilities.has_opaque_states() && experiment.clocks().is_some() {
+            let steps = work.count_of(ADAPTER_STEP);
+            let searched = self.search_library_with_clocks(random, steps, &is_stopped);
+            evidence.work = ADAPTER_STEP.times(searched.steps);
+            evidence.statistics.runs = searched.runs;
+            match searched.violation {
+                Some((plan, index)) => {
+                    evidence.findings.push(self.violation(&plan, index, Source::Random));
+                }
+                None => evidence.stopped = stopped.get(),
+            }
+            return evidence;
+        }
+
         let seed = random.bits() >> 32;
         let events_max = self.run_events_max(options.method, work);
         let work = work.count_of(Work::STEP);

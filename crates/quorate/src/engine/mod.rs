@@ -31,6 +31,7 @@ mod hosts;
 mod job;
 mod late_faults;
 mod library;
+mod library_with_clocks;
 mod network;
 mod network_run;
 mod network_search;

@@ -20,6 +20,7 @@
 //!   simulate those rounds. An experiment without a `network` runs in the rounds themselves.
 //! - A *flip* is a fault that changes one bit of a message or of a state.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_catalogue::{ConfiguredProtocol, ProposalSource, ProposalWorkload};
@@ -55,6 +56,8 @@ const MINIMISE_EVENTS: u64 = 2_000_000;
 
 /// The same for a library, to whose adapter most of them are new.
 const LIBRARY_EVENTS: u64 = 50_000;
+/// The same with clocks, where each event is new whose time has changed.
+const TIMED_LIBRARY_EVENTS: u64 = 6_000;
 
 /// Simulates and searches the protocol of an experiment on its network.
 pub struct NetworkRunner<'e> {
@@ -420,8 +423,9 @@ impl<'e> NetworkRunner<'e> {
         let Required { name, class, .. } = self.required[requirement];
         let capabilities = self.experiment.capabilities;
 
-        // The fuzzer knows no bounds on delays, so it would leave a synchronous model.
+        // The fuzzer knows no bounds on delays and no clocks, so it would leave such a model.
         if capabilities.has_opaque_states()
+            && self.experiment.clocks().is_none()
             && self.experiment.timing() == Timing::Asynchronous
             && self.experiment.question.script.events.is_empty()
             && let Some(plan) = self.fewest_steps(sampled, name)
@@ -444,8 +448,11 @@ impl<'e> NetworkRunner<'e> {
                 && run.trace.is_none_or(|trace| validate(&trace, ending).is_ok())
         };
 
-        let events =
-            if capabilities.has_opaque_states() { LIBRARY_EVENTS } else { MINIMISE_EVENTS };
+        let events = match (capabilities.has_opaque_states(), self.experiment.clocks()) {
+            (true, Some(_)) => TIMED_LIBRARY_EVENTS,
+            (true, None) => LIBRARY_EVENTS,
+            (false, _) => MINIMISE_EVENTS,
+        };
         for admits in [&keeps_given as &dyn Fn(&RunPlan) -> bool, &is_valid] {
             let plan = CounterexampleMinimiser::new(&*simulator, (requirement, class), events)
                 .within(admits)
@@ -467,7 +474,10 @@ impl<'e> NetworkRunner<'e> {
             })
         };
         let is_trusted = self.experiment.capabilities.trusts_declarations();
+        // Two pauses that touch would be one, which may be longer than the model allows.
+        let joins_pauses = plan.model.clocks.is_some() && has_adjacent_pauses(plan);
         self.experiment.traitors.iter().all(has_traitor)
+            && !joins_pauses
             && self.instance.plan_generator.scripted.are_in(plan)
             && (is_trusted || has_request_prefixes(plan, sampled))
     }
@@ -481,6 +491,19 @@ fn has_request_prefixes(plan: &RunPlan, whole: &RunPlan) -> bool {
     };
     let mut processes = plan.requests.iter().map(|request| request.process);
     processes.all(|who| numbers_at(whole, who).starts_with(&numbers_at(plan, who)))
+}
+
+/// Returns true if a pause of some process begins before its previous one is over, or just then.
+pub(super) fn has_adjacent_pauses(plan: &RunPlan) -> bool {
+    let mut ends = BTreeMap::new();
+    for (at, fault) in &plan.fault_events {
+        if let FaultEvent::Pause { process, ticks } = *fault
+            && ends.insert(process, at.saturating_add(ticks)).is_some_and(|end| *at <= end)
+        {
+            return true;
+        }
+    }
+    false
 }
 
 /// Returns true if a plan has a cut that never heals, or a message that is delayed for ever.

@@ -51,7 +51,7 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
     if let Some(what) = mismatch(&run.experiment, trace, again) {
         // A library may have been repaired since the trace was written.
         if run.experiment.capabilities.has_opaque_states() {
-            return follow_with_library(&run.experiment, trace);
+            return follow_with_library(run, trace);
         }
         refuse!("it does not fit this program (written by version {}): {what}", trace.header.build);
     }
@@ -91,7 +91,8 @@ fn mismatch(experiment: &Experiment, saved: &Trace, repeated: &Trace) -> Option<
 }
 
 /// Makes a new run of a library that takes the steps of a trace, as far as they are still possible.
-fn follow_with_library(experiment: &Experiment, trace: &Trace) -> Result<Run> {
+/// `repeated` is the run that the plan of the trace gives now.
+fn follow_with_library(repeated: Run, trace: &Trace) -> Result<Run> {
     if let Err(why) = validate(trace, CounterexampleKind::Prefix) {
         refuse!("it is damaged: {why}");
     }
@@ -102,10 +103,14 @@ fn follow_with_library(experiment: &Experiment, trace: &Trace) -> Result<Run> {
         );
     }
 
-    let runner = NetworkRunner::new(experiment)?;
-    let (Followed { plan, skipped }, events) = runner.follow(trace, false);
-    let mut run = runner.record(&plan);
-    run.notes = vec![Note::Followed { events, skipped }];
+    // With clocks, a step cannot be taken at another time, so the plan is all that can be kept.
+    let mut run = if repeated.experiment.clocks().is_some() {
+        Run { notes: vec![Note::SameTimes], ..repeated }
+    } else {
+        let runner = NetworkRunner::new(&repeated.experiment)?;
+        let (Followed { plan, skipped }, events) = runner.follow(trace, false);
+        Run { notes: vec![Note::Followed { events, skipped }], ..runner.record(&plan) }
+    };
     if let Some(followed) = &mut run.trace {
         followed.header.reproduce.clone_from(&trace.header.reproduce);
     }

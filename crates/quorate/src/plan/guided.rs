@@ -427,8 +427,8 @@ fn first_pass(asked: &Experiment) -> Result<Vec<(Method, u64)>> {
     let is_liveness = |name: &String| [Facts::PROGRESS, Facts::CONVERGES].contains(&name.as_str());
     let mut pass = if !named.is_empty() && named.iter().all(is_liveness) {
         Vec::new()
-    } else if asked.timing() == Timing::Synchronous {
-        // Only random runs keep to a bound on delays.
+    } else if asked.timing() == Timing::Synchronous || asked.clocks().is_some() {
+        // Only random runs keep to clocks, and to a bound on delays.
         vec![(Method::RandomRuns, all_steps)]
     } else if config.session.has_exact_durations() {
         // Scenes fire timers in any order.

@@ -5,10 +5,12 @@ package node
 import (
 	"bufio"
 	"fmt"
+	"math"
 	"os"
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Nobody is the member of a call that is about none.
@@ -42,6 +44,9 @@ type Library[M, D any] struct {
 	// Restarts says whether a member may restart from its disk, Joins whether a node can boot outside
 	// the first group, and ExactDurations whether each timer runs for just its duration.
 	Restarts, Joins, ExactDurations bool
+	// Clock says whether the library reads a clock. It must then get its time from Out.Now, since
+	// time.Now cannot be set.
+	Clock bool
 	// Boot starts a node. The first n nodes are the members at first. The disk is nil at its first start.
 	Boot func(out *Out[M, D], me, n int, disk *D) Node[M, D]
 }
@@ -55,6 +60,7 @@ type route struct {
 type Out[M, D any] struct {
 	me       int
 	isReplay bool
+	clock    time.Duration
 	writer   *bufio.Writer
 	messages map[route]M
 	disks    map[string]D
@@ -62,6 +68,26 @@ type Out[M, D any] struct {
 
 // IsReplay returns true if the answer is dropped, so that its texts need not be made.
 func (out *Out[M, D]) IsReplay() bool { return out.isReplay }
+
+// Now returns what the clock of the node shows during the present event.
+func (out *Out[M, D]) Now() time.Time { return time.Unix(0, 0).Add(out.clock) }
+
+// Holds says that the node holds a key, for as long as Describe says so.
+func (out *Out[M, D]) Holds(key string) { out.Say("holds %s", key) }
+
+// HoldsUntil says the same, but the hold also ends when Now reaches a time.
+func (out *Out[M, D]) HoldsUntil(key string, until time.Time) {
+	out.Say("holds %s %s", key, milliseconds(until))
+}
+
+// TimerAt names a timer that fires when Now reaches a time. Call it in Describe.
+func (out *Out[M, D]) TimerAt(name string, due time.Time) {
+	out.Say("timer %s at %s", name, milliseconds(due.Add(time.Microsecond-1)))
+}
+
+func milliseconds(at time.Time) string {
+	return fmt.Sprintf("%.3f", math.Max(0, float64(at.UnixMicro())/1e3))
+}
 
 // Say adds a line, as in out.Say("agree log/%d %s", index, command).
 func (out *Out[M, D]) Say(format string, parts ...any) {
@@ -128,6 +154,10 @@ func (library Library[M, D]) handle(out *Out[M, D], nodes map[int]Node[M, D], li
 	case "use":
 		out.me = number(first)
 		return
+	case "clock":
+		shown, _ := strconv.ParseFloat(first, 64)
+		out.clock = time.Duration(math.Round(shown*1e3)) * time.Microsecond
+		return
 	case "boot":
 		var disk *D
 		n, text, _ := strings.Cut(rest, " ")
@@ -162,6 +192,9 @@ func (library Library[M, D]) greet(out *Out[M, D]) {
 	}
 	if library.ExactDurations {
 		out.Say("durations exact")
+	}
+	if library.Clock {
+		out.Say("clock yes")
 	}
 }
 

@@ -3,6 +3,7 @@ package main
 
 import (
 	"fmt"
+	"time"
 
 	"quorate/node"
 )
@@ -15,7 +16,11 @@ type member struct {
 func (m *member) Receive(from, count int) { m.count += count + from }
 func (m *member) Timer(string)            { m.out.Send(1-m.me, fmt.Sprint("Count ", m.count), m.count) }
 func (m *member) Task(name string) {
-	if m.count += 10; name == "fail" {
+	if name == "lease" {
+		m.out.HoldsUntil("job", m.out.Now().Add(10*time.Millisecond))
+		m.out.Holds("seat")
+		m.out.TimerAt("renew", m.out.Now().Add(5*time.Millisecond))
+	} else if m.count += 10; name == "fail" {
 		panic("two\nlines")
 	}
 }
@@ -37,7 +42,7 @@ func (m *member) Describe() (string, int) {
 func main() {
 	node.Library[int, int]{
 		Name: "story 1.0", Links: "tcp", Calls: []string{"put", "remove:member"},
-		Restarts: true, Joins: true, ExactDurations: true,
+		Restarts: true, Joins: true, ExactDurations: true, Clock: true,
 		Boot: func(out *node.Out[int, int], me, n int, disk *int) node.Node[int, int] {
 			if disk == nil {
 				disk = new(int)

@@ -1,4 +1,7 @@
-//! Small libraries, some with a flaw that once got a clean verdict (decision 0071).
+//! Small libraries, some with a flaw that once got a clean verdict (decision 0071), and
+//! leases, which need clocks (decision 0081).
+
+use quorate_seeds::size;
 
 use crate::program::{ProgramOutput, assert_rejected, run_args, split, temp_folder};
 
@@ -157,4 +160,89 @@ fn right_detectors_raise_no_alarm() {
 #[ignore = "needs python3"]
 fn right_crdts_raise_no_alarm() {
     assert_no_alarm(["crdt set", "crdt register"], 3);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_lease_that_counts_ticks_is_judged_with_clocks_that_keep_step() {
+    let found = ask("check --timing partial", "lease");
+    assert_answer(&found, 10, "violated: agreement", "holder/");
+    assert_answer(&ask("check --timing partial --guided 5", "lease right"), 0, "no-violation", "");
+
+    // Without that option, no lease is right.
+    assert_answer(&ask("check --guided 10", "lease right"), 10, "violated", "--timing partial");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_late_grant_is_saved_replayed_and_tried_on_a_repair() {
+    let folder = temp_folder("library-lease");
+    for (file, again, code) in [("run.jsonl", "replay", 0), ("run.toml", "run", 10)] {
+        let file = folder.join(file).display().to_string();
+        let found = ask(&format!("check --trace '{file}'"), "timed_lease arrival");
+        assert_answer(&found, 10, "violated: mutual-exclusion", "still holds it");
+        assert_eq!(found.out.matches("call lock").count(), 2, "{found:#?}");
+
+        let again = format!("{again} '{file}'");
+        assert_answer(&ask(&again, "timed_lease arrival"), code, "violated: mutual-exclusion", "");
+        assert!(!ask(&again, "timed_lease right").out.starts_with("violated"));
+    }
+}
+
+/// Asserts that a variant of the lease holds with the first options, and fails with the second.
+#[track_caller]
+fn assert_threshold(variant: &str, safe: &str, unsafe_options: &str) {
+    let adapter = format!("timed_lease {variant}");
+    let clean = ask(&format!("check --guided {} {safe}", size(5, 100)), &adapter);
+    assert_answer(&clean, 0, "no-violation", "mutual-exclusion");
+    let found = ask(&format!("check {unsafe_options}"), &adapter);
+    assert_answer(&found, 10, "violated: mutual-exclusion", "");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_lease_with_a_margin_fails_just_above_its_drift() {
+    assert_threshold("right", "--clocks drift=10%,pause=any,skew=any", "--clocks drift=10.2%");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_pause_does_not_prolong_a_hold_that_names_its_end() {
+    assert_threshold("tight", "--clocks pause=any,skew=any", "--clocks drift=1%");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_pause_prolongs_a_hold_that_a_timer_ends() {
+    assert_threshold("timer", "--clocks pause=200ms", "--clocks pause=210ms");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_stamp_of_another_clock_fails_with_skew() {
+    assert_threshold("stamp", "--clocks skew=200ms", "--clocks skew=210ms");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_lease_from_the_arrival_needs_a_bound_on_delays() {
+    assert_threshold("arrival", "--timing synchronous", "--timing synchronous --clocks pause=1s");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_crash_ends_a_hold() {
+    let clean = ask(&format!("check --guided {}", size(8, 100)), "timed_lease forgets");
+    assert_answer(&clean, 0, "no-violation", "mutual-exclusion");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn what_random_runs_with_clocks_cannot_honour_is_refused() {
+    for options in ["--max-timeouts 1", "--require progress", "--faults byzantine"] {
+        assert_rejected(&ask(&format!("check {options}"), "timed_lease right"), 2, options);
+    }
+    for options in ["--clocks drift=1%", "--require mutual-exclusion"] {
+        assert_rejected(&ask(&format!("check {options}"), "small_log none"), 2, options);
+    }
 }
