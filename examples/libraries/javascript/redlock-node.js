@@ -20,7 +20,11 @@ function boot(me, n, _, out) {
   const server = (send) => ({
     evalsha(hash, [, , value, ttl], answer) {
       const script = Object.keys(redlock.scripts).find((name) => redlock.scripts[name].hash === hash);
-      send(script.replace("Script", ""), value, ttl).then((result) => answer(null, result), answer);
+      // The library's callback returns a promise that it has handled, and that must not be chained.
+      send(script.replace("Script", ""), value, ttl).then(
+        (result) => void answer(null, result),
+        (error) => void answer(error),
+      );
     },
   });
   const redlock = new Redlock(connections.map(server), { retryCount: 2 });

@@ -188,7 +188,7 @@ impl NetworkRunner<'_> {
         let longest_pause = plan.model.clocks.map_or(TimeBound::ZERO, |clocks| clocks.pause);
         let may_delay =
             plan.model.timing != Timing::Synchronous || plan.model.links == Links::Lossy;
-        if let Some(step) = step
+        let aim = if let Some(step) = step
             && longest_pause != TimeBound::ZERO
             && dice.random.chance(3)
         {
@@ -204,13 +204,26 @@ impl NetworkRunner<'_> {
             if !has_adjacent_pauses(&paused) {
                 *plan = paused;
             }
+            step_time + ticks
         } else if may_delay && !sends.is_empty() && dice.random.chance(5) {
-            delay(plan, &sends, dice);
+            delay(plan, &sends, dice)
         } else {
-            let longest_lead = dice.span / dice.random.pick(&[3, 30, 300]);
-            let at = step_time.saturating_sub(dice.below(longest_lead));
-            self.add_call(plan, self.any_process(dice), at);
+            return self.add_call_before(plan, step_time, dice);
+        };
+
+        // A late message or a pause does harm only if a rival takes the lock at about its end.
+        if dice.random.chance(4) {
+            let lag = if dice.random.chance(4) { 0 } else { dice.below(dice.span / 2) };
+            self.add_call_before(plan, aim + lag, dice);
         }
+        plan.end_time = plan.end_time.max(aim + dice.span);
+        plan.gst = plan.gst.max(plan.end_time);
+    }
+
+    fn add_call_before(&self, plan: &mut RunPlan, time: u64, dice: &mut Dice<'_>) {
+        let longest_lead = dice.span / dice.random.pick(&[3, 30, 300]);
+        let at = time.saturating_sub(dice.below(longest_lead));
+        self.add_call(plan, self.any_process(dice), at);
     }
 
     /// Returns a simpler plan that violates the same requirement.
@@ -231,13 +244,37 @@ impl NetworkRunner<'_> {
             plan.requests.retain(|call| call.at <= plan.end_time);
         }
 
-        for position in (0..plan.requests.len()).rev() {
-            if self.session().is_nearly_overdue() {
-                return plan;
+        let try_instead = |plan: &mut RunPlan, simpler: RunPlan| {
+            let is_better = !self.session().is_nearly_overdue()
+                && !has_adjacent_pauses(&simpler)
+                && violates(&simpler);
+            if is_better {
+                *plan = simpler;
             }
+            is_better
+        };
+        for position in (0..plan.requests.len()).rev() {
             let shorter = self.without_call(&plan, position);
-            if violates(&shorter) {
-                plan = shorter;
+            try_instead(&mut plan, shorter);
+        }
+
+        // A run that waits less has fewer timeouts and renewals to read.
+        for position in 0..plan.requests.len() {
+            for divisor in [1, 2, 2] {
+                let sooner = with_earlier_call(&plan, position, divisor);
+                if sooner != plan {
+                    try_instead(&mut plan, sooner);
+                }
+            }
+        }
+        for (id, outcome) in plan.message_outcomes.clone() {
+            for number in [0, 1, 2, 4, 8, 16].into_iter().filter(|number| *number < id.number) {
+                let mut sooner = plan.clone();
+                sooner.message_outcomes.remove(&id);
+                sooner.message_outcomes.entry(MessageId { number, ..id }).or_insert(outcome);
+                if try_instead(&mut plan, sooner) {
+                    break;
+                }
             }
         }
         self.minimised(&plan, index)
@@ -285,13 +322,31 @@ impl NetworkRunner<'_> {
     }
 }
 
+/// Returns a plan in which the wait before a call is shorter by the part `1 / divisor`. All later
+/// calls and faults move with it.
+fn with_earlier_call(plan: &RunPlan, position: usize, divisor: u64) -> RunPlan {
+    let at = plan.requests[position].at;
+    let calls = plan.requests[..position].iter().map(|call| call.at);
+    let faults = plan.fault_events.iter().map(|(time, _)| *time).filter(|time| *time < at);
+    let saved = (at - calls.chain(faults).max().unwrap_or(0)) / divisor;
+
+    let mut sooner = plan.clone();
+    for call in &mut sooner.requests[position..] {
+        call.at -= saved;
+    }
+    for (time, _) in sooner.fault_events.iter_mut().filter(|(time, _)| *time >= at) {
+        *time -= saved;
+    }
+    sooner
+}
+
 /// Makes one message late, or all that its step sends, as a slow link of the sender would. Under
-/// synchrony they are lost instead.
-fn delay(plan: &mut RunPlan, sends: &[(MessageId, u64)], dice: &mut Dice<'_>) {
+/// synchrony they are lost instead. Returns the time at which the message would arrive.
+fn delay(plan: &mut RunPlan, sends: &[(MessageId, u64)], dice: &mut Dice<'_>) -> u64 {
+    let ticks = dice.lateness();
     let is_lost = plan.model.timing == Timing::Synchronous
         || (plan.model.links == Links::Lossy && dice.random.chance(1));
-    let outcome =
-        if is_lost { MessageOutcome::Lost } else { MessageOutcome::Arrives(dice.lateness()) };
+    let outcome = if is_lost { MessageOutcome::Lost } else { MessageOutcome::Arrives(ticks) };
 
     let (chosen, chosen_at) = dice.random.pick(sends);
     let takes_whole_step = dice.random.chance(4);
@@ -300,6 +355,7 @@ fn delay(plan: &mut RunPlan, sends: &[(MessageId, u64)], dice: &mut Dice<'_>) {
             plan.message_outcomes.insert(id, outcome);
         }
     }
+    chosen_at + ticks
 }
 
 /// Returns the messages between two nodes, each with the time at which it is sent.

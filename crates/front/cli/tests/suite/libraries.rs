@@ -202,7 +202,8 @@ fn assert_threshold(variant: &str, safe: &str, unsafe_options: &str) {
 #[test]
 #[ignore = "needs python3"]
 fn a_lease_with_a_margin_fails_just_above_its_drift() {
-    assert_threshold("right", "--clocks drift=10%,pause=any,skew=any", "--clocks drift=10.2%");
+    let above = format!("--clocks drift={}ppm --budget 10m", size(120_000, 102_000));
+    assert_threshold("right", "--clocks drift=10%,pause=any,skew=any", &above);
 }
 
 #[test]
