@@ -216,7 +216,9 @@ impl NetworkRunner<'_> {
             let lag = if dice.random.chance(4) { 0 } else { dice.below(dice.span / 2) };
             self.add_call_before(plan, aim + lag, dice);
         }
-        plan.end_time = plan.end_time.max(aim + dice.span);
+
+        // Every step after a disturbance is new to the adapter, and its effects fade with the lease.
+        plan.end_time = aim + dice.span;
         plan.gst = plan.gst.max(plan.end_time);
     }
 
@@ -391,8 +393,15 @@ impl<'d> Dice<'d> {
         let span = if !holds.is_empty() && random.chance(7) {
             // A hold is shorter than its lease if the grant was late, so the longer ones are better.
             random.pick(&holds).max(holds[holds.len() - 1] / random.pick(&[1, 1, 1, 100]))
-        } else if !timers.is_empty() {
-            random.pick(&timers) * random.pick(&[1, 3, 10, 10, 20])
+        } else if let (Some(shortest), Some(longest)) = (timers.first(), timers.last()) {
+            // If there are long timers beside short ones, a lease is not much longer than those.
+            let most = (20 * shortest).max(2 * longest);
+            let mut spans = Vec::new();
+            for timer in &timers {
+                spans.extend([1, 3, 10, 10, 20].map(|factor| factor * timer));
+            }
+            spans.retain(|span| *span <= most);
+            random.pick(&spans)
         } else {
             delay_ticks * random.pick(&[10, 100, 1_000, 10_000])
         };

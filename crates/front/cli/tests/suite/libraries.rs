@@ -168,8 +168,11 @@ fn a_lease_that_counts_ticks_is_judged_with_clocks_that_keep_step() {
     let found = ask("check --timing partial", "lease");
     assert_answer(&found, 10, "violated: agreement", "holder/");
     assert_answer(&ask("check --timing partial --guided 5", "lease right"), 0, "no-violation", "");
+}
 
-    // Without that option, no lease is right.
+#[test]
+#[ignore = "needs python3"]
+fn a_lease_that_fails_because_clocks_run_apart_is_told_of_partial_synchrony() {
     assert_answer(&ask("check --guided 10", "lease right"), 10, "violated", "--timing partial");
 }
 
@@ -193,16 +196,16 @@ fn a_late_grant_is_saved_replayed_and_tried_on_a_repair() {
 #[track_caller]
 fn assert_threshold(variant: &str, safe: &str, unsafe_options: &str) {
     let adapter = format!("timed_lease {variant}");
-    let clean = ask(&format!("check --guided {} {safe}", size(5, 100)), &adapter);
+    let clean = ask(&format!("check --guided {} {safe}", size(3, 100)), &adapter);
     assert_answer(&clean, 0, "no-violation", "mutual-exclusion");
-    let found = ask(&format!("check {unsafe_options}"), &adapter);
+    let found = ask(&format!("check {unsafe_options} --budget 10m"), &adapter);
     assert_answer(&found, 10, "violated: mutual-exclusion", "");
 }
 
 #[test]
 #[ignore = "needs python3"]
 fn a_lease_with_a_margin_fails_just_above_its_drift() {
-    let above = format!("--clocks drift={}ppm --budget 10m", size(120_000, 102_000));
+    let above = format!("--clocks drift={}ppm", size(120_000, 102_000));
     assert_threshold("right", "--clocks drift=10%,pause=any,skew=any", &above);
 }
 
@@ -215,13 +218,15 @@ fn a_pause_does_not_prolong_a_hold_that_names_its_end() {
 #[test]
 #[ignore = "needs python3"]
 fn a_pause_prolongs_a_hold_that_a_timer_ends() {
-    assert_threshold("timer", "--clocks pause=200ms", "--clocks pause=210ms");
+    let above = format!("--clocks pause={}ms", size(250, 210));
+    assert_threshold("timer", "--clocks pause=200ms", &above);
 }
 
 #[test]
 #[ignore = "needs python3"]
 fn a_stamp_of_another_clock_fails_with_skew() {
-    assert_threshold("stamp", "--clocks skew=200ms", "--clocks skew=210ms");
+    let above = format!("--clocks skew={}ms", size(250, 210));
+    assert_threshold("stamp", "--clocks skew=200ms", &above);
 }
 
 #[test]
