@@ -152,8 +152,8 @@ class Step:
     suspended: list[tuple[str, int, int]] | None = None
     #: How often it has needed a draw that it does not have.
     suspensions = 0
-    #: Whether it has been given the text of a symbolic instant.
-    has_shown_instant = False
+    #: The first line that has got the text of a symbolic instant, and may do more than report it.
+    shown_instant: Place | None = None
     #: Whether it is evaluating the condition of a `q.until`.
     is_in_condition = False
 

@@ -15,13 +15,16 @@ from __future__ import annotations
 
 import collections
 import inspect
+import re
 from collections.abc import Sequence
+from traceback import walk_tb
 from typing import Any, NamedTuple
 
 from . import _core, _threshold
 from ._api import Group, Inbox
 from ._counts import Oracle
 from ._declaration import Declaration
+from ._errors import Place, is_library
 from ._footprints import with_footprints
 from ._instants import with_answers
 from ._objects import Record
@@ -193,10 +196,28 @@ class Handlers(Group):
         The effects are recorded in the step of the process. Raises `Suspended` if the handler needs
         a reading or a comparison that the call does not have.
         """
-        if self.has_clocks:
-            with_answers(process._quorate, self._dispatch, call, process, arguments)
-        else:
+        if not self.has_clocks:
             self._dispatch(call, process, arguments)
+            return
+
+        step = process._quorate
+        try:
+            with_answers(step, self._dispatch, call, process, arguments)
+        except TypeError as error:
+            # A library such as `json` wants a number, and real code would have given it one.
+            if not re.search(r"\b(Instant|Elapsed)\b", str(error)) or "NoneType" in str(error):
+                raise
+            message = f"A time from the clock is no number here: {error}. Keep the instant itself."
+            step.refuse(message, _raising_place(error))
+
+        # All instants have one text in a search, so whatever is computed from it would be wrong.
+        # A failed assertion has raised by now, and so may show one.
+        if step.shown_instant:
+            message = (
+                "This line takes the text of an instant, which has none in a search. Keep the "
+                "instant itself, or only print or log it."
+            )
+            step.refuse(message, step.shown_instant)
 
     def _dispatch(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> None:
         if not self.subject.has_tasks:
@@ -292,3 +313,9 @@ class Handlers(Group):
         message = _threshold.send(process, round) if subject.only_counts else send(process, round)
         if message is not None:
             step.effects.append(("broadcast", step.message(message, subject.head("send"))))
+
+
+def _raising_place(error: BaseException) -> Place | None:
+    """Returns the innermost line of the user's code that an exception has come through."""
+    frames = [(frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__)]
+    return next((place for place in reversed(frames) if not is_library(place[0])), None)

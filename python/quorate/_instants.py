@@ -13,17 +13,21 @@ Outside of the user's code, instants are compared *as data*: by their variables 
 
 from __future__ import annotations
 
+import ast
 import dataclasses
 import datetime
+import functools
+import linecache
 import math
 import re
+import sys
 import threading
 import warnings
 from collections.abc import Callable
 from fractions import Fraction
 from typing import Any, Literal, NoReturn, TypeVar, final
 
-from ._errors import Cancelled, ProtocolError, QuestionError, caller
+from ._errors import Cancelled, ProtocolError, QuestionError, caller, is_library
 
 T = TypeVar("T")
 
@@ -41,6 +45,9 @@ _DRIFT_MAX = 0.5
 
 #: The hash of all instants. Two variables may stand for one time, so no other would be right.
 _HASH = 0x1257A27
+
+#: The methods of a logger, whose text has no effect on a process.
+_LOGGING_METHODS = ("debug", "info", "warning", "error", "exception", "critical")
 
 #: Code that has caught its suspension is suspended again after so many draws.
 _GUESSES_IN_A_ROW = 64
@@ -157,11 +164,14 @@ class _NoNumber:
     def _refuse_number(self, *_: object) -> NoReturn:
         _refuse(
             "A time from the clock has no number, because a search tries all times at once. "
-            "Add or subtract a duration, and compare, as in self.now() - start > 100."
+            "Add or subtract a duration, and compare, as in self.now() - start > 100 or "
+            "expires == math.inf."
         )
 
     __float__ = __int__ = __index__ = __round__ = __trunc__ = __floor__ = __ceil__ = _refuse_number
     __mul__ = __rmul__ = __truediv__ = __rtruediv__ = __floordiv__ = __rfloordiv__ = _refuse_number
+    __lshift__ = __rshift__ = __and__ = __rand__ = __or__ = __ror__ = _refuse_number
+    __xor__ = __rxor__ = _refuse_number
     __mod__ = __rmod__ = __divmod__ = __rdivmod__ = __pow__ = __rpow__ = _refuse_number
 
     def __format__(self, _: str) -> str:
@@ -260,12 +270,50 @@ class Instant(_NoNumber):
         variable, ticks = self._quorate_key
         if variable == 0:
             return f"@{_decimal(ticks / 1000, 3)}ms"
-        if _running.step is not None:
-            _running.step.has_shown_instant = True
+        if _running.step is not None and not _is_reporting():
+            _running.step.shown_instant = _running.step.shown_instant or caller()
         return HIDDEN
 
     __neg__ = __abs__ = _NoNumber._refuse_number
     __setattr__ = __reduce_ex__ = __getstate__ = _NoNumber._refuse_number
+
+
+def _is_reporting() -> bool:
+    """Returns true if the running code only prints, logs or raises the text that it is making."""
+    frame: Any = sys._getframe()
+    while frame is not None:
+        file = frame.f_code.co_filename
+        if not is_library(file) and frame.f_lineno in _reporting_lines(file):
+            return True
+        # The frames beyond are those of the test or the command that has asked for the check.
+        if frame.f_code is with_answers.__code__:
+            break
+        frame = frame.f_back
+    return False
+
+
+@functools.lru_cache(maxsize=32)
+def _reporting_lines(file: str) -> set[int]:
+    """Returns the lines of a file on which no statement does more than print, log or raise."""
+    try:
+        tree = ast.parse("".join(linecache.getlines(file)))
+    except (SyntaxError, ValueError):
+        return set()
+
+    reporting: set[int] = set()
+    others: set[int] = set()
+    for node in ast.walk(tree):
+        if not isinstance(node, ast.stmt):
+            continue
+        lines = range(node.lineno, (node.end_lineno or node.lineno) + 1)
+        match node:
+            case ast.Raise() | ast.Expr(ast.Call(ast.Name("print"))):
+                reporting.update(lines)
+            case ast.Expr(ast.Call(ast.Attribute(attr=method))) if method in _LOGGING_METHODS:
+                reporting.update(lines)
+            case _:
+                others.add(node.lineno)
+    return reporting - others
 
 
 def _is_time(thing: Any) -> bool:

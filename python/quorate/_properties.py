@@ -549,7 +549,7 @@ class Property:
         truth, points = with_answers(step, self._truth, driver, who, view)
         if step.refusal:
             raise step.refusal
-        if step.has_shown_instant and truth[1]:
+        if step.shown_instant and truth[1]:
             message = f"{self._method} reads the text of an instant. Only compare instants"
             raise ProtocolError(f"{message}, except in the message of an assert.", self.place)
         return truth, points

@@ -238,7 +238,8 @@ class Tasks:
         self._stacks: dict[str, Any] = self.step.coroutines
         if self._stacks is None:
             self._stacks = {}
-            stored = as_data(_references.resolved, process, self._attributes.pop(FRAMES, {}))
+            # A key in a path may be an instant, which only the search can find in its dict.
+            stored = _references.resolved(process, self._attributes.pop(FRAMES, {}))
             for task, stack in stored.items():
                 frames = [
                     Frame(programs.by_name[program], place, variables)

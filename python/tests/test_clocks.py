@@ -1,7 +1,9 @@
 """Classes that read their clock (decision 0081). Each threshold is the one of arithmetic."""
 
 import datetime
+import hashlib
 import json
+import logging
 import math
 import runpy
 import warnings
@@ -303,6 +305,7 @@ MISUSES = [
     ("round(now)", "has no number"),
     ("now * 2", "has no number"),
     ("now % 2", "has no number"),
+    ("now << 16", "has no number"),
     ("(now - now) / 2", "has no number"),
     ("now < 5", "cannot be compared with 5"),
     ("now == 5", "cannot be compared with 5"),
@@ -347,6 +350,39 @@ class Misusing(q.Protocol, n=1, f=0):
 def test_a_misuse_is_refused_with_its_line_even_if_it_is_caught(statement, advice, write):
     error = refusal(load(str(write(MISUSING.format(statement))), "Misusing"))
     assert advice in error.message and statement in str(error)
+
+
+def test_a_token_that_is_made_from_the_text_of_an_instant_is_refused():
+    """All instants have one text in a search, so two tokens were equal, and this was proved."""
+
+    class Tokens(q.Protocol, n=1, f=0):
+        async def on_input(self):
+            first = hashlib.md5(f"{self.now()}".encode()).hexdigest()
+            await q.sleep(10)
+            assert first == hashlib.md5(f"{self.now()}".encode()).hexdigest()
+
+    class Encoding(q.Protocol, n=1, f=0):
+        def on_input(self):
+            assert json.dumps({"at": self.now()})
+
+    assert "text of an instant" in refusal(Tokens).message
+    assert "json.dumps" in str(refusal(Encoding))
+
+
+def test_a_local_variable_may_be_the_entry_of_an_instant_in_a_dict():
+    """The key was looked up by the number of its variable, which had changed during the wait."""
+
+    class Batches(q.Protocol, n=1, f=0):
+        def start(self):
+            self.batches = {}
+
+        async def on_input(self):
+            batch = self.batches.setdefault(self.now(), [])
+            await q.sleep(10)
+            batch.append(1)
+            assert list(self.batches.values()) == [[1]]
+
+    assert check(Batches, drift=0, pause=0).outcome == "proved"
 
 
 def test_what_a_predicate_cannot_do_is_refused():
@@ -484,3 +520,13 @@ def test_the_election_as_written_needs_bounded_delays_and_good_clocks():
         {"clocks": EXACT, "timing": "asynchronous"},
     ):
         assert q.check(elector, f=0, **options).violated == ["one-leader"], options
+
+
+def test_an_instant_may_be_printed_and_logged():
+    class Talking(q.Protocol, n=1, f=0):
+        def on_input(self):
+            print(f"it is {self.now()}")
+            logging.getLogger("talking").debug(f"it is {self.now()}")
+            assert self.now()
+
+    assert check(Talking, drift=0, pause=0).outcome == "proved"
