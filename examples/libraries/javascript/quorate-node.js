@@ -42,14 +42,15 @@ class World {
     return timer.refresh();
   }
 
+  // Of two timers that are due together, the one that was created first comes first.
   earliest() {
     return [...this.timers.values()].sort((a, b) => a.due - b.due)[0];
   }
 
   fire(timer) {
     this.now = Math.max(this.now, timer.due);
-    this.timers.delete(timer.name);
     if (timer.kind === "interval") timer.refresh();
+    else this.timers.delete(timer.name);
     timer.run();
   }
 
