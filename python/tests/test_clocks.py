@@ -477,9 +477,10 @@ def test_a_bisection_finds_the_longest_safe_pause():
 @pytest.mark.full_size
 def test_the_election_as_written_needs_bounded_delays_and_good_clocks():
     elector = load(str(ROOT / "python" / "tests" / "cases" / "leader_election_as_written.py"), None)
-    assert q.check(elector, f=0, clocks=EXACT).proved
+    # 10 + 120 / (1 - drift) = 150 / (1 + drift) between 7.4% and 7.5%.
+    assert q.check(elector, f=0, clocks="drift=7.4%,pause=0").proved
     for options in (
-        {"clocks": "drift=10%,pause=0"},
+        {"clocks": "drift=7.5%,pause=0"},
         {"clocks": "drift=0,pause=any"},
         {"clocks": EXACT, "timing": "asynchronous"},
     ):
