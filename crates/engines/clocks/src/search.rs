@@ -27,6 +27,9 @@ const PRECISE_PATHS_MAX: u32 = 64;
 /// The most counterexamples of one length among which the simplest is chosen.
 const CANDIDATES_MAX: usize = 12;
 
+/// How many comparisons of two zones take as long as one transition.
+const COMPARISONS_PER_WORK: u64 = 64;
+
 /// What is to be searched.
 #[derive(Clone, Debug)]
 pub struct Options {
@@ -76,7 +79,7 @@ pub struct Findings {
     pub states: u64,
     /// The steps that all passes have computed.
     pub transitions: u64,
-    /// Those steps, and the calls of the protocol's code.
+    /// Those steps, the calls of the protocol's code, and the comparisons of zones.
     pub work: u64,
     /// The length of the longest path of the last pass.
     pub depth: u32,
@@ -125,6 +128,8 @@ struct Search<'a> {
     system: System<'a>,
     states: u64,
     transitions: u64,
+    /// How many known zones the new ones have been compared with.
+    comparisons: u64,
     depth: u32,
 }
 
@@ -141,7 +146,8 @@ pub fn search<'a>(
 ) -> Findings {
     let Options { inputs, judged, bounds, least_delay_ticks, .. } = options;
     let system = System::new(instance, inputs, *judged, *bounds, *least_delay_ticks);
-    let mut search = Search { options, progress, system, states: 0, transitions: 0, depth: 0 };
+    let mut search =
+        Search { options, progress, system, states: 0, transitions: 0, comparisons: 0, depth: 0 };
 
     let ending = loop {
         match search.pass(is_confirmed) {
@@ -165,7 +171,14 @@ pub fn search<'a>(
 
 impl Graph {
     /// Adds a visit, unless a known zone of its state has all its times, and so all its runs.
-    fn offer(&mut self, state: State, zone: Zone, parent: Option<(usize, usize)>, depth: u32) {
+    /// Returns the number of those zones.
+    fn offer(
+        &mut self,
+        state: State,
+        zone: Zone,
+        parent: Option<(usize, usize)>,
+        depth: u32,
+    ) -> u64 {
         let state_bytes = 256 * state.nodes.len() + 128 * state.messages.len();
         let entry = self.states.entry(state);
         let index = entry.index();
@@ -173,13 +186,13 @@ impl Graph {
             self.bytes += state_bytes;
             Vec::new()
         });
-        let visits = &mut self.visits;
+        let (visits, count) = (&mut self.visits, known.len() as u64);
         if known
             .iter()
             .filter_map(|visit| visits[*visit].zone.as_ref())
             .any(|it| it.includes(&zone))
         {
-            return;
+            return count;
         }
 
         known.retain(|visit| {
@@ -191,12 +204,14 @@ impl Graph {
         self.waiting.push_back(visits.len());
         self.bytes += zone.bytes() + size_of::<Visit>();
         visits.push(Visit { state: index, zone: Some(zone), parent, depth });
+        count
     }
 }
 
 impl Search<'_> {
     fn work(&self) -> u64 {
-        self.transitions + self.system.handlers.calls * self.options.call_work
+        let calls = self.system.handlers.calls * self.options.call_work;
+        self.transitions + calls + self.comparisons / COMPARISONS_PER_WORK
     }
 
     /// Searches from the first states. Returns `None` if it has learned a larger constant.
@@ -259,7 +274,8 @@ impl Search<'_> {
                 } else if state.sites.len() > VARIABLES_MAX || state.messages.len() > MESSAGES_MAX {
                     has_skipped = true;
                 } else {
-                    graph.offer(state, branch.zone.close(), Some((index, position)), depth + 1);
+                    self.comparisons +=
+                        graph.offer(state, branch.zone.close(), Some((index, position)), depth + 1);
                 }
             }
             if unconfirmed >= paths_max {

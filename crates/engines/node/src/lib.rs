@@ -33,7 +33,8 @@ pub trait Node: Sized {
     const JOINS: bool = false;
     /// Whether each timer runs for just its duration, whatever arrives.
     const EXACT_DURATIONS: bool = false;
-    /// Whether the library reads a clock, which [`clock`] then stands for. Durations are then exact.
+    /// Whether the library reads a clock, which [`clock`] then stands for. Durations are then
+    /// exact.
     const CLOCK: bool = false;
 
     /// Starts the node `me`. The first `n` nodes are the members at first. It has no disk at its

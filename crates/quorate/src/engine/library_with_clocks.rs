@@ -217,7 +217,8 @@ impl NetworkRunner<'_> {
             self.add_call_before(plan, aim + lag, dice);
         }
 
-        // Every step after a disturbance is new to the adapter, and its effects fade with the lease.
+        // Every step after a disturbance is new to the adapter, and its effects fade with the
+        // lease.
         plan.end_time = aim + dice.span;
         plan.gst = plan.gst.max(plan.end_time);
     }
@@ -391,7 +392,8 @@ impl<'d> Dice<'d> {
         let timers = typical(durations.timers.iter().copied());
         let holds = typical(durations.holds.iter().copied());
         let span = if !holds.is_empty() && random.chance(7) {
-            // A hold is shorter than its lease if the grant was late, so the longer ones are better.
+            // A hold is shorter than its lease if the grant was late, so the longer ones are
+            // better.
             random.pick(&holds).max(holds[holds.len() - 1] / random.pick(&[1, 1, 1, 100]))
         } else if let (Some(shortest), Some(longest)) = (timers.first(), timers.last()) {
             // If there are long timers beside short ones, a lease is not much longer than those.
