@@ -340,11 +340,19 @@ impl Constraints {
         let strict = Vec::from_iter(self.differences.iter().filter(|it| it.is_strict));
         program.add(&Vec::from_iter(strict.iter().map(|it| it.with_margin(PARTS))));
 
-        // Only the pauses and the drift that the violation needs are left.
-        for wait in &self.waits {
-            let dues = wait.dues.iter();
-            let in_time = dues.map(|(due, last)| wait.in_time(*due, *last).with_margin(0));
-            program.add(&Vec::from_iter(in_time));
+        // Only the pauses and the drift that the violation needs are left. A pause within a step
+        // explains most, and a late message least, so the late messages are removed first.
+        let rank = |due: &Due| match due {
+            Due::After(_, 1..) => 0,
+            Due::OnClock(..) => 1,
+            Due::After(..) => 2,
+        };
+        for wanted in 0..3 {
+            for wait in &self.waits {
+                let dues = wait.dues.iter().filter(|(due, _)| rank(due) == wanted);
+                let in_time = dues.map(|(due, last)| wait.in_time(*due, *last).with_margin(0));
+                program.add(&Vec::from_iter(in_time));
+            }
         }
         for points in self.clocks.iter().filter(|_| drift > 0) {
             [0, drift, -drift].into_iter().any(|ppm| program.add(&rates(points, ppm, ppm)));
@@ -395,6 +403,29 @@ impl Constraints {
         None
     }
 
+    /// Returns the start and the length of the longest time within a wait for which something is
+    /// overdue at its process. In true time, that may be something from later in the path.
+    fn pause_in(&self, wait: &Wait, plan: &RunPlan, values: &[i64]) -> Option<(u64, u64)> {
+        let at = |point: Point| values[time(point)].unsigned_abs();
+        let own_clock = &plan.clocks[wait.process.index()];
+
+        let mut pauses = Vec::new();
+        for other in self.waits.iter().filter(|other| other.process == wait.process) {
+            for (due, last) in &other.dues {
+                let (due_at, done_at) = match *due {
+                    Due::After(point, ticks) => (at(point).saturating_add_signed(ticks), at(*last)),
+                    Due::OnClock(point, ticks) => {
+                        let deadline = values[clock(point)].saturating_add(ticks);
+                        (own_clock.time_of(deadline), at(other.until))
+                    }
+                };
+                let since = due_at.max(at(wait.since));
+                pauses.push((since, done_at.min(at(wait.until)).saturating_sub(since)));
+            }
+        }
+        pauses.into_iter().max_by_key(|(_, ticks)| *ticks)
+    }
+
     fn plan(
         &self,
         system: &System<'_>,
@@ -430,23 +461,11 @@ impl Constraints {
         }
 
         for wait in &self.waits {
-            let overdue = wait.dues.iter().filter_map(|(due, last)| {
-                let (since, until) = match *due {
-                    Due::After(point, ticks) => (at(point).saturating_add_signed(ticks), at(*last)),
-                    Due::OnClock(point, ticks) => {
-                        let own = &plan.clocks[wait.process.index()];
-                        (own.time_of(values[clock(point)].saturating_add(ticks)), at(wait.until))
-                    }
-                };
-                let since = since.max(at(wait.since));
-                (since < until && system.time.model.pause != TimeBound::ZERO)
-                    .then_some((since, until))
-            });
-            // What has waited longest shows the pause.
-            if let Some((since, until)) = overdue.max_by_key(|(since, until)| until - since) {
-                // Rounding may have added a tick to the longest pause that the model has.
-                let longest = system.time.model.pause.ticks().unwrap_or(u64::MAX);
-                let kind = StepKind::Pause(longest.min(until - since));
+            let Some((since, ticks)) = self.pause_in(wait, &plan, values) else { continue };
+            // Rounding may have added a tick to the longest pause that the model has.
+            let ticks = system.time.model.pause.ticks().map_or(ticks, |longest| ticks.min(longest));
+            if ticks > 0 {
+                let kind = StepKind::Pause(ticks);
                 entries.push((
                     wait.step,
                     1,

@@ -73,6 +73,10 @@ impl Program {
     /// Adds all of these inequalities, or else none. Returns false if they leave no solution, or if
     /// a number overflows.
     pub(crate) fn add(&mut self, inequalities: &[Inequality]) -> bool {
+        if inequalities.is_empty() {
+            return true;
+        }
+
         let mut extended = self.clone();
         let is_solved = inequalities
             .iter()

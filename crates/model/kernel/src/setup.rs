@@ -33,7 +33,7 @@ pub struct Setup {
     /// outputs. If not, a protocol leaves them out, because they multiply the states of a search.
     pub auxiliary_outputs: bool,
     /// Whether every run keeps to the bound on delays and to the durations of timers from its
-    /// start.
+    /// start, or the model has clocks.
     pub synchronous: bool,
 }
 
