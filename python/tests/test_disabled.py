@@ -110,8 +110,8 @@ def exercised(monkeypatch):
     names, views = set(), collections.defaultdict(set)
     evaluate, respond = Property.evaluate, q.Protocol.respond
 
-    def watched(self, n, f, settings, who, view):
-        result = evaluate(self, n, f, settings, who, view)
+    def watched(self, n, f, settings, who, view, *answers):
+        result = evaluate(self, n, f, settings, who, view, *answers)
         views[self, who].add(view)
         is_asked = result[0][0]
         if is_asked and (self.kind in ("leads_to", "is_final") or len(views[self, who]) > 1):

@@ -17,6 +17,7 @@ export type Question = {
   "seed"?: string | number,
   "faults"?: "none" | "crash" | "omission" | "general-omission" | "byzantine",
   "timing"?: "synchronous" | "partial" | "asynchronous",
+  "clocks"?: string | number,
   "links"?: "strong" | "reliable" | "lossy" | "tcp",
   "fifo"?: boolean,
   "reorder"?: boolean,
